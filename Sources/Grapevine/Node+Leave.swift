@@ -26,7 +26,8 @@ extension Node {
   /// With a `handOver` the node first calls ``announceLeaving()`` and waits for that long, unless
   /// no other member is live. Its state can still change in this drain period, and can't after it.
   /// Once it has left, the node still passes on updates until you close it. A further call waits
-  /// for the same outcome; one without a `handOver` ends the drain period at once.
+  /// for the same outcome; one without a `handOver` ends the drain period at once. Messages
+  /// that are still on their way get up to two seconds to arrive before the node leaves.
   ///
   /// - Parameter handOver: The drain period: how long before it leaves the node announces it.
   /// - Returns: Which members were told and which of them acknowledged it.
@@ -38,6 +39,7 @@ extension Node {
   public func leave(handOver: Duration = .zero) async throws(NodeError) -> LeaveReport {
     guard !hub.isClosed else { throw .closed(name) }
     if handOver > .zero, !hub.isLeaving { try await waitForHandOver(handOver) }
+    await sender.flush()
     let promise = Promise<LeaveReport?>()
     runtime.withEngine { engine, now in
       if hub.expectLeaveReport(promise) { engine.leave(now: now) }

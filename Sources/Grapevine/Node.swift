@@ -77,6 +77,7 @@ public final class Node: Sendable {
       delegate: hub,
       sealing: sealing
     )
+    hub.messages.start(runtime: runtime)
     do {
       try runtime.start()
     } catch {

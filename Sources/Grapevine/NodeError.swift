@@ -12,8 +12,8 @@ public struct NodeError: Error, Sendable {
   public let reason: String
   /// For ``Code/joinFailed``, why each address failed; otherwise empty.
   public let failures: [AddressFailure]
-  /// For ``Code/leaveFailed`` and ``Code/replicationIncomplete``, the members that didn't
-  /// acknowledge it; otherwise empty.
+  /// For ``Code/leaveFailed``, ``Code/replicationIncomplete`` and ``Code/sendFailed``, the members
+  /// that didn't acknowledge it; otherwise empty.
   public let members: [MemberID]
   /// The underlying error, such as a ``/GrapevineCore/StateError`` or an
   /// ``/GrapevineCore/InvalidConfiguration``; nil if there is none.
@@ -54,6 +54,9 @@ extension NodeError {
       case keysMissing
       case lockNotHeld
       case unknownMember
+      case invalidMessage
+      case queueFull
+      case sendFailed
       case busy
       case nameTaken
       case left
@@ -94,6 +97,13 @@ extension NodeError {
     public static let lockNotHeld = Code(kind: .lockNotHeld)
     /// The node knows no other member with this name.
     public static let unknownMember = Code(kind: .unknownMember)
+    /// A topic is empty or too long, or a payload is too large.
+    public static let invalidMessage = Code(kind: .invalidMessage)
+    /// The node has no room for a message now; the reason names the setting.
+    public static let queueFull = Code(kind: .queueFull)
+    /// The member didn't take the message; the cause is a
+    /// ``/GrapevineCore/ClusterMessage/Failure``.
+    public static let sendFailed = Code(kind: .sendFailed)
     /// Too many calls of this kind are in progress.
     public static let busy = Code(kind: .busy)
     /// Another live process has the node's name and keeps it; this node has stopped for good.

@@ -34,6 +34,7 @@ final class NodeHub: Sendable {
   private let peerWasLost: @Sendable () -> Void
   let log: NodeLog
   let requests: RequestTable
+  let messages = MessageRouter()
   /// Who waits for the time before leaving to be over.
   let handOvers = Waiters()
   private let board: PeerBoard
@@ -101,6 +102,7 @@ extension NodeHub: NodeRuntimeDelegate {
       case .reachFinished(let ticket, _): requests.report(event, on: .reachability(ticket))
       case .lockGranted(let id, _), .lockLost(let id), .lockQueued(let id):
         requests.report(event, on: .lock(id))
+      case .message(let event): messages.collect(event)
       case .leaveFinished(let asked, let acknowledged):
         let report = LeaveReport(asked: asked, acknowledged: acknowledged)
         if case .asked(let promises) = state.leaving {
@@ -115,6 +117,7 @@ extension NodeHub: NodeRuntimeDelegate {
         let subscribers = state.subscribers
         state.subscribers = ObjectList()
         state.errands.append { for subscriber in subscribers { subscriber.finish() } }
+        state.errands.append(messages.end)
       case .peerChanged, .generationRaised, .moved: board.noteChange()
       case .answersByStreamOnly, .wasPaused, .stateRefused, .addressShared, .heardButNotReached,
         .damped:
@@ -136,6 +139,7 @@ extension NodeHub: NodeRuntimeDelegate {
     for case let subscriber? in subscribers { subscriber.wake() }
     for errand in errands { errand() }
     requests.deliver()
+    messages.deliver()
   }
 }
 
@@ -198,6 +202,7 @@ extension NodeHub {
     for subscriber in last.subscribers { subscriber.finish() }
     for errand in last.errands { errand() }
     requests.end()
+    messages.end()
     handOvers.wake()
     if case .asked(let promises) = last.leaving {
       for promise in promises { promise.fulfil(nil) }

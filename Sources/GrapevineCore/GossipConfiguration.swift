@@ -202,6 +202,9 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// New state beyond it is refused, counted, and logged once for each member.
   public var remoteStateLimit = 1_073_741_824
 
+  /// The limits of `broadcast`, `send` and `ask`.
+  public var messages = Messages()
+
   /// The smallest ``maximumPacketSize`` allowed.
   package static let packetSizeMinimum = 512
 
@@ -338,6 +341,17 @@ extension GossipConfiguration {
     try check("keySizeLimit", keySizeLimit, 1...65_535)
     try check("valueSizeLimit", valueSizeLimit, 0...(1 << 23))
     try check("remoteStateLimit", remoteStateLimit, 0...(1 << 46))
+    try check("messages.retention", messages.retention, .seconds(1), .seconds(300))
+    try check("messages.queueLimit", messages.queueLimit, 1...(1 << 24))
+    try check("messages.queueByteLimit", messages.queueByteLimit, 1_024...(1 << 40))
+    try check("messages.sendByteLimit", messages.sendByteLimit, (1 << 21)...(1 << 40))
+    try check("messages.receiveByteLimit", messages.receiveByteLimit, (1 << 21)...(1 << 40))
+    try check("messages.channelLimit", messages.channelLimit, 1...(1 << 24))
+    try check("messages.topicLimit", messages.topicLimit, 1...65_536)
+    try check("messages.callLimit", messages.callLimit, 1...65_536)
+    try check("messages.answerLimit", messages.answerLimit, 1...65_536)
+    try check("messages.window", messages.window, 32_768...(1 << 20))
+    try check("messages.rateLimit", messages.rateLimit, 16_384...(1 << 40))
   }
 
   private func check(

@@ -71,6 +71,10 @@ extension Simulation {
     fingerprint.absorb(event)
     checks.told(event, by: node, in: self)
     switch event {
+    // The log would keep their payloads, and lose the events about members to them.
+    case .message:
+      eventHandler?(observed)
+      return
     case .generationRaised(let id): noteRename(node, to: id)
     case .superseded:
       nodes[node].isSuperseded = true

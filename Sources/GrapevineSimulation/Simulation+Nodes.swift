@@ -180,11 +180,15 @@ extension Simulation {
     mutate(node) { engine, now in engine.leave(now: now) }
   }
 
-  /// Calls `body` at a time to come.
-  package func plan(at time: Instant, _ body: @escaping (Simulation) -> Void) {
+  /// Calls `body` at a time to come; for a node, that counts as a step of that node.
+  package func plan(at time: Instant, for node: Int? = nil, _ body: @escaping (Simulation) -> Void)
+  {
     precondition(time >= now, "\(time) is over")
     heap.push(.plan(plans.count), at: time.nanoseconds)
-    plans.append(body)
+    plans.append {
+      body($0)
+      return node
+    }
   }
 
   /// An address that no node has had.

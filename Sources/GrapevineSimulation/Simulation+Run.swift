@@ -146,8 +146,7 @@ extension Simulation {
     case .plan(let index):
       let body = plans[index]
       plans[index] = nil
-      body?(self)
-      return nil
+      return body?(self)
     }
   }
 

@@ -39,7 +39,7 @@ package final class Simulation {
   var faults = FaultLog()
   var partitionCount = 0
   var linkLines: [Link: Line] = [:]
-  var plans: [((Simulation) -> Void)?] = []
+  var plans: [((Simulation) -> Int?)?] = []
   var ephemeralPortCount: UInt16 = 0
   var addressCount: UInt32 = 0
   let checks = Checks()

@@ -22,6 +22,7 @@ public final class VirtualCluster {
   private let configuration: GossipConfiguration
   private var numbers: [String: Int] = [:]
   private var names: [String] = []
+  private(set) var programs: [VirtualProgram] = []
 
   /// Starts a cluster; all nodes join the first one at once.
   ///
@@ -42,6 +43,10 @@ public final class VirtualCluster {
     self.network = network
     simulation = Simulation(seed: seed, conditions: try network.conditions(), checking: .limits)
     simulation.judgesVerdicts = false
+    simulation.eventHandler = { [unowned self] observed in
+      guard case .message(let event) = observed.event else { return }
+      programs[observed.node].take(event, at: observed.node, in: simulation)
+    }
     for name in names { try start(name) }
   }
 
@@ -109,6 +114,7 @@ extension VirtualCluster {
     let number = simulation.add(name: name, configuration: configuration)
     numbers[name] = number
     names.append(name)
+    programs.append(VirtualProgram())
     if let other = known ?? simulation.liveNodes.first(where: { $0 != number }) {
       simulation.addSeeds(number, [other])
       simulation.join(number, to: other)

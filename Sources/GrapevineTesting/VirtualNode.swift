@@ -6,7 +6,7 @@ public struct VirtualNode {
   /// The node's name.
   public let name: String
   let number: Int
-  private let cluster: VirtualCluster
+  let cluster: VirtualCluster
 
   init(name: String, number: Int, cluster: VirtualCluster) {
     self.name = name
@@ -14,7 +14,7 @@ public struct VirtualNode {
     self.cluster = cluster
   }
 
-  private var simulation: Simulation { cluster.simulation }
+  var simulation: Simulation { cluster.simulation }
 }
 
 // MARK: What it says and knows
@@ -146,7 +146,7 @@ extension VirtualNode {
     simulation.resume(number)
   }
 
-  private func requireRunning() throws(VirtualClusterError) {
+  func requireRunning() throws(VirtualClusterError) {
     guard simulation.state(of: number) == .running else { throw notRunning() }
   }
 

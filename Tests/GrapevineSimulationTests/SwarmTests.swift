@@ -39,7 +39,7 @@ private let seeds: Range<UInt64> = {
     #expect(Sometimes.all.count > 40)
   }
 
-  /// All but those of which the swarm sees nothing: locks have drawn runs of their own.
+  /// All but those of which the swarm sees nothing: locks and messages have runs of their own.
   @Test func `every limit of a node is drawn by some seed`() {
     func values(_ configuration: GossipConfiguration) -> [(name: String, text: String)] {
       Mirror(reflecting: configuration).children.map { ($0.label ?? "", "\($0.value)") }
@@ -52,7 +52,7 @@ private let seeds: Range<UInt64> = {
         undrawn.remove(value.name)
       }
     }
-    #expect(undrawn == ["lockGrace", "lockMemoryLimit"])
+    #expect(undrawn == ["lockGrace", "lockMemoryLimit", "messages"])
   }
 
   /// A run with little time for faults.

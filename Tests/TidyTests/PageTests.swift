@@ -30,13 +30,13 @@ import Testing
   }
 
   /// As `wc -w README.md CONTRIBUTING.md docs/*.md` counts them.
-  @Test func `belongs to a manual of at most 22,000 words`() {
+  @Test func `belongs to a manual of at most 24,000 words`() {
     let pages = SourceTree.pages.filter { page in
       ["README.md", "CONTRIBUTING.md"].contains(page.path) || page.path.hasPrefix("docs/")
     }
     #expect(pages.count > 10)
     let count = pages.reduce(0) { $0 + $1.text.split(whereSeparator: \.isWhitespace).count }
-    #expect(count <= 22_000)
+    #expect(count <= 24_000)
   }
 
   @Test func `shows the tutorial's program as it is compiled`() throws {
@@ -73,8 +73,10 @@ import Testing
   }
 
   @Test func `says of each metric what it is, and of no other`() throws {
-    let home = "Sources/Grapevine/Metrics/NodeMetrics+Families.swift"
-    let code = try #require(SourceTree.file(home)).text.split(separator: "\"")
+    let code = try ["NodeMetrics", "ClusterMessage.Metrics"].flatMap { type in
+      let home = "Sources/Grapevine/Metrics/\(type)+Families.swift"
+      return try #require(SourceTree.file(home)).text.split(separator: "\"")
+    }
     let page = try #require(SourceTree.file("docs/metrics.md")).text
       .split { !($0.isLetter || $0.isNumber || $0 == "_") }
     let told = Set(code.filter { $0.hasPrefix("grapevine_") })

@@ -94,7 +94,8 @@ extension Node {
 
     /// The most events that queue up for one watcher or event stream; 1 to 16,777,216.
     ///
-    /// Further events are dropped, and the watcher gets their number and a snapshot instead.
+    /// Further events are dropped, and the watcher gets their number and a snapshot instead. The
+    /// same limits hold for each receiver of messages.
     public var watcherQueueLimit = 10_000
 
     /// The most bytes of keys and values that queue up for one watcher or event stream; 1 to

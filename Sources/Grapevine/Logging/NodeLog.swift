@@ -149,7 +149,9 @@ extension NodeLog {
         ["fix": "open its port for UDP and TCP, both ways"]
       )
     case .damped(false): append(.info, "others reach this node again", [:])
-    case .peerChanged, .lockGranted, .lockLost, .lockQueued: break
+    case .message(.missed(let count, let topic, let id)):
+      append(.info, "missed broadcasts", ["member": "\(id)", "topic": topic, "missed": "\(count)"])
+    case .peerChanged, .lockGranted, .lockLost, .lockQueued, .message: break
     case .stateRefused(let id, let limit):
       append(.warning, "state was refused", ["member": "\(id)", "limit": limit])
     }

@@ -17,6 +17,7 @@ extension NodeMetrics {
     listSealing(in: &list)
     listDetection(in: &list)
     listState(in: &list)
+    messages?.list(in: &list)
     listPeers(in: &list)
     return list.families
   }

@@ -40,6 +40,8 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   public let sockets: SocketMetrics
   /// The encryption's counters; nil if the node has no sealer.
   public let sealing: SealingMetrics?
+  /// The counters of messages; nil only in metrics decoded from a release without messages.
+  public let messages: ClusterMessage.Metrics?
   /// The connection to each other member that the node knows, sorted by name.
   public package(set) var peers: [PeerReport]
 
@@ -102,6 +104,7 @@ extension Node {
       counters: report.metrics,
       sockets: SocketMetrics(runtime.transportMetrics),
       sealing: sealingMetrics,
+      messages: messageMetrics,
       peers: report.peers
     )
   }

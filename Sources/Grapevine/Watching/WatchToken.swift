@@ -1,22 +1,24 @@
-/// A token with which you can remove a watcher.
+/// A token with which you can remove a watcher, or a handler of messages.
 ///
 /// You needn't keep it: without ``cancel()`` the watcher stays for as long as the node.
 public struct WatchToken: Sendable {
-  private weak let subscriber: Subscriber?
-  private weak let hub: NodeHub?
+  private let end: @Sendable () -> Void
+
+  init(end: @escaping @Sendable () -> Void) {
+    self.end = end
+  }
 
   init(subscriber: Subscriber, hub: NodeHub) {
-    self.subscriber = subscriber
-    self.hub = hub
+    self.init { [weak subscriber, weak hub] in
+      guard let subscriber else { return }
+      subscriber.queue.discard()
+      hub?.remove(subscriber)
+    }
   }
 
   /// Removes the watcher and drops its queued events; further calls do nothing.
   ///
   /// A call of the watcher that has already begun on another thread runs to its end, and one more
-  /// event that was already taken from the queue can follow.
-  public func cancel() {
-    guard let subscriber else { return }
-    subscriber.queue.discard()
-    hub?.remove(subscriber)
-  }
+  /// event that was already taken from the queue can follow. A handler's task is cancelled.
+  public func cancel() { end() }
 }

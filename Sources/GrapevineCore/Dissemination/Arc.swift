@@ -13,6 +13,10 @@ package struct Arc: Hashable, Sendable {
   package init(around key: MemberKey) {
     self.init(lower: key.next, upper: key.previous)
   }
+
+  func contains(_ key: MemberKey) -> Bool {
+    key.rawValue &- lower.rawValue <= upper.rawValue &- lower.rawValue
+  }
 }
 
 extension MemberKey {

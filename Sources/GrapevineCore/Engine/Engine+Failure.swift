@@ -12,6 +12,7 @@ extension Engine {
     var pass = detector.beginPass()
     while let finding = detector.next(&pass, &node) {
       locks.narrow(&node)
+      messaging.noteMembersChanged(at: node.clock)
       switch finding {
       case .update(let key): pushStatus(of: key)
       case .known: noteUpdate()

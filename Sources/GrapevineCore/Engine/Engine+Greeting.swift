@@ -93,9 +93,12 @@ extension Engine {
       refuse(id, refusal)
       return
     }
+    if hello.purpose == .messages, !Courier.mayAcceptStream(&node) {
+      return refuse(id, [RefusalCode.busy.rawValue])
+    }
     node.streams[index].say(.hello, self.hello(hello.purpose))
     if hello.purpose == .sync { AntiEntropy.beginExchange(index, &node) }
-    if hello.purpose == .inquiry { node.streams[index].phase = .asking }
+    if [.inquiry, .messages].contains(hello.purpose) { node.streams[index].phase = .asking }
   }
 
   /// Another process that goes by this node's name has opened a stream.
@@ -198,7 +201,7 @@ extension Engine {
       finishPurpose(of: id, isAlive: isTwin)
     case .leave:
       fail(id, .notGrapevine, aborting: true)
-    case .inquiry:
+    case .inquiry, .messages:
       node.streams[index].phase = .asking
     case .sync where hello.instance == node.instance:
       node.streams.drop(id, aborting: false)

@@ -98,6 +98,7 @@ extension Engine: SelfVerifying {
       max(locks.table.promiseCount, locks.rivals.lockCount) <= configuration.lockMemoryLimit,
       "\(locks.table.promiseCount) lock promises"
     )
+    try messaging.verifyLimits(configuration.messages)
     try verifyStreams(of: configuration)
   }
 

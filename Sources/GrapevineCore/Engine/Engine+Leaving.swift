@@ -20,13 +20,13 @@ extension Engine {
     for session in node.streams where session.isUnansweredJoin {
       node.streams.drop(session.id, aborting: true)
     }
-    leaving = Leaving()
+    joins.leaving = Leaving()
     pushStatus(of: node.key)
     advanceLeave()
   }
 
   /// Tells others that this node leaves, until enough have acknowledged it.
   mutating func advanceLeave() {
-    if leaving?.advance(&node) == true { leaving = nil }
+    if joins.leaving?.advance(&node) == true { joins.leaving = nil }
   }
 }

@@ -152,6 +152,7 @@ extension Engine {
   /// Goes on from a member's new status, `before` being nil for a newcomer.
   mutating func handleStatus(_ slot: Int, before: MemberStatus?, isExchanged: Bool = false) {
     detector.note(slot, before: before, isExchanged: isExchanged, &node)
+    messaging.noteMembersChanged(at: node.clock)
     if node.members.isLive(slot), before?.verdict != .alive {
       widen(to: node.members.key(inSlot: slot))
     } else if !node.members.isLive(slot) {
@@ -165,5 +166,6 @@ extension Engine {
     inquiries.forget(key)
     locks.forget(key)
     names.forget(key)
+    messaging.forget(key)
   }
 }

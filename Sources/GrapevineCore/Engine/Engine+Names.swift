@@ -68,7 +68,7 @@ extension Engine {
   /// Else it would keep that one alive when it dies; and of others it may tell what is long over,
   /// as it looks after nobody. Until all was told of leaving it goes on.
   mutating func fallSilent(after successor: MemberID) {
-    guard node.phase == .left, leaving == nil, push.pending.isEmpty else { return }
+    guard node.phase == .left, joins.leaving == nil, push.pending.isEmpty else { return }
     node.phase = .superseded(by: successor)
     endWaits()
   }
@@ -86,6 +86,7 @@ extension Engine {
 
   private mutating func endWaits() {
     queries.endAll(&node)
+    messaging.endCalls(&node)
     for session in node.streams { node.streams.drop(session.id, aborting: true) }
     heartbeats.fallSilent()
   }

@@ -44,6 +44,10 @@ extension Engine {
         takeDelta(datagram, reader, from: header.sender, at: source)
       case .push:
         let head = try PushHead.read(datagram, &reader)
+        if ChannelSection.isNext(datagram, reader) {
+          try messaging.takePush(head, datagram, reader, from: header.sender, &node)
+          break
+        }
         try PushHead.validate(datagram, reader)
         takePush(head, datagram, reader, from: header.sender, at: source)
       case .ping:

@@ -208,6 +208,6 @@ extension Engine {
   /// Lets a name check or a leave go on after one of its streams.
   mutating func finishPurpose(of id: StreamID, isAlive: Bool) {
     if names.check?.stream == id { carryOut(names.finishCheck(isAlive: isAlive, &node)) }
-    if leaving?.noteEnded(id) == true { advanceLeave() }
+    if joins.leaving?.noteEnded(id) == true { advanceLeave() }
   }
 }

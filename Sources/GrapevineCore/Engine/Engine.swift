@@ -16,13 +16,13 @@ package struct Engine: Sendable {
   var detector: FailureDetector
   var joins = Joins()
   var names = Names()
-  var leaving: Leaving?
 
   // What users ask for.
   var state = LocalState()
   var queries = Queries()
   var locks: Locks
   var inquiries: Inquiries
+  var messaging = Messaging()
 
   /// Creates a node that knows only itself.
   ///
@@ -91,6 +91,7 @@ extension Engine {
     ask(queries.spreads.advance(&node))
     queries.reaches.advance(&node)
     ask(locks.advance(&node))
+    if node.clock >= messaging.nextDue { messaging.advance(&node) }
     advanceLeave()
   }
 
@@ -103,10 +104,10 @@ extension Engine {
     }
     guard !node.isSilent else { return deadline }
     deadline = min(deadline, heartbeats.nextDue)
-    deadline = min(deadline, names.nextDue)
+    deadline = min(deadline, min(names.nextDue, messaging.nextDue))
     deadline = min(deadline, min(detector.nextDue, push.pending.dueAt))
     deadline = min(deadline, queries.nextDue, locks.table.nextDue)
-    if let leaving { deadline = min(deadline, leaving.nextDue(after: node.clock)) }
+    if let leaving = joins.leaving { deadline = min(deadline, leaving.nextDue(after: node.clock)) }
     return node.phase == .active ? min(deadline, state.nextDue) : deadline
   }
 
@@ -137,6 +138,7 @@ extension Engine {
     )
     detector.probeRandomMember(inRound: heartbeats.roundCount, &node)
     heartbeats.contactLost(&node)
+    if messaging.hasChannels { messaging.runRound(isLossy: outlook.isLossy, &node) }
   }
 
   /// See ``Quirks``.

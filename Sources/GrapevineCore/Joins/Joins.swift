@@ -1,6 +1,7 @@
-/// This node's attempts to join others, each by a stream when it has its turn.
+/// This node's attempts to join others, each by a stream when it has its turn, and to leave.
 struct Joins: Sendable {
   private(set) var pending: [PendingJoin] = []
+  var leaving: Leaving?
 
   func index(of ticket: JoinTicket?) -> Int? {
     pending.firstIndex { $0.ticket == ticket }

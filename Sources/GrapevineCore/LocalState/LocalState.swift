@@ -121,7 +121,7 @@ extension VersionedState {
 }
 
 extension LocalNode {
-  fileprivate func checkMayChange() throws(StateError) {
+  func checkMayChange() throws(StateError) {
     switch phase {
     case .active: break
     case .left: throw .hasLeft

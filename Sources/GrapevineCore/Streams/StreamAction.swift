@@ -157,4 +157,5 @@ package enum EngineEvent: Sendable, Hashable {
   case lockLost(LockID)
   /// A claim waits only for the member that holds the lock.
   case lockQueued(LockID)
+  indirect case message(MessageEvent)
 }

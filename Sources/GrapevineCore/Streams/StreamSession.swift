@@ -11,7 +11,7 @@ struct StreamSession: Sendable {
     /// Waiting for the other side's first message.
     case greeting
     case exchanging
-    /// Questions go from who opened the stream, and answers come back.
+    /// Questions and answers pass, or the records of channels.
     case asking
   }
 

@@ -8,6 +8,8 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
   case leaveAcknowledged = 6
   /// A question of who opened the stream, or the answer to one.
   case inquiry = 7
+  /// A ``ChannelRecord``.
+  case channel = 8
 
   /// Set in the kind of a frame that the next one goes on from.
   package static let continuedFlag: UInt8 = 0x80
@@ -40,6 +42,8 @@ package enum StreamPurpose: UInt8, Sendable, CaseIterable {
   case ping = 3
   /// To ask what packets bring no answer to.
   case inquiry = 4
+  /// To carry large messages, and those that packets don't bring.
+  case messages = 5
 }
 
 /// The first message in each direction.

@@ -44,6 +44,8 @@ package struct Section: Sendable {
     package static let status: UInt8 = 2
     package static let state: UInt8 = 3
     package static let retained: UInt8 = 4
+    /// See ``ChannelSection``.
+    package static let channel: UInt8 = 5
   }
 
   package static let completeFlag: UInt8 = 1

@@ -26,7 +26,8 @@ package final class DeadlineCheck: Check {
     let roundSpan: UInt64
     /// Wake-ups in a second that neither work nor members bring.
     let idleWakeLimit: Int
-    /// Inputs but wake-ups: in this second, and in the one before it.
+    /// Inputs but wake-ups, and packets sent for messages: in this second, and in the one before
+    /// it.
     var workCount = 0
     var formerWorkCount = 0
     var callCount = 0
@@ -81,6 +82,11 @@ package final class DeadlineCheck: Check {
   override func started(_ node: Int) {
     let interval = simulation.nodes[node].configuration.interval.wholeNanoseconds
     states.begin(node, State(interval: interval))
+  }
+
+  /// Each channel polls at times of its own.
+  override func sent(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+    if packet.isOfChannel { states[node].workCount += 1 }
   }
 
   override func took(_ input: Input, _ engine: Engine, at node: Int) {

@@ -65,6 +65,8 @@ package final class ExchangeCheck: Check {
   }
 
   override func sent(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+    // Messages are paced by their window and rate, not by inputs.
+    guard !packet.isOfChannel else { return }
     counts[Int(packet.kind?.rawValue ?? 0)] += 1
     packets.append((target, packet.count))
   }

@@ -162,7 +162,8 @@ extension Ledger {
     case .member(let event): take(event, by: node)
     case .generationRaised(let id): history.rename(lives[node], to: id)
     case .joinFinished, .leaveFinished, .spreadFinished, .reachFinished, .superseded, .stateRefused,
-      .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued, .moved,
+      .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued,
+      .message, .moved,
       .addressShared, .heardButNotReached, .damped:
       break
     }

@@ -41,4 +41,10 @@ package final class LimitCheck: Check {
 extension [UInt8] {
   /// What a packet says that it is; nil for a number that no kind has.
   var kind: PacketKind? { count >= PacketHeader.size ? PacketKind(rawValue: self[3]) : nil }
+
+  /// Says whether a packet belongs to messages.
+  var isOfChannel: Bool {
+    let start = PacketHeader.size + PushHead.size
+    return kind == .push && count > start && ChannelSection.isNext(span, WireReader(start..<count))
+  }
 }

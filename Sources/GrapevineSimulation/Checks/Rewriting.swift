@@ -21,6 +21,10 @@ func rewritten(_ packet: [UInt8], label: UInt32) throws(MalformedDatagram) -> [U
     while !reader.isAtEnd { try rewriteSection(packet, &reader, to: &output) }
   case .push:
     try PushHead.read(bytes, &reader).write(to: &output)
+    if ChannelSection.isNext(bytes, reader) {
+      try ChannelSection.read(bytes, reader).write(to: &output)
+      break
+    }
     try PushHead.validate(bytes, reader)
     while !reader.isAtEnd { try rewriteSection(packet, &reader, to: &output) }
   case .ping, .ack:

@@ -7,6 +7,8 @@ extension RunFingerprint {
       // Most events are of this kind, and values can be long.
       absorb(MemberKey(id).rawValue)
       absorb(entry.version)
+    } else if case .message(.broadcast(let message)) = event {
+      absorb(message.payload)
     } else {
       absorb(Array(String(describing: event).utf8))
     }

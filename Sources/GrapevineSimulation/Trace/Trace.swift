@@ -110,6 +110,7 @@ extension Trace {
     case .wasPaused(let duration): ("process", "notices that it did not run for \(duration)")
     case .superseded(let id, let endpoint): ("name", "gives its name up to \(id) at \(endpoint)")
     case .generationRaised(let id): ("name", "is now \(id)")
+    case .message(let event): ("message", "\(event)")
     case .lockQueued(let id): ("lock", "waits for the holder of \(id.rawValue)")
     case .lockGranted(let id, let epoch): ("lock", "holds \(id.rawValue) with epoch \(epoch)")
     case .lockLost(let id): ("lock", "lost \(id.rawValue)")

@@ -17,6 +17,7 @@ extension Cluster {
   private mutating func step(_ forger: inout Forger) {
     let choice = forger.choices.byte()
     let index = Int(choice & 3) % subjects.count
+    (forger.channel, forger.clock) = (subjects[index].channel, now)
     switch choice >> 3 {
     case 0, 1: update(index, &forger)
     case 2, 3: carry(&forger)
@@ -45,7 +46,10 @@ extension Cluster {
     case 19 where choice & 4 == 0:
       touch(index) { subject, _ in subject.input { $0.reportsEntries.toggle() } }
     case 19: lock(index, &forger)
-    case 20..<27: forgeDatagram(index, &forger)
+    case 20:
+      let message = forger.choices.byte()
+      touch(index) { $0.sendMessage(message, now: $1) }
+    case 21..<27: forgeDatagram(index, &forger)
     default: forgeFrames(index, &forger)
     }
   }

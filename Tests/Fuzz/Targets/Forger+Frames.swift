@@ -55,6 +55,7 @@ extension Forger {
       for entry in entries { entry.write(to: &payload) }
     case .delta: appendSections(to: &payload)
     case .inquiry: choices.flag() ? appendRequest(to: &payload) : appendReply(to: &payload)
+    case .channel: channelRecord().write(to: &payload)
     case .done, .leaveAcknowledged:
       if choices.byte() == 255 { payload.append(0) }
     }
@@ -62,7 +63,7 @@ extension Forger {
 
   private mutating func appendHello(to payload: inout [UInt8]) {
     let choice = choices.byte()
-    let purpose = StreamPurpose.allCases[Int(choice & 3) % StreamPurpose.allCases.count]
+    let purpose = choice & 11 == 11 ? .messages : StreamPurpose.allCases[Int(choice & 3)]
     var hello = Hello(
       label: choice & 0xC0 == 0xC0 ? 1 : Cast.label,
       purpose: purpose,

@@ -8,6 +8,9 @@ struct Forger {
   var sequences: [SequenceNumber] = []
   /// The number by which the engine tells itself from a twin, if it was heard.
   var instance: UInt64 = 0
+  /// The channel that the engine spoke of last, and its clock.
+  var channel: ChannelID = 0
+  var clock = Instant.zero
 
   // MARK: Who
 
@@ -98,7 +101,9 @@ struct Forger {
       let hops = choices.byte()
       let arc = Arc(lower: key(), upper: key())
       PushHead(hops: hops & 0x3F &+ 1, arc: arc).write(to: &bytes)
-      appendSections(to: &bytes)
+      guard hops & 0x80 != 0 else { return appendSections(to: &bytes) }
+      let speaker = hops & 0x40 == 0 ? sender : key()
+      ChannelSection(speaker: speaker, record: channelRecord()).write(to: &bytes)
     case .ping, .ack:
       let target = key()
       Ping(sequence: sequence(), target: target).writeHead(to: &bytes)

@@ -23,6 +23,7 @@ enum RoundTrip {
       let head = try PushHead.read(span, &reader)
       head.write(to: &again)
       try PushHead.validate(span, reader)
+      if ChannelSection.isNext(span, reader) { _ = try ChannelSection.read(span, reader) }
       _ = PushHead.isRationed(span, reader)
       try checkSections(span, &reader)
     case .ping, .ack:
@@ -62,6 +63,7 @@ enum RoundTrip {
         let (sequence, reply) = try Inquiry.readReply(span, &reader)
         Inquiry.write(reply, sequence, to: &again)
       }
+    case .channel: try ChannelRecord.read(span, reader).write(to: &again)
     case .refusal, .done, .leaveAcknowledged: break
     }
     demand(hasPrefix(bytes, again), "\(kind) is read and written as another")

@@ -69,6 +69,9 @@ enum Setting: Int, CaseIterable {
     configuration.graveLifetime = .seconds(60)
     configuration.graveLimit = 2
     configuration.lockMemoryLimit = 1
+    configuration.messages.queueLimit = 2
+    configuration.messages.channelLimit = 2
+    configuration.messages.retention = .seconds(1)
     configuration.streamMemoryLimit = 1_048_576
     configuration.memberLimit = 6
     configuration.entryLimit = 8

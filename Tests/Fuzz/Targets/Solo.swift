@@ -24,6 +24,7 @@ struct Solo {
   mutating func play(_ forger: inout Forger, _ emphasis: Emphasis) {
     for step in 0..<Self.stepLimit where !forger.choices.isAtEnd {
       let choice = forger.choices.byte()
+      (forger.channel, forger.clock) = (subject.channel, now)
       switch (emphasis, choice >> 4) {
       case (.datagrams, 0..<8), (.frames, 0), (.frames, 1): hearDatagram(choice, &forger)
       case (.datagrams, 8), (.frames, 2..<8): hearFrames(choice, &forger)
@@ -133,6 +134,7 @@ struct Solo {
   private mutating func act(_ choice: UInt8, _ forger: inout Forger) {
     let time = now
     switch choice & 15 {
+    case 0..<6 where choice >> 4 == 15: subject.sendMessage(forger.choices.byte(), now: now)
     case 0..<6:
       let key = Forger.keys[Int(choice & 15)]
       let value = [UInt8](repeating: choice, count: forger.choices.below(128))

@@ -21,6 +21,7 @@ extension Subject {
       if isAlone { checkFormat(bytes) }
       switch PacketKind(rawValue: bytes[3]) {
       case .ping, .pingRequest, .request: noteSequence(bytes)
+      case .push: noteChannel(bytes)
       default: break
       }
       outbox.append(Outgoing(target: target, bytes: bytes))

@@ -16,6 +16,8 @@ struct Subject {
   private(set) var instance: UInt64 = 0
   /// The identities that it took on since it was asked last.
   var raised: [MemberID] = []
+  /// The channel that it sent a segment of last.
+  var channel: ChannelID = 0
   var tickets: [JoinTicket] = []
   var spreads: [SpreadTicket] = []
 

@@ -54,6 +54,16 @@ private let numbers: [Limit<Int>] = [
   Limit("keySizeLimit", \.keySizeLimit, 1...65_535),
   Limit("valueSizeLimit", \.valueSizeLimit, 0...8_388_608),
   Limit("remoteStateLimit", \.remoteStateLimit, 0...70_368_744_177_664),
+  Limit("messages.queueLimit", \.messages.queueLimit, 1...16_777_216),
+  Limit("messages.queueByteLimit", \.messages.queueByteLimit, 1_024...1_099_511_627_776),
+  Limit("messages.sendByteLimit", \.messages.sendByteLimit, 2_097_152...1_099_511_627_776),
+  Limit("messages.receiveByteLimit", \.messages.receiveByteLimit, 2_097_152...1_099_511_627_776),
+  Limit("messages.channelLimit", \.messages.channelLimit, 1...16_777_216),
+  Limit("messages.topicLimit", \.messages.topicLimit, 1...65_536),
+  Limit("messages.callLimit", \.messages.callLimit, 1...65_536),
+  Limit("messages.answerLimit", \.messages.answerLimit, 1...65_536),
+  Limit("messages.window", \.messages.window, 32_768...1_048_576),
+  Limit("messages.rateLimit", \.messages.rateLimit, 16_384...1_099_511_627_776),
 ]
 
 private let year = Duration.seconds(31_536_000)
@@ -64,6 +74,7 @@ private let durations: [Limit<Duration>] = [
   Limit("streamTimeout", \.streamTimeout, .milliseconds(100) ... .seconds(600)),
   Limit("nameCheckTimeout", \.nameCheckTimeout, .milliseconds(10) ... .seconds(600)),
   Limit("lockGrace", \.lockGrace, .milliseconds(1) ... .seconds(600)),
+  Limit("messages.retention", \.messages.retention, .seconds(1) ... .seconds(300)),
   Limit("tombstoneAge", \.tombstoneAge, .zero...year),
   Limit("memberExpiry", \.memberExpiry, .milliseconds(1)...year),
   Limit("graveLifetime", \.graveLifetime, .milliseconds(1)...year),

@@ -72,7 +72,7 @@ struct FrameTests {
 
   @Test func `what is no frame is refused by its header alone`() {
     let headers: [(bytes: [UInt8], reason: MalformedDatagram)] = [
-      ([0, 1, 0, 0], .unknownKind), ([8, 1, 0, 0], .unknownKind), ([0x7F, 1, 0, 0], .unknownKind),
+      ([0, 1, 0, 0], .unknownKind), ([9, 1, 0, 0], .unknownKind), ([0x7F, 1, 0, 0], .unknownKind),
       ([1, 0xFD, 0xFF, 0], .malformed), ([1, 0xFF, 0xFF, 0xFF], .malformed),
       ([0x81, 0, 0, 0], .malformed),
       (Message(kind: .delta, payload: [1, 2]).frames(of: 1).prefix(5) + [5, 0, 0, 0], .malformed),

@@ -17,7 +17,18 @@ enum Vectors {
       ("request", request), ("request-relayed", relayedRequest), ("reply", reply),
       ("frame-hello", hello), ("frame-refusal", refusal), ("frame-done", done),
       ("frame-continued", continued), ("frame-inquiry", inquiry), ("snapshot", snapshot),
+      ("push-segment", segment),
     ]
+  }
+
+  private static var segment: [UInt8] {
+    packet(.push) { bytes in
+      PushHead(hops: 1, arc: Arc(lower: MemberKey(bob), upper: MemberKey(bob))).write(to: &bytes)
+      let id: ChannelID = 0x1122_3344_5566_7788
+      let header = ChannelHeader(id: id, isBroadcast: true, sender: alice, topic: "t")
+      let record = ChannelRecord.segment(header, offset: 0, [2, 0, 0] + "hi".utf8)
+      ChannelSection(speaker: MemberKey(alice), record: record).write(to: &bytes)
+    }
   }
 
   private static func packet(_ kind: PacketKind, _ body: (inout [UInt8]) -> Void) -> [UInt8] {

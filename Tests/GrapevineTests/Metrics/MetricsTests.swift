@@ -181,7 +181,7 @@ import Testing
   }
 
   /// The figures of `docs/metrics.md` and of ``NodeMetrics/withoutPeers``.
-  @Test func `of 1,000 members there are 8,100 samples, or 104 without peers`() async throws {
+  @Test func `of 1,000 members there are 8,100 samples, or 118 without peers`() async throws {
     let node = try await makeCluster("web-1", "web-2", "web-3", "web-4", "web-5", "web-6")[0]
     // As in a cluster of any size it observes three others, and hears of the rest now and then.
     func observed() -> PeerReport? { node.metrics.peers.first { $0.phi != nil } }
@@ -197,10 +197,10 @@ import Testing
     let few = metrics.withoutPeers.prometheusText()
     let counts = try [all, few].map { try samples($0).count }
     // It has a sample more of each member that has answered a ping.
-    #expect((8_100...9_110).contains(counts[0]) && counts[1] == 104, "\(counts)")
+    #expect((8_100...9_124).contains(counts[0]) && counts[1] == 118, "\(counts)")
     let sizes = [all, few].map(\.utf8.count)
     #expect((370_000...460_000).contains(sizes[0]), "\(sizes)")
-    #expect((9_500...10_500).contains(sizes[1]), "\(sizes)")
+    #expect((11_500...12_500).contains(sizes[1]), "\(sizes)")
   }
 
   @Test func `several nodes make one page`() async throws {

@@ -16,14 +16,18 @@ extension Engine {
       try takeRefusal(bytes, reader, session)
     case (.leaveAcknowledged, .greeting)
     where session.direction == .outbound && session.purpose == .leave:
-      leaving?.noteAcknowledged(by: session.peer)
+      joins.leaving?.noteAcknowledged(by: session.peer)
       node.streams.drop(session.id, aborting: false)
       finishPurpose(of: session.id, isAlive: true)
     case (.digest, .exchanging):
       try takeDigest(bytes, reader, index)
     case (.delta, .exchanging):
       try takeSections(bytes, reader, index)
-    case (.inquiry, .asking):
+    case (.channel, .asking) where session.purpose == .messages:
+      guard let peer = session.peer else { throw .malformed }
+      let record = try ChannelRecord.read(bytes, reader)
+      messaging.take(record, from: Courier.Peer(key: peer, route: .stream), &node)
+    case (.inquiry, .asking) where session.purpose == .inquiry:
       try takeInquiry(bytes, reader, index)
     case (.done, .exchanging) where payload.isEmpty:
       node.streams[index].sync.hasReceivedDone = true

@@ -1,0 +1,87 @@
+import GrapevineTransport
+
+/// What one reader has yet to get, bounded in number and size, and where it missed how many.
+final class Inbox<Element: Sendable>: Sendable {
+  enum Item {
+    case element(Element)
+    case missed(Int)
+  }
+
+  private struct State {
+    /// With at most one count before each element.
+    var items = BoundedQueue<(item: Item, size: Int)>(limit: .max)
+    var count = 0
+    var size = 0
+    /// Missed after the last item.
+    var missed = 0
+    var isFinished = false
+
+    var isReady: Bool { items.count > 0 || missed > 0 || isFinished }
+
+    mutating func pop() -> Item? {
+      guard let (item, size) = items.popFirst() else {
+        defer { missed = 0 }
+        return missed > 0 ? .missed(missed) : nil
+      }
+      if case .element = item { count -= 1 }
+      self.size -= size
+      return item
+    }
+  }
+
+  let readers = Waiters()
+  private let state = Locked(State())
+  private let limit: Int
+  private let byteLimit: Int
+
+  init(limit: Int, byteLimit: Int) {
+    self.limit = limit
+    self.byteLimit = byteLimit
+  }
+
+  /// Takes an element if there is room, which an empty inbox always has; wakes nobody.
+  func append(_ element: Element, size: Int) -> Bool {
+    state.withLock { state in
+      guard state.count < limit, state.count == 0 || state.size + size <= byteLimit else {
+        return false
+      }
+      if state.missed > 0 { state.items.append((.missed(state.missed), 0)) }
+      state.items.append((.element(element), size))
+      state.missed = 0
+      state.count += 1
+      state.size += size
+      return true
+    }
+  }
+
+  func miss(_ count: Int) {
+    state.withLock { $0.missed = min($0.missed + count, 1 << 62) }
+  }
+
+  /// Lets readers end once they have read everything; wakes nobody.
+  func finish() {
+    state.withLock { $0.isFinished = true }
+  }
+
+  /// Finishes at once, and returns what was not read.
+  func discard() -> [Element] {
+    state.withLock { state in
+      state.isFinished = true
+      var rest: [Element] = []
+      while let item = state.pop() {
+        if case .element(let element) = item { rest.append(element) }
+      }
+      return rest
+    }
+  }
+
+  /// Waits for the next item; nil at the end, or once the task is cancelled.
+  func next() async -> Item? {
+    while !Task.isCancelled {
+      let (item, isFinished) = state.withLock { ($0.pop(), $0.isFinished) }
+      if item != nil || isFinished { return item }
+      await readers.wait { state.withLock { $0.isReady } }
+    }
+    return nil
+  }
+}

@@ -1,0 +1,94 @@
+public import GrapevineCore
+import GrapevineTransport
+
+extension Node {
+  /// The messages that members broadcast or send to this node on `topic` from now on.
+  ///
+  /// Call it before you join, so that you get the first ones too.
+  ///
+  /// ```swift
+  /// for await case .message(let message) in try node.messages("cache") { print(message.text) }
+  /// ```
+  ///
+  /// - Throws: ``NodeError`` with the code `invalidMessage` for an empty or too long topic.
+  public func messages(_ topic: String) throws(NodeError) -> Messages {
+    Messages(try makeInbox(for: topic), topic: topic, router: hub.messages)
+  }
+
+  /// Calls `handler` with each message on `topic` from now on, one after the other.
+  ///
+  /// It runs in a task of its own, so it can await, and delays nothing else. `onMissed` gets the
+  /// number of messages that are missing at this place; without it, the node logs a warning.
+  ///
+  /// - Throws: ``NodeError`` with the code `invalidMessage` for an empty or too long topic.
+  @discardableResult
+  public func receive(
+    _ topic: String,
+    _ handler: @escaping @Sendable (ClusterMessage) async -> Void,
+    onMissed: (@Sendable (_ count: Int) async -> Void)? = nil
+  ) throws(NodeError) -> WatchToken {
+    let messages = try messages(topic)
+    let task = Task { [log] in
+      for await notice in messages {
+        switch notice {
+        case .message(let message): await handler(message)
+        case .missed(let count):
+          guard await onMissed?(count) == nil else { continue }
+          log.write(.warning, "a receiver missed messages", ["topic": topic, "missed": "\(count)"])
+        }
+      }
+    }
+    return WatchToken { [cancel = messages.cancel] in
+      task.cancel()
+      cancel()
+    }
+  }
+
+  /// Answers the questions on `topic` from now on, in place of an earlier handler.
+  ///
+  /// Each call of `handler` runs in a task of its own, which is cancelled after the asker's
+  /// timeout or when the node is closed; `gossip.messages.answerLimit` of them run at a time. If it
+  /// throws, the asker gets the error's description.
+  ///
+  /// - Throws: ``NodeError`` with the code `invalidMessage` for an empty or too long topic.
+  @discardableResult
+  public func answer(
+    _ topic: String,
+    _ handler: @escaping @Sendable (ClusterMessage) async throws -> some ClusterMessage.Payload
+  ) throws(NodeError) -> WatchToken {
+    let responder: MessageRouter.Responder = try makeInbox(for: topic)
+    hub.messages.add(responder, on: topic)
+    let limit = runtime.inspectEngine { engine, _ in engine.configuration.messages.answerLimit }
+    let task = Task { [sender] in
+      await withTaskGroup(of: Void.self) { group in
+        var count = 0
+        while case .element(let call)? = await responder.next() {
+          group.addTask { await sender.answer(call) { try await handler($0).payloadBytes } }
+          count += 1
+          if count >= limit { await group.next() }
+        }
+      }
+    }
+    hub.messages.cancelAtEnd(task)
+    return WatchToken { [router = hub.messages] in
+      task.cancel()
+      router.remove(responder, on: topic)
+    }
+  }
+
+  /// The counters of the node's messages, and the size of their buffers; O(1).
+  public var messageMetrics: ClusterMessage.Metrics {
+    var metrics = runtime.inspectEngine { engine, _ in engine.messageMetrics }
+    hub.messages.count(into: &metrics)
+    return metrics
+  }
+
+  private func makeInbox<Element>(for topic: String) throws(NodeError) -> Inbox<Element> {
+    do {
+      try MessageRefusal.check(topic: topic)
+    } catch {
+      throw NodeError(error, topic: topic, name: name)
+    }
+    return Inbox(limit: watcherQueueLimit, byteLimit: watcherQueueByteLimit)
+  }
+}

@@ -1,0 +1,109 @@
+public import GrapevineCore
+import GrapevineTransport
+
+extension Node {
+  /// What a call does if the node has no room for its message.
+  public enum WhenFull: Sendable, Hashable {
+    /// It waits for room, within its timeout.
+    case wait
+    /// It throws `queueFull` at once.
+    case fail
+  }
+
+  /// Sends a message to all live members, this node included; it doesn't wait for the network.
+  ///
+  /// Each member gets it once, and gets this node's broadcasts on one topic in order. A member that
+  /// is cut off for longer than `gossip.messages.retention` learns how many it missed.
+  ///
+  /// - Throws: ``NodeError`` with the code `queueFull` if this node is faster than the cluster,
+  ///   `invalidMessage`, `left`, `nameTaken` or `closed`. Then nothing was sent.
+  public func broadcast(_ topic: String, _ payload: some ClusterMessage.Payload) throws(NodeError) {
+    let bytes = payload.payloadBytes
+    try sender.attempt(on: topic) { (engine, now) throws(MessageRefusal) in
+      try engine.broadcast(bytes, on: topic, now: now)
+    }
+  }
+
+  /// Broadcasts a message, and waits for room if this node is faster than the cluster.
+  ///
+  /// - Throws: ``NodeError`` as ``broadcast(_:_:)`` does, with `queueFull` only after `timeout`; or
+  ///   with the code `cancelled`. Then nothing was sent.
+  public func broadcast(
+    _ topic: String,
+    _ payload: some ClusterMessage.Payload,
+    timeout: Duration
+  ) async throws(NodeError) {
+    let bytes = payload.payloadBytes
+    try await sender.attempt(on: topic, until: MonotonicClock.now() + timeout) {
+      (engine, now) throws(MessageRefusal) in try engine.broadcast(bytes, on: topic, now: now)
+    }
+  }
+
+  /// Sends a message to one member, and returns when a receiver in its program has taken it.
+  ///
+  /// The member gets it at most once, also if the call throws.
+  ///
+  /// - Throws: ``NodeError`` with the code `sendFailed`, whose cause is a
+  ///   ``/GrapevineCore/ClusterMessage/Failure``; `unknownMember`, `queueFull`, `invalidMessage`,
+  ///   `left`, `nameTaken`, `closed` or `cancelled`.
+  public func send(
+    _ topic: String,
+    _ payload: some ClusterMessage.Payload,
+    to member: String,
+    timeout: Duration = .seconds(10),
+    whenFull: WhenFull = .wait
+  ) async throws(NodeError) {
+    let responses = try await call(.send, topic, payload, .named([member]), timeout, whenFull)
+    for await _ in responses {}
+    guard let failure = responses.unanswered.first else { return }
+    if failure.reason == .cancelled { throw hub.endReason(name) ?? .cancelled(name) }
+    throw NodeError(
+      .sendFailed,
+      value: topic,
+      reason: "\(failure)",
+      members: [failure.member],
+      cause: failure
+    )
+  }
+
+  /// Asks members a question, which they answer with ``answer(_:_:)``.
+  ///
+  /// ```swift
+  /// let answers = try await node.ask("load", "", to: .having("role", "web"))
+  /// for await answer in answers { print(answer.sender.name, answer.text) }
+  /// for failure in answers.unanswered { print(failure) }
+  /// ```
+  ///
+  /// - Throws: ``NodeError`` with the code `unknownMember`, `queueFull`, `invalidMessage`, `left`,
+  ///   `nameTaken`, `closed` or `cancelled`. Then nobody was asked.
+  public func ask(
+    _ topic: String,
+    _ payload: some ClusterMessage.Payload,
+    to recipients: ClusterMessage.Recipients = .all,
+    timeout: Duration = .seconds(10),
+    whenFull: WhenFull = .wait
+  ) async throws(NodeError) -> Answers {
+    try await call(.ask, topic, payload, recipients, timeout, whenFull)
+  }
+
+  private func call(
+    _ kind: CallMessage.Kind,
+    _ topic: String,
+    _ payload: some ClusterMessage.Payload,
+    _ recipients: ClusterMessage.Recipients,
+    _ timeout: Duration,
+    _ whenFull: WhenFull
+  ) async throws(NodeError) -> Answers {
+    let bytes = payload.payloadBytes
+    let names = recipients.choose(from: runtime.members())
+    let end = MonotonicClock.now() + timeout
+    let call = try await sender.attempt(on: topic, until: whenFull == .wait ? end : .zero) {
+      (engine, now) throws(MessageRefusal) in
+      let begun = try engine.call(kind, bytes, on: topic, to: names, deadline: end, now: now)
+      let call = PendingCall(id: begun.id, members: begun.members, byteLimit: watcherQueueByteLimit)
+      hub.messages.expect(call)
+      return call
+    }
+    return Answers(call, router: hub.messages)
+  }
+}

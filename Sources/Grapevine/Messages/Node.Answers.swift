@@ -1,0 +1,42 @@
+public import GrapevineCore
+
+extension Node {
+  /// The answers to a question, in the order in which they arrive.
+  ///
+  /// The sequence ends when every member that was asked has answered or failed, at the latest with
+  /// the timeout. Then ``unanswered`` says who didn't answer. You can stop reading at any time.
+  public struct Answers: AsyncSequence, Sendable {
+    private let call: PendingCall
+    private let lifetime: Lifetime
+
+    init(_ call: PendingCall, router: MessageRouter) {
+      self.call = call
+      lifetime = Lifetime { router.cancel(call) }
+    }
+
+    /// The members that were asked, sorted by name.
+    public var asked: [MemberID] { call.members }
+
+    /// The members that haven't answered, each with the reason, sorted by name.
+    ///
+    /// Before the sequence has ended, those that may still answer have the reason `cancelled`.
+    public var unanswered: [ClusterMessage.Failure] { call.unanswered }
+
+    /// Creates an iterator; each answer goes to only one of a sequence's iterators.
+    public func makeAsyncIterator() -> Iterator { Iterator(answers: self) }
+
+    /// An iterator over the answers.
+    public struct Iterator: AsyncIteratorProtocol {
+      fileprivate let answers: Answers
+
+      /// The next answer; nil once the sequence has ended or the task is cancelled.
+      public mutating func next(
+        isolation actor: isolated (any Actor)? = #isolation
+      ) async -> ClusterMessage? {
+        defer { withExtendedLifetime(answers.lifetime) {} }
+        guard case .element(let answer)? = await answers.call.answers.next() else { return nil }
+        return answer
+      }
+    }
+  }
+}

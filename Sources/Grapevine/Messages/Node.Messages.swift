@@ -1,0 +1,48 @@
+public import GrapevineCore
+
+extension Node {
+  /// The messages of one topic as an asynchronous sequence, as ``Node/messages(_:)`` returns it.
+  ///
+  /// Its queue is bounded by ``Configuration/watcherQueueLimit`` and
+  /// ``Configuration/watcherQueueByteLimit``. A reader that is too slow gets `.missed` in place of
+  /// broadcasts, and `send` fails for their senders. The sequence ends when the node is closed or
+  /// loses its name; earlier messages still arrive.
+  public struct Messages: AsyncSequence, Sendable {
+    private let listener: MessageRouter.Listener
+    private let router: MessageRouter
+    private let lifetime: Lifetime
+    /// Ends the subscription, and drops what is queued.
+    let cancel: @Sendable () -> Void
+
+    init(_ listener: MessageRouter.Listener, topic: String, router: MessageRouter) {
+      self.listener = listener
+      self.router = router
+      router.add(listener, on: topic)
+      cancel = { router.remove(listener, on: topic) }
+      lifetime = Lifetime(end: cancel)
+    }
+
+    /// Creates an iterator; each notice goes to only one of a sequence's iterators.
+    public func makeAsyncIterator() -> Iterator { Iterator(messages: self) }
+
+    /// An iterator over the notices.
+    public struct Iterator: AsyncIteratorProtocol {
+      fileprivate let messages: Messages
+
+      /// The next notice; nil once the sequence has ended or the task is cancelled.
+      public mutating func next(
+        isolation actor: isolated (any Actor)? = #isolation
+      ) async -> ClusterMessage.Notice? {
+        defer { withExtendedLifetime(messages.lifetime) {} }
+        while let item = await messages.listener.next() {
+          switch item {
+          case .missed(let count): return .missed(count: count)
+          case .element((let message, let send)):
+            if send?.take(telling: messages.router) ?? true { return .message(message) }
+          }
+        }
+        return nil
+      }
+    }
+  }
+}

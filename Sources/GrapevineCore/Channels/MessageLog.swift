@@ -1,0 +1,96 @@
+/// The latest messages of a channel, which read as one run of bytes: each after its length.
+struct MessageLog: Sendable {
+  private struct Item {
+    let offset: UInt64
+    let time: Instant
+    var bytes: [UInt8]
+
+    var end: UInt64 { offset + UInt64(MessageLog.lengthSize + bytes.count) }
+  }
+
+  /// Where the oldest message that is kept begins.
+  private(set) var first = ChannelPosition()
+  private(set) var end = ChannelPosition()
+  /// The bytes of memory that the messages take.
+  private(set) var size = 0
+  private var items: [Item] = []
+  /// The items before it are dropped.
+  private var head = 0
+  /// Of some dropped messages the time, and how many there had been by then; the latest is exact.
+  private var marks: [(time: Instant, count: UInt64)] = []
+
+  static var lengthSize: Int { 3 }
+  /// What a message takes besides its bytes.
+  static var overhead: Int { 80 }
+  private static var markLimit: Int { 32 }
+
+  var count: Int { items.count - head }
+
+  mutating func append(_ bytes: [UInt8], at time: Instant) {
+    let item = Item(offset: end.offset, time: time, bytes: bytes)
+    items.append(item)
+    end = ChannelPosition(offset: item.end, count: end.count + 1)
+    size += bytes.count + Self.overhead
+  }
+
+  /// Drops the oldest message if it ends by `offset` and came by `time`; says whether it did.
+  mutating func dropFirst(upTo offset: UInt64 = .max, until time: Instant = .never) -> Bool {
+    guard count > 0, items[head].end <= offset, items[head].time <= time else { return false }
+    first = ChannelPosition(offset: items[head].end, count: first.count + 1)
+    size -= items[head].bytes.count + Self.overhead
+    mark(items[head].time)
+    items[head].bytes = []
+    head += 1
+    if 2 * head >= items.count { (items, head) = (Array(items[head...]), 0) }
+    return true
+  }
+
+  mutating func drop(upTo offset: UInt64 = .max, until time: Instant = .never) {
+    while dropFirst(upTo: offset, until: time) {}
+  }
+
+  /// Goes on at a later position, without what lies before it.
+  mutating func skip(to position: ChannelPosition, at time: Instant) {
+    drop()
+    (first, end) = (position, position)
+    mark(time)
+  }
+
+  /// The bytes of a range between ``first`` and ``end``.
+  func bytes(in range: Range<UInt64>) -> [UInt8] {
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(range.count)
+    let start = items[head...].partitionPoint { $0.end > range.lowerBound }
+    for item in items[start...] {
+      guard item.offset < range.upperBound else { break }
+      let part = range.clamped(to: item.offset..<item.end)
+      let (lower, upper) = (Int(part.lowerBound - item.offset), Int(part.upperBound - item.offset))
+      for index in (lower..<upper).clamped(to: 0..<Self.lengthSize) {
+        bytes.append(UInt8(truncatingIfNeeded: item.bytes.count >> (8 * index)))
+      }
+      bytes += item.bytes[max(0, lower - Self.lengthSize)..<max(0, upper - Self.lengthSize)]
+    }
+    return bytes
+  }
+
+  /// Where the kept messages since `time` begin, and how many since then were dropped, at most.
+  func start(since time: Instant) -> (position: ChannelPosition, missed: UInt64) {
+    let index = items[head...].partitionPoint { $0.time >= time }
+    let offset = index < items.count ? items[index].offset : end.offset
+    let earlier = marks.last { $0.time < time }?.count ?? 0
+    return (
+      ChannelPosition(offset: offset, count: first.count + UInt64(index - head)),
+      first.count - min(earlier, first.count)
+    )
+  }
+
+  /// Keeps a mark for each second, and ever fewer of the distant past.
+  private mutating func mark(_ time: Instant) {
+    if marks.count > 1, time.since(marks[marks.count - 2].time) < 1_000_000_000 {
+      marks.removeLast()
+    } else if marks.count == Self.markLimit {
+      marks = stride(from: 1, to: marks.count, by: 2).map { marks[$0] }
+    }
+    marks.append((time, first.count))
+  }
+}

@@ -1,0 +1,129 @@
+import GrapevineHashing
+
+/// This node's channels, found by topic and target, and the limits on what they keep.
+struct OutgoingChannels: Sendable {
+  private struct Address: Hashable {
+    let topic: NameKey
+    let target: MemberKey?
+  }
+
+  var table = ChannelTable<OutgoingChannel>()
+  private var ids: [Address: ChannelID] = [:]
+  private var topicCount = 0
+  private var shared = SharedMessages()
+  /// Before then no room is searched for, as none was just found.
+  private var searchAt = Instant.zero
+
+  /// What a channel can keep whatever the others do.
+  private static var reserve: Int { 4_096 }
+  /// What all channels can keep beyond their limits, of responses without a payload.
+  private static var responseReserve: Int { 1 << 20 }
+
+  /// The bytes of memory that the messages take.
+  var size: Int {
+    var shared = shared
+    return table.size - shared.update(table)
+  }
+
+  /// Sends a message to each target, nil being all members; or to none, if one lacks room.
+  mutating func send(
+    _ bytes: [UInt8],
+    on topic: String,
+    to targets: [MemberKey?],
+    isBareResponse: Bool,
+    _ courier: inout Courier,
+    _ node: inout LocalNode
+  ) throws(MessageRefusal) {
+    var channels: [ChannelID] = []
+    for target in targets {
+      channels.append(try channel(at: Address(topic: NameKey(name: topic), target: target), &node))
+    }
+    // Nobody here could send it again, and the caller would wait in vain.
+    let limit = node.configuration.messages.sendByteLimit + Self.responseReserve
+    if !isBareResponse || !holds(atMost: limit) {
+      let size = bytes.count + MessageLog.overhead
+      for id in channels { try makeRoom(for: size, in: id, &node) }
+      if channels.contains(where: { (table[$0]?.size ?? 0) + size > Self.reserve }) {
+        try makeRoom(for: bytes.count + channels.count * MessageLog.overhead, &node)
+      }
+    }
+    shared.add(size: bytes.count, to: channels, of: table)
+    for id in channels { table.update(id) { $0.append(bytes, &courier, &node) } }
+  }
+
+  mutating func expire(_ node: inout LocalNode) {
+    remove { !$0.expire(&node) }
+    shared.update(table)
+  }
+
+  private mutating func channel(
+    at address: Address,
+    _ node: inout LocalNode
+  ) throws(MessageRefusal) -> ChannelID {
+    if let id = ids[address] { return id }
+    let limits = node.configuration.messages
+    if address.target == nil, topicCount >= limits.topicLimit {
+      let idle = table.ids.compactMap { table[$0] }.filter { $0.target == nil && $0.size == 0 }
+      guard let oldest = idle.min(by: { $0.activeAt < $1.activeAt })?.channel.header.id else {
+        throw .full(setting: "topicLimit")
+      }
+      remove { $0.channel.header.id == oldest }
+    }
+    guard table.count < limits.channelLimit else { throw .full(setting: "channelLimit") }
+    let header = ChannelHeader(
+      id: mix64(node.random.next(), node.key.rawValue),
+      isBroadcast: address.target == nil,
+      sender: node.id,
+      topic: address.topic.name
+    )
+    table.insert(OutgoingChannel(header, to: address.target), as: header.id)
+    ids[address] = header.id
+    if header.isBroadcast { topicCount += 1 }
+    return header.id
+  }
+
+  private mutating func makeRoom(
+    for size: Int,
+    in id: ChannelID,
+    _ node: inout LocalNode
+  ) throws(MessageRefusal) {
+    let limits = node.configuration.messages
+    func reachedLimit(_ log: MessageLog) -> String? {
+      if log.count >= limits.queueLimit { return "queueLimit" }
+      return log.count > 0 && log.size + size > limits.queueByteLimit ? "queueByteLimit" : nil
+    }
+    let setting = table.update(id) { channel in
+      channel.makeRoom(&node) { reachedLimit($0) != nil }
+      return reachedLimit(channel.channel.log)
+    }
+    if case let setting?? = setting { throw .full(setting: setting) }
+  }
+
+  /// Has the largest channels give up their delivered messages first.
+  private mutating func makeRoom(for size: Int, _ node: inout LocalNode) throws(MessageRefusal) {
+    let limit = node.configuration.messages.sendByteLimit
+    var share = limit
+    while !holds(atMost: limit - size) {
+      if share == 0 { searchAt = node.clock + .milliseconds(10) }
+      guard node.clock >= searchAt else { throw .full(setting: "sendByteLimit") }
+      share = share > Self.reserve ? share / 4 : 0
+      for id in table.ids { table.update(id) { $0.makeRoom(&node) { $0.size > share } } }
+    }
+  }
+
+  private mutating func holds(atMost limit: Int) -> Bool {
+    table.size <= limit || table.size - shared.update(table) <= limit
+  }
+
+  private mutating func remove(where isRemoved: (inout OutgoingChannel) -> Bool) {
+    var removed: [Address] = []
+    table.sweep { channel in
+      guard isRemoved(&channel) else { return true }
+      let topic = NameKey(name: channel.channel.header.topic)
+      removed.append(Address(topic: topic, target: channel.target))
+      return false
+    }
+    for address in removed { ids[address] = nil }
+    topicCount -= removed.count { $0.target == nil }
+  }
+}

@@ -1,0 +1,81 @@
+/// Puts the segments of a channel together into messages, in whatever order they come.
+struct Reassembly: Sendable {
+  private struct Segment {
+    let offset: UInt64
+    let bytes: [UInt8]
+
+    var end: UInt64 { offset + UInt64(bytes.count) }
+  }
+
+  /// All bytes before it have been taken.
+  private(set) var offset: UInt64 = 0
+  /// The segments that have not been taken, by offset; they may overlap.
+  private var segments: [Segment] = []
+  private var segmentSize = 0
+  /// Of the incomplete message: the bytes of its length so far, that length, and its content.
+  private var lengthCount = 0
+  private var length = 0
+  private var content: [UInt8] = []
+
+  private static var segmentLimit: Int { 1_024 }
+
+  /// The bytes of memory that it takes once the incomplete message is whole.
+  var size: Int { segmentSize + segments.count * MessageLog.overhead + length }
+
+  /// Keeps a segment, and drops those farthest ahead beyond `limit` bytes.
+  mutating func add(_ bytes: [UInt8], at start: UInt64, limit: Int) {
+    let segment = Segment(offset: start, bytes: bytes)
+    let index = segments.partitionPoint { $0.offset > start }
+    guard segment.end > offset, index == 0 || segments[index - 1].end < segment.end else { return }
+    segments.insert(segment, at: index)
+    segmentSize += bytes.count
+    while segmentSize > limit || segments.count > Self.segmentLimit {
+      segmentSize -= segments.removeLast().bytes.count
+    }
+  }
+
+  /// The next whole message; throws for a length above `limit`.
+  mutating func next(limit: Int) throws(MalformedDatagram) -> [UInt8]? {
+    while let segment = segments.first, segment.offset <= offset {
+      guard segment.end > offset else {
+        segmentSize -= segments.removeFirst().bytes.count
+        continue
+      }
+      var rest = segment.bytes[Int(offset - segment.offset)...]
+      while lengthCount < MessageLog.lengthSize, let byte = rest.popFirst() {
+        length |= Int(byte) << (8 * lengthCount)
+        lengthCount += 1
+        offset += 1
+      }
+      guard length <= limit else { throw .malformed }
+      let part = rest.prefix(length - content.count)
+      content += part
+      offset += UInt64(part.count)
+      guard lengthCount == MessageLog.lengthSize, content.count == length else { continue }
+      defer { move(to: offset) }
+      return content
+    }
+    return nil
+  }
+
+  /// Drops the incomplete message; the next one begins at `start`.
+  mutating func move(to start: UInt64) {
+    (offset, lengthCount, length, content) = (start, 0, 0, [])
+  }
+
+  mutating func dropSegments() {
+    (segments, segmentSize) = ([], 0)
+  }
+
+  /// The first ranges before `end` that are missing.
+  func gaps(before end: UInt64) -> [Range<UInt64>] {
+    var gaps: [Range<UInt64>] = []
+    var reached = offset
+    for segment in segments where segment.offset < end {
+      if reached < segment.offset { gaps.append(reached..<segment.offset) }
+      reached = max(reached, segment.end)
+    }
+    if reached < end { gaps.append(reached..<end) }
+    return Array(gaps.prefix(ChannelRecord.gapLimit))
+  }
+}

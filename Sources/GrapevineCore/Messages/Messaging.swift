@@ -1,0 +1,303 @@
+/// Messages: broadcasts, and calls that wait for responses.
+///
+/// Both travel in channels, which deliver once and in order. Channels share nothing with replicated
+/// state or with each other, so that none waits for another.
+struct Messaging: Sendable {
+  private var outgoing = OutgoingChannels()
+  private var incoming = ChannelTable<IncomingChannel>()
+  private var calls = Calls()
+  private var courier = Courier()
+  /// When this node first knew of another member.
+  private var joinedAt = Instant.never
+  /// When incoming channels were last searched for memory to give back.
+  private var reclaimedAt = Instant.zero
+  private(set) var nextDue = Instant.never
+
+  var metrics: ClusterMessage.Metrics {
+    var metrics = courier.metrics
+    metrics.callsFailed = calls.failureCount
+    metrics.sendBufferSize = outgoing.size
+    metrics.receiveBufferSize = incoming.size
+    metrics.channelCount = outgoing.table.count + incoming.count
+    return metrics
+  }
+
+  var hasChannels: Bool { outgoing.table.count + incoming.count > 0 }
+
+  /// Says whether the live members have acknowledged all that this node has sent.
+  func isDelivered(_ node: inout LocalNode) -> Bool {
+    outgoing.table.ids.allSatisfy { outgoing.table[$0]?.isDelivered(&node) ?? true }
+  }
+
+  func verifyLimits(_ limits: GossipConfiguration.Messages) throws(BrokenInvariant) {
+    let count = max(outgoing.table.count, incoming.count)
+    try require(count <= limits.channelLimit, "\(count) channels")
+    try require(calls.count <= limits.callLimit, "\(calls.count) calls")
+    // The last record may have begun a message, and completed empty ones of three bytes each.
+    let slack = ClusterMessage.payloadSizeLimit + limits.window * MessageLog.overhead
+    try require(incoming.size <= limits.receiveByteLimit + slack, "\(incoming.size) bytes received")
+  }
+
+  private mutating func schedule() {
+    nextDue = min(calls.dueAt, outgoing.table.nextDue, incoming.nextDue)
+  }
+}
+
+// MARK: Sending
+
+extension Messaging {
+  mutating func broadcast(
+    _ payload: [UInt8],
+    on topic: String,
+    _ node: inout LocalNode
+  ) throws(MessageRefusal) {
+    try Self.check(payload, on: topic, &node)
+    try send(payload, on: topic, to: [nil], &node)
+    courier.metrics.broadcastsOut += 1
+    deliver(ClusterMessage(sender: node.id, topic: topic, payload: payload), &node)
+  }
+
+  /// Sends to members or asks them; returns the call's number, and those whose outcomes follow.
+  mutating func call(
+    _ kind: CallMessage.Kind,
+    _ payload: [UInt8],
+    on topic: String,
+    to names: [String],
+    deadline: Instant,
+    _ node: inout LocalNode
+  ) throws(MessageRefusal) -> (id: CallID, members: [MemberID]) {
+    defer { schedule() }
+    try Self.check(payload, on: topic, &node)
+    var keys: [MemberKey] = []
+    var seen: Set<MemberKey> = []
+    for name in names {
+      guard let key = node.members.key(named: name) else { throw .unknownMember(name) }
+      if seen.insert(key).inserted { keys.append(key) }
+    }
+    keys.sort()
+    guard calls.hasRoom(on: topic, limit: node.configuration.messages.callLimit) else {
+      courier.metrics.refusals += 1
+      throw .full(setting: "callLimit")
+    }
+    let message = CallMessage(
+      kind: kind,
+      call: node.instance &+ node.outbox.takeTicket(),
+      timeout: UInt32(clamping: deadline.since(node.clock) / 1_000_000 + 1),
+      payload: payload
+    )
+    try send(message, on: topic, to: keys, &node)
+    courier.metrics.callsOut += keys.count
+    calls.begin(message.call, on: topic, to: keys, deadline: deadline, &node)
+    return (message.call, node.members.identities(of: keys))
+  }
+
+  mutating func respond(
+    _ response: CallResponse,
+    to call: IncomingCall,
+    _ node: inout LocalNode
+  ) throws(MessageRefusal) {
+    // By name: the caller may have gone on under a later generation.
+    guard !node.isSilent, let key = node.members.key(named: call.message.sender.name) else {
+      return
+    }
+    let message = CallMessage(kind: response.kind, call: call.id, payload: response.payload)
+    try send(message, on: call.message.topic, to: [key], &node)
+  }
+
+  mutating func cancel(_ id: CallID) { calls.cancel(id) }
+
+  mutating func endCalls(_ node: inout LocalNode) { calls.endAll(&node) }
+
+  private mutating func send(
+    _ message: CallMessage,
+    on topic: String,
+    to keys: [MemberKey],
+    _ node: inout LocalNode
+  ) throws(MessageRefusal) {
+    let isCall = message.kind == .send || message.kind == .ask
+    // A caller that is down here has just shown that it lives.
+    let peers = keys.filter { $0 != node.key && (!isCall || node.members.isLive($0)) }
+    try send(
+      message.bytes,
+      on: topic,
+      to: peers,
+      isBareResponse: !isCall && message.payload.isEmpty,
+      &node
+    )
+    if keys.contains(node.key) { deliver(message, on: topic, from: node.id, &node) }
+  }
+
+  private mutating func send(
+    _ bytes: [UInt8],
+    on topic: String,
+    to targets: [MemberKey?],
+    isBareResponse: Bool = false,
+    _ node: inout LocalNode
+  ) throws(MessageRefusal) {
+    defer { schedule() }
+    do {
+      try outgoing.send(
+        bytes,
+        on: topic,
+        to: targets,
+        isBareResponse: isBareResponse,
+        &courier,
+        &node
+      )
+    } catch {
+      courier.metrics.refusals += 1
+      throw error
+    }
+  }
+
+  private static func check(
+    _ payload: [UInt8],
+    on topic: String,
+    _ node: inout LocalNode
+  ) throws(MessageRefusal) {
+    try MessageRefusal.check(topic: topic, payloadSize: payload.count)
+    do {
+      try node.checkMayChange()
+    } catch {
+      throw .inactive(error)
+    }
+  }
+}
+
+// MARK: Receiving
+
+extension Messaging {
+  /// Passes on a push with a record, and takes the record if this node is on its arc.
+  @inline(never)
+  mutating func takePush(
+    _ head: PushHead,
+    _ bytes: Span<UInt8>,
+    _ start: WireReader,
+    from peer: MemberKey,
+    _ node: inout LocalNode
+  ) throws(MalformedDatagram) {
+    let section = try ChannelSection.read(bytes, start)
+    guard node.members.contains(peer) else { return node.metrics.drops[.misdirected] += 1 }
+    courier.forward(head, bytes, start, &node)
+    guard head.arc.contains(node.key) else { return }
+    let route: Courier.Route = peer == section.speaker ? .direct : .relay(peer)
+    take(section.record, from: Courier.Peer(key: section.speaker, route: route), &node)
+  }
+
+  mutating func take(_ record: ChannelRecord, from peer: Courier.Peer, _ node: inout LocalNode) {
+    guard node.members.contains(peer.key), peer.key != node.key else {
+      return node.metrics.drops[.misdirected] += 1
+    }
+    defer { schedule() }
+    let id = record.channel
+    if outgoing.table.update(id, { $0.take(record, from: peer, &courier, &node) }) != nil { return }
+    if !incoming.contains(id), let header = record.header {
+      guard incoming.count < node.configuration.messages.channelLimit else {
+        return node.metrics.drops[.limit] += 1
+      }
+      incoming.insert(IncomingChannel(header), as: id)
+    }
+    let hasRoom = makeRoom(&node)
+    let result = incoming.update(id) {
+      let yield = $0.take(record, from: peer, joinedAt: joinedAt, hasRoom: hasRoom, &courier, &node)
+      return (yield, $0.channel.header)
+    }
+    if let (yield, header) = result { deliver(yield, of: header, &node) }
+  }
+
+  private mutating func makeRoom(_ node: inout LocalNode) -> Bool {
+    let limit = node.configuration.messages.receiveByteLimit
+    if incoming.size >= limit, node.clock.since(reclaimedAt) >= 10_000_000 {
+      reclaimedAt = node.clock
+      for id in incoming.ids { incoming.update(id) { $0.dropSpares() } }
+    }
+    return incoming.size < limit
+  }
+
+  private mutating func deliver(
+    _ yield: IncomingChannel.Yield,
+    of header: ChannelHeader,
+    _ node: inout LocalNode
+  ) {
+    // A missed call is its caller's to report.
+    if header.isBroadcast, yield.missed > 0 {
+      // No sum of what peers claim may overflow.
+      let count = Int(min(yield.missed, 1 << 30))
+      courier.metrics.broadcastsMissed = min(courier.metrics.broadcastsMissed + count, 1 << 62)
+      node.tell(.message(.missed(count, topic: header.topic, sender: header.sender)))
+    }
+    for bytes in yield.messages {
+      guard !header.isBroadcast else {
+        deliver(ClusterMessage(sender: header.sender, topic: header.topic, payload: bytes), &node)
+        continue
+      }
+      do {
+        deliver(try CallMessage.read(bytes), on: header.topic, from: header.sender, &node)
+      } catch {
+        node.metrics.drops[error.reason] += 1
+      }
+    }
+  }
+
+  private mutating func deliver(_ broadcast: ClusterMessage, _ node: inout LocalNode) {
+    courier.metrics.broadcastsIn += 1
+    node.tell(.message(.broadcast(broadcast)))
+  }
+
+  private mutating func deliver(
+    _ call: CallMessage,
+    on topic: String,
+    from sender: MemberID,
+    _ node: inout LocalNode
+  ) {
+    let message = ClusterMessage(sender: sender, topic: topic, payload: call.payload)
+    switch call.kind {
+    case .send, .ask:
+      courier.metrics.callsIn += 1
+      let incoming = IncomingCall(
+        id: call.call,
+        message: message,
+        isQuestion: call.kind == .ask,
+        deadline: node.clock + .milliseconds(call.timeout)
+      )
+      node.tell(.message(.call(incoming)))
+    case .done: calls.take(message, refusal: nil, to: call.call, &node)
+    case .noListener: calls.take(message, refusal: .noListener, to: call.call, &node)
+    case .busy: calls.take(message, refusal: .busy, to: call.call, &node)
+    case .handlerFailed: calls.take(message, refusal: .handlerFailed, to: call.call, &node)
+    }
+  }
+}
+
+// MARK: Time and members
+
+extension Messaging {
+  mutating func advance(_ node: inout LocalNode) {
+    calls.advance(&node)
+    outgoing.table.advance(to: node.clock) { $0.advance(&courier, &node) }
+    incoming.advance(to: node.clock) { $0.advance(&courier, &node) }
+    schedule()
+  }
+
+  mutating func runRound(isLossy: Bool, _ node: inout LocalNode) {
+    courier.isLossy = isLossy
+    outgoing.expire(&node)
+    courier.closeStreams(idleFor: hasChannels ? node.patience : 0, &node)
+    let isCrowded = incoming.count > node.configuration.messages.channelLimit / 2
+    var budget = IncomingChannel.Budget()
+    incoming.sweep { channel in
+      channel.followMembers(budget: &budget, &node)
+      return channel.expire(isCrowded: isCrowded, &node)
+    }
+    schedule()
+  }
+
+  /// A member has come, or its status has changed.
+  mutating func noteMembersChanged(at now: Instant) {
+    joinedAt = min(joinedAt, now)
+    calls.noteMembersChanged(at: now)
+    nextDue = min(nextDue, calls.dueAt)
+  }
+
+  mutating func forget(_ key: MemberKey) { courier.forget(key) }
+}

@@ -1,0 +1,55 @@
+/// A ``ChannelRecord`` as the only section of a push.
+///
+/// Releases without messages skip the record and forward the push, so they serve in trees and as
+/// relays.
+package struct ChannelSection: Sendable, Hashable {
+  /// The member that speaks; the packet's header names the one that passed it on.
+  package var speaker: MemberKey
+  package var record: ChannelRecord
+
+  /// The bytes of a packet besides its record.
+  static var overhead: Int {
+    PacketHeader.size + PushHead.size + Section.overhead + emptyState.count
+  }
+
+  /// A state field that changes nothing; pushes without one are rationed.
+  private static let emptyState: [UInt8] = [Section.Tag.state, 5, 0, 0, 0, 0, 0, 0, 0]
+
+  package init(speaker: MemberKey, record: ChannelRecord) {
+    self.speaker = speaker
+    self.record = record
+  }
+
+  package func write(to bytes: inout [UInt8]) {
+    let section = Section.begin(speaker, in: &bytes)
+    let field = Section.begin(tag: Section.Tag.channel, in: &bytes)
+    record.write(to: &bytes)
+    Section.end(field, in: &bytes)
+    bytes += Self.emptyState
+    Section.end(section, in: &bytes)
+  }
+
+  /// Says whether a push, whose head the reader has passed, begins with such a section.
+  @inline(__always)
+  package static func isNext(_ bytes: Span<UInt8>, _ reader: WireReader) -> Bool {
+    let start = reader.offset
+    return reader.remaining > 11 && bytes[start + 11] == Section.Tag.channel
+      && bytes[start + 8] | bytes[start + 9] | bytes[start + 10] != 0
+  }
+
+  package static func read(
+    _ bytes: Span<UInt8>,
+    _ start: WireReader
+  ) throws(MalformedDatagram) -> ChannelSection {
+    var reader = start
+    let speaker = MemberKey(rawValue: try reader.fixed(bytes, size: 8))
+    let size = try reader.fixed(bytes, size: 3)
+    guard size == reader.remaining, try reader.byte(bytes) == Section.Tag.channel else {
+      throw .malformed
+    }
+    let field = WireReader(try reader.skip(Int(try reader.fixed(bytes, size: 3))))
+    // Whatever follows the record is checked as in any section, and not used.
+    try PushHead.validate(bytes, start)
+    return ChannelSection(speaker: speaker, record: try ChannelRecord.read(bytes, field))
+  }
+}

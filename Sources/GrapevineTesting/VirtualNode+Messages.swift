@@ -1,0 +1,152 @@
+public import GrapevineCore
+import GrapevineSimulation
+
+/// A send or an ask of a ``VirtualNode``, whose responses come as the cluster runs.
+public final class VirtualCall {
+  /// The answers so far, in the order of arrival; an empty one if a send was taken.
+  public fileprivate(set) var answers: [ClusterMessage] = []
+  /// The members that won't answer, each with the reason.
+  public fileprivate(set) var unanswered: [ClusterMessage.Failure] = []
+  private let count: Int
+
+  fileprivate init(count: Int) {
+    self.count = count
+  }
+
+  /// Whether every recipient has answered or failed.
+  public var isFinished: Bool { answers.count + unanswered.count == count }
+}
+
+/// What the program of a ``VirtualNode`` does with messages; a restart keeps its handlers.
+final class VirtualProgram {
+  fileprivate var listeners: [NameKey: [(ClusterMessage.Notice) -> Void]] = [:]
+  fileprivate var responders: [NameKey: (ClusterMessage) throws -> [UInt8]] = [:]
+  fileprivate var calls: [CallID: VirtualCall] = [:]
+
+  /// Handlers run in a step of their own, so that they can use the cluster.
+  func take(_ event: MessageEvent, at node: Int, in simulation: Simulation) {
+    func tell(_ notice: ClusterMessage.Notice, on topic: String) {
+      for listener in listeners[NameKey(name: topic)] ?? [] {
+        simulation.plan(at: simulation.now, for: node) { _ in listener(notice) }
+      }
+    }
+    switch event {
+    case .broadcast(let message): tell(.message(message), on: message.topic)
+    case .missed(let count, let topic, _): tell(.missed(count: count), on: topic)
+    case .call(let call): simulation.respond(to: call, at: node) { self.response(to: call) }
+    case .outcome(let id, let outcome):
+      switch outcome {
+      case .success(let answer): calls[id]?.answers.append(answer)
+      case .failure(let failure): calls[id]?.unanswered.append(failure)
+      }
+      if calls[id]?.isFinished == true { calls[id] = nil }
+    }
+  }
+
+  private func response(to call: IncomingCall) -> CallResponse {
+    let topic = NameKey(name: call.message.topic)
+    guard call.isQuestion else {
+      guard let listeners = listeners[topic] else { return .noListener }
+      for listener in listeners { listener(.message(call.message)) }
+      return .taken
+    }
+    do {
+      return try responders[topic].map { .answer(try $0(call.message)) } ?? .noListener
+    } catch {
+      return .failure(error)
+    }
+  }
+}
+
+extension VirtualNode {
+  /// Calls `handler` with each message on `topic` from now on, also after a restart.
+  public func receive(
+    _ topic: String,
+    _ handler: @escaping (ClusterMessage) -> Void,
+    onMissed: @escaping (_ count: Int) -> Void = { _ in }
+  ) {
+    program.listeners[NameKey(name: topic), default: []].append { notice in
+      switch notice {
+      case .message(let message): handler(message)
+      case .missed(let count): onMissed(count)
+      }
+    }
+  }
+
+  /// Answers the questions on `topic` from now on, also after a restart.
+  public func answer(
+    _ topic: String,
+    _ handler: @escaping (ClusterMessage) throws -> some ClusterMessage.Payload
+  ) {
+    program.responders[NameKey(name: topic)] = { try handler($0).payloadBytes }
+  }
+
+  /// Sends a message to all live members, this node included.
+  ///
+  /// - Throws: ``VirtualClusterError`` if the node is not running, or with the code `invalidValue`
+  ///   if it refuses the message.
+  public func broadcast(
+    _ topic: String,
+    _ payload: some ClusterMessage.Payload
+  ) throws(VirtualClusterError) {
+    try withEngine { try $0.broadcast(payload.payloadBytes, on: topic, now: $1) }
+  }
+
+  /// Sends a message to one member.
+  ///
+  /// - Throws: ``VirtualClusterError`` as ``broadcast(_:_:)`` does.
+  @discardableResult
+  public func send(
+    _ topic: String,
+    _ payload: some ClusterMessage.Payload,
+    to member: String,
+    timeout: Duration = .seconds(10)
+  ) throws(VirtualClusterError) -> VirtualCall {
+    try call(.send, topic, payload.payloadBytes, [member], timeout)
+  }
+
+  /// Asks members a question.
+  ///
+  /// - Throws: ``VirtualClusterError`` as ``broadcast(_:_:)`` does.
+  public func ask(
+    _ topic: String,
+    _ payload: some ClusterMessage.Payload,
+    to recipients: ClusterMessage.Recipients = .all,
+    timeout: Duration = .seconds(10)
+  ) throws(VirtualClusterError) -> VirtualCall {
+    try call(.ask, topic, payload.payloadBytes, recipients.choose(from: members), timeout)
+  }
+
+  /// The counters of the current process's messages, without those of receivers' queues.
+  public var messageMetrics: ClusterMessage.Metrics { simulation.engine(at: number).messageMetrics }
+
+  private var program: VirtualProgram { cluster.programs[number] }
+
+  private func call(
+    _ kind: CallMessage.Kind,
+    _ topic: String,
+    _ bytes: [UInt8],
+    _ names: [String],
+    _ timeout: Duration
+  ) throws(VirtualClusterError) -> VirtualCall {
+    try withEngine { engine, now in
+      let end = now + timeout
+      let begun = try engine.call(kind, bytes, on: topic, to: names, deadline: end, now: now)
+      let call = VirtualCall(count: begun.members.count)
+      if !call.isFinished { program.calls[begun.id] = call }
+      return call
+    }
+  }
+
+  private func withEngine<Value>(
+    _ body: (inout Engine, Instant) throws -> Value
+  ) throws(VirtualClusterError) -> Value {
+    try requireRunning()
+    do {
+      return try simulation.mutate(number) { engine, now in Result { try body(&engine, now) } }
+        .get()
+    } catch {
+      throw VirtualClusterError(.invalidValue, "\(name): \(error)")
+    }
+  }
+}

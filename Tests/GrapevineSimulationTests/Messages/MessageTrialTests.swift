@@ -1,0 +1,41 @@
+import GrapevineCore
+import GrapevineSimulation
+import Pacing
+import Testing
+
+@Suite(.inTurn) struct MessageTrialTests {
+  @Test(arguments: 1...6 as ClosedRange<UInt64>)
+  func `Messages keep their promises under faults`(seed: UInt64) throws {
+    let report = try MessageTrial(seed: seed, sizeLimit: 4_000).run()
+    #expect(report.deliveries > report.broadcasts && report.answers > 0)
+  }
+
+  @Test func `A seed gives the same trial again`() throws {
+    let reports = try (0..<2).map { _ in try MessageTrial(seed: 7, sizeLimit: 100).run() }
+    #expect(reports[0] == reports[1])
+  }
+
+  /// What a member reports of three broadcasts; a negative number counts missed ones.
+  @Test(arguments: [
+    ([0, 1, 2], true), ([0, -1, 2], true), ([-3], true), ([0, 1, 1, 2], false), ([0, 2, 1], false),
+    ([1, 2], false), ([0, 1], false), ([0, -2, 2], false), ([], false),
+  ])
+  func `The check finds repeats, disorder and uncounted gaps`(got: [Int], isRight: Bool) {
+    let simulation = Simulation.cluster(2, seed: 1)
+    let check = MessageCheck(simulation)
+    for node in 0..<2 { check.started(node) }
+    let (sender, topic) = (simulation.engine(at: 0).localID, MessageCheck.topics[0])
+    check.told(.member(.joined(sender)), by: 1)
+    let sent = (0..<3).map { _ in
+      let payload = check.payload(of: 0, topic: 0, size: 5)
+      check.noteBroadcast(payload, by: 0, topic: 0)
+      return MessageEvent.broadcast(ClusterMessage(sender: sender, topic: topic, payload: payload))
+    }
+    for event in sent { check.told(.message(event), by: 0) }
+    for number in got {
+      let event = number < 0 ? .missed(-number, topic: topic, sender: sender) : sent[number]
+      check.told(.message(event), by: 1)
+    }
+    #expect((simulation.violation == nil && check.firstShortfall() == nil) == isRight)
+  }
+}
