@@ -11,8 +11,11 @@ let settings: [SwiftSetting] = [
 ]
 
 let programs = [
+  "CacheInvalidation": "cache-invalidation.swift",
   "ConfigRollout": "config-rollout.swift",
+  "FileSearch": "file-search.swift",
   "FirstProgram": "first-program.swift",
+  "RollingCommand": "rolling-command.swift",
   "ServiceRegistry": "service-registry.swift",
   "ShardWorker": "shard-worker.swift",
   "ThreeNodes": "three-nodes.swift",
