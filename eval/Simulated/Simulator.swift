@@ -10,6 +10,7 @@ package enum Simulator {
       guard case .run(let options) = command, options.isSimulated else {
         return try others(command)
       }
+      if options.scenario == .simulateMessages { TrapReport.install() }
       return try options.scenario == .simulate
         ? Simulate.run(options) : Evaluation.run(options, cluster, measure)
     }
@@ -17,8 +18,11 @@ package enum Simulator {
 
   /// Runs the scenario that the options name.
   package static func measure(_ measurement: Measurement) throws -> Outcome {
-    try measurement.options.scenario == .locks
-      ? LockTrials.run(measurement) : Evaluation.measure(measurement)
+    switch measurement.options.scenario {
+    case .locks: try LockTrials.run(measurement)
+    case .simulateMessages: MessageTrials.run(measurement)
+    default: try Evaluation.measure(measurement)
+    }
   }
 
   package static func cluster(_ options: Options, seed: UInt64) -> any Cluster {

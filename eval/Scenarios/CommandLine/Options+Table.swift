@@ -31,7 +31,7 @@ extension Options {
       default: "\($0.nodes)"
       }
     }
-    .of(Scenario.allCases.filter { $0 != .locks && !Scenario.fixed.contains($0) }),
+    .of(Scenario.allCases.filter { !(Scenario.fixed + [.locks, .simulateMessages]).contains($0) }),
     Row("--runs N", "How many times to repeat the measurement.")
       .count(\.givenRuns, 1...100_000).otherwise { "\($0.runs)" }.of(Scenario.withRuns),
     Row("--seed N", "The seed of all random choices, those of the simulated network included.")

@@ -88,6 +88,13 @@ extension Scenario {
     without a partition, if a lock doesn't have exactly one holder within 12 s after the faults \
     end, or if an epoch doesn't grow.
     """,
+    .simulateMessages: """
+    Runs the production engine in a simulator, with one seed per run, starting at --seed. Nodes \
+    broadcast and ask while they pause, crash, restart and are cut off. A run fails if a message \
+    arrives twice or out of order, or is missing without being counted as missed. In half of the \
+    runs all faults end within the retention, and nothing may be missed. The figures are sums over \
+    the runs that passed. Each failure prints the command that repeats it.
+    """,
     .handover: """
     Runs real nodes for about 25 s. One takes new locks while others join, leave, crash or \
     restart. Workers share keys evenly while they are added, replaced or crash. A gap is the time \

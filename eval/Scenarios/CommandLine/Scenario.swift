@@ -3,6 +3,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput
   case compareDetection = "compare-detection"
   case simulate, shard, locks, handover, bench, processes, compare, report, scale
+  case simulateMessages = "simulate-messages"
 
   /// The scenario that `name` stands for, by its own name or an alias.
   package init?(name: String) {
@@ -41,6 +42,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .compare: ("configurations side by side: updates, idle traffic, crashes", 64, 30)
     case .report: ("an HTML page with plots, beside figures of other systems", 1_024, 100)
     case .scale: ("clusters from 64 to many nodes, beside a model's predictions", 1_000, 10)
+    case .simulateMessages: ("messages under crashes, restarts, partitions and loss", 24, 100)
     }
   }
 
@@ -55,7 +57,8 @@ package enum Scenario: String, Sendable, CaseIterable {
 
   /// The scenarios of clusters that do what the options say; another one draws it.
   static let ofOptions = allCases.filter {
-    ![.simulate, .shard, .locks, .handover, .bench, .processes, .report].contains($0)
+    ![.simulate, .shard, .locks, .handover, .bench, .processes, .report, .simulateMessages]
+      .contains($0)
   }
 }
 

@@ -18,6 +18,7 @@ extension Evaluation {
     case .report: return ["up to \(nodes)", "simulated", "and real sockets", extent, seed]
     case .locks:
       return ["2 to \(nodes)", "simulated", "\(duration) each", "loss up to 20 %", extent, seed]
+    case .simulateMessages: return ["2 to \(nodes)", "simulated", "loss up to 25 %", extent, seed]
     case .compareDetection:
       let sizes = options.givenNodes == nil ? "up to \(nodes)" : nodes
       return [sizes, "a model with rounds", interval, extent, seed]

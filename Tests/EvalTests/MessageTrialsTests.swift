@@ -1,0 +1,24 @@
+import GrapevineSimulation
+import Pacing
+import Testing
+
+@testable import EvalScenarios
+@testable import EvalSimulation
+
+@Suite(.computing) struct MessageTrialsTests {
+  @Test func `the command that repeats a seed runs that seed's trial`() throws {
+    let words = MessageTrials.command(repeating: 3).split(separator: " ").map(String.init)
+    let given = try options("simulate-messages", "--seed=3", "--runs=1")
+    #expect(try Command(arguments: Array(words[5...])) == .run(given))
+    let progress = Progress(isTerminal: false, write: { _ in })
+    let outcome = try Simulator.measure(Measurement(options: given, progress: progress))
+    let report = try MessageTrial(seed: 3).run()
+    #expect(outcome.json["passed"] == 1)
+    #expect(outcome.json["deliveries"] == Double(report.deliveries))
+  }
+
+  @Test(arguments: ["--nodes=5", "--loss=0.1", "--duration=5s"])
+  func `what the seed decides can't be given`(argument: String) {
+    #expect(failure(["simulate-messages", argument])?.contains("doesn't apply") == true)
+  }
+}
