@@ -29,7 +29,7 @@ import Testing
     }
   }
 
-  @Test(arguments: Scenario.ofClusters)
+  @Test(arguments: Scenario.ofClusters.filter { $0 != .messages })
   func `each scenario converges although some packets are lost`(scenario: Scenario) async throws {
     var options = options(scenario, nodes: 4)
     options.loss = 0.1

@@ -30,6 +30,7 @@ enum Program {
     switch measurement.options.scenario {
     case .shard: try Shard.run(measurement)
     case .handover: try HandOver.run(measurement)
+    case .messages: try MessageLoad(measurement).run()
     case .bench: try Bench.run(measurement)
     case .processes: try Processes.run(measurement)
     case .report: try Report.run(measurement)

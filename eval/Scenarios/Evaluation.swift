@@ -68,6 +68,7 @@ package enum Evaluation {
     case .compareDetection: try CompareDetection(measurement).run()
     case .compare: try Compare.run(measurement)
     case .scale: try ScaleSweep(measurement).run()
+    case .messages: throw EvaluationError("messages needs real nodes")
     case .simulate, .locks, .handover, .shard, .bench, .processes, .report, .simulateMessages:
       throw EvaluationError("\(measurement.options.scenario.rawValue) has no cluster")
     }

@@ -48,7 +48,7 @@ final class LoopbackCluster: Cluster {
     for slot in slots { slot.node?.close() }
   }
 
-  private func running(_ node: Int) -> Node {
+  func running(_ node: Int) -> Node {
     guard slots[node].isRunning, let running = slots[node].node else {
       preconditionFailure("node \(node) was stopped")
     }

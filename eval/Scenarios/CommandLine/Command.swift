@@ -105,7 +105,13 @@ extension Options {
 
   /// Checks what one option alone can't know.
   fileprivate func check(_ given: [Option<Options>]) throws {
+    if scenario == .messages, network == .simulated {
+      throw UsageError("messages runs on loopback only: simulate-messages uses the simulator")
+    }
     for option in given {
+      if burstCount != nil, ["--rate", "--duration"].contains(option.name) {
+        throw option.refusal("--count", "which sends as fast as it can: leave out one of them")
+      }
       if let needed = option.network, needed != network {
         throw option.refusal("the \(network) network", "only to --network \(needed)")
       }
@@ -139,6 +145,7 @@ extension Options {
     // A run with 1,024 nodes takes some 20 s and 150 MB.
     case .compareDetection where nodes > 1_024: "at most 1024"
     case .processes where nodes < Options.processCount + 2: "at least \(Options.processCount + 2)"
+    case .messages where hasProbes && nodes < 4: "at least 4 with --probes, which kills nodes"
     // Memory grows with the square of the number.
     case .scale where !(64...10_000 ~= nodes): "at least 64 and at most 10000, which takes 17 GB"
     default: nil

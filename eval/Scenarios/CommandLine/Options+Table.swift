@@ -5,7 +5,7 @@ extension Options {
 
   /// Every option there is, in the order of the help.
   static let table: [Option<Options>] =
-    general + ofScenarios + ofFaults + ofSimulate + ofShard + ofBench + ofReport
+    general + ofScenarios + ofFaults + ofMessages + ofSimulate + ofShard + ofBench + ofReport
 
   private static let general = [
     Row(
@@ -58,7 +58,7 @@ extension Options {
     .takes("a duration up to 10s, such as 1ms, or a range such as 1ms..5ms", or: "1ms") {
       $0.latency = try ValueText.durations($1.text()).taken { $0.upperBound <= .seconds(10) }
     }
-    .of(Scenario.ofClusters + [.scale], on: .simulated),
+    .of(Scenario.ofClusters.filter { $0 != .messages } + [.scale], on: .simulated),
     Row("--loops N", "The number of event loops that the nodes share; each has one thread.")
       .count(\.loops, 1...1_024).of(Scenario.ofClusters, on: .loopback),
     Row(
@@ -86,7 +86,7 @@ extension Options {
       let times = Network.allCases.map { options.standardDuration(on: $0).text }
       return times[0] == times[1] ? times[0] : "\(times[0]) simulated, \(times[1]) loopback"
     }
-    .of([.idle, .churn, .throughput, .simulate, .processes, .compare]),
+    .of([.idle, .churn, .throughput, .simulate, .processes, .compare, .messages]),
     Row("--slow-interval TIME", "The gossip interval of the second measurement.")
       .duration(\.slowInterval, "10ms..60min", "10s").of([.processes]),
     Row("--keys N", "The number of keys.")
@@ -145,12 +145,31 @@ extension Options {
     .count(\.oneWayCuts, 0...10_000).of([.idle], on: .simulated),
     Row("--checks", "Checks all protocol invariants during the run, as simulate does.")
       .sets(\.checks).of([.idle], on: .simulated),
-    Row("--rate N", "The number of updates per second.")
-      .count(\.rate, 1...1_000_000).of([.throughput]),
+    Row("--rate N", "The number of updates or broadcasts per second.")
+      .count(\.rate, 1...1_000_000).of([.throughput, .messages]),
     Row("--expiry TIME", "How long nodes list a member that left or is down.")
       .duration(\.expiry, "100ms..24h", "60s").otherwise { _ in "60s" }
       .of([.detect, .partition, .churn]),
   ]
+
+  private static let ofMessages = [
+    Row("--size BYTES", "The size of each broadcast; 8 of its bytes are its number.")
+      .takes("a number of bytes from 8 to 1MiB, such as 100 or 4KiB", or: "100") {
+        $0.valueSize = try ValueText.size($1.text()).taken((8...1_048_576).contains)
+      },
+    Row(
+      "--count N",
+      "Sends N broadcasts in a row, as fast as the node takes them, in place of --rate and "
+        + "--duration."
+    )
+    .count(\.burstCount, 1...100_000_000),
+    Row(
+      "--probes",
+      "Afterwards times another topic, a state update, send and ask, 30 times each, and up to 3 "
+        + "crashes: first under the same load, then without it. Last come messages of 1 MiB."
+    )
+    .sets(\.hasProbes),
+  ].map { $0.of([.messages]) }
 
   private static let ofSimulate = [
     Row(

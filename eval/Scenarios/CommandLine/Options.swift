@@ -23,7 +23,9 @@ package struct Options: Sendable, Equatable {
   package var victims: Int
   package var shape = PartitionShape.halves
   package var length: Duration = .seconds(30)
-  package var rate = 5_000
+  package var rate: Int
+  package var burstCount: Int?
+  package var hasProbes = false
   package var oneWayCuts = 0
   package var checks = false
   package var expiry: Duration = .seconds(60)
@@ -46,8 +48,9 @@ package struct Options: Sendable, Equatable {
 
   package init(scenario: Scenario) {
     self.scenario = scenario
-    network = [.processes, .handover].contains(scenario) ? .loopback : .simulated
-    keyCount = [Scenario.throughput: 1_000, .shard: 100_000][scenario] ?? 10_000
+    network = [.processes, .handover, .messages].contains(scenario) ? .loopback : .simulated
+    keyCount = [Scenario.throughput: 1_000, .shard: 100_000, .messages: 1][scenario] ?? 10_000
+    rate = scenario == .messages ? 100 : 5_000
     victims = scenario == .partition ? 0 : 1
   }
 
@@ -78,7 +81,7 @@ package struct Options: Sendable, Equatable {
 
   func standardDuration(on network: Network) -> Duration {
     switch (scenario, network) {
-    case (.processes, _): .seconds(10)
+    case (.processes, _), (.messages, _): .seconds(10)
     case (.throughput, _): .seconds(20)
     case (.simulate, _), (.locks, _), (.churn, .loopback): .seconds(60)
     case (.churn, .simulated): .seconds(600)

@@ -88,6 +88,13 @@ extension Scenario {
     without a partition, if a lock doesn't have exactly one holder within 12 s after the faults \
     end, or if an epoch doesn't grow.
     """,
+    .messages: """
+    One node broadcasts, on loopback only; simulate-messages uses the simulator. The result is the \
+    time from the call until the last member's handler has the message. Buffers are sampled \
+    during the whole run; packets and memory are those without the probes. A run fails if a \
+    message is missing or damaged, or arrives twice or out of order, if the node reaches less than \
+    90 % of --rate, or if a live member is reported as down.
+    """,
     .simulateMessages: """
     Runs the production engine in a simulator, with one seed per run, starting at --seed. Nodes \
     broadcast and ask while they pause, crash, restart and are cut off. A run fails if a message \

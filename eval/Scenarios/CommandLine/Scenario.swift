@@ -2,7 +2,7 @@
 package enum Scenario: String, Sendable, CaseIterable {
   case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput
   case compareDetection = "compare-detection"
-  case simulate, shard, locks, handover, bench, processes, compare, report, scale
+  case simulate, shard, locks, handover, bench, processes, compare, report, scale, messages
   case simulateMessages = "simulate-messages"
 
   /// The scenario that `name` stands for, by its own name or an alias.
@@ -42,6 +42,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .compare: ("configurations side by side: updates, idle traffic, crashes", 64, 30)
     case .report: ("an HTML page with plots, beside figures of other systems", 1_024, 100)
     case .scale: ("clusters from 64 to many nodes, beside a model's predictions", 1_000, 10)
+    case .messages: ("time until all real nodes have a broadcast", 64, nil)
     case .simulateMessages: ("messages under crashes, restarts, partitions and loss", 24, 100)
     }
   }

@@ -1,6 +1,6 @@
 /// The resident memory of processes, in bytes.
 package enum ProcessMemory {
-  static var resident: Int { systemSize("VmRSS", in: "/proc/self/status") }
+  package static var resident: Int { systemSize("VmRSS", in: "/proc/self/status") }
 
   /// That of another process; zero if it has ended.
   package static func resident(of number: Int) -> Int {
@@ -8,8 +8,8 @@ package enum ProcessMemory {
   }
 
   /// The most that this process has had since ``resetPeak()``.
-  static var peak: Int { systemSize("VmHWM", in: "/proc/self/status") }
+  package static var peak: Int { systemSize("VmHWM", in: "/proc/self/status") }
 
   /// Resets ``peak``; see proc_pid_clear_refs(5).
-  static func resetPeak() { try? OutputFile(path: "/proc/self/clear_refs").write("5") }
+  package static func resetPeak() { try? OutputFile(path: "/proc/self/clear_refs").write("5") }
 }

@@ -11,7 +11,8 @@ extension Evaluation {
     let (nodes, seed) = ("\(options.nodes) nodes", "seed \(options.seed)")
     let (interval, duration) = ("interval \(options.interval.text)", options.duration.text)
     let runs = options.runs == 1 ? "1 run" : "\(options.runs) runs"
-    let extent = options.scenario.outline.runs == nil ? "for \(duration)" : runs
+    let length = options.burstCount.map { "\($0) in a row" } ?? "for \(duration)"
+    let extent = options.scenario.outline.runs == nil ? length : runs
     switch options.scenario {
     case .bench: return []
     case .handover: return ["loopback", interval]
@@ -62,6 +63,9 @@ extension Evaluation {
       return "split \(sides) for \(options.length.text)\(dead)"
     case .throughput:
       return "\(options.rate) updates/s to \(options.keyCount) keys with values of \(size)"
+    case .messages:
+      let pace = options.burstCount == nil ? "\(options.rate) broadcasts/s" : "broadcasts"
+      return "\(pace) of \(size) from one node"
     default: return nil
     }
   }

@@ -20,7 +20,7 @@ package enum TextTable {
   }
 
   /// A table of times, one row per quantity, in milliseconds.
-  static func times(_ rows: [(String, Percentiles?)]) -> [String] {
+  package static func times(_ rows: [(String, Percentiles?)]) -> [String] {
     let columns = ["p50", "p95", "p99", "max"].map { Column($0, $0, as: NumberText.milliseconds) }
     return lines("ms", columns, rows.map { ($0, $1.json) })
   }

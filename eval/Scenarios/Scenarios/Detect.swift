@@ -18,7 +18,7 @@ final class Detect: Experiment {
       let victims = choose(options.victims, of: nodes)
       try crash(victims, options.kills[(run - 1) % options.kills.count])
       if options.victims == 1, run < options.runs { return try replace(victims[0], run) }
-      falseDown += deaths.wrong(cluster.downReports).count
+      falseDown += falseDownCount
       for node in nodes + victims { cluster.stop(node) }
     }
     report()

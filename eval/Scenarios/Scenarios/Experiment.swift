@@ -47,7 +47,7 @@ package class Experiment {
 
 // Words.
 extension Experiment {
-  func say(_ text: @autoclosure () -> String) { progress.report("\(title): \(text())") }
+  package func say(_ text: @autoclosure () -> String) { progress.report("\(title): \(text())") }
 
   /// Adds a line to the report.
   func show(_ line: String) { outcome.lines.append(line) }
@@ -93,7 +93,7 @@ extension Experiment {
   }
 
   /// Starts a cluster, lets its nodes join through the first one, and waits until it is idle.
-  func startSteady(_ count: Int? = nil, keepingDownReports: Bool = false) throws {
+  package func startSteady(_ count: Int? = nil, keepingDownReports: Bool = false) throws {
     let outerTitle = title
     title = "starting"
     defer { title = outerTitle }
@@ -137,11 +137,14 @@ extension Experiment {
   }
 
   /// Kills a node, which is no longer one of ``nodes``.
-  func kill(_ node: Int, _ kind: Kill = .silence) {
+  package func kill(_ node: Int, _ kind: Kill = .silence) {
     nodes.removeAll { $0 == node }
     deaths.note(node, of: cluster)
     cluster.kill(node, kind)
   }
+
+  /// How often a live member was reported as down.
+  package var falseDownCount: Int { deaths.wrong(cluster.downReports).count }
 
   /// The members that the nodes list though no such process runs.
   var ghosts: Set<MemberID> {
@@ -165,7 +168,8 @@ extension Experiment {
   }
 
   /// The times until each of the nodes has all that `writer` has written.
-  func spread(from writer: Int, to nodes: [Int], since begin: Instant) throws -> [Duration?] {
+  package func spread(from writer: Int, to nodes: [Int], since begin: Instant) throws -> [Duration?]
+  {
     let name = cluster.name(of: writer)
     let version = cluster.version(of: name, at: writer) ?? 0
     return try wait(for: nodes, since: begin, "nodes are up to date") {
@@ -199,7 +203,7 @@ extension Experiment {
   }
 
   /// Lets up to an interval pass: heartbeats come at fixed times, and runs must not fall in step.
-  func pauseRandomly() throws {
+  package func pauseRandomly() throws {
     let pause = measurement.random.below(UInt64(options.interval.nanoseconds))
     try sleep(.nanoseconds(Int64(pause)))
   }
