@@ -57,6 +57,8 @@ import Testing
     ("set k \"a", "the closing quote is missing"), ("set k \"a\"b", "a space must follow the"),
     (#"set k "\q""#, "a backslash must be followed"), (#"set k "\xg0""#, "a backslash must be"),
     (#"set k "\u{d800}""#, "a backslash must be followed"), (#"set k "\"#, "a backslash must be"),
+    ("listen", "listen takes a topic"), ("ask load", "ask takes a topic and a text, as in: ask"),
+    ("send web-1 hello", "send takes a member's name, a topic and a text, as in: send web-1 news"),
     ("set k \"a\" b", "unexpected “b” at the end of set"),
     ("set\u{A0}role web", "“set\\u{a0}role” has a non-ASCII space: type a plain one"),
     ("set role\u{A0}web server", "“role\\u{a0}web” has a non-ASCII space"),

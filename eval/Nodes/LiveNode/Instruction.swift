@@ -7,6 +7,11 @@ enum Instruction: Sendable, Equatable {
   case members
   /// All keys of a member, or one of them.
   case show(name: String, key: String?)
+  case listen(topic: String)
+  case broadcast(topic: String, payload: [UInt8])
+  case send(name: String, topic: String, payload: [UInt8])
+  case ask(topic: String, payload: [UInt8])
+  case answer(topic: String, payload: [UInt8])
   case metrics
   case prometheus
   case leave
@@ -20,6 +25,11 @@ extension Instruction {
     ("delete KEY", "Deletes KEY."),
     ("members", "Lists the members that this node knows."),
     ("show NAME [KEY]", "Shows the keys of a member, or one value in full."),
+    ("listen TOPIC", "Prints the messages on TOPIC from now on."),
+    ("broadcast TOPIC TEXT", "Sends TEXT, the rest of the line, to all members."),
+    ("send NAME TOPIC TEXT", "Sends TEXT to one member, and says if it was taken."),
+    ("ask TOPIC TEXT", "Asks all members, and prints their answers."),
+    ("answer TOPIC TEXT", "Answers all questions on TOPIC with TEXT from now on."),
     ("metrics", "Shows the counters of this node that aren't zero."),
     ("prometheus", "Shows all metrics in the Prometheus text format."),
     ("leave", "Leaves the cluster and exits; also quit and exit."),
@@ -49,6 +59,15 @@ extension Instruction {
     case "show":
       let name = try words.text("a member's name", "show web-1")
       self = .show(name: name, key: try words.optionalText())
+    case "listen": self = .listen(topic: try words.text("a topic", "listen news"))
+    case "broadcast", "ask", "answer":
+      let make = verb == "ask" ? Self.ask : verb == "answer" ? Self.answer : Self.broadcast
+      let (what, example) = ("a topic and a text", "\(verb) news hello")
+      self = try make(words.text(what, example), words.rest(what, example))
+    case "send":
+      let (what, example) = ("a member's name, a topic and a text", "send web-1 news hello")
+      let (name, topic) = try (words.text(what, example), words.text(what, example))
+      self = .send(name: name, topic: topic, payload: try words.rest(what, example))
     case "members": self = .members
     case "metrics": self = .metrics
     case "prometheus": self = .prometheus
@@ -65,11 +84,18 @@ extension Instruction {
 extension LineWords {
   /// The next word as text, which must be there.
   fileprivate mutating func text(_ what: String, _ example: String) throws -> String {
-    guard let text = try optionalText(), !text.isEmpty else {
-      let verb = example.prefix { $0 != " " }
-      throw UsageError("\(verb) takes \(what), as in: \(example)")
-    }
+    guard let text = try optionalText(), !text.isEmpty else { throw Self.lack(what, example) }
     return text
+  }
+
+  /// The rest of the line, which must be there.
+  fileprivate mutating func rest(_ what: String, _ example: String) throws -> [UInt8] {
+    guard let bytes = try next(isLast: true) else { throw Self.lack(what, example) }
+    return bytes
+  }
+
+  private static func lack(_ what: String, _ example: String) -> UsageError {
+    UsageError("\(example.prefix { $0 != " " }) takes \(what), as in: \(example)")
   }
 
   /// The next word as text; nil at the end of the line.

@@ -30,7 +30,7 @@ enum NodeHelp {
   private static let events = [
     "started", "waiting", "connected", "unreached", "alone", "joined", "leaving", "left", "down",
     "up", "restarted", "expired", "set", "deleted", "conflict", "missed", "stopping", "gone",
-    "error",
+    "message", "question", "error",
   ]
 
   private static let statuses = [

@@ -18,6 +18,8 @@ final class NodeSession {
   private var isOutputOpen = true
   private var isConnected = false
   private var isLeaving = false
+  /// The topics that it listens to, as bytes, which is how nodes compare them.
+  private var listened: Set<[UInt8]> = []
   /// How long it waits for others to take note that it leaves.
   private static let leaveLimit: Duration = .seconds(5)
 
@@ -259,6 +261,7 @@ extension NodeSession {
   }
 
   private func obey(_ instruction: Instruction) throws {
+    let topics = NodeTopics(node: node, mailbox: mailbox)
     switch instruction {
     case .set(let key, let value):
       let version = try node.set(key, value)
@@ -273,6 +276,19 @@ extension NodeSession {
       let peers = node.metrics.peers
       tell(SessionLine(members: node.members) { id in peers.first { $0.id == id }?.silence })
     case .show(let name, let key): try show(name, key)
+    case .listen(let topic):
+      if !listened.contains(Array(topic.utf8)) { try topics.listen(to: topic) }
+      listened.insert(Array(topic.utf8))
+      tell(SessionLine("listening", ByteText.word(topic), ["topic": topic]))
+    case .broadcast(let topic, let payload):
+      try node.broadcast(topic, payload)
+      let size = payload.count
+      tell(SessionLine("broadcast", topic: topic, NumberText.bytes(size), ["size": size]))
+    case .send(let name, let topic, let payload): topics.send(topic, payload, to: name)
+    case .ask(let topic, let payload): topics.ask(topic, payload)
+    case .answer(let topic, let payload):
+      try topics.answer(topic, with: payload)
+      tell(SessionLine("answering", ByteText.word(topic), ["topic": topic]))
     case .metrics: tell(SessionLine(metrics: node.counters))
     case .prometheus: tell(SessionLine(prometheus: node.metrics))
     case .leave: leave()

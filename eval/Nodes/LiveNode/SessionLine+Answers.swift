@@ -89,7 +89,7 @@ extension SessionLine {
   static var help: SessionLine {
     let usages = Instruction.usages
     var line = SessionLine("help", "commands:", ["commands": usages.map(\.0)])
-    line.more = usages.map { $0.padded(to: 18) + $1 }
+    line.more = usages.map { $0.padded(to: 22) + $1 }
     return line
   }
 

@@ -89,10 +89,14 @@ extension MemberID {
 }
 
 extension Entry {
+  var fields: JSON { (["key": key] as JSON).adding(value.fields).adding(["version": version]) }
+}
+
+extension [UInt8] {
   /// A value that is UTF-8 is given as text, any other in base 64.
   var fields: JSON {
-    let text = String(validating: value, as: UTF8.self)
+    let text = String(validating: self, as: UTF8.self)
     let name = text == nil ? "base64" : "value"
-    return ["key": key, name: text ?? Base64.text(of: value), "version": version]
+    return [name: text ?? Base64.text(of: self)]
   }
 }
