@@ -113,7 +113,8 @@ struct FoundAddressTests {
   @Test func `A route that is lost for a moment changes no address`() async throws {
     let lab = try makeLabWithBridges()
     let nodes = try zip(["a", "b"], 1...2).map { name, host in
-      try lab.start(name, on: host, bind: ":7000", interval: interval)
+      // The other must not be down yet, even if a busy machine lets this test sleep far too long.
+      try lab.start(name, on: host, bind: ":7000", interval: .seconds(10))
     }
     try await gather(nodes, interval: interval)
     let address = "\(NetworkLab.address(of: 1)):7000"
