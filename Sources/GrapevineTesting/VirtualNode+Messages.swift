@@ -25,9 +25,12 @@ final class VirtualProgram {
 
   /// Handlers run in a step of their own, so that they can use the cluster.
   func take(_ event: MessageEvent, at node: Int, in simulation: Simulation) {
+    let id = simulation.engine(at: node).localID
     func tell(_ notice: ClusterMessage.Notice, on topic: String) {
       for listener in listeners[NameKey(name: topic)] ?? [] {
-        simulation.plan(at: simulation.now, for: node) { _ in listener(notice) }
+        simulation.plan(at: simulation.now, for: node) {
+          if $0.state(of: node).isAlive, $0.engine(at: node).localID == id { listener(notice) }
+        }
       }
     }
     switch event {
@@ -60,6 +63,8 @@ final class VirtualProgram {
 
 extension VirtualNode {
   /// Calls `handler` with each message on `topic` from now on, also after a restart.
+  ///
+  /// A handler that captures a node keeps its cluster in memory: capture the cluster as `unowned`.
   public func receive(
     _ topic: String,
     _ handler: @escaping (ClusterMessage) -> Void,

@@ -10,7 +10,7 @@ import Testing
     try cluster.converge()
     let (a, b, c) = try (cluster["a"], cluster["b"], cluster["c"])
     var got: [String] = []
-    b.receive("t") { try? b.broadcast("u", $0.text + "!") }
+    b.receive("t") { [unowned cluster] in try? cluster["b"].broadcast("u", $0.text + "!") }
     c.receive("u", { got.append($0.text) }, onMissed: { got.append("-\($0)") })
     c.answer("q") { "re: " + $0.text }
     let (send, ask) = try (a.send("t", "hi", to: "b"), a.ask("q", "?", to: .others))
