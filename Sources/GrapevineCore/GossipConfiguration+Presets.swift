@@ -1,0 +1,25 @@
+// docs/performance.md has the measurement behind each value.
+extension GossipConfiguration {
+  /// Settings for nodes on one machine, as in development: a crash is known in half a second.
+  ///
+  /// The ``interval`` is 100 ms, so a process that stops for half a second is declared down too.
+  public static var local: GossipConfiguration {
+    var configuration = GossipConfiguration()
+    configuration.interval = .milliseconds(100)
+    return configuration
+  }
+
+  /// Settings for one data center or cloud region: the defaults.
+  public static var lan: GossipConfiguration { GossipConfiguration() }
+
+  /// Settings for several regions, where round trips are long and links fail for seconds.
+  ///
+  /// The ``interval`` is 1 s, ``suspicionGrace`` 5, and the window of ``messages`` 256 KiB.
+  public static var wan: GossipConfiguration {
+    var configuration = GossipConfiguration()
+    configuration.interval = .seconds(1)
+    configuration.suspicionGrace = 5
+    configuration.messages.window = 262_144
+    return configuration
+  }
+}

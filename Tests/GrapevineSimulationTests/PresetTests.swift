@@ -1,0 +1,67 @@
+import GrapevineCore
+import GrapevineSimulation
+import Pacing
+import Testing
+
+/// The figures of docs/performance.md, in virtual time: each preset has to earn its values.
+@Suite(.inTurn) struct PresetTests {
+  private struct Figures {
+    var idleBytes = 0.0
+    var crashSeconds = 0.0
+    /// The longest cut of one node, in steps of half an interval, in which nobody is declared down.
+    var outageSeconds = 0.0
+    var broadcastSeconds = 0.0
+  }
+
+  @Test func `lan is the default`() { #expect(GossipConfiguration.lan == GossipConfiguration()) }
+
+  @Test(arguments: [
+    ("local", 1, [1_761, 0.55, 0.45, 0.08]), ("lan", 1, [358, 2.6, 2.25, 0.08]),
+    ("lan", 100, [358, 2.8, 2, 1.7]), ("wan", 100, [178, 8.7, 6.5, 0.34]),
+  ])
+  func `A preset has its figures, within a fifth`(name: String, latency: Int, told: [Double]) throws
+  {
+    let preset = try #require(["local": GossipConfiguration.local, "lan": .lan, "wan": .wan][name])
+    let figures = try measure(preset, latency: .milliseconds(latency))
+    let found = [
+      figures.idleBytes, figures.crashSeconds, figures.outageSeconds, figures.broadcastSeconds,
+    ]
+    #expect(zip(found, told).allSatisfy { abs($0 - $1) <= $1 / 5 }, "\(name) \(latency): \(found)")
+  }
+
+  private func measure(_ preset: GossipConfiguration, latency: Duration) throws -> Figures {
+    func settled() throws -> Post {
+      let post = try Post(6) { $0 = preset }
+      post.simulation.conditions.latency = .fixed(latency)
+      try post.run(for: preset.interval * 30)
+      return post
+    }
+    let post = try settled()
+    let simulation = post.simulation
+    func seconds(until isDone: (Int) -> Bool) throws -> Double {
+      let start = simulation.now
+      try post.run(atMost: .seconds(60)) { simulation.liveNodes.allSatisfy(isDone) }
+      return Double(simulation.now.since(start)) / 1e9
+    }
+    var bytes: Int { simulation.sum { $0.packetBytesOut + Traffic.headerSize * $0.packetsOut } }
+    var figures = Figures()
+    let (before, time) = (bytes, preset.interval * 32)
+    try post.run(for: time)
+    figures.idleBytes = Double(bytes - before) / 6 / (time / .seconds(1))
+    try post.broadcast([Post.text(size: 500_000)])
+    figures.broadcastSeconds = try seconds { !post[$0].isEmpty }
+    simulation.crash(5)
+    figures.crashSeconds = try seconds { simulation.engine(at: $0).liveMemberCount == 5 }
+    for step in 4...30 {
+      let (other, length) = (try settled().simulation, preset.interval * step / 2)
+      other.eventHandler = nil
+      other.isolate([5])
+      try other.run(for: length)
+      other.healAll()
+      try other.run(for: preset.interval * 10)
+      guard other.sum(\.verdictsOut) == 0 else { break }
+      figures.outageSeconds = length / .seconds(1)
+    }
+    return figures
+  }
+}
