@@ -4,14 +4,15 @@ extension Node {
   /// An event loop that several nodes of a process can share.
   ///
   /// One thread serves the sockets and the protocol of all its nodes. A second one, started when it
-  /// is first needed, calls watchers, observers and log sinks. The loop ends with the last
-  /// reference to it; each of its nodes holds one.
+  /// is first needed, calls watchers, observers and log sinks; a third serves status pages. The
+  /// loop ends with the last reference to it; each of its nodes holds one.
   public final class Loop: Sendable {
     package let eventLoop: EventLoop
     let delivery = DeliveryThread()
     package let sleepers = Sleepers()
     let sleepersID: ClientID
     let resolver: Resolver
+    private let statusPages = Locked<EventLoop?>(nil)
 
     /// Starts a loop.
     ///
@@ -28,6 +29,15 @@ extension Node {
         sleepersID = try eventLoop.add(sleepers)
       } catch {
         throw NodeError(error, value: "event loop")
+      }
+    }
+
+    /// The event loop of the nodes' status pages, which the first call starts.
+    func pageLoop() throws(SystemError) -> EventLoop {
+      try statusPages.withLock { (known) throws(SystemError) in
+        let loop = if let known { known } else { try EventLoop(name: "grapevine-page") }
+        known = loop
+        return loop
       }
     }
 

@@ -58,7 +58,10 @@ public final class Node: Sendable {
       resolver: loop.resolver,
       log: log
     )
-    hub = NodeHub(name: name, log: log, board: board) { [seedKeeper] in seedKeeper.peerWasLost() }
+    let journal = configuration.statusPage.isOn ? ChangeJournal() : nil
+    hub = NodeHub(name: name, log: log, board: board, journal: journal) { [seedKeeper] in
+      seedKeeper.peerWasLost()
+    }
     let id = MemberID(
       name: name,
       generation: configuration.generation ?? WallClock.millisecondsSince1970()
@@ -79,6 +82,7 @@ public final class Node: Sendable {
     )
     hub.messages.start(runtime: runtime)
     do {
+      if let journal { try StatusServer.start(for: self, configuration, journal: journal) }
       try runtime.start()
     } catch {
       throw NodeError(error, value: configuration.bind)
@@ -91,6 +95,13 @@ public final class Node: Sendable {
       stop()
       throw NodeError(error, value: name)
     }
+    logStart(configuration, changes)
+  }
+
+  private func logStart(
+    _ configuration: Configuration,
+    _ changes: [(setting: String, given: String)]
+  ) {
     log.write(
       .info,
       "started",

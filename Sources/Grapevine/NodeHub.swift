@@ -35,6 +35,8 @@ final class NodeHub: Sendable {
   let log: NodeLog
   let requests: RequestTable
   let messages = MessageRouter()
+  /// Nil without a status page.
+  let journal: ChangeJournal?
   /// Who waits for the time before leaving to be over.
   let handOvers = Waiters()
   private let board: PeerBoard
@@ -45,11 +47,13 @@ final class NodeHub: Sendable {
     name: String,
     log: NodeLog,
     board: PeerBoard,
+    journal: ChangeJournal?,
     peerWasLost: @escaping @Sendable () -> Void
   ) {
     self.log = log
     requests = RequestTable(name: name)
     self.board = board
+    self.journal = journal
     self.peerWasLost = peerWasLost
   }
 
@@ -120,11 +124,12 @@ extension NodeHub: NodeRuntimeDelegate {
         state.errands.append(messages.end)
       case .peerChanged, .generationRaised, .moved: board.noteChange()
       case .answersByStreamOnly, .wasPaused, .stateRefused, .addressShared, .heardButNotReached,
-        .damped:
+        .damped, .detail:
         break
       }
     }
     log.collect(event)
+    journal?.collect(event, now: now)
     hasNews.store(true, ordering: .sequentiallyConsistent)
   }
 

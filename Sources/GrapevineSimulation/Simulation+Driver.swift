@@ -80,7 +80,8 @@ extension Simulation {
       nodes[node].isSuperseded = true
       noteEnd(node)
     case .member, .joinFinished, .leaveFinished, .spreadFinished, .reachFinished, .stateRefused,
-      .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued, .moved,
+      .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail,
+      .moved,
       .addressShared, .heardButNotReached, .damped:
       break
     }

@@ -19,6 +19,16 @@ import Testing
     #expect(cluster.network.counters.cutOff == 0)
   }
 
+  @Test(arguments: [("127.0.0.1:0", "200"), ("10.9.9.9:0", "403")])
+  func `a local status page answers loopback alone`(source: String, code: String) async throws {
+    let cluster = try await MemoryCluster(count: 1) { $0.statusPage = .local }
+    defer { cluster.close() }
+    let address = cluster.nodes[0].address.description
+    let connection = try await cluster.network.dial(address, from: source)
+    try await connection.write(Array("GET /status HTTP/1.1\nHost: localhost\n\n".utf8))
+    #expect(try await connection.read(atMost: 12) == Array("HTTP/1.1 \(code)".utf8))
+  }
+
   @Test func `a node that is closed goes down, and its address refuses`() async throws {
     let cluster = try await MemoryCluster(count: 8)
     defer { cluster.close() }

@@ -9,7 +9,7 @@ import Testing
     "CLOCK_REALTIME", "gettimeofday", "time(nil", "SystemClock", "WallClock.",
   ]
 
-  @Test func `is read in one place, for names and log lines`() {
+  @Test func `is read in one place, for names, log lines and the status page`() {
     var places: [String] = []
     for file in SourceTree.swiftFiles(under: "Sources") {
       for line in file.codeLines {
@@ -22,6 +22,8 @@ import Testing
       places.sorted() == [
         "Sources/Grapevine/Logging/LogTime.swift: WallClock.",
         "Sources/Grapevine/Node.swift: WallClock.",
+        "Sources/Grapevine/StatusPage/ChangeJournal.swift: WallClock.",
+        "Sources/Grapevine/StatusPage/ClusterView.swift: WallClock.",
         "Sources/GrapevineTransport/MonotonicClock.swift: CLOCK_REALTIME",
       ]
     )

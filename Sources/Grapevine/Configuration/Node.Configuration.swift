@@ -47,7 +47,7 @@ extension Node {
     /// address; among equals, that of the interface named first.
     public var interfaces: [String] = []
 
-    /// The settings of the protocol.
+    /// The settings of the protocol; `.local`, `.lan` (the default) and `.wan` are presets.
     public var gossip = GossipConfiguration()
 
     /// Addresses of other nodes, such as `["gossip.internal:7000"]`, in the form that
@@ -83,6 +83,15 @@ extension Node {
     /// running cluster. Until all nodes require encryption, anyone who can reach a node can talk to
     /// it.
     public var sealingMode = SealingMode.require
+
+    /// Who can look into the node with a browser, `grapevine`, Prometheus or a probe.
+    public var statusPage = StatusPage.off
+
+    /// Says whether the program can take work, for `/ready` of the ``statusPage``; nil for always.
+    ///
+    /// A node that is leaving or has stopped is never ready. The page waits for this closure, so it
+    /// must not block.
+    public var isReady: (@Sendable (Node) -> Bool)?
 
     /// The event loop that the node shares with others; nil for a separate one.
     public var loop: Loop?
@@ -157,6 +166,19 @@ extension Node.Configuration {
     )
     try check(watcherQueueLimit, 1...(1 << 24), "watcherQueueLimit")
     try check(watcherQueueByteLimit, 1...(1 << 40), "watcherQueueByteLimit")
+    try checkStatusPage()
+  }
+
+  private func checkStatusPage() throws(InvalidConfiguration) {
+    try check(statusPage.connectionLimit, 1...65_536, "statusPage.connectionLimit")
+    try check(statusPage.requestSizeLimit, 1_024...(1 << 20), "statusPage.requestSizeLimit")
+    try check(statusPage.responseByteLimit, 65_536...(1 << 40), "statusPage.responseByteLimit")
+    let isInRange = .milliseconds(100) ... .seconds(600) ~= statusPage.timeout
+    try check(isInRange, "statusPage.timeout", "\(statusPage.timeout)", "100 ms to 10 min")
+    for host in statusPage.hosts {
+      let isHost = (try? AddressText(host)).map { $0.port == nil } ?? false
+      try check(isHost, "statusPage.hosts", host, "host names without a port, such as web.internal")
+    }
   }
 
   private func check(

@@ -151,7 +151,7 @@ extension NodeLog {
     case .damped(false): append(.info, "others reach this node again", [:])
     case .message(.missed(let count, let topic, let id)):
       append(.info, "missed broadcasts", ["member": "\(id)", "topic": topic, "missed": "\(count)"])
-    case .peerChanged, .lockGranted, .lockLost, .lockQueued, .message: break
+    case .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail, .message: break
     case .stateRefused(let id, let limit):
       append(.warning, "state was refused", ["member": "\(id)", "limit": limit])
     }

@@ -32,7 +32,7 @@ extension LoopTurn {
 
   /// Takes a connection that was accepted.
   mutating func take(_ connection: StreamConnection, from source: Endpoint) {
-    if driver.mailbox == nil {
+    if driver.mailbox == nil, table.statusServer == nil {
       adopt(connection, from: source)
     } else {
       hold(connection, from: source)

@@ -1,7 +1,7 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-// What connects to a node without a UDP socket is a stream of the engine's or brings packets.
+// A node without a UDP socket, or with a status page, tells connections apart by their first byte.
 extension LoopTurn {
   /// The most bytes of a tunnel that are taken in one turn: so many that tunnels that bring more
   /// than can be taken hold up the others for as long as 64 datagrams each would.
@@ -35,9 +35,12 @@ extension LoopTurn {
       case .bytes(let count):
         guard let start = buffer.baseAddress else { return }
         let bytes = Span(_unsafeStart: UnsafePointer(start), count: count)
-        if tunnel.hasBegun || bytes[0] == TunnelFormat.magic {
+        if tunnel.hasBegun || bytes[0] == TunnelFormat.magic && driver.mailbox != nil {
           tunnel.hasBegun = true
           take(bytes, from: tunnel)
+        } else if let server = table.statusServer, HTTPRequest.begins(with: bytes[0]) {
+          close(tunnel)
+          server.take((tunnel.connection, tunnel.source, Array(buffer[..<count])))
         } else {
           close(tunnel)
           adopt(tunnel.connection, from: tunnel.source, saying: bytes)

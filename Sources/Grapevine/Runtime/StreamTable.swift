@@ -25,6 +25,8 @@ struct StreamTable {
   var addressKeeper: AddressKeeper?
   /// What opens sealed packets, and knows whose have come.
   var opener = PacketOpener()
+  /// Who takes connections that speak HTTP; nil without a status page.
+  var statusServer: StatusServer?
 
   struct Registrations {
     let client: ClientID
@@ -58,6 +60,7 @@ extension StreamTable {
     finishingCount = 0
     acceptResumption = nil
     tunnels.removeAll()
+    statusServer.take()?.stop()
   }
 
   /// The finished stream that is given up first where there are too many: one that has sent all, or

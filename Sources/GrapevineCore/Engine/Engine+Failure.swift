@@ -61,6 +61,7 @@ extension Engine {
         push(detector.noteAnswer(by: peer, &node))
       }
       inquiries.take(ack, &node)
+      queries.roundTrips.take(ack, &node)
       // Who is asked about a report may concede it.
       let path = detector.isChallenged(peer, by: ack.sequence) ? Path.challenge : .push
       if let section = ack.section, apply(section, bytes, by: path, from: peer).isBehind {

@@ -26,6 +26,7 @@ extension Engine {
   /// Pushes this node's changes after version `base`.
   mutating func pushOwnState(since base: Version) {
     guard ownVersion > base else { return }
+    if node.outbox.reportsDetails { node.tellOwnChanges(since: base) }
     noteUpdate(after: push.add(ownStateSince: base, outlook, &node))
   }
 

@@ -509,6 +509,7 @@ extension FailureDetector {
       suspicions.remove(key)
     }
     guard let before else { return }
+    if node.outbox.reportsDetails { node.tellSuspicion(of: slot, before: before) }
     if after.incarnation > before.incarnation {
       let openCount = challenges.count
       challenges.removeAll { $0.key == key && $0.claim.status.incarnation < after.incarnation }

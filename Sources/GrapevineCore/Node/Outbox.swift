@@ -6,6 +6,8 @@ package struct Outbox: Sendable {
   var events = Queue<EngineEvent>()
   /// Says whether changes of single keys are worth telling.
   var reportsEntries = true
+  /// Says whether anyone wants to hear of a ``Detail``.
+  var reportsDetails = false
   package internal(set) var metrics = GossipMetrics()
   private var lastTicket: UInt64 = 0
 

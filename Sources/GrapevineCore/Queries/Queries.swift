@@ -2,6 +2,7 @@
 struct Queries: Sendable {
   var spreads = Spreads()
   var reaches = Reaches()
+  var roundTrips = RoundTrips()
 
   var nextDue: Instant { min(spreads.nextDue, reaches.nextDue) }
 

@@ -158,4 +158,5 @@ package enum EngineEvent: Sendable, Hashable {
   /// A claim waits only for the member that holds the lock.
   case lockQueued(LockID)
   indirect case message(MessageEvent)
+  indirect case detail(Detail)
 }

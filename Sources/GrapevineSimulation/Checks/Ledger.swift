@@ -162,7 +162,7 @@ extension Ledger {
     case .member(let event): take(event, by: node)
     case .generationRaised(let id): history.rename(lives[node], to: id)
     case .joinFinished, .leaveFinished, .spreadFinished, .reachFinished, .superseded, .stateRefused,
-      .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued,
+      .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail,
       .message, .moved,
       .addressShared, .heardButNotReached, .damped:
       break

@@ -111,7 +111,8 @@ final class SwarmWitness {
       if !asked.isEmpty, acknowledged.isEmpty { coverage.unheardLeaves += 1 }
     case .stateRefused(_, limit: "remoteStateLimit"): coverage.refusedStates += 1
     case .member, .joinFinished, .reachFinished, .stateRefused, .wasPaused, .peerChanged,
-      .lockGranted, .lockLost, .lockQueued, .message, .moved, .addressShared, .heardButNotReached,
+      .lockGranted, .lockLost, .lockQueued, .detail, .message, .moved, .addressShared,
+      .heardButNotReached,
       .damped:
       break
     }

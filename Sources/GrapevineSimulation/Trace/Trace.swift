@@ -111,6 +111,7 @@ extension Trace {
     case .superseded(let id, let endpoint): ("name", "gives its name up to \(id) at \(endpoint)")
     case .generationRaised(let id): ("name", "is now \(id)")
     case .message(let event): ("message", "\(event)")
+    case .detail(let detail): ("detail", "\(detail)")
     case .lockQueued(let id): ("lock", "waits for the holder of \(id.rawValue)")
     case .lockGranted(let id, let epoch): ("lock", "holds \(id.rawValue) with epoch \(epoch)")
     case .lockLost(let id): ("lock", "lost \(id.rawValue)")

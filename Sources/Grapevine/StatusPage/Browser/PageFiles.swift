@@ -1,0 +1,80 @@
+/// The files that a browser loads to show the status page.
+///
+/// They are literals, so that a program needs no resources beside it. The content security policy
+/// allows no inline script or style, and nothing from other hosts.
+enum PageFiles {
+  /// The page at `/`, which the script fills.
+  static let html = #"""
+    <!doctype html>
+    <html lang="en">
+    <meta charset="utf-8">
+    <meta name="viewport" content="width=device-width, initial-scale=1">
+    <title>Grapevine</title>
+    <link rel="icon" href="data:,">
+    <link rel="stylesheet" href="page.css">
+    <script src="page.js" defer></script>
+    <p id="notice" class="notice" role="alert"></p>
+    <header>
+      <p class="brand">Grapevine node</p>
+      <div class="bar"><h1 id="name">Connecting…</h1><b id="ready" role="status"></b></div>
+      <p id="about" class="quiet"></p>
+      <noscript>This page needs JavaScript. The links below work without it.</noscript>
+    </header>
+    <main id="main" hidden>
+      <section id="alone" class="whole" hidden>
+        <h2>This node is alone</h2>
+        <p>Start a second one in another terminal, and watch it appear here:</p>
+        <code id="command"></code><p id="sameAs" class="quiet"></p>
+      </section>
+      <div class="whole bar spread">
+        <div id="state" class="bar" role="group" aria-label="Filter by state"></div>
+        <div class="bar"><span class="quiet">Shard roles</span>
+          <div id="role" class="bar" role="group" aria-label="Filter by shard role"></div></div>
+      </div>
+      <section class="map">
+        <h2>The cluster, as this node sees it</h2>
+        <svg id="map" role="img" aria-label="A map of the members in the table below">
+          <path id="spokes"/><g id="marks"/></svg>
+        <p class="quiet">This node is circled. Members pulse when they change.
+          Click one to see its keys.</p>
+      </section>
+      <section class="chart">
+        <div class="bar spread"><h2>Traffic</h2><p><b id="in"></b> · <b id="out"></b></p></div>
+        <svg viewBox="0 0 120 50" preserveAspectRatio="none" aria-hidden="true">
+          <polygon id="areaIn"/><polyline id="lineOut"/></svg>
+        <p class="bar spread quiet"><span id="since"></span><span id="peak"></span>now</p>
+      </section>
+      <section class="chart">
+        <div class="bar spread"><h2>Round trips</h2><p id="trips" class="quiet"></p></div>
+        <svg viewBox="0 0 50 50" preserveAspectRatio="none" aria-hidden="true">
+          <path id="bins"/></svg>
+        <p class="axis quiet"><span>0.1 ms</span><span>1 ms</span><span>10 ms</span>
+          <span>100 ms</span><span>1 s</span></p>
+      </section>
+      <section class="half"><h2>Changes of members</h2>
+        <ol id="memberFeed" aria-label="Changes of members" tabindex="0"></ol></section>
+      <section class="half"><h2>Changes of keys</h2>
+        <ol id="keyFeed" aria-label="Changes of keys" tabindex="0"></ol></section>
+      <section class="whole">
+        <div class="bar spread">
+          <h2>Members</h2>
+          <input id="search" type="search" aria-label="Search members"
+            placeholder="Search name, address, first keys">
+          <div class="bar"><span id="range" class="quiet"></span>
+            <button id="previous">Previous</button><button id="next">Next</button></div>
+        </div>
+        <table><thead><tr id="columns"></tr></thead><tbody id="rows"></tbody></table>
+      </section>
+    </main>
+    <footer class="bar quiet">For programs:
+      <a href="status">/status</a> <a href="members">/members</a>
+      <a href="changes">/changes</a> <a href="metrics">/metrics</a> <a href="live">/live</a>
+      <a href="ready">/ready</a></footer>
+    <dialog id="details" aria-labelledby="member" closedby="any">
+      <div class="bar"><h2 id="member"></h2><button id="close">Close</button></div>
+      <p id="problem" class="notice" role="alert"></p>
+      <dl id="facts"></dl><h3 id="keyCount"></h3><dl id="keys"></dl>
+    </dialog>
+    </html>
+    """#
+}

@@ -1,0 +1,90 @@
+import GrapevineCore
+import GrapevineTransport
+
+/// The latest things that happened in the cluster, numbered, for those who look at the status page.
+final class ChangeJournal: Sendable {
+  private struct Line {
+    let number: Int
+    let time: Instant
+    let kind: String
+    let member: MemberID
+    let entry: EntryPreview?
+  }
+
+  private struct State {
+    var last = 0
+    /// Those about members and those about keys, so that a busy key doesn't push a crash out.
+    var rings: [[Line]] = [[], []]
+    var counts = [0, 0]
+  }
+
+  /// Tells this journal's numbers from those of an earlier process.
+  private let instance = SecureRandom.number()
+  private let state = Locked(State())
+
+  private static var ringSize: Int { 512 }
+  private static var textSizeLimit: Int { 256 }
+
+  /// Takes what the engine tells; to be called under its lock.
+  func collect(_ event: EngineEvent, now: Instant) {
+    guard let (kind, member, entry) = event.change else { return }
+    let preview = entry.map { EntryPreview($0, limit: Self.textSizeLimit) }
+    state.withLock { state in
+      state.last += 1
+      let line = Line(number: state.last, time: now, kind: kind, member: member, entry: preview)
+      let ring = entry == nil ? 0 : 1
+      if state.counts[ring] < Self.ringSize {
+        state.rings[ring].append(line)
+      } else {
+        state.rings[ring][state.counts[ring] % Self.ringSize] = line
+      }
+      state.counts[ring] += 1
+    }
+  }
+
+  /// Writes what came after the change with this number.
+  func write(after number: Int, to json: inout JSONObject) {
+    let (last, lines) = state.withLock {
+      ($0.last, $0.rings.joined().filter { $0.number > number })
+    }
+    let (now, date) = (MonotonicClock.now(), WallClock.millisecondsSince1970())
+    json.add("instance", String(instance, radix: 16))
+    json.add("last", last)
+    json.add("missed", max(0, last - number) - lines.count)
+    json.add("changes", each: lines.sorted { $0.number < $1.number }) { json, line in
+      json.add("number", line.number)
+      json.add("time", date - min(date, now.since(line.time) / 1_000_000))
+      json.add("kind", line.kind)
+      json.add("member", line.member.name)
+      json.add("generation", line.member.generation)
+      guard let entry = line.entry else { return }
+      guard line.kind == "keyDeleted" else {
+        return entry.write(to: &json, keySizeLimit: Self.textSizeLimit)
+      }
+      json.add("key", entry.key)
+      json.add("version", entry.version)
+    }
+  }
+}
+
+extension EngineEvent {
+  fileprivate var change: (kind: String, member: MemberID, entry: Entry?)? {
+    switch self {
+    case .member(.joined(let id)): ("joined", id, nil)
+    case .member(.leaving(let id)): ("leaving", id, nil)
+    case .member(.left(let id)): ("left", id, nil)
+    case .member(.down(let id)): ("down", id, nil)
+    case .member(.up(let id)): ("up", id, nil)
+    case .member(.expired(let id)): ("expired", id, nil)
+    case .member(.replaced(_, let id)): ("replaced", id, nil)
+    case .member(.nameConflict(_, let id, _)): ("nameConflict", id, nil)
+    case .detail(.suspected(let id)): ("suspected", id, nil)
+    case .detail(.refuted(let id)): ("refuted", id, nil)
+    case .member(.keySet(let id, let entry)), .detail(.changed(let id, let entry)):
+      (entry.isDeleted ? "keyDeleted" : "keySet", id, entry)
+    case .member(.keyDeleted(let id, let key, let version)):
+      ("keyDeleted", id, Entry(key: key, value: [], version: version))
+    default: nil
+    }
+  }
+}

@@ -1,0 +1,109 @@
+import GrapevineCore
+import GrapevineSharding
+import GrapevineTransport
+
+/// What a node knows at one moment, as the JSON of its status page.
+///
+/// It reads a copy of the engine, so the node goes on meanwhile.
+struct ClusterView {
+  let engine: Engine
+  let now: Instant
+  private let report: EngineReport
+  private let peers: [MemberID: PeerReport]
+  private let date = WallClock.millisecondsSince1970()
+
+  /// Generations from 2020 on are taken for start times, which they are by default.
+  private static var earliestStart: UInt64 { 1_577_836_800_000 }
+
+  init(of node: Node) {
+    (engine, now) = node.runtime.inspectEngine { engine, now in (copy engine, now) }
+    report = engine.report(now: now)
+    peers = Dictionary(report.peers.map { ($0.id, $0) }) { first, _ in first }
+  }
+
+  func writeStatus(to json: inout JSONObject) {
+    json.add("name", report.id.name)
+    json.add("generation", report.id.generation)
+    json.add("address", report.endpoint.description)
+    json.add("label", engine.configuration.label)
+    json.add("intervalMilliseconds", engine.configuration.interval.wholeNanoseconds / 1_000_000)
+    json.add("fingerprint", String(report.fingerprint, radix: 16))
+    json.add("healthMultiplier", report.healthMultiplier)
+    json.add("members") { json in
+      json.add("live", report.members.live)
+      json.add("suspected", report.members.accused)
+      json.add("leaving", report.members.leaving)
+      json.add("down", report.members.down)
+      json.add("left", report.members.left)
+    }
+    json.add("stateBytes", report.state.size)
+    json.add("packetsIn", report.metrics.packetsIn)
+    json.add("packetsOut", report.metrics.packetsOut)
+    json.add("bytesIn", report.metrics.packetBytesIn + report.metrics.streamBytesIn)
+    json.add("bytesOut", report.metrics.packetBytesOut + report.metrics.streamBytesOut)
+  }
+
+  func writeMembers(to json: inout JSONObject) {
+    json.add("node", report.id.name)
+    json.add("members", each: engine.memberSummaries(now: now)) { json, member in
+      write(member, keyLimit: 4, sizeLimit: 64, to: &json)
+    }
+  }
+
+  /// Writes a member with its first keys, cut to `sizeLimit` bytes, and then `entry`.
+  func write(
+    _ member: Member,
+    keyLimit: Int,
+    sizeLimit: Int,
+    entry: Entry? = nil,
+    to json: inout JSONObject
+  ) {
+    let peer = peers[member.id]
+    let liveState = peer?.isAccused == true ? "suspected" : member.isLeaving ? "leaving" : "live"
+    // Clocks differ a little from host to host.
+    let hasAge = Self.earliestStart <= member.generation && member.generation <= date + 60_000
+    var (count, entries) = engine.preview(of: member.id, limit: keyLimit, sizeLimit: sizeLimit)
+    if let entry { entries.append(EntryPreview(entry, limit: sizeLimit)) }
+    json.add("name", member.name)
+    json.add("generation", member.generation)
+    json.add("address", member.address.description)
+    json.add("self", member.isSelf)
+    json.add("state", member.hasLeft ? "left" : member.isDown ? "down" : liveState)
+    json.add("role", member.shardState.description)
+    json.add("weight", member.weight)
+    json.add("ageSeconds", hasAge ? (date - min(date, member.generation)) / 1_000 : nil)
+    json.add("version", member.version)
+    json.add("roundTripMilliseconds", peer?.roundTrip.map { Double($0.wholeNanoseconds) / 1e6 })
+    json.add("lagVersions", peer?.versionLag ?? 0)
+    json.add("unconfirmedVersions", peer?.unconfirmedVersions ?? 0)
+    json.add("suspectedBy", texts: engine.suspectedBy(of: member.name).map(\.name))
+    json.add("flaps", peer?.flaps ?? 0)
+    json.add("keyCount", count)
+    json.add("keys", each: entries) { $1.write(to: &$0, keySizeLimit: sizeLimit) }
+  }
+}
+
+extension EntryPreview {
+  init(_ entry: Entry, limit: Int) {
+    self.init(entry.key, entry.value[...], entry.version, limit: limit)
+  }
+
+  func write(to json: inout JSONObject, keySizeLimit: Int) {
+    let (isKeyCut, isValueCut) = (key.utf8.count > keySizeLimit, value.count < size)
+    let text = Self.text(value, isCut: isValueCut)
+    json.add("key", Self.text(key.utf8.prefix(keySizeLimit), isCut: isKeyCut))
+    json.add("value", text)
+    json.add("size", size)
+    json.add("version", version)
+    json.add("truncated", isKeyCut || isValueCut)
+    guard !isValueCut, !text.utf8.elementsEqual(value) else { return }
+    json.add("hex", value.reduce(into: "") { $0 += $1.hexadecimal })
+  }
+
+  /// The text, without a character that was cut in two.
+  private static func text(_ bytes: some Collection<UInt8>, isCut: Bool) -> String {
+    var text = String(decoding: bytes, as: UTF8.self)
+    if isCut, text.unicodeScalars.last == "\u{fffd}" { text.unicodeScalars.removeLast() }
+    return text
+  }
+}

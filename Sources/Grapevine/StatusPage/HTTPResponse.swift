@@ -1,0 +1,44 @@
+/// What the status page says to a request; thrown where it says no.
+struct HTTPResponse: Error {
+  enum Status: String {
+    case ok = "200 OK"
+    case badRequest = "400 Bad Request"
+    case forbidden = "403 Forbidden"
+    case notFound = "404 Not Found"
+    case methodNotAllowed = "405 Method Not Allowed"
+    case tooLarge = "431 Request Header Fields Too Large"
+    case unavailable = "503 Service Unavailable"
+  }
+
+  var status = Status.ok
+  let type: String
+  let body: [UInt8]
+
+  static func text(_ text: String, type: String = "text/plain", _ status: Status = .ok) -> Self {
+    HTTPResponse(status: status, type: type, body: Array(text.utf8))
+  }
+
+  static func json(_ status: Status = .ok, _ fields: (inout JSONObject) -> Void) -> HTTPResponse {
+    HTTPResponse(status: status, type: "application/json", body: JSONObject.bytes(fields))
+  }
+
+  static func error(_ status: Status, _ sentence: String) -> HTTPResponse {
+    json(status) { $0.add("error", sentence) }
+  }
+
+  /// The status line and the headers, which let a browser run only the page's own files, and let no
+  /// other site embed a response.
+  var head: [UInt8] {
+    let lines = [
+      "HTTP/1.1 \(status.rawValue)", "Content-Type: \(type); charset=utf-8",
+      "Content-Length: \(body.count)", "Connection: close", "Allow: GET, HEAD",
+      "Cache-Control: no-store", "X-Content-Type-Options: nosniff",
+      "Cross-Origin-Resource-Policy: same-origin",
+      "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
+        + "connect-src 'self'; img-src data:; frame-ancestors 'none'; base-uri 'none'; "
+        + "form-action 'none'",
+      "", "",
+    ]
+    return Array(lines.joined(separator: "\r\n").utf8)
+  }
+}

@@ -1,0 +1,77 @@
+import GrapevineCore
+import GrapevineTransport
+
+/// What the status page answers for each path.
+struct StatusRoutes: Sendable {
+  weak let node: Node?
+  let journal: ChangeJournal
+  let isReady: (@Sendable (Node) -> Bool)?
+  let startedAt = MonotonicClock.now()
+
+  func respond(to request: HTTPRequest) -> HTTPResponse {
+    guard let node else { return .error(.unavailable, "the node is closed") }
+    switch request.path {
+    case "/": return .text(PageFiles.html, type: "text/html")
+    case "/page.css": return .text(PageFiles.style, type: "text/css")
+    case "/page.js": return .text(PageFiles.script, type: "text/javascript")
+    case "/live":
+      // A node that has left is about to end, and needs no restart.
+      return [.active, .left].contains(node.status)
+        ? .text("live\n") : .text("not live: the node has stopped for good\n", .unavailable)
+    case "/ready":
+      return obstacle(node).map { .text("not ready: \($0)\n", .unavailable) } ?? .text("ready\n")
+    case "/metrics":
+      let metrics = request.query["peers"] == "false" ? node.metrics.withoutPeers : node.metrics
+      return .text(metrics.prometheusText(), type: "text/plain; version=0.0.4")
+    case "/status": return status(node)
+    case "/changes":
+      guard let number = Int(request.query["after"] ?? "0"), number >= 0 else {
+        return .error(.badRequest, "“after” must be the number of a change, such as 0")
+      }
+      return .json { journal.write(after: number, to: &$0) }
+    case "/members", "/members/":
+      if let name = request.query["name"] { return member(name, request.query["key"], node) }
+      node.runtime.withEngine { $0.measureRoundTrips(now: $1) }
+      return .json(.ok, ClusterView(of: node).writeMembers)
+    case let path where path.utf8.starts(with: "/members/".utf8):
+      let name = String(decoding: path.utf8.dropFirst("/members/".count), as: UTF8.self)
+      return member(name, request.query["key"], node)
+    default:
+      let paths = "/, /members, /members/NAME, /status, /changes, /metrics, /live and /ready"
+      return .error(.notFound, "there is no “\(request.path)”: the paths are \(paths)")
+    }
+  }
+
+  /// Why the node isn't ready; nil if it is.
+  private func obstacle(_ node: Node) -> String? {
+    guard node.status == .active else { return "the node has left or stopped" }
+    guard !node.localMember.isLeaving else { return "the node is about to leave" }
+    return isReady?(node) ?? true ? nil : "the program's condition doesn't hold"
+  }
+
+  private func status(_ node: Node) -> HTTPResponse {
+    let status = if case .nameTaken = node.status { "nameTaken" } else { "\(node.status)" }
+    return .json { json in
+      ClusterView(of: node).writeStatus(to: &json)
+      json.add("status", status)
+      json.add("ready", obstacle(node) == nil)
+      json.add("encrypted", node.sealing != nil)
+      json.add("tcpOnly", node.runtime.driver.mailbox != nil)
+      json.add("uptimeSeconds", MonotonicClock.now().since(startedAt) / 1_000_000_000)
+    }
+  }
+
+  private func member(_ name: String, _ key: String?, _ node: Node) -> HTTPResponse {
+    let view = ClusterView(of: node)
+    guard let member = view.engine.member(named: name, now: view.now) else {
+      return .error(.notFound, "the node knows no member “\(name)”")
+    }
+    guard let key else {
+      return .json { view.write(member, keyLimit: 1_000, sizeLimit: 1_024, to: &$0) }
+    }
+    guard let entry = view.engine.entry(key, of: name) else {
+      return .error(.notFound, "the member “\(name)” has no key “\(key)”")
+    }
+    return .json { view.write(member, keyLimit: 0, sizeLimit: .max, entry: entry, to: &$0) }
+  }
+}

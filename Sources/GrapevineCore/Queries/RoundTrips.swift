@@ -1,0 +1,26 @@
+/// Pings members in turn for someone who looks at their round trips; a healthy node pings few.
+struct RoundTrips: Sendable {
+  private var last: (sequence: SequenceNumber, sentAt: Instant)?
+  private var cursor = 0
+
+  private static var batchSize: Int { 16 }
+
+  /// Pings the next members, unless the last ones may still answer.
+  mutating func measure(_ node: inout LocalNode) {
+    guard node.phase == .active, last.map({ node.clock.since($0.sentAt) >= node.patience }) ?? true
+    else { return }
+    let sequence = node.takeSequence()
+    last = (sequence, node.clock)
+    for _ in 0..<min(Self.batchSize, node.members.liveCount) {
+      cursor = (cursor + 1) % node.members.liveCount
+      let slot = node.members.slot(atLiveRank: cursor)
+      if slot != node.slot { node.ping(slot, sequence) }
+    }
+  }
+
+  func take(_ ack: Ping, _ node: inout LocalNode) {
+    guard let last, last.sequence == ack.sequence, let slot = node.members.slot(of: ack.target)
+    else { return }
+    node.members.noteRoundTrip(slot, nanoseconds: node.clock.since(last.sentAt))
+  }
+}

@@ -1,0 +1,37 @@
+import Grapevine
+import Testing
+
+/// What a status page has said.
+struct PageAnswer {
+  let text: String
+
+  /// Nil if it was no HTTP.
+  var code: Int? { text.hasPrefix("HTTP/1.1 ") ? Int(text.dropFirst(9).prefix(3)) : nil }
+  var body: String { text.firstRange(of: "\r\n\r\n").map { String(text[$0.upperBound...]) } ?? "" }
+
+  func has(_ parts: String...) -> Bool { parts.allSatisfy { text.contains($0) } }
+}
+
+extension Node {
+  func get(_ path: String, _ headers: [String] = ["Host: localhost"]) async throws -> PageAnswer {
+    try await hear((["GET \(path) HTTP/1.1"] + headers + ["", ""]).joined(separator: "\r\n"))
+  }
+
+  /// Says something to the node's port, and waits for a short answer.
+  func hear(_ pieces: String...) async throws -> PageAnswer {
+    let stream = RawStream(to: address)
+    for piece in pieces { stream.sendAll(Array(piece.utf8)) }
+    try await eventually("the node has answered") { stream.isEnded }
+    return PageAnswer(text: String(decoding: stream.readToEnd() ?? [], as: UTF8.self))
+  }
+
+  /// Asks until the answer contains `part`.
+  @discardableResult
+  func get(_ path: String, until part: String) async throws -> PageAnswer {
+    while true {
+      let answer = try await get(path)
+      if answer.has(part) { return answer }
+      try await Task.sleep(for: .milliseconds(20))
+    }
+  }
+}

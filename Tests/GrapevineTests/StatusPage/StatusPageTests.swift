@@ -1,0 +1,197 @@
+import Grapevine
+import GrapevineTransport
+import Pacing
+import Testing
+
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct StatusPageTests {
+  private func makePage(
+    _ name: String = "a",
+    _ page: Node.StatusPage = .local,
+    _ adjust: (inout Node.Configuration) -> Void = { _ in }
+  ) throws -> Node {
+    try makeNode(name) {
+      $0.statusPage = page
+      $0.statusPage.timeout = .seconds(600)
+      $0.gossip.streamTimeout = .seconds(60)
+      $0.tunnelLimits.preambleTimeout = .seconds(60)
+      adjust(&$0)
+    }
+  }
+
+  @Test func `By default the port speaks no HTTP`() async throws {
+    #expect(try await makeNode().get("/").code == nil)
+  }
+
+  @Test(arguments: [Node.Transport.datagramsAndStreams, .streams])
+  func `Each path answers next to gossip`(transport: Node.Transport) async throws {
+    let nodes = try ["a", "b/é ?"].map { try makePage($0) { $0.transport = transport } }
+    let (a, b) = (nodes[0], nodes[1])
+    try b.update([.set("role", to: "web"), .set(key: "k &=", value: [0xFF, 1])])
+    try await b.join([a.address.description])
+    try await a.get("/members", until: #""keyCount":2,"keys":[{"key":"role","value":"web""#)
+    try await a.get("/status", until: #""members":{"live":2,"suspected":0,"#)
+    #expect(try await a.get("/members/b%2F%C3%A9%20%3F?key=k+%26%3D").has(#""hex":"ff01"}]}"#))
+    #expect(try await a.get("/members/?name=a").has(#""self":true,"state":"live""#))
+    #expect(try await a.get("/metrics").has("version=0.0.4", "grapevine_members{"))
+    #expect(try await !a.get("/metrics?peers=false").has("grapevine_peer_version"))
+    #expect(try await a.get("/").has("text/html", "default-src 'none'", "page.js"))
+    for path in ["/page.css", "/live", "/ready"] { #expect(try await a.get(path).code == 200) }
+    for path in ["/nothing", "/members/c", "/members/a?key=x"] {
+      #expect(try await a.get(path).code == 404)
+    }
+    while a.metrics.peers.first?.roundTrip == nil { _ = try await a.get("/members") }
+  }
+
+  @Test func `What members publish is escaped, and cut between characters`() async throws {
+    let node = try makePage("<b>")
+    try node.set("\"\\", "\u{1b}</script>")
+    try node.set("long", "x" + String(repeating: "é", count: 40))
+    let answer = try await node.get("/members")
+    #expect(answer.has(#""key":"\"\\","value":"\u001b\u003c/script\u003e""#, "nosniff"))
+    #expect(answer.has(#"é","size":81,"version":2,"truncated":true"#) && !answer.has("<"))
+  }
+
+  @Test func `A member with many keys is counted, and shown in part`() async throws {
+    let node = try makePage()
+    try node.update((0..<200).map { .set("k\($0)", to: "") })
+    try node.announceLeaving()
+    let answer = try await node.get("/members")
+    #expect(answer.has(#""keyCount":200,"#, #""k3""#) && !answer.has(#""k4""#))
+  }
+
+  @Test func `Changes tell of a crash, however busy a key is`() async throws {
+    let (a, b) = try (makePage(), makeNode("b"))
+    try await b.join([a.address.description])
+    try await a.waitForSize(2)
+    b.close()
+    let answer = try await a.get("/changes", until: #""kind":"down","member":"b""#)
+    #expect(answer.has(#""kind":"joined""#, #""kind":"suspected","member":"b""#))
+    for number in 0..<512 { try a.set("k", number) }
+    try a.delete("k")
+    let stream = RawStream(to: a.address)
+    stream.sendAll(Array("GET /changes HTTP/1.1\nHost: localhost\n\n".utf8))
+    let bytes = try #require(stream.readToEnd(within: .seconds(60)))
+    let later = PageAnswer(text: String(decoding: bytes, as: UTF8.self))
+    #expect(later.has(#""missed":1,"#, #""kind":"down""#, #""kind":"keyDeleted","member":"a""#))
+    #expect(try await a.get("/changes?after=\(Int.max)").has(#""missed":0,"changes":[]"#))
+  }
+
+  @Test func `A node is ready by its program's condition, until it leaves`() async throws {
+    let node = try makePage { $0.isReady = { $0.text(of: "warm", member: "a") != nil } }
+    #expect(try await node.get("/ready").code == 503)
+    try node.set("warm", "")
+    #expect(try await node.get("/ready").code == 200)
+    try node.announceLeaving()
+    #expect(try await node.get("/ready").body == "not ready: the node is about to leave\n")
+    #expect(try await node.get("/live").code == 200)
+  }
+
+  @Test func `Other sites can't read it through a browser`() async throws {
+    let (local, open) = try (
+      makePage(), makePage("b", .network) { $0.statusPage.hosts = ["b.lan"] }
+    )
+    let cases: [([String], local: Int, network: Int)] = [
+      (["host:LOCALHOST:1"], 200, 200), (["Host: [::1]:7000"], 200, 200), ([], 403, 403),
+      (["Host: 10.0.0.1:7000"], 403, 200), (["Host: B.lan:7000"], 403, 200),
+      (["Host: localhost.example"], 403, 403), (["Host: 127.0.0.1.example"], 403, 403),
+      (["Host: x.example", "Host: localhost"], 403, 403),
+      (["Host: localhost", "X-Forwarded-For: 10.0.0.9"], 403, 200),
+      (["Host: localhost", "Sec-Fetch-Site: cross-site"], 403, 403),
+      (["Host: localhost", "Sec-Fetch-Site: same-origin"], 200, 200),
+    ]
+    for (headers, first, second) in cases {
+      let answers = try await [local.get("/members", headers), open.get("/members", headers)]
+      #expect(answers.map(\.code) == [first, second], "\(headers)")
+      #expect(!answers.contains { $0.has("Access-Control") })
+    }
+    #expect(try await open.get("/live", []).code == 200)
+  }
+
+  @Test(arguments: [false, true])
+  func `An encrypted cluster shows only where the program says so`(shows: Bool) async throws {
+    let keyring = try TestKeyring(.random())
+    let nodes = try ["a", "b"].map { name in
+      try makePage(name) { ($0.sealer, $0.statusPage.showsEncryptedCluster) = (keyring, shows) }
+    }
+    try await nodes[1].join([nodes[0].address.description])
+    for path in ["/", "/members", "/members/a", "/status", "/changes", "/metrics"] {
+      #expect(try await nodes[0].get(path).code == (shows ? 200 : 403))
+    }
+    #expect(try await nodes[0].get("/ready").code == 200)
+  }
+
+  @Test func `Requests are read in pieces, and wrong ones are told why`() async throws {
+    let node = try makePage { $0.statusPage.requestSizeLimit = 1_024 }
+    let head = try await node.hear("H", "EAD /live HTTP/1.0\r", "\nHost: localhost\r\n\r", "\n")
+    #expect(head.code == 200 && head.has("Content-Length: 5\r\n") && head.body.isEmpty)
+    #expect(try await node.hear("POST / HTTP/1.1\r\n\r\nbody").code == 405)
+    for text in ["G\n\n", "GET\r\n\r\n", "GET x HTTP/1.1\n\n", "GET /%f HTTP/1.1\n\n"] {
+      #expect(try await node.hear(text).code == 400)
+    }
+    #expect(try await node.get("/changes?after=-1").code == 400)
+    for (size, code) in [(1_024, 200), (1_025, 431)] {
+      let start = "GET /live HTTP/1.1\nHost: localhost\nX: "
+      let filler = String(repeating: "x", count: size - start.count - 2)
+      #expect(try await node.hear(start + filler + "\n\n").code == code)
+    }
+  }
+
+  @Test(arguments: ["", "GET /mem"])
+  func `Clients that stall keep out neither a join nor a probe`(said: String) async throws {
+    let node = try makePage {
+      $0.statusPage.connectionLimit = 4
+      $0.gossip.inboundStreamLimit = 8
+    }
+    let streams = (0..<140).map { _ in RawStream(to: node.address) }
+    for stream in streams { stream.sendAll(Array(said.utf8)) }
+    try await eventually("most are closed") {
+      streams.count { !$0.isEnded } <= (said == "" ? 128 : 4)
+    }
+    #expect(node.counters.streamsIn == 0)
+    try await makeNode().join([node.address.description])
+    #expect(try await node.get("/live").code == 200)
+    node.close()
+    try await eventually("all are closed") { streams.allSatisfy(\.isEnded) }
+  }
+
+  @Test func `Half a request is given up after the timeout`() async throws {
+    let node = try makePage { $0.statusPage.timeout = .milliseconds(100) }
+    #expect(try await node.hear("GET / HT").text.isEmpty)
+  }
+
+  @Test func `Responses that nobody reads are bounded`() async throws {
+    let node = try makePage { $0.statusPage.responseByteLimit = 1_300_000 }
+    try node.set("k", String(repeating: "x", count: 600_000))
+    let streams = (0..<3).map { _ in RawStream(to: node.address, receiving: 4_096) }
+    for stream in streams {
+      stream.sendAll(Array("GET /members/a?key=k HTTP/1.1\nHost: localhost\n\n".utf8))
+    }
+    try await eventually("one is broken off") { streams.contains(where: \.isEnded) }
+    #expect(try await node.get("/status").code == 200)
+    #expect(streams.count(where: \.isEnded) == 1)
+  }
+
+  @Test func `A page doesn't keep its node alive`() async throws {
+    weak var kept: Node?
+    do {
+      let node = try makeMortalNode { $0.statusPage = .local }
+      kept = node
+      #expect(try await node.get("/status").code == 200)
+    }
+    try await eventually("it is gone") { kept == nil }
+  }
+
+  @Test func `Wrong settings are named`() {
+    let cases: [(String, (inout Node.StatusPage) -> Void)] = [
+      ("hosts", { $0.hosts = ["web:7000"] }), ("connectionLimit", { $0.connectionLimit = 0 }),
+      ("requestSizeLimit", { $0.requestSizeLimit = 1_023 }), ("timeout", { $0.timeout = .zero }),
+      ("responseByteLimit", { $0.responseByteLimit = 65_535 }),
+    ]
+    for (name, spoil) in cases {
+      var configuration = Node.Configuration()
+      spoil(&configuration.statusPage)
+      let error = #expect(throws: InvalidConfiguration.self) { try configuration.validate() }
+      #expect(error?.name == "statusPage.\(name)")
+    }
+  }
+}
