@@ -163,10 +163,16 @@ let package = Package(
       path: "eval/Main",
       swiftSettings: strict
     ),
+    .target(
+      name: "EvalLive",
+      dependencies: ["EvalScenarios", "Grapevine", "GrapevineCore", "GrapevineTransport"],
+      path: "eval/Live",
+      swiftSettings: strict
+    ),
     .executableTarget(
       name: "EvalNodes",
       dependencies: [
-        "CAllocations", "EvalScenarios", "EvalSimulation", "Grapevine", "GrapevineCore",
+        "CAllocations", "EvalLive", "EvalScenarios", "EvalSimulation", "Grapevine", "GrapevineCore",
         "GrapevineSharding", "GrapevineTransport",
       ],
       path: "eval/Nodes",
@@ -240,8 +246,8 @@ let package = Package(
     .testTarget(
       name: "EvalTests",
       dependencies: [
-        "Pacing", "EvalNodes", "EvalScenarios", "EvalSimulation", "Grapevine", "GrapevineCore",
-        "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport", "eval",
+        "Pacing", "EvalLive", "EvalNodes", "EvalScenarios", "EvalSimulation", "Grapevine",
+        "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport", "eval",
       ],
       swiftSettings: strict
     ),

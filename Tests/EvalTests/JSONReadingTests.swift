@@ -1,6 +1,6 @@
 import Testing
 
-@testable import EvalNodes
+@testable import EvalLive
 @testable import EvalScenarios
 
 @Suite struct JSONReadingTests {

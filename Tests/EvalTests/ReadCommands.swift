@@ -1,3 +1,4 @@
+@testable import EvalLive
 @testable import EvalNodes
 @testable import EvalScenarios
 @testable import EvalSimulation

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import EvalLive
 @testable import EvalNodes
 @testable import EvalScenarios
 

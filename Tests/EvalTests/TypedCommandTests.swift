@@ -2,6 +2,7 @@ import Grapevine
 import GrapevineCore
 import Testing
 
+@testable import EvalLive
 @testable import EvalNodes
 @testable import EvalScenarios
 

@@ -58,9 +58,13 @@ private let arrows = [
     ["EvalScenarios", "GrapevineCore", "GrapevineSimulation", "Glibc", "Synchronization"]
   ),
   Arrow(
+    "eval/Live",
+    ["EvalScenarios", "Grapevine", "GrapevineCore", "GrapevineTransport", "Glibc"]
+  ),
+  Arrow(
     "eval/Nodes",
     [
-      "CAllocations", "EvalScenarios", "EvalSimulation", "Grapevine", "GrapevineCore",
+      "CAllocations", "EvalLive", "EvalScenarios", "EvalSimulation", "Grapevine", "GrapevineCore",
       "GrapevineSharding", "GrapevineTransport", "Glibc", "Synchronization",
     ]
   ),

@@ -1,3 +1,4 @@
+internal import EvalLive
 internal import EvalScenarios
 internal import EvalSimulation
 internal import Glibc
@@ -11,8 +12,8 @@ enum Program {
 
   private static func run(_ command: Command) throws -> CInt {
     switch command {
-    case .nodeHelp: StandardOutput.write(NodeHelp.text + "\n")
-    case .node(let arguments): return try NodeSession.run(NodeOptions(arguments: arguments))
+    case .nodeHelp: StandardOutput.write(NodeProgram.eval.help + "\n")
+    case .node(let arguments): return try NodeProgram.eval.run(arguments)
     case .run(let options):
       if options.scenario == .bench { try Bench.check(options) }
       // What callgrind counts is to have no second thread.

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-@testable import EvalNodes
+@testable import EvalLive
 @testable import EvalScenarios
 
 @Suite struct InstructionTests {

@@ -4,7 +4,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-@testable import EvalNodes
+@testable import EvalLive
 @testable import EvalScenarios
 
 /// How `eval node` deals with a name that leads to the node itself, as that of a headless service

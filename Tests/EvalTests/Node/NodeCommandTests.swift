@@ -3,7 +3,7 @@ import GrapevineCore
 import GrapevineSharding
 import Testing
 
-@testable import EvalNodes
+@testable import EvalLive
 @testable import EvalScenarios
 
 @Suite struct NodeCommandTests {
@@ -113,7 +113,7 @@ import Testing
   @Test func `the help lists every option, command and status within 80 columns`() throws {
     #expect(try Command(arguments: ["node", "--help"]) == .nodeHelp)
     #expect(try Command(arguments: ["-h", "node", "--bind", "x"]) == .nodeHelp)
-    let text = NodeHelp.text
+    let text = NodeProgram.eval.help
     #expect(text.split(separator: "\n").allSatisfy { $0.count <= 80 })
     for option in NodeOptions.table { #expect(text.contains("  \(option.name)")) }
     for (usage, _) in Instruction.usages { #expect(text.contains("  \(usage)")) }

@@ -3,7 +3,7 @@ import Glibc
 import Pacing
 import Testing
 
-@testable import EvalNodes
+@testable import EvalLive
 @testable import EvalScenarios
 
 /// What `eval node --json` prints, read by a program.

@@ -3,7 +3,7 @@ import GrapevineCore
 import Pacing
 import Testing
 
-@testable import EvalNodes
+@testable import EvalLive
 @testable import EvalScenarios
 
 /// `eval node` as it is used: real processes on the loopback, typed at, killed and started again.

@@ -1,3 +1,4 @@
+internal import EvalLive
 internal import EvalScenarios
 
 /// What each benchmark's operation may cost; the figures of an earlier run.

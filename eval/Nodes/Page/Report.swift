@@ -1,3 +1,4 @@
+internal import EvalLive
 internal import EvalScenarios
 
 /// One page of HTML with plots of what the other scenarios measure.

@@ -1,3 +1,4 @@
+internal import EvalLive
 internal import EvalScenarios
 internal import GrapevineCore
 

@@ -87,7 +87,7 @@ package enum Help {
   }
 
   /// The first lines of the help of one command.
-  package static func opening(_ name: String, _ summary: String, _ call: String) -> [String] {
+  private static func opening(_ name: String, _ summary: String, _ call: String) -> [String] {
     ["eval \(name): \(summary)", "", "usage: \(command) \(call) [OPTIONS]", ""]
   }
 

@@ -4,6 +4,7 @@ internal import GrapevineCore
 
 /// What a person asked of a node of their own, with the default of everything that was not said.
 struct NodeOptions: Sendable, Equatable {
+  var program = NodeProgram.eval
   var bind = ":7000"
   var joins: [String] = []
   var joinTimeout: Duration = .seconds(10)
@@ -27,9 +28,10 @@ extension NodeOptions {
   /// Reads the arguments behind `node`.
   ///
   /// - Throws: ``UsageError``, which names the argument and says what would be right.
-  init(arguments: [Argument]) throws {
-    self.init()
-    let given = try Option.read(arguments, by: Self.table, of: ("eval node", "eval node --help")) {
+  init(arguments: [Argument], of program: NodeProgram = .eval) throws {
+    self.init(program: program)
+    let command = "\(program.name) node"
+    let given = try Option.read(arguments, by: Self.table, of: (command, "\(command) --help")) {
       throw UsageError("node takes only options, not “\($0)”; to join a node there: --join \($0)")
     }
     for (option, value) in given { try option.apply(value, to: &self) }

@@ -1,14 +1,14 @@
 internal import Glibc
 
 /// The signals by which a process is asked to end, for a thread that waits for them.
-struct StopSignals: Sendable {
+package struct StopSignals: Sendable {
   private let set: sigset_t
 
   /// Keeps them from ending the process; to be called before any thread is started.
   ///
   /// What is ignored already stays so: nohup(1) ignores SIGHUP, and a shell's script SIGINT for
   /// what it runs in the background.
-  init() {
+  package init() {
     var set = sigset_t()
     sigemptyset(&set)
     for signal in [SIGHUP, SIGINT, SIGTERM] where !Self.isIgnored(signal) {
@@ -19,7 +19,7 @@ struct StopSignals: Sendable {
   }
 
   /// Waits for the next one.
-  func next() -> CInt {
+  package func next() -> CInt {
     var set = set
     var signal: CInt = 0
     while sigwait(&set, &signal) != 0 {}
@@ -32,7 +32,7 @@ struct StopSignals: Sendable {
   }
 
   /// Ends the process at once, with the status that shells give to one that a signal ended.
-  static func end(_ signal: CInt) -> Never {
+  package static func end(_ signal: CInt) -> Never {
     _exit(128 + signal)
   }
 

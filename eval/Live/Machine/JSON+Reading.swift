@@ -1,11 +1,11 @@
-internal import EvalScenarios
+package import EvalScenarios
 
 extension JSON {
   /// Reads a text that is one JSON value.
   ///
   /// - Throws: ``EvaluationError`` with the line and column of what is wrong. A name that is twice
   ///   in one object, a number that can't be held, and values more than 64 deep count as wrong.
-  init(text: String) throws {
+  package init(text: String) throws {
     var reader = JSONReader(text: Array(text.unicodeScalars))
     self = try reader.value(depth: 0)
     reader.skipBlanks()

@@ -201,8 +201,7 @@ extension NodeSession {
     case .joinEnded(.failed(let failures)):
       guard !isLeaving else { break }
       let lines = failures.map { "\n  \($0)" }.joined()
-      StandardError.write("eval: no node could be joined within \(limit):\(lines)\n")
-      status = 1
+      fail("no node could be joined within \(limit):\(lines)")
     case .signal(let number):
       isLeaving = true
       let name = StopSignals.name(number)
@@ -218,9 +217,11 @@ extension NodeSession {
   private func checkName() {
     guard case .nameTaken(let rival) = node.status else { return }
     let name = "\(rival)".printable
-    StandardError.write(
-      "eval: the live member \(name) has this node's name; choose another with --name\n"
-    )
+    fail("the live member \(name) has this node's name; choose another with --name")
+  }
+
+  private func fail(_ reason: String) {
+    StandardError.write("\(options.program.name): \(reason)\n")
     status = 1
   }
 }

@@ -1,14 +1,18 @@
 internal import EvalScenarios
 
-/// The text that `eval node --help` prints.
+/// The text that `node --help` prints.
 enum NodeHelp {
-  static var text: String {
+  static func text(of program: NodeProgram) -> String {
     let options = NodeOptions.table.map {
       ($0.usage, "\($0.explanation) Default: \($0.standard(NodeOptions())).")
     }
     let events = TextLayout.listed(Self.events, Help.columns - 2).map { "  \($0)" }
+    let opening = [
+      "\(program.name) node: \(Help.nodeSummary)", "",
+      "usage: \(program.command) node [OPTIONS]", "",
+    ]
     let lines =
-      Help.opening("node", Help.nodeSummary, "node") + TextLayout.wrapped(explanation, Help.columns)
+      opening + TextLayout.wrapped(explanation, Help.columns)
       + Help.section("options:", options, 24)
       + Help.section("commands on standard input:", Instruction.usages, 24)
       + ["", "events, which --json has in “event”:"] + events

@@ -17,7 +17,7 @@ extension SessionLine {
     let address = node.address.isIPv6 ? "'\(node.address)'" : "\(node.address)"
     more = [
       "to join it from another terminal:",
-      "swift run -c release eval node --bind :0 --join \(address)"
+      "\(options.program.command) node --bind :0 --join \(address)"
         + (word.map { " --label \($0)" } ?? ""),
     ]
   }

@@ -1,14 +1,14 @@
 internal import EvalScenarios
 
 /// Text as people and their editors save it.
-enum SavedText {
+package enum SavedText {
   /// What some editors put before UTF-8.
   static let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
   /// Reads UTF-8, with or without a byte-order mark.
   ///
   /// - Throws: ``EvaluationError``, which says how it must be saved.
-  static func read(_ bytes: [UInt8]) throws -> String {
+  package static func read(_ bytes: [UInt8]) throws -> String {
     guard !isUTF16(bytes) else {
       throw EvaluationError("it is UTF-16: it must be saved as UTF-8")
     }
