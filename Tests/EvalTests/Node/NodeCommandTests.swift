@@ -100,6 +100,24 @@ import Testing
     #expect(failure?.contains(answer) == true, "\(failure ?? "taken")")
   }
 
+  @Test func `a preset gives the gossip settings, but for an interval that is given`() throws {
+    let interval = try options("--preset=wan").configuration.gossip.interval
+    #expect(interval == GossipConfiguration.wan.interval)
+    let gossip = try options("--interval=500ms", "--label=a", "--preset=local").configuration.gossip
+    #expect(gossip.interval == .milliseconds(500) && gossip.label == "a")
+  }
+
+  @Test(arguments: [
+    ("local", "0.0.0.0:81", "http://127.0.0.1:81/"), ("local", "[::]:81", "http://[::1]:81/"),
+    ("local", "127.0.0.2:81", "http://127.0.0.2:81/"), ("local", "192.0.2.1:81", ""),
+    ("network", "0.0.0.0:81", "http://192.0.2.1:82/"), ("off", "127.0.0.1:81", ""),
+  ])
+  func `the page's URL is one at which it answers`(who: String, bind: String, url: String) throws {
+    let options = try options("--status-page", who, "--bind", bind)
+    let (bound, advertised) = (try #require(Endpoint(bind)), Endpoint(ipv4: 0xC000_0201, port: 82))
+    #expect((options.pageURL(bound: bound, advertised: advertised) ?? "") == url)
+  }
+
   @Test func `what contradicts itself is refused`() {
     #expect(failure(["node", "--name=a", "--name=b"])?.contains("given twice") == true)
     #expect(failure(["node", "--name", "--json"])?.contains("--name needs a value") == true)
@@ -120,7 +138,7 @@ import Testing
     #expect(Help.fullText.contains("eval node [OPTIONS]"))
   }
 
-  @Test(arguments: ["--bind", "--join-timeout", "--interval", "--state"])
+  @Test(arguments: ["--bind", "--join-timeout", "--interval", "--state", "--status-page"])
   func `the default that the help names is that of the options`(name: String) throws {
     let option = try #require(NodeOptions.table.first { $0.name == name })
     var options = NodeOptions()

@@ -51,7 +51,13 @@ extension NodeOptions {
     },
     Row("--label LABEL", "The cluster's label. Nodes join only nodes with the same label.")
       .takes("1 to 255 bytes of UTF-8") { $0.label = try $1.text() },
-    Row("--interval TIME", "The gossip interval. Set the same one on all nodes.")
+    Row(
+      "--preset NETWORK",
+      "The gossip settings: local for one machine, lan for one data centre, wan for several. Set "
+        + "the same one on all nodes."
+    )
+    .choice(\.preset, ["local": .local, "lan": .lan, "wan": .wan]),
+    Row("--interval TIME", "Overrides the preset's gossip interval. Set the same one on all nodes.")
       .duration(\.interval, "10ms..60min", "500ms or 2s"),
     Row(
       "--set KEY=VALUE",
@@ -67,6 +73,12 @@ extension NodeOptions {
       "The node's role in placement: a participant owns keys, a viewer doesn't."
     )
     .choice(\.state, ["viewer": .viewer, "participant": .participant]),
+    Row(
+      "--status-page WHO",
+      "Who can read members, keys and values by HTTP on the node's port: off (nobody), local "
+        + "(this machine) or network (all who reach the port)."
+    )
+    .choice(\.statusPage, ["off": .off, "local": .local, "network": .network]),
     Row("--json", "Prints one JSON object per line instead of text.").sets(\.isJSON),
   ]
 }

@@ -11,11 +11,26 @@ struct NodeOptions: Sendable, Equatable {
   var advertise: String?
   var givenName: String?
   var label: String?
+  var preset = Preset.lan
   var interval: Duration = .milliseconds(500)
   var settings: [Setting] = []
   var state = PeerState.viewer
   var isJSON = false
   var hasStreamsOnly = false
+  var statusPage = Node.StatusPage.local
+
+  /// The network that the gossip settings are for.
+  enum Preset: Sendable {
+    case local, lan, wan
+
+    var gossip: GossipConfiguration {
+      switch self {
+      case .local: .local
+      case .lan: .lan
+      case .wan: .wan
+      }
+    }
+  }
 
   /// A key that the node says of itself from the start.
   struct Setting: Sendable, Equatable {
@@ -35,6 +50,9 @@ extension NodeOptions {
       throw UsageError("node takes only options, not “\($0)”; to join a node there: --join \($0)")
     }
     for (option, value) in given { try option.apply(value, to: &self) }
+    if !given.contains(where: { $0.option.name == "--interval" }) {
+      interval = preset.gossip.interval
+    }
     // The library has the rules of names and addresses; an option is named after its property.
     do {
       try configuration.validate()
@@ -54,11 +72,21 @@ extension NodeOptions {
     configuration.advertise = advertise
     configuration.transport = hasStreamsOnly ? .streams : .datagramsAndStreams
     configuration.name = name
+    configuration.statusPage = statusPage
+    configuration.gossip = preset.gossip
     configuration.gossip.label = label
     configuration.gossip.interval = interval
     // The session tells what happens.
     configuration.logSink = nil
     return configuration
+  }
+
+  /// The URL of the status page; nil if it is off, or local where the loopback isn't listened on.
+  func pageURL(bound: Endpoint, advertised: Endpoint) -> String? {
+    guard statusPage != .off else { return nil }
+    guard statusPage == .local else { return "http://\(advertised)/" }
+    guard bound.isUnspecified else { return bound.isLoopback ? "http://\(bound)/" : nil }
+    return "http://\(bind.contains("[") ? "[::1]" : "127.0.0.1"):\(bound.port)/"
   }
 
   /// The given name, or one that the same command gives the next life, too: host and port.

@@ -10,14 +10,21 @@ extension SessionLine {
     let word = label.map(ByteText.word)
     let place = "\(node.address)\(word.map { ", label \($0)" } ?? "")"
     let pid = ProcessIdentity.number
-    let fields = node.id.fields.adding(["address": "\(node.address)", "label": label, "pid": pid])
+    let page = options.pageURL(bound: node.runtime.boundEndpoint, advertised: node.address)
+    let fields = node.id.fields.adding([
+      "address": "\(node.address)", "label": label, "pid": pid, "page": page,
+    ])
     self.init("started", "\(ByteText.word(node.id.name)) at \(place), pid \(pid)", fields)
+    if options.statusPage != .off {
+      more = ["status page: \(page ?? "needs --status-page network, or --bind :PORT")"]
+    }
     guard options.joins.isEmpty else { return }
     // Some shells take brackets for a pattern.
     let address = node.address.isIPv6 ? "'\(node.address)'" : "\(node.address)"
-    more = [
+    more += [
       "to join it from another terminal:",
       "\(options.program.command) node --bind :0 --join \(address)"
+        + (options.preset == .lan ? "" : " --preset \(options.preset)")
         + (word.map { " --label \($0)" } ?? ""),
     ]
   }
