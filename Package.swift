@@ -169,6 +169,7 @@ let package = Package(
       path: "eval/Live",
       swiftSettings: strict
     ),
+    .executableTarget(name: "grapevine", dependencies: ["EvalLive"], path: "eval/Command"),
     .executableTarget(
       name: "EvalNodes",
       dependencies: [

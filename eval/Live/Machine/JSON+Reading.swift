@@ -38,6 +38,7 @@ private struct JSONReader {
 
   private mutating func members(_ depth: Int) throws -> [(name: String, value: JSON)] {
     var members: [(name: String, value: JSON)] = []
+    var names: Set<[UInt8]> = []
     offset += 1
     guard !take("}") else { return [] }
     repeat {
@@ -45,7 +46,7 @@ private struct JSONReader {
       guard next == "\"" else { throw wrong("a name in quotes is expected") }
       let start = offset
       let name = try string()
-      guard !members.contains(where: { $0.name.utf8.elementsEqual(name.utf8) }) else {
+      guard names.insert(Array(name.utf8)).inserted else {
         throw wrong("duplicate name “\(name)”", at: start)
       }
       guard take(":") else { throw wrong("“:” is expected") }

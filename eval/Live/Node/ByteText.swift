@@ -6,7 +6,9 @@ internal import EvalScenarios
 /// these are never written as they are.
 enum ByteText {
   /// The bytes as text of at most `limit` characters and a word on what is left out.
-  static func shown(_ bytes: [UInt8], limit: Int = .max) -> String {
+  ///
+  /// If the bytes are only the start of a value, `wholeSize` is the size of that.
+  static func shown(_ bytes: [UInt8], limit: Int = .max, wholeSize: Int? = nil) -> String {
     let blank = UInt8(ascii: " ")
     var isPlain = ![nil, UInt8(ascii: "\""), blank].contains(bytes.first) && bytes.last != blank
     var text = ""
@@ -28,7 +30,8 @@ enum ByteText {
       }
     }
     let shown = isPlain ? String(decoding: bytes[..<offset], as: UTF8.self) : "\"\(text)\""
-    return offset < bytes.count ? "\(shown)… (\(NumberText.bytes(bytes.count)))" : shown
+    let size = wholeSize ?? bytes.count
+    return offset < size ? "\(shown)… (\(NumberText.bytes(size)))" : shown
   }
 
   /// A name or key as one word: with quotes also where there are blanks in it.
@@ -41,7 +44,7 @@ enum ByteText {
     text.reduce(into: "") { $0 += $1 == "\"" || $1 == "\\" ? "\\\($1)" : "\($1)" }
   }
 
-  private static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {
+  static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {
     switch scalar.properties.generalCategory {
     case .control, .format, .surrogate, .privateUse, .unassigned, .lineSeparator,
       .paragraphSeparator:

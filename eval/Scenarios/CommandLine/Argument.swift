@@ -34,7 +34,7 @@ package struct Argument: Sendable, Equatable, ExpressibleByStringLiteral {
     return (Argument(bytes: bytes[..<end]), Argument(bytes: bytes[(end + 1)...]))
   }
 
-  var isHelp: Bool { self == "--help" || self == "-h" }
+  package var isHelp: Bool { self == "--help" || self == "-h" }
 
   /// Whether it is one of the options that every command has.
   var isGeneral: Bool { isHelp || self == "--version" }

@@ -1,11 +1,11 @@
 internal import GrapevineCore
 
 /// What `--version` prints.
-enum VersionText {
+package enum VersionText {
   /// The version of the library, as the first heading of CHANGELOG.md has it.
   static let version = "unreleased"
 
-  static var text: String {
+  package static var text: String {
     "Grapevine (\(version)), wire format \(PacketHeader.version)"
   }
 }

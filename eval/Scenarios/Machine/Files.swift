@@ -54,6 +54,13 @@ package enum StandardOutput {
     writeAll(STDOUT_FILENO, Array(text.utf8)) != EPIPE
   }
 
+  /// Writes bytes of which none may be lost, or throws; false if nobody reads any more.
+  package static func write(all bytes: [UInt8]) throws -> Bool {
+    guard let code = writeAll(STDOUT_FILENO, bytes) else { return true }
+    guard code == EPIPE else { throw EvaluationError(action: "write", path: "/dev/stdout") }
+    return false
+  }
+
   package static func write(lines: [String]) { write(lines.joined(separator: "\n") + "\n") }
 }
 

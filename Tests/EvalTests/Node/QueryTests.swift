@@ -1,0 +1,146 @@
+import Grapevine
+import GrapevineCore
+import GrapevineTransport
+import Pacing
+import Testing
+
+@testable import EvalLive
+@testable import EvalScenarios
+
+/// What `grapevine` prints of real nodes.
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct QueryTests {
+  private func makeNode(
+    _ name: String = "web-1",
+    bind: String = "127.0.0.1:0",
+    page: Node.StatusPage = .local
+  ) throws -> Node {
+    var configuration = NodeOptions(bind: bind, givenName: name, statusPage: page).configuration
+    configuration.statusPage.timeout = .seconds(60)
+    return try Node(configuration)
+  }
+
+  private func bytes(_ kind: Query.Kind, _ words: [String], isTerminal: Bool) async throws
+    -> [UInt8]
+  {
+    let query = try Query(kind, arguments: ["--timeout=2min"] + words.map { Argument($0) })
+    return try await BlockingThread.run {
+      var bytes: [UInt8] = []
+      try query.run(to: QueryOutput(isTerminal: isTerminal, write: { bytes += $0 }, pause: {}))
+      return bytes
+    }
+  }
+
+  /// What a terminal shows, be it an answer or an error, with single blanks.
+  private func ask(_ kind: Query.Kind, _ node: Node, _ words: String...) async -> String {
+    do {
+      let bytes = try await bytes(kind, ["\(node.address)"] + words, isTerminal: true)
+      return String(decoding: bytes, as: UTF8.self).split(separator: " ").joined(separator: " ")
+    } catch {
+      return "\(error)"
+    }
+  }
+
+  /// Reads the feed until a change has a field with this value.
+  private func read(_ feed: inout ChangeFeed, until field: String, is value: String) async throws
+    -> [JSON]
+  {
+    var changes: [JSON] = []
+    while !changes.contains(where: { $0.string(field) == value }) {
+      try await Task.sleep(for: .milliseconds(10))
+      (changes, feed) = try await BlockingThread.run { [changes, feed] in
+        var feed = feed
+        return (try changes + feed.next(), feed)
+      }
+    }
+    return changes
+  }
+
+  @Test func `members, status and get show what the node knows`() async throws {
+    let node = try makeNode()
+    defer { node.close() }
+    try node.set("role", "web")
+    let members = await ask(.members, node)
+    #expect(members.contains("\nweb-1 \(node.address) live viewer "))
+    #expect(members.hasSuffix(" self 0 role=web\n"))
+    #expect(await ask(.status, node).contains("\nmembers 1 live (0 suspected, 0 leaving), 0 down"))
+    #expect(await ask(.get, node, "web-1").contains("\nKEY VALUE VERSION\nrole web "))
+    #expect(await ask(.get, node, "web-1", "role") == "web\n")
+    #expect(await ask(.get, node, "web-2").contains("no member “web-2” (did you mean web-1?)"))
+    #expect(await ask(.get, node, "web-1", "address").hasSuffix("the keys are role"))
+  }
+
+  @Test func `a script gets the exact bytes of a value, whatever its names are`() async throws {
+    let node = try makeNode("../a b+é")
+    defer { node.close() }
+    let value = (0..<50_000).map { UInt8(truncatingIfNeeded: $0) }
+    try node.set("--k&=%", value)
+    let words = [":\(node.address.port)", "--", "../a b+é", "--k&=%"]
+    #expect(try await bytes(.get, words, isTerminal: false) == value)
+  }
+
+  @Test func `no control character of a member reaches a terminal`() async throws {
+    let text = "a\u{1b}[2J\u{9b}\u{7f}\r\u{202e}\u{e0001}z"
+    let node = try makeNode(text)
+    defer { node.close() }
+    try node.set(text, text)
+    let json = await ask(.get, node, text, text, "--json")
+    #expect(try JSON(text: json).string("value") == text)
+    let answers = await [
+      json, ask(.members, node), ask(.status, node), ask(.get, node, text), ask(.get, node, "b"),
+      ask(.get, node, text, text), ask(.get, node, text, "b"),
+      AnswerText.change(["kind": "keySet", "member": text, "key": text, "value": text]),
+    ]
+    for answer in answers {
+      #expect(answer.contains("[2J"))
+      #expect(answer.unicodeScalars.allSatisfy { $0 == "\n" || ByteText.isPrintable($0) })
+    }
+  }
+
+  @Test func `a page that is off is told from a node that is gone`() async throws {
+    // No other test takes a port of this address while it is free.
+    let node = try makeNode(bind: "127.0.24.1:7000", page: .off)
+    #expect(await ask(.status, node).contains("status page is off"))
+    node.close()
+    // A process that another test is starting can hold the socket for a moment.
+    while await !ask(.status, node).hasPrefix("nothing listens at 127.0.24.1:7000") {
+      try await Task.sleep(for: .milliseconds(10))
+    }
+  }
+
+  @Test func `the time and the size of an answer are limited`() async throws {
+    let node = try makeNode()
+    defer { node.close() }
+    let listener = try StreamListener(bind: node.address.with(port: 0))
+    defer { withExtendedLifetime(listener) {} }
+    let hasty = try PageClient("\(listener.boundEndpoint)", timeout: .milliseconds(10))
+    var modest = try PageClient("\(node.address)", timeout: .seconds(120))
+    modest.sizeLimit = 10
+    for (client, reason) in [(hasty, "did not answer within 10ms"), (modest, "more than 10 B")] {
+      let error = await #expect(throws: EvaluationError.self) {
+        try await BlockingThread.run { try client.get("/status", having: "name") }
+      }
+      #expect(error?.description.contains(reason) == true)
+    }
+  }
+
+  @Test func `watch says when it missed changes, and when the node restarted`() async throws {
+    let place = "127.0.24.2:7000"
+    var node = try makeNode(bind: place)
+    defer { node.close() }
+    let client = try PageClient(place, timeout: .seconds(120))
+    var (feed, slow) = (ChangeFeed(client: client), ChangeFeed(client: client))
+    _ = try await read(&feed, until: "kind", is: "watching")
+    _ = try await read(&slow, until: "kind", is: "watching")
+    for number in 1...600 { try node.set("key-\(number)", "a") }
+    _ = try await read(&feed, until: "key", is: "key-600")
+    let late = try await read(&slow, until: "key", is: "key-600")
+    #expect(late[0].count("count") == 600 - late.count { $0.string("kind") == "keySet" })
+    node.close()
+    #expect(try await read(&feed, until: "kind", is: "unreachable").count == 1)
+    node = try makeNode(bind: place)
+    try node.set("role", "web")
+    let lines = try await read(&feed, until: "key", is: "role").map(AnswerText.change)
+    #expect(lines.first?.contains("Z  restarted ") == true)
+    #expect(lines.last?.hasSuffix("Z  set          web-1  role = web") == true)
+  }
+}
