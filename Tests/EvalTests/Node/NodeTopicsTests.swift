@@ -24,7 +24,7 @@ import Testing
     try await one.line("asked load: answered by 1 of 2 members")
     try await one.line(containing: "does not listen to the topic")
     one.type("send c news hello")
-    try await one.line(containing: "no member named “c”")
+    try await one.line(containing: "this node knows no member")
     #expect(one.lines.filter { $0.hasPrefix("message ") }.count == 1)
   }
 }

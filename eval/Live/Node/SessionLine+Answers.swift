@@ -12,7 +12,7 @@ extension SessionLine {
     let pid = ProcessIdentity.number
     let page = options.pageURL(bound: node.runtime.boundEndpoint, advertised: node.address)
     let fields = node.id.fields.adding([
-      "address": "\(node.address)", "label": label, "pid": pid, "page": page,
+      "address": "\(node.address)", "label": label, "page": page, "pid": pid,
     ])
     self.init("started", "\(ByteText.word(node.id.name)) at \(place), pid \(pid)", fields)
     if options.statusPage != .off {
