@@ -86,7 +86,12 @@ extension IncomingChannel {
 
   /// A stand-in keeps less than the sender, so it isn't believed while that may come back in time.
   private func knowsWhatIsGone(_ key: MemberKey, _ node: inout LocalNode) -> Bool {
-    guard key != sender, let slot = node.members.slot(of: sender) else { return true }
+    guard key != sender else { return true }
+    guard let slot = node.members.slot(of: sender) else {
+      // Without a tombstone, this node may not have heard of the sender yet.
+      return node.tombstones.find(sender) != nil
+        || idleTime >= node.configuration.messages.retention.wholeNanoseconds
+    }
     guard node.members.isDown(slot) else { return !node.members.isLive(slot) }
     return node.members[slot].verdictSince <= PastInstant(node.retentionStart)
   }
