@@ -3,6 +3,10 @@ import GrapevineTransport
 import Pacing
 import Testing
 
+#if Encryption
+  import GrapevineEncryption
+#endif
+
 /// Longer than any test takes.
 private let endless = Duration.seconds(3_600)
 

@@ -3,6 +3,10 @@ import GrapevineTransport
 import Pacing
 import Testing
 
+#if Encryption
+  import GrapevineEncryption
+#endif
+
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct StatusPageTests {
   private func makePage(
     _ name: String = "a",
