@@ -25,6 +25,18 @@ public enum XXH64 {
   /// - Complexity: O(`text.utf8.count`).
   public static func hash(_ text: String) -> UInt64 { hash(text.utf8) }
 
+  /// The hash of a text's UTF-8 bytes and the eight of a number, the lowest first.
+  package static func hash(_ text: String, followedBy number: UInt64) -> UInt64 {
+    var text = text
+    return text.withUTF8 { start in
+      withUnsafeTemporaryAllocation(byteCount: start.count + 8, alignment: 8) { bytes in
+        bytes.copyMemory(from: UnsafeRawBufferPointer(start))
+        bytes.storeBytes(of: number.littleEndian, toByteOffset: start.count, as: UInt64.self)
+        return hash(UnsafeRawBufferPointer(bytes), seed: 0)
+      }
+    }
+  }
+
   /// Returns the hash of the first `count` bytes of two words, the lowest byte of each first.
   ///
   /// - Precondition: `count` is from 0 to 16.

@@ -87,7 +87,9 @@ extension Simulation {
     }
     if nodes[node].events.count >= eventLogLimit {
       nodes[node].missedEventCount += 1
-      if nodes[node].events.popFirst() != nil { nodes[node].events.append(observed) }
+      if eventLogLimit > 0, nodes[node].events.popFirst() != nil {
+        nodes[node].events.append(observed)
+      }
     } else {
       nodes[node].events.append(observed)
     }

@@ -68,6 +68,8 @@ extension Instant {
 extension Duration {
   /// The duration in nanoseconds: zero where negative, the maximum where it does not fit.
   package var wholeNanoseconds: UInt64 {
+    // Up to 18 s, which spares a division of 128 bits.
+    if let short = UInt64(exactly: self.attoseconds) { return short / 1_000_000_000 }
     let (seconds, attoseconds) = components
     guard seconds >= 0, attoseconds >= 0 else { return 0 }
     let (product, overflow) = UInt64(seconds).multipliedReportingOverflow(by: 1_000_000_000)

@@ -9,9 +9,7 @@ package struct MemberKey: Hashable, Comparable, Sendable {
   }
 
   package init(_ id: MemberID) {
-    var bytes = Array(id.name.utf8)
-    withGeneration(id.generation) { bytes.append($0) }
-    rawValue = XXH64.hash(bytes)
+    rawValue = XXH64.hash(id.name, followedBy: id.generation)
   }
 
   package static func < (first: MemberKey, second: MemberKey) -> Bool {
@@ -20,10 +18,4 @@ package struct MemberKey: Hashable, Comparable, Sendable {
 
   package static let lowest = MemberKey(rawValue: 0)
   package static let highest = MemberKey(rawValue: .max)
-}
-
-private func withGeneration(_ generation: UInt64, _ body: (UInt8) -> Void) {
-  for shift in stride(from: UInt64(0), to: 64, by: 8) {
-    body(UInt8(truncatingIfNeeded: generation >> shift))
-  }
 }

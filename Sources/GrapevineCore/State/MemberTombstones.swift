@@ -106,7 +106,7 @@ package struct MemberTombstones: Sendable {
   package static let contactPauseLimit: UInt64 = 86_400_000_000_000
 
   package mutating func remove(_ key: MemberKey) {
-    tombstones[key] = nil
+    if !tombstones.isEmpty { tombstones[key] = nil }
   }
 
   /// Forgets the tombstones whose time is over, and the oldest beyond the limit.

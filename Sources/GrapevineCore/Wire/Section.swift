@@ -82,24 +82,28 @@ package struct Section: Sendable {
     _ reader: inout WireReader,
     _ contents: Contents
   ) throws(MalformedDatagram) -> Section {
-    var section = Section(key: MemberKey(rawValue: try reader.fixed(bytes, size: 8)))
+    let key = MemberKey(rawValue: try reader.fixed(bytes, size: 8))
+    var identity: Identity?
+    var claim: Claim?
+    var retained: Range<Int>?
+    var state: State?
     var fields = WireReader(try reader.skip(Int(try reader.fixed(bytes, size: 3))))
     while !fields.isAtEnd {
       let tag = try fields.byte(bytes)
       var field = WireReader(try fields.skip(Int(try fields.fixed(bytes, size: 3))))
       switch tag {
       case Tag.identity:
-        guard section.identity == nil else { throw .malformed }
-        section.identity = try readIdentity(bytes, &field, contents)
+        guard case nil = identity else { throw .malformed }
+        identity = try readIdentity(bytes, &field, contents)
       case Tag.status:
-        guard section.claim == nil else { throw .malformed }
-        section.claim = try readClaim(bytes, &field)
+        guard case nil = claim else { throw .malformed }
+        claim = try readClaim(bytes, &field)
       case Tag.state:
-        guard section.state == nil else { throw .malformed }
-        section.state = try readState(bytes, &field, contents)
+        guard case nil = state else { throw .malformed }
+        state = try readState(bytes, &field, contents)
       case Tag.retained:
-        guard section.retained == nil else { throw .malformed }
-        section.retained = field.offset..<field.end
+        guard case nil = retained else { throw .malformed }
+        retained = field.offset..<field.end
         guard contents == .unchecked else { break }
         var last: Version = 0
         while !field.isAtEnd { last = try readRun(bytes, &field, after: last).upperBound }
@@ -107,11 +111,7 @@ package struct Section: Sendable {
         break
       }
     }
-    return section
-  }
-
-  private init(key: MemberKey) {
-    self.key = key
+    return Section(key: key, identity: identity, claim: claim, retained: retained, state: state)
   }
 
   private static func readIdentity(

@@ -37,14 +37,7 @@ package struct WireReader: Sendable {
     size: Int
   ) throws(MalformedDatagram) -> UInt64 {
     // With the bounds looked at once, and a size that the caller writes down, this is one load.
-    let part = bytes.extracting(try skip(size))
-    switch size {
-    case 8: return part.littleEndian(0, size: 8)
-    case 4: return part.littleEndian(0, size: 4)
-    case 3: return part.littleEndian(0, size: 3)
-    case 2: return part.littleEndian(0, size: 2)
-    default: return part.littleEndian(0, size: size)
-    }
+    bytes.extracting(try skip(size)).littleEndian(0, size: size)
   }
 
   /// A LEB128 number in its shortest form.

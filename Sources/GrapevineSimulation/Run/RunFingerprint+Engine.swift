@@ -7,6 +7,9 @@ extension RunFingerprint {
       // Most events are of this kind, and values can be long.
       absorb(MemberKey(id).rawValue)
       absorb(entry.version)
+    } else if case .member(.joined(let id)) = event {
+      // There is one for each pair of nodes.
+      absorb(MemberKey(id).rawValue)
     } else if case .message(.broadcast(let message)) = event {
       absorb(message.payload)
     } else {
