@@ -51,10 +51,7 @@ extension AntiEntropy {
     var payload: [UInt8] = []
     DigestRange(lower: lower, upper: upper, body: .entries(count: part.count))
       .write(to: &payload)
-    node.members.forEachSlot(at: part) { slot in
-      node.members[slot].digestEntry.write(to: &payload)
-      return true
-    }
+    node.members.writeDigestEntries(at: part, to: &payload)
     node.streams[index].say(.digest, payload)
     return isLast ? nil : MemberKey(rawValue: upper.rawValue + 1)
   }
@@ -90,14 +87,16 @@ extension AntiEntropy {
   ) -> Bool {
     let position = node.streams[index].sync.owedIndex
     var item = node.streams[index].sync.owed[position]
-    guard let slot = node.members.slot(of: item.key) else {
+    guard let slot = node.members.slot(of: item.key),
+      !(item.needsIdentity && node.members.writeIfPacked(slot, key: item.key, to: &payload))
+    else {
       node.streams[index].sync.advanceOwed()
       return true
     }
     if mayBeSnapshot(item, slot, node), node.quirks.act(at: .eagerSnapshot) {
       node.streams[index].sync.snapshot = SnapshotWriter(
         key: item.key,
-        state: node.members[slot].state,
+        state: node.members.state(slot),
         replica: item.replica
       )
       return true
@@ -127,7 +126,7 @@ extension AntiEntropy {
     if outcome == .needsStream {
       node.streams[index].sync.snapshot = SnapshotWriter(
         key: item.key,
-        state: node.members[slot].state,
+        state: node.members.state(slot),
         replica: item.replica
       )
     } else if outcome == .complete {
@@ -139,8 +138,9 @@ extension AntiEntropy {
 
   /// Says whether a replica that would take the missing entries would also take a snapshot.
   private static func mayBeSnapshot(_ item: Owed, _ slot: Int, _ node: LocalNode) -> Bool {
-    let state = node.members[slot].state
-    return !item.needsIdentity && !item.needsStatus && state.isWhole
+    guard !item.needsIdentity, !item.needsStatus else { return false }
+    let state = node.members.state(slot)
+    return state.isWhole
       && state.progress.isAhead(of: item.replica) && state.offer(to: item.replica) == .plain
       && state.version >= state.compacted && state.compacted >= item.replica.compacted
   }

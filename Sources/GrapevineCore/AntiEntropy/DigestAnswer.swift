@@ -119,10 +119,7 @@ extension MemberTable {
     let start = bytes.count
     DigestRange(lower: lower, upper: upper, body: .entries(count: positions.count))
       .write(to: &bytes)
-    forEachSlot(at: positions) { slot in
-      self[slot].digestEntry.write(to: &bytes)
-      return bytes.count <= limit
-    }
+    writeDigestEntries(at: positions, to: &bytes, limit: limit)
     guard bytes.count <= limit else {
       bytes.removeLast(bytes.count - start)
       return false

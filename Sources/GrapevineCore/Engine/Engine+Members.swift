@@ -56,8 +56,10 @@ extension Engine {
     }
     var id: MemberID?
     if let identity = section.identity {
-      let name = String(decoding: copy(bytes, identity.name), as: UTF8.self)
-      let claimed = MemberID(name: name, generation: identity.generation)
+      guard let name = try? UTF8Span(validating: bytes.extracting(identity.name)) else {
+        return nil
+      }
+      let claimed = MemberID(name: String(copying: name), generation: identity.generation)
       guard MemberKey(claimed) == section.key else {
         node.metrics.drops[.malformed] += 1
         return nil
@@ -65,7 +67,7 @@ extension Engine {
       id = claimed
     }
     if let slot = node.members.slot(of: section.key) {
-      guard let id, id != node.members[slot].id else { return (slot, false) }
+      guard let id, id != node.members.id(inSlot: slot) else { return (slot, false) }
       node.metrics.drops[.keyCollision] += 1
       return nil
     }
@@ -93,14 +95,14 @@ extension Engine {
         return nil
       }
     }
-    let lifetime = node.configuration.memberExpiry.wholeNanoseconds / 1_000_000
+    var lifetime: UInt64 { node.configuration.memberExpiry.wholeNanoseconds / 1_000_000 }
     guard claim.status.verdict == .alive || claim.age < lifetime else {
       node.metrics.drops[.stale] += 1
       return nil
     }
     var replaced: MemberRecord?
     if let holder = node.members.key(named: id.name), let slot = node.members.slot(of: holder) {
-      let isLater = id.generation > node.members[slot].id.generation
+      let isLater = id.generation > node.members.id(inSlot: slot).generation
       guard isLater || PlantedFault.acceptOlderGeneration.isPlanted else {
         node.metrics.drops[.stale] += 1
         return nil
@@ -123,15 +125,15 @@ extension Engine {
       return nil
     }
     node.tombstones.remove(key)
-    node.add(id, claim, replacing: replaced)
+    node.add(id, key, claim, replacing: replaced)
     if let replaced {
       detector.invalidateRings(isLoss: false, &node)
       forgetMember(replaced.key)
     } else {
       detector.noteNewcomer(key, &node)
     }
-    let slot = node.members.slot(of: key)
-    if let slot { handleStatus(slot, before: nil) }
+    let slot = node.members.count - 1
+    handleStatus(slot, key, before: nil)
     return slot
   }
 
@@ -145,16 +147,22 @@ extension Engine {
       return isNew
     }
     guard let before = node.merge(claim, slot) else { return false }
-    handleStatus(slot, before: before, isExchanged: path == .exchange)
+    let key = node.members.key(inSlot: slot)
+    handleStatus(slot, key, before: before, isExchanged: path == .exchange)
     return true
   }
 
   /// Goes on from a member's new status, `before` being nil for a newcomer.
-  mutating func handleStatus(_ slot: Int, before: MemberStatus?, isExchanged: Bool = false) {
+  private mutating func handleStatus(
+    _ slot: Int,
+    _ key: MemberKey,
+    before: MemberStatus?,
+    isExchanged: Bool = false
+  ) {
     detector.note(slot, before: before, isExchanged: isExchanged, &node)
     messaging.noteMembersChanged(at: node.clock)
     if node.members.isLive(slot), before?.verdict != .alive {
-      widen(to: node.members.key(inSlot: slot))
+      widen(to: key)
     } else if !node.members.isLive(slot) {
       locks.narrow(&node)
     }

@@ -9,7 +9,7 @@ extension FailureDetector {
   /// Answers what is claimed against this node by a higher incarnation, unless that is damped: see
   /// ``FlapDamping``.
   mutating func refute(_ claimed: MemberStatus, _ node: inout LocalNode) -> Refutation? {
-    let own = node.members[node.slot].status
+    let own = node.members.status(node.slot)
     guard node.phase == .active, claimed.incarnation >= own.incarnation,
       claimed.incarnation < .max, claimed != own, !PlantedFault.neverRefute.isPlanted,
       damping.permitsRefutation(of: claimed.incarnation, now: node.clock)
@@ -100,7 +100,7 @@ extension FailureDetector {
     let count = node.configuration.verificationLimit
     let live = node.randomLiveMembers(count)
     guard live.isEmpty else { return live.map { node.members.key(inSlot: $0) } }
-    var down = (0..<node.members.count).filter { node.members.isDown($0) }
+    var down = node.members.departed.filter(node.members.isDown)
     node.random.shuffle(&down)
     return down.prefix(count).map { node.members.key(inSlot: $0) }
   }
@@ -119,7 +119,7 @@ extension FailureDetector {
     damping.end()
     guard wasActive else { return nil }
     node.tell(.damped(false))
-    guard damping.incarnation >= node.members[node.slot].status.incarnation else { return nil }
+    guard damping.incarnation >= node.members.status(node.slot).incarnation else { return nil }
     return refute(damping.incarnation, isDown: true, &node)
   }
 

@@ -8,14 +8,15 @@ extension Names {
     guard round % AddressDoubts.sharingPause == 0 else { return }
     let own = node.endpoint
     var sharing: [MemberKey] = []
-    for slot in 0..<node.members.count where sharing.count < AddressDoubts.limit {
-      let key = node.members.key(inSlot: slot)
-      guard node.members.endpoint(inSlot: slot) == own, key != node.key else { continue }
-      if node.members.isLive(slot) { sharing.append(key) }
+    if node.members.liveCount(at: own) != (node.members.isLive(node.slot) ? 1 : 0) {
+      for slot in 0..<node.members.count where sharing.count < AddressDoubts.limit {
+        guard node.members.endpoint(inSlot: slot) == own, slot != node.slot else { continue }
+        if node.members.isLive(slot) { sharing.append(node.members.key(inSlot: slot)) }
+      }
     }
     for key in doubts.noteSharing(sharing) {
       guard let slot = node.members.slot(of: key) else { continue }
-      node.tell(.addressShared(node.members[slot].id, own))
+      node.tell(.addressShared(node.members.id(inSlot: slot), own))
     }
   }
 
@@ -37,7 +38,8 @@ extension Names {
     case .ask:
       let sequence = node.takeSequence()
       if node.ping(slot, sequence) { doubts.noteAsked(key, sequence) }
-    case .tell: node.tell(.heardButNotReached(node.members[slot].id, at: told, heardFrom: source))
+    case .tell:
+      node.tell(.heardButNotReached(node.members.id(inSlot: slot), at: told, heardFrom: source))
     }
   }
 }

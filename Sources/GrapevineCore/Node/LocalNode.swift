@@ -96,7 +96,7 @@ extension LocalNode {
   }
 
   @inline(__always)
-  var id: MemberID { members[slot].id }
+  var id: MemberID { members.id(inSlot: slot) }
   /// The address that others are told.
   @inline(__always)
   var endpoint: Endpoint { members.endpoint(inSlot: slot) }
@@ -229,7 +229,7 @@ extension LocalNode {
 
   /// Bytes of memory that others' state takes.
   @inline(__always)
-  var remoteStateSize: Int { members.footprint - members[slot].state.footprint }
+  var remoteStateSize: Int { members.footprint - members.state(slot).footprint }
 }
 
 extension GossipConfiguration {

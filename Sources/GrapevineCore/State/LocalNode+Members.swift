@@ -3,8 +3,9 @@ extension LocalNode {
   /// Merges what is claimed of a known member; returns its status before, or nil if nothing was
   /// new.
   mutating func merge(_ claim: Section.Claim, _ slot: Int) -> MemberStatus? {
-    let before = members[slot].status
-    let formerEndpoint = members[slot].endpoint
+    let before = members.status(slot)
+    guard claim.status != before || before.verdict != .alive else { return nil }
+    let formerEndpoint = members.endpoint(inSlot: slot)
     let verdictSince = PastInstant(milliseconds: claim.age, before: clock)
     let isNew = members.update(slot) { record in
       if claim.status.incarnation > record.status.incarnation {
@@ -23,13 +24,13 @@ extension LocalNode {
       return isNew
     }
     guard isNew else { return nil }
-    if members[slot].endpoint != formerEndpoint {
-      tell(.peerChanged(members[slot].id))
+    if members.endpoint(inSlot: slot) != formerEndpoint {
+      tell(.peerChanged(members.id(inSlot: slot)))
     }
     reportVerdict(
-      of: members[slot].id,
+      of: members.id(inSlot: slot),
       from: before.verdict,
-      to: members[slot].status.verdict
+      to: members.status(slot).verdict
     )
     return before
   }
@@ -49,10 +50,16 @@ extension LocalNode {
   }
 
   /// Adds a member, and says so.
-  mutating func add(_ id: MemberID, _ claim: Section.Claim, replacing replaced: MemberRecord?) {
+  mutating func add(
+    _ id: MemberID,
+    _ key: MemberKey,
+    _ claim: Section.Claim,
+    replacing replaced: MemberRecord?
+  ) {
     members.insert(
       MemberRecord(
         id: id,
+        key: key,
         endpoint: claim.endpoint,
         status: claim.status,
         verdictSince: PastInstant(milliseconds: claim.age, before: clock),
@@ -82,12 +89,11 @@ extension LocalNode {
     guard members.liveCount < members.count, !PlantedFault.neverExpire.isPlanted else { return [] }
     let lifetime = configuration.memberExpiry.wholeNanoseconds
     var expired: [MemberKey] = []
-    for slot in 0..<members.count where !members.isLive(slot) {
+    for slot in members.departed {
       let record = members[slot]
       guard record.key != key, clock.since(record.verdictSince) >= lifetime else { continue }
       expired.append(record.key)
     }
-    expired.sort()
     for key in expired {
       guard let record = members.remove(key) else { continue }
       members.hasToldLimit = false

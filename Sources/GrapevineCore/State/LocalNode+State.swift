@@ -9,7 +9,7 @@ extension LocalNode {
     guard hasRoom(for: state.entries.count, slot) else { return nil }
     var log = ChangeLog(isRecording: outbox.reportsEntries)
     let limits = configuration.entryLimits
-    let before = members[slot].state.progress
+    let before = members.state(slot).progress
     let acceptance = members.update(slot) {
       $0.state.apply(state, bytes, limits: limits, log: &log)
     }
@@ -20,7 +20,7 @@ extension LocalNode {
     case .refused: metrics.drops[.refused] += 1
     case .overLimit: refuse(slot, limit: "entryLimit, keySizeLimit or valueSizeLimit")
     }
-    let progress = members[slot].state.progress
+    let progress = members.state(slot).progress
     return (progress != before, progress.version < state.end && acceptance != .overLimit)
   }
 
@@ -29,7 +29,7 @@ extension LocalNode {
     guard key != self.key, let slot = members.slot(of: key) else { return false }
     guard hasRoom(for: snapshot.footprint, slot) else { return false }
     var log = ChangeLog(isRecording: outbox.reportsEntries)
-    let before = members[slot].state.progress
+    let before = members.state(slot).progress
     let acceptance = members.update(slot) { $0.state.apply(snapshot, log: &log) }
     guard acceptance == .accepted else {
       metrics.drops[.refused] += 1
@@ -37,17 +37,17 @@ extension LocalNode {
     }
     metrics.snapshotsIn += 1
     report(log, slot)
-    return members[slot].state.progress != before
+    return members.state(slot).progress != before
   }
 
   private mutating func report(_ log: ChangeLog, _ slot: Int) {
     metrics.entriesIn += log.appliedCount
     if log.isLeaving, members.isLive(slot) {
-      tell(.member(.leaving(members[slot].id)))
+      tell(.member(.leaving(members.id(inSlot: slot))))
     }
-    if log.hasOtherRole { tell(.peerChanged(members[slot].id)) }
+    if log.hasOtherRole { tell(.peerChanged(members.id(inSlot: slot))) }
     guard !log.changes.isEmpty else { return }
-    let id = members[slot].id
+    let id = members.id(inSlot: slot)
     for change in log.changes {
       switch change {
       case .set(let entry): tell(.member(.keySet(id, entry)))
@@ -69,6 +69,6 @@ extension LocalNode {
     metrics.drops[.limit] += 1
     guard !members[slot].hasToldRefusal else { return }
     members.update(slot) { $0.hasToldRefusal = true }
-    tell(.stateRefused(members[slot].id, limit: limit))
+    tell(.stateRefused(members.id(inSlot: slot), limit: limit))
   }
 }

@@ -1,5 +1,4 @@
-/// The members' keys in ascending order, each with its record's slot and what it adds to the
-/// fingerprint.
+/// The members' keys in ascending order, each with its record's slot.
 ///
 /// Keys lie in blocks of at most 64. Each block knows its place in the order, the sum of its
 /// contributions, and which of its members live; so a member comes and goes, a range is summed up,
@@ -12,10 +11,20 @@ struct MemberOrder: Sendable {
     var index: Int
   }
 
+  /// A key and its slot; in halves of words, which take twelve bytes where whole ones take sixteen.
   struct Place {
-    var key: MemberKey
-    var contribution: UInt64
-    var slot: UInt32
+    private let low: UInt32
+    private let high: UInt32
+    private let shortSlot: UInt32
+
+    init(key: MemberKey, slot: Int) {
+      low = UInt32(truncatingIfNeeded: key.rawValue)
+      high = UInt32(truncatingIfNeeded: key.rawValue >> 32)
+      shortSlot = UInt32(slot)
+    }
+
+    var key: MemberKey { MemberKey(rawValue: UInt64(high) << 32 | UInt64(low)) }
+    var slot: Int { Int(shortSlot) }
   }
 
   fileprivate struct Block {
@@ -53,10 +62,7 @@ extension MemberOrder {
   }
 
   /// Members with lower keys.
-  func rank(atOrAbove key: MemberKey) -> Int {
-    let spot = spot(atOrAbove: key)
-    return spot.block < blocks.count ? blocks[spot.block].rank + spot.index : count
-  }
+  func rank(atOrAbove key: MemberKey) -> Int { cursor(atOrAbove: key).rank }
 
   /// Live members with lower keys.
   func liveRank(atOrAbove key: MemberKey) -> Int {
@@ -86,13 +92,13 @@ extension MemberOrder {
   /// The wrapping sum of the contributions in a range of ranks.
   ///
   /// - Complexity: O(blocks in the range), and at most two blocks' members.
-  func sum(of ranks: Range<Int>) -> UInt64 {
+  func sum(of ranks: Range<Int>, in store: MemberStore) -> UInt64 {
     var sum: UInt64 = 0
     forEachBlock(in: ranks) { block, part in
       if part.count == block.places.count {
         sum &+= block.sum
       } else {
-        for index in part { sum &+= block.places[index].contribution }
+        sum &+= block.sum(of: part, in: store)
       }
       return true
     }
@@ -138,6 +144,10 @@ extension MemberOrder {
 }
 
 extension MemberOrder.Block {
+  fileprivate func sum(of indices: Range<Int>, in store: MemberStore) -> UInt64 {
+    indices.reduce(0) { $0 &+ store.contribution(places[$1].slot, key: places[$1].key) }
+  }
+
   fileprivate func index(atOrAbove key: MemberKey) -> Int {
     var lower = 0
     var upper = places.count
@@ -149,27 +159,63 @@ extension MemberOrder.Block {
   }
 }
 
+// MARK: Walking
+
+extension MemberOrder {
+  /// How far a walk by ascending keys has got; valid until a member comes or goes.
+  struct Cursor {
+    fileprivate var spot: Spot
+    /// The members before it.
+    fileprivate(set) var rank: Int
+  }
+
+  func cursor(atOrAbove key: MemberKey) -> Cursor {
+    let spot = spot(atOrAbove: key)
+    let rank = spot.block < blocks.count ? blocks[spot.block].rank + spot.index : count
+    return Cursor(spot: spot, rank: rank)
+  }
+
+  /// Moves past a key: returns the ranks of the lower keys on the way, and its slot if it is there.
+  ///
+  /// - Complexity: O(1) where no key is on the way.
+  @inline(__always)
+  func move(_ cursor: inout Cursor, past key: MemberKey) -> (passed: Range<Int>, slot: Int?) {
+    let start = cursor.rank
+    if start < count, self[cursor.spot].key < key { cursor = self.cursor(atOrAbove: key) }
+    let (spot, passed) = (cursor.spot, start..<cursor.rank)
+    guard cursor.rank < count, self[spot].key == key else { return (passed, nil) }
+    cursor.rank += 1
+    cursor.spot.index += 1
+    if cursor.spot.index == blocks[spot.block].places.count {
+      cursor.spot = Spot(block: spot.block + 1, index: 0)
+    }
+    return (passed, self[spot].slot)
+  }
+}
+
 // MARK: Changing
 
 extension MemberOrder {
   /// Adds a key that is not there.
   ///
   /// - Complexity: O(blocks), as for a removal.
-  mutating func insert(_ place: Place, isLive: Bool) {
+  mutating func insert(_ place: Place, isLive: Bool, in store: MemberStore) {
     if blocks.isEmpty {
       blocks.append(Block(lower: place.key, rank: 0, liveRank: 0, sum: 0, live: 0, places: []))
     }
     var number = lastBlock { $0.lower <= place.key }
     if blocks[number].places.count == Self.blockLimit {
-      split(number)
+      split(number, in: store)
       if blocks[number + 1].lower <= place.key { number += 1 }
     }
     let index = blocks[number].index(atOrAbove: place.key)
     blocks[number].insert(place, at: index, isLive: isLive, growth: Self.growth)
+    blocks[number].sum &+= store.contribution(place.slot, key: place.key)
     moveRanks(after: number, by: 1, live: isLive ? 1 : 0)
   }
 
-  mutating func remove(_ spot: Spot) {
+  mutating func remove(_ spot: Spot, contribution: UInt64) {
+    blocks[spot.block].sum &-= contribution
     let isLive = blocks[spot.block].remove(at: spot.index)
     moveRanks(after: spot.block, by: -1, live: isLive ? -1 : 0)
     if blocks[spot.block].places.isEmpty { blocks.remove(at: spot.block) }
@@ -177,13 +223,12 @@ extension MemberOrder {
 
   /// Notes where a member's record lies now.
   mutating func setSlot(_ spot: Spot, _ slot: Int) {
-    blocks[spot.block].places[spot.index].slot = UInt32(slot)
+    blocks[spot.block].places[spot.index] = Place(key: self[spot].key, slot: slot)
   }
 
-  mutating func setContribution(_ spot: Spot, _ contribution: UInt64) {
-    let before = blocks[spot.block].places[spot.index].contribution
-    blocks[spot.block].places[spot.index].contribution = contribution
-    blocks[spot.block].sum = blocks[spot.block].sum &- before &+ contribution
+  /// Notes by how much the contribution of a member has changed.
+  mutating func add(_ difference: UInt64, toSumOf key: MemberKey) {
+    blocks[lastBlock { $0.lower <= key }].sum &+= difference
   }
 
   mutating func setLive(_ spot: Spot, _ isLive: Bool) {
@@ -203,14 +248,14 @@ extension MemberOrder {
   }
 
   /// Gives the upper half of a block to one of its own.
-  private mutating func split(_ number: Int) {
+  private mutating func split(_ number: Int, in store: MemberStore) {
     let half = Self.blockLimit / 2
     let upper = blocks[number].places[half...]
     var block = Block(
       lower: upper[half].key,
       rank: blocks[number].rank + half,
       liveRank: 0,
-      sum: upper.reduce(0) { $0 &+ $1.contribution },
+      sum: blocks[number].sum(of: upper.indices, in: store),
       live: blocks[number].live >> UInt64(half),
       places: []
     )
@@ -238,7 +283,6 @@ extension MemberOrder.Block {
     places.insert(place, at: index)
     let below = live & ((1 << UInt64(index)) - 1)
     live = below | (live & ~below) << 1 | (isLive ? 1 << UInt64(index) : 0)
-    sum &+= place.contribution
     lower = places[0].key
   }
 
@@ -248,15 +292,15 @@ extension MemberOrder.Block {
     let isLive = live & bit != 0
     let below = live & (bit - 1)
     live = below | (live & ~(bit | (bit - 1))) >> 1
-    sum &-= places.remove(at: index).contribution
+    places.remove(at: index)
     if let first = places.first { lower = first.key }
     return isLive
   }
 }
 
-extension MemberOrder: SelfVerifying {
+extension MemberOrder {
   /// Throws if the blocks' sums, ranks or order do not agree with their places.
-  func verifyInvariants() throws(BrokenInvariant) {
+  func verifyInvariants(in store: MemberStore) throws(BrokenInvariant) {
     var rank = 0
     var liveRank = 0
     var last: MemberKey?
@@ -266,7 +310,7 @@ extension MemberOrder: SelfVerifying {
       try require(block.lower == block.places[0].key, "a block begins elsewhere")
       try require(block.rank == rank && block.liveRank == liveRank, "a block's rank is stale")
       try require(
-        block.sum == block.places.reduce(0) { $0 &+ $1.contribution },
+        block.sum == block.sum(of: block.places.indices, in: store),
         "a block's sum is stale"
       )
       try require(

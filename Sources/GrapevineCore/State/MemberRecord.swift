@@ -2,8 +2,8 @@ import GrapevineHashing
 
 /// All that a node holds of one member.
 ///
-/// There is one for every pair of nodes in a cluster, so its size counts: small fields follow those
-/// whose last word they share.
+/// There may be one for every pair of nodes in a cluster, so its size counts: small fields follow
+/// those whose last word they share.
 package struct MemberRecord: Sendable {
   package let id: MemberID
   package let key: MemberKey
@@ -25,15 +25,17 @@ package struct MemberRecord: Sendable {
   /// Microseconds that a ping of the member and its answer took last; zero for never.
   package var roundTrip: UInt32 = 0
 
+  /// Creates a record; `key` is that of `id`, for callers that have it already.
   package init(
     id: MemberID,
+    key: MemberKey? = nil,
     endpoint: Endpoint,
     status: MemberStatus,
     verdictSince: PastInstant,
     state: VersionedState
   ) {
     self.id = id
-    key = MemberKey(id)
+    self.key = key ?? MemberKey(id)
     self.endpoint = endpoint
     self.status = status
     self.verdictSince = verdictSince
@@ -44,7 +46,18 @@ package struct MemberRecord: Sendable {
 
   /// What the member adds to the fingerprint of a table; the verdict's age is no part of it.
   package var contribution: UInt64 {
-    mix64(mix64(key.rawValue, state.version), mix64(state.compacted, status.hash))
+    Self.contribution(of: key, state.progress, statusHash: status.hash)
+  }
+
+  @inline(__always)
+  static func contribution(of key: MemberKey, _ progress: Progress, statusHash: UInt64) -> UInt64 {
+    mix64(mix64(key.rawValue, progress.version), mix64(progress.compacted, statusHash))
+  }
+
+  /// Says that it holds nothing but who the member is, and where.
+  var isBare: Bool {
+    status == MemberStatus() && state.progress == .none && state.horizon == 0 && heardAt == .zero
+      && announced == 0 && confirmed == 0 && !hasToldRefusal && flapCount == 0 && roundTrip == 0
   }
 
   package var digestEntry: DigestEntry {

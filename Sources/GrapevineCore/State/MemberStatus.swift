@@ -70,5 +70,7 @@ package struct MemberStatus: Sendable, Hashable {
   }
 
   /// ``hash`` as digests carry it.
-  package var shortHash: UInt32 { UInt32(truncatingIfNeeded: hash >> 32) }
+  package var shortHash: UInt32 { Self.shorten(hash) }
+
+  static func shorten(_ hash: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: hash >> 32) }
 }

@@ -12,23 +12,26 @@ package struct MemberTable: Sendable {
   /// Grows whenever a member comes or goes, or its address or verdict changes.
   package private(set) var addressChanges: UInt64 = 0
 
-  /// What a member is held to have said before it has said anything.
-  package let emptyState: VersionedState
   /// Says that it has been told that no more members may be held, since there was room last.
   var hasToldLimit = false
 
-  private var records: ContiguousArray<MemberRecord> = []
-  private var order = MemberOrder()
+  private var store: MemberStore
+  private(set) var order = MemberOrder()
   private var names: NameTable
+  private var lists = MemberLists()
 
   /// Creates an empty table; `hash` is a secret of the node.
   package init(hash: SipHash) {
     names = NameTable(hash: hash)
-    emptyState = VersionedState(hash: hash)
+    store = MemberStore(emptyState: VersionedState(hash: hash))
   }
 
   package var count: Int { order.count }
   package var liveCount: Int { order.liveCount }
+  /// How many members take only a few bytes, as no more is known than who and where they are.
+  package var packedCount: Int { store.packedCount }
+  /// What a member is held to have said before it has said anything.
+  package var emptyState: VersionedState { store.emptyState }
 }
 
 // MARK: Reading
@@ -37,31 +40,56 @@ extension MemberTable {
   package func contains(_ key: MemberKey) -> Bool { slot(of: key) != nil }
 
   package func slot(of key: MemberKey) -> Int? {
-    order.find(key).map { Int(order[$0].slot) }
+    order.find(key).map { order[$0].slot }
   }
 
-  /// The record in a slot; slots change when a member is removed.
-  package subscript(slot: Int) -> MemberRecord {
-    _read { yield records[slot] }
-  }
+  /// A copy of the record in a slot; slots change when a member is removed.
+  ///
+  /// The methods that follow read a part of it for less.
+  package subscript(slot: Int) -> MemberRecord { store[slot] }
 
-  package func key(inSlot slot: Int) -> MemberKey { records[slot].key }
-  package func endpoint(inSlot slot: Int) -> Endpoint { records[slot].endpoint }
-  package func isLive(_ slot: Int) -> Bool { records[slot].isLive }
+  func id(inSlot slot: Int) -> MemberID { store.id(slot) }
+  package func key(inSlot slot: Int) -> MemberKey { store.key(slot) }
+  package func endpoint(inSlot slot: Int) -> Endpoint { store.endpoint(slot) }
+  package func isLive(_ slot: Int) -> Bool { store.read(slot, otherwise: true) { $0.isLive } }
   package func isLive(_ key: MemberKey) -> Bool { slot(of: key).map { isLive($0) } ?? false }
-  package func isDown(_ slot: Int) -> Bool { records[slot].status.verdict == .down }
+  package func isDown(_ slot: Int) -> Bool { status(slot).verdict == .down }
   /// Says whether someone found the member silent, and it has not refuted that.
-  package func isSuspected(_ slot: Int) -> Bool { !records[slot].status.suspectedBy.isEmpty }
+  package func isSuspected(_ slot: Int) -> Bool {
+    store.read(slot, otherwise: false) { !$0.status.suspectedBy.isEmpty }
+  }
   /// When a packet of the member itself came last; zero for never.
-  package func heardAt(_ slot: Int) -> Instant { records[slot].heardAt }
+  package func heardAt(_ slot: Int) -> Instant { store.read(slot, otherwise: .zero) { $0.heardAt } }
+
+  @inline(__always)
+  func state(_ slot: Int) -> VersionedState { store.read(slot, otherwise: emptyState) { $0.state } }
+
+  @inline(__always)
+  func status(_ slot: Int) -> MemberStatus {
+    store.read(slot, otherwise: MemberStatus()) { $0.status }
+  }
+
+  /// What a digest says of the member in a slot, which has that key.
+  func digestEntry(_ slot: Int, key: MemberKey) -> DigestEntry { store.digestEntry(slot, key: key) }
+
+  /// The keys of all members; faster than to ask for each.
+  var keysBySlot: [MemberKey] {
+    var keys = [MemberKey](repeating: .lowest, count: count)
+    order.forEach(in: 0..<count) {
+      keys[$0.slot] = $0.key
+      return true
+    }
+    return keys
+  }
 
   package func key(named name: String) -> MemberKey? {
-    names.find(name, in: records).map { records[$0].key }
+    guard let slot = names.find(name, in: store) else { return nil }
+    return store.key(slot)
   }
 
   /// The identities of those members that are known.
   func identities(of keys: [MemberKey]) -> [MemberID] {
-    keys.compactMap { key in slot(of: key).map { records[$0].id } }
+    keys.compactMap { key in slot(of: key).map { store[$0].id } }
   }
 
   /// The positions, in key order, of the members from `lower` to `upper`.
@@ -77,13 +105,13 @@ extension MemberTable {
   package func position(atOrAbove key: MemberKey) -> Int { order.rank(atOrAbove: key) }
 
   /// The slot of the member at a position in key order.
-  package func slot(at position: Int) -> Int { Int(order[rank: position].slot) }
+  package func slot(at position: Int) -> Int { order[rank: position].slot }
   package func key(at position: Int) -> MemberKey { order[rank: position].key }
 
   /// Calls `body` with the slots of the members at `positions`, in key order, until it returns
   /// false.
   package func forEachSlot(at positions: Range<Int>, _ body: (Int) -> Bool) {
-    order.forEach(in: positions) { body(Int($0.slot)) }
+    order.forEach(in: positions) { body($0.slot) }
   }
 
   /// Calls `body` with the keys of the members at `positions`, in order.
@@ -94,36 +122,70 @@ extension MemberTable {
     }
   }
 
+  /// Appends what a digest says of the members at `positions`, until `limit` is passed.
+  func writeDigestEntries(at positions: Range<Int>, to bytes: inout [UInt8], limit: Int = .max) {
+    order.forEach(in: positions) {
+      store.digestEntry($0.slot, key: $0.key).write(to: &bytes)
+      return bytes.count <= limit
+    }
+  }
+
+  /// Appends a section with all that is known of a member if that is only who and where it is;
+  /// says whether it did.
+  package func writeIfPacked(_ slot: Int, key: MemberKey, to bytes: inout [UInt8]) -> Bool {
+    store.writeIfPacked(slot, key: key, to: &bytes)
+  }
+
   /// The wrapping sum over the members at `positions`.
   ///
   /// - Complexity: O(positions / 64 + 64).
-  package func fingerprint(of positions: Range<Int>) -> UInt64 { order.sum(of: positions) }
+  package func fingerprint(of positions: Range<Int>) -> UInt64 {
+    order.sum(of: positions, in: store)
+  }
 
   /// Live members with lower keys.
   package func liveRank(atOrAbove key: MemberKey) -> Int { order.liveRank(atOrAbove: key) }
 
   /// The slot of the live member that has so many live ones before it in key order.
-  package func slot(atLiveRank rank: Int) -> Int { Int(order[liveRank: rank].slot) }
+  package func slot(atLiveRank rank: Int) -> Int { order[liveRank: rank].slot }
+}
+
+// MARK: The few that a round looks at
+
+extension MemberTable {
+  /// The slots of the members that are down or have left, in key order.
+  package var departed: [Int] { lists.departed.compactMap(slot(of:)) }
+
+  /// The slots of live members that were heard since a time: some dozens at most, the latest last.
+  package func lastHeard(since time: Instant) -> [Int] {
+    lists.heard.compactMap(slot(of:)).filter { isLive($0) && heardAt($0) >= time }
+  }
+
+  /// How many live members have an address; nil if it isn't watched.
+  package func liveCount(at endpoint: Endpoint) -> Int? { lists.liveCount(at: endpoint) }
+
+  /// Keeps count of the live members at these addresses; those given before may be dropped.
+  ///
+  /// - Complexity: O(`count`) only if one of them is new.
+  package mutating func watch(_ endpoints: [Endpoint]) {
+    guard endpoints.contains(where: { liveCount(at: $0) == nil }) else { return }
+    lists.watch(endpoints)
+    for slot in 0..<count where isLive(slot) { lists.count(1, at: store.endpoint(slot)) }
+  }
 }
 
 // MARK: Changing
 
 extension MemberTable {
-  /// Adds a member whose key and name are not known.
+  /// Adds a member whose key and name are not known, in the last slot.
   package mutating func insert(_ record: MemberRecord) {
-    precondition(order.find(record.key) == nil, "\(record.id) is known")
-    precondition(key(named: record.id.name) == nil, "the name of \(record.id) is known")
-    // The records of many thousand members are not to need twice their room.
-    if records.count == records.capacity { records.reserveCapacity(records.count * 9 / 8 + 4) }
-    let slot = records.count
-    records.append(record)
-    let contribution = record.contribution
-    order.insert(
-      MemberOrder.Place(key: record.key, contribution: contribution, slot: UInt32(slot)),
-      isLive: record.isLive
-    )
-    names.insert(slot, in: records)
-    fingerprint &+= contribution
+    assert(order.find(record.key) == nil, "\(record.id) is known")
+    assert(key(named: record.id.name) == nil, "the name of \(record.id) is known")
+    store.append(record)
+    order.insert(MemberOrder.Place(key: record.key, slot: count), isLive: record.isLive, in: store)
+    names.append(in: store)
+    lists.insert(record.key, at: record.endpoint, isLive: record.isLive)
+    fingerprint &+= store.contribution(count - 1, key: record.key)
     footprint += record.state.footprint
     addressChanges += 1
   }
@@ -131,20 +193,17 @@ extension MemberTable {
   /// Removes a member; the last record takes over its slot.
   package mutating func remove(_ key: MemberKey) -> MemberRecord? {
     guard let spot = order.find(key) else { return nil }
-    let place = order[spot]
-    let slot = Int(place.slot)
-    let record = records[slot]
-    names.remove(slot, in: records)
-    order.remove(spot)
-    fingerprint &-= place.contribution
+    let slot = order[spot].slot
+    let record = store[slot]
+    names.remove(slot, in: store)
+    order.remove(spot, contribution: record.contribution)
+    lists.remove(key, at: record.endpoint, isLive: record.isLive)
+    lists.forgetHeard(key)
+    store.remove(slot)
+    if slot < count, let moved = order.find(store.key(slot)) { order.setSlot(moved, slot) }
+    fingerprint &-= record.contribution
     footprint -= record.state.footprint
     addressChanges += 1
-    let last = records.removeLast()
-    if slot < records.count {
-      names.move(records.count, to: slot, last.id.name)
-      if let spot = order.find(last.key) { order.setSlot(spot, slot) }
-      records[slot] = last
-    }
     return record
   }
 
@@ -153,46 +212,53 @@ extension MemberTable {
     _ slot: Int,
     _ body: (inout MemberRecord) -> Result
   ) -> Result {
-    footprint -= records[slot].state.footprint
-    let (endpoint, verdict) = (records[slot].endpoint, records[slot].status.verdict)
-    let result = body(&records[slot])
-    footprint += records[slot].state.footprint
-    let hasOtherVerdict = records[slot].status.verdict != verdict
-    if hasOtherVerdict || records[slot].endpoint != endpoint { addressChanges += 1 }
-    guard let spot = order.find(records[slot].key) else {
-      preconditionFailure("\(records[slot].id) is not in the order")
+    let key = store.key(slot)
+    let before = store.contribution(slot, key: key)
+    let result = store.update(slot) { record in
+      let (endpoint, verdict) = (record.endpoint, record.status.verdict)
+      footprint -= record.state.footprint
+      let result = body(&record)
+      footprint += record.state.footprint
+      guard record.status.verdict != verdict || record.endpoint != endpoint else { return result }
+      addressChanges += 1
+      lists.remove(key, at: endpoint, isLive: verdict == .alive)
+      lists.insert(key, at: record.endpoint, isLive: record.isLive)
+      if let spot = order.find(key) { order.setLive(spot, record.isLive) }
+      return result
     }
-    let contribution = records[slot].contribution
-    fingerprint = fingerprint &- order[spot].contribution &+ contribution
-    order.setContribution(spot, contribution)
-    if hasOtherVerdict { order.setLive(spot, records[slot].isLive) }
+    let difference = store.contribution(slot, key: key) &- before
+    fingerprint &+= difference
+    order.add(difference, toSumOf: key)
     return result
   }
 
   /// Notes that a packet of the member itself has come.
   package mutating func noteHeard(_ slot: Int, at time: Instant) {
-    records[slot].heardAt = time
+    store.note(slot) {
+      $0.heardAt = time
+      lists.noteHeard($0.key)
+    }
   }
 
   /// Notes what a digest says of a member's version.
   package mutating func noteAnnounced(_ slot: Int, _ version: Version) {
-    records[slot].announced = max(records[slot].announced, version)
+    if version > 0 { store.note(slot) { $0.announced = max($0.announced, version) } }
   }
 
   /// Notes which version of this node's state the member holds.
   package mutating func noteConfirmed(_ slot: Int, _ version: Version) {
-    records[slot].confirmed = version
+    store.note(slot) { $0.confirmed = version }
   }
 
   /// Notes how long an answer of the member took.
   package mutating func noteRoundTrip(_ slot: Int, nanoseconds: UInt64) {
-    records[slot].roundTrip = UInt32(clamping: max(1, nanoseconds / 1_000))
+    store.note(slot) { $0.roundTrip = UInt32(clamping: max(1, nanoseconds / 1_000)) }
   }
 
   /// Makes up for a time in which nothing could be heard.
   package mutating func shiftHeard(by nanoseconds: UInt64) {
-    for slot in records.indices where records[slot].heardAt > .zero {
-      records[slot].heardAt = records[slot].heardAt.advanced(by: nanoseconds)
+    for slot in 0..<count where heardAt(slot) > .zero {
+      store.note(slot) { $0.heardAt = $0.heardAt.advanced(by: nanoseconds) }
     }
   }
 }
@@ -200,23 +266,30 @@ extension MemberTable {
 // MARK: Rules
 
 extension MemberTable: SelfVerifying {
-  /// Throws if sums or order do not agree with the records.
+  /// Throws if sums, order or lists do not agree with the records.
   package func verifyInvariants() throws(BrokenInvariant) {
-    try require(order.count == records.count && names.count == records.count, "counts differ")
-    try order.verifyInvariants()
+    try require(store.count == count && names.count == count, "counts differ")
+    try store.verifyInvariants()
+    try order.verifyInvariants(in: store)
     var bytes = 0
-    var live = 0
-    for (slot, record) in records.enumerated() {
-      guard let spot = order.find(record.key) else { throw BrokenInvariant("a key is missing") }
-      try require(Int(order[spot].slot) == slot, "a slot holds another member")
-      try require(names.find(record.id.name, in: records) == slot, "a name leads elsewhere")
-      try require(order[spot].contribution == record.contribution, "a contribution is stale")
+    var recount = MemberLists()
+    recount.watch(lists.watchedEndpoints)
+    for slot in 0..<count {
+      let record = store[slot]
+      try require(self.slot(of: record.key) == slot, "a key leads elsewhere")
+      try require(names.find(record.id.name, in: store) == slot, "a name leads elsewhere")
+      try require(
+        store.contribution(slot, key: record.key) == record.contribution,
+        "a contribution is stale"
+      )
       bytes += record.state.footprint
-      live += record.isLive ? 1 : 0
+      recount.insert(record.key, at: record.endpoint, isLive: record.isLive)
       try record.state.verifyInvariants()
     }
+    try require(recount.agrees(with: lists), "a list of members is stale")
     try require(
-      order.sum(of: 0..<order.count) == fingerprint && bytes == footprint && live == liveCount,
+      fingerprint(of: 0..<count) == fingerprint && bytes == footprint
+        && count - lists.departed.count == liveCount,
       "sums do not agree"
     )
   }

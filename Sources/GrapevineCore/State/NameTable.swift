@@ -5,46 +5,54 @@ import GrapevineHashing
 /// Open addressing with linear probing, keyed by SipHash, so that nobody can choose names that
 /// collide; four bytes a cell, at most three quarters of them in use.
 struct NameTable: Sendable {
-  private let hash: SipHash
-  /// A slot plus one; zero where empty.
+  private let secret: SipHash
+  /// A slot plus one, and above `mask` the bits of the name's hash, so that other names are passed
+  /// over unread; zero where empty.
   private var cells: ContiguousArray<UInt32> = []
   private(set) var count = 0
 
   private static let sizeMinimum = 8
 
   init(hash: SipHash) {
-    self.hash = hash
+    secret = hash
   }
 }
 
 extension NameTable {
   /// The slot of the record with a name.
-  func find(_ name: String, in records: ContiguousArray<MemberRecord>) -> Int? {
+  func find(_ name: String, in store: MemberStore) -> Int? {
     guard !cells.isEmpty else { return nil }
-    var index = start(of: name)
+    let hash = UInt32(truncatingIfNeeded: name.hash(by: secret))
+    var index = Int(hash & mask)
     while cells[index] != 0 {
-      let slot = Int(cells[index]) - 1
-      if records[slot].id.name.hasSameBytes(as: name) { return slot }
+      if (cells[index] ^ hash) & ~mask == 0, store.name(slot(at: index)).hasSameBytes(as: name) {
+        return slot(at: index)
+      }
       index = next(index)
     }
     return nil
   }
 
-  /// Adds the slot of a record whose name is not there.
-  mutating func insert(_ slot: Int, in records: ContiguousArray<MemberRecord>) {
-    if (count + 1) * 4 > cells.count * 3 { grow(records) }
-    place(slot, records[slot].id.name)
+  /// Adds the name in the next slot, which is not there.
+  mutating func append(in store: MemberStore) {
+    if (count + 1) * 4 > cells.count * 3 {
+      cells = ContiguousArray(repeating: 0, count: max(Self.sizeMinimum, 2 * cells.count))
+      for slot in 0..<count { place(slot, in: store) }
+    }
+    place(count, in: store)
     count += 1
   }
 
-  /// Forgets a slot; what lies behind it moves up, so that no cell need say that one was there.
-  mutating func remove(_ slot: Int, in records: ContiguousArray<MemberRecord>) {
-    var hole = cell(of: slot, records[slot].id.name)
+  /// Forgets a slot, which the last member will take over.
+  ///
+  /// What lies behind its cell moves up, so that no cell need say that one was there.
+  mutating func remove(_ removed: Int, in store: MemberStore) {
+    var hole = cell(of: removed, in: store)
     var index = next(hole)
     while cells[index] != 0 {
-      let home = start(of: records[Int(cells[index]) - 1].id.name)
+      let home = Int(hash(slot(at: index), in: store) & mask)
       // It may move if its home is not between the hole and where it lies.
-      if (index &- home) & mask >= (index &- hole) & mask {
+      if (index &- home) & Int(mask) >= (index &- hole) & Int(mask) {
         cells[hole] = cells[index]
         hole = index
       }
@@ -52,49 +60,40 @@ extension NameTable {
     }
     cells[hole] = 0
     count -= 1
+    if removed < count { cells[cell(of: count, in: store)] -= UInt32(count - removed) }
   }
 
-  /// Notes that the record in `slot`, which has that name, will lie in `newSlot`.
-  mutating func move(_ slot: Int, to newSlot: Int, _ name: String) {
-    cells[cell(of: slot, name)] = UInt32(newSlot + 1)
+  private var mask: UInt32 { UInt32(truncatingIfNeeded: cells.count - 1) }
+
+  private func next(_ index: Int) -> Int { (index + 1) & Int(mask) }
+
+  private func slot(at index: Int) -> Int { Int(cells[index] & mask) - 1 }
+
+  private func hash(_ slot: Int, in store: MemberStore) -> UInt32 {
+    UInt32(truncatingIfNeeded: store.nameHash(slot, by: secret))
   }
 
-  private var mask: Int { cells.count - 1 }
-
-  private func next(_ index: Int) -> Int { (index + 1) & mask }
-
-  private func start(of name: String) -> Int {
-    Int(truncatingIfNeeded: name.hash(by: hash)) & mask
-  }
-
-  private func cell(of slot: Int, _ name: String) -> Int {
-    var index = start(of: name)
-    while cells[index] != UInt32(slot + 1) {
-      precondition(cells[index] != 0, "the name in slot \(slot) is not known")
+  private func cell(of wanted: Int, in store: MemberStore) -> Int {
+    var index = Int(hash(wanted, in: store) & mask)
+    while slot(at: index) != wanted {
+      precondition(cells[index] != 0, "the name in slot \(wanted) is not known")
       index = next(index)
     }
     return index
   }
 
-  private mutating func place(_ slot: Int, _ name: String) {
-    var index = start(of: name)
+  private mutating func place(_ slot: Int, in store: MemberStore) {
+    let hash = hash(slot, in: store)
+    var index = Int(hash & mask)
     while cells[index] != 0 { index = next(index) }
-    cells[index] = UInt32(slot + 1)
-  }
-
-  private mutating func grow(_ records: ContiguousArray<MemberRecord>) {
-    let old = cells
-    cells = ContiguousArray(repeating: 0, count: max(Self.sizeMinimum, 2 * old.count))
-    for cell in old where cell != 0 {
-      place(Int(cell) - 1, records[Int(cell) - 1].id.name)
-    }
+    cells[index] = hash & ~mask | UInt32(slot + 1)
   }
 }
 
 extension String {
   /// The keyed hash of the text's bytes.
-  fileprivate func hash(by hash: SipHash) -> UInt64 {
+  func hash(by secret: SipHash) -> UInt64 {
     let bytes = utf8.span
-    return hash.hash(bytes, 0..<bytes.count)
+    return secret.hash(bytes, 0..<bytes.count)
   }
 }

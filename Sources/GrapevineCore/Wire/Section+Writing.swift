@@ -52,10 +52,32 @@ extension Section {
       bytes.appendFixed(endpoint.high.byteSwapped, size: 8)
       bytes.appendFixed(endpoint.low.byteSwapped, size: 8)
     } else {
-      bytes.append(4)
-      bytes.appendFixed(UInt64(UInt32(truncatingIfNeeded: endpoint.low).byteSwapped), size: 4)
+      let address = UInt32(truncatingIfNeeded: endpoint.low).byteSwapped
+      bytes.appendFixed(4 | UInt64(address) << 8, size: 1 + 4)
     }
     bytes.appendFixed(UInt64(endpoint.port), size: 2)
+  }
+
+  /// Writes a whole section of a member that is alive in its first incarnation and has no state,
+  /// from the bytes of its identity and of its address.
+  static func writeNewcomer(
+    _ key: MemberKey,
+    identity: ArraySlice<UInt8>,
+    endpoint: ArraySlice<UInt8>,
+    to bytes: inout [UInt8]
+  ) {
+    /// A field's tag and length, in four bytes.
+    func head(_ tag: UInt8, _ size: Int) -> UInt64 { UInt64(tag) | UInt64(size) << 8 }
+    // Incarnation, liveness and age come before the address, the number of observers after it; all
+    // are zero.
+    let claimSize = 3 + endpoint.count + 1
+    let size = UInt64(4 + identity.count + 4 + claimSize)
+    bytes.appendFixed(key.rawValue, size: 8)
+    bytes.appendFixed(size | head(Tag.identity, identity.count) << 24, size: 3 + 4)
+    bytes += identity
+    bytes.appendFixed(head(Tag.status, claimSize), size: 4 + 3)
+    bytes += endpoint
+    bytes.append(0)
   }
 
   /// Begins a state field, not complete as yet; returns the mark for ``end(_:in:)``.

@@ -19,7 +19,8 @@ import Testing
     var naive: [MemberRecord] = []
     // Few members come and go all the time; many take several blocks, and half of them are there.
     let isLarge = random.chance(1, outOf: 4)
-    let all = (0..<(isLarge ? 400 : 30)).map { Samples.record("member \($0)", generation: seed) }
+    let all = (0..<(isLarge ? 400 : 30)).map { _ in Self.record(&random) }
+    table.watch(Self.endpoints)
     for step in 0..<(isLarge ? 1_200 : 150) {
       let record = all[random.index(all.count)]
       let known = naive.firstIndex { $0.key == record.key }
@@ -46,6 +47,19 @@ import Testing
     return nil
   }
 
+  private static let endpoints = [
+    Samples.endpoint, Endpoint(ipv6: 0x2001_0DB8 << 32, 1, port: 65_535),
+    Endpoint(ipv6: 0xFE80 << 48, 1, scope: 2, port: 1),
+  ]
+
+  /// A member of which no more is known than who and where it is.
+  private static func record(_ random: inout Xoshiro256) -> MemberRecord {
+    let name = "\(random.next())" + String(repeating: "é", count: random.index(118))
+    var record = Samples.record(name, generation: random.next() >> random.below(64))
+    record.endpoint = endpoints[random.index(endpoints.count)]
+    return record
+  }
+
   private static func change(_ record: inout MemberRecord, _ step: Int) {
     switch step % 3 {
     case 0: _ = record.state.set(key: "key \(step % 5)", value: [UInt8(step & 255)])
@@ -67,8 +81,17 @@ import Testing
     for (position, record) in sorted.enumerated() {
       guard table.key(at: position) == record.key, table.contains(record.key),
         table.key(named: record.id.name) == record.key,
-        table[table.slot(at: position)].state.progress == record.state.progress
+        table[table.slot(at: position)].id == record.id,
+        table.endpoint(inSlot: table.slot(at: position)) == record.endpoint,
+        table[table.slot(at: position)].digestEntry == record.digestEntry
       else { return "position \(position)" }
+    }
+    guard table.departed.map(table.key(inSlot:)) == sorted.filter({ !$0.isLive }).map(\.key) else {
+      return "departed"
+    }
+    for endpoint in endpoints {
+      let count = sorted.count { $0.isLive && $0.endpoint == endpoint }
+      guard table.liveCount(at: endpoint) == count else { return "members at \(endpoint)" }
     }
     guard table.fingerprint == sorted.reduce(0, { $0 &+ $1.contribution }) else {
       return "fingerprint"
@@ -121,7 +144,47 @@ import Testing
     #expect(first.verdictAge(now: now) == 6_000 && second.verdictAge(now: now) == 1_000)
   }
 
-  @Test func `a member that holds nothing takes 128 bytes`() {
+  @Test func `a member is packed until there is more to know of it`() {
+    var table = MemberTable(hash: Samples.hash)
+    for index in 0..<100 { table.insert(Samples.record("member \(index)")) }
+    let fingerprint = table.fingerprint
+    #expect(table.packedCount == 99)
+    for slot in 1..<90 { table.noteHeard(slot, at: Instant(nanoseconds: 1)) }
+    table.checkInvariants()
+    #expect(table.packedCount == 10 && table.fingerprint == fingerprint)
+    #expect((0..<100).allSatisfy { table[$0].id.name == "member \($0)" })
+  }
+
+  @Test func `a packed member is written as its record would be`() {
+    var random = Xoshiro256(seed: Environment.firstSeed)
+    var table = MemberTable(hash: Samples.hash)
+    table.insert(Samples.record())
+    for slot in 1...100 {
+      let record = Self.record(&random)
+      table.insert(record)
+      var (packed, whole, owed) = ([UInt8](), [UInt8](), Owed.whole(record.key))
+      _ = record.write(&owed, to: &whole, limit: 999, share: 999, entryLimit: 999, now: .zero)
+      let isPacked = table.writeIfPacked(slot, key: record.key, to: &packed)
+      #expect(isPacked == (record.endpoint.scope == 0) && packed == (isPacked ? whole : []))
+    }
+  }
+
+  @Test func `the last 32 members that were heard are listed, while they live`() {
+    var table = MemberTable(hash: Samples.hash)
+    for slot in 0..<34 {
+      table.insert(Samples.record("member \(slot)"))
+      table.noteHeard(slot, at: Instant(nanoseconds: UInt64(1 + slot)))
+    }
+    #expect(table.lastHeard(since: .zero) == Array(2..<34))
+    table.noteHeard(30, at: Instant(nanoseconds: 100))
+    table.update(31) { $0.status.verdict = .down }
+    _ = table.remove(table.key(inSlot: 33))
+    table.insert(Samples.record("member 33"))
+    #expect(table.lastHeard(since: .zero).suffix(3) == [29, 32, 30])
+    #expect(table.lastHeard(since: Instant(nanoseconds: 33)) == [32, 30])
+  }
+
+  @Test func `a whole record takes 128 bytes`() {
     #expect(MemoryLayout<MemberRecord>.stride == 128)
     #expect(MemoryLayout<VersionedState>.stride == 16)
   }
