@@ -107,9 +107,13 @@ extension TreePush {
 extension TreePush {
   mutating func flush(_ outlook: Outlook, _ node: inout LocalNode) -> Outcome {
     guard !node.isSilent else { return .waits }
-    let news = pending
+    var news = pending
     pending = PendingPush()
     guard !news.isEmpty else { return .waits }
+    // So many at once are fetched by stream: pushes could bring only a part, at a higher cost.
+    if news.newcomers.count > node.configuration.crowdSize {
+      (news.newcomers, news.isIncomplete) = ([], true)
+    }
     allowedAt = node.clock + node.configuration.pushPause
     if news.statuses.contains(where: { $0 != node.key }) {
       othersAllowedAt = node.clock.advanced(by: node.interval / 4)
@@ -131,7 +135,7 @@ extension TreePush {
       let isNewcomer = news.newcomers.contains(key)
       var owed = Owed(
         key: key,
-        replica: node.members[slot].state.progress,
+        replica: node.members.state(slot).progress,
         needsIdentity: isNewcomer,
         needsStatus: isNewcomer || news.statuses.contains(key)
       )
@@ -148,7 +152,7 @@ extension TreePush {
       }
       if outcome != .complete, owed.needsStatus {
         // The state does not fit: that it exists does.
-        owed.replica = node.members[slot].state.progress
+        owed.replica = node.members.state(slot).progress
         _ = sections.add(owed, node.members[slot], now: node.clock)
       }
       isComplete = isComplete && outcome == .complete

@@ -43,16 +43,16 @@ extension Engine {
     _ start: WireReader,
     _ index: Int
   ) throws(MalformedDatagram) {
-    try DigestRange.validate(bytes, start)
+    let rangeCount = try DigestRange.validate(bytes, start)
     var reader = start
     let range = try DigestRange.read(bytes, &reader)
-    guard case .entries(let count) = range.body,
+    guard rangeCount == 1, case .entries(let count) = range.body,
       range.lower == node.streams[index].sync.expectedFrom
     else {
       throw .malformed
     }
-    for _ in 0..<count { _ = try DigestEntry.read(bytes, &reader) }
-    guard reader.isAtEnd else { throw .malformed }
+    // A peer that knows many members is no newcomer to them.
+    if count > node.configuration.crowdSize { node.streams[index].sync.isPeerNew = false }
     var answer = DigestAnswer()
     AntiEntropy.compare(bytes, start, &answer, &node)
     if let peer = node.streams[index].peer {
@@ -87,10 +87,8 @@ extension Engine {
     while !reader.isAtEnd {
       let section = try Section.reread(bytes, &reader)
       let isNewcomer =
-        !node.members.contains(section.key)
-        && node.streams.index(of: id).map {
-          node.streams[$0].peer == section.key && node.streams[$0].sync.isPeerNew
-        } == true
+        section.key == sender && !node.members.contains(section.key)
+        && node.streams.index(of: id).map { node.streams[$0].sync.isPeerNew } == true
       var isNew = apply(section, bytes, by: .exchange, from: sender).hasProgress
       if isNewcomer, node.members.contains(section.key) { pushNewcomer(section.key) }
       if section.state?.isSnapshot == true {

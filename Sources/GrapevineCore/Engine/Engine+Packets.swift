@@ -80,9 +80,13 @@ extension Engine {
       names.isAccepted = true
       noteConfirmed(ownVersion, by: peer)
       antiEntropy.noteAgreement(with: peer)
-    } else if heartbeat.isScheduled || !isFlooded {
-      // Where much is said at once, the next scheduled one is soon enough.
-      antiEntropy.noteDifference(from: peer, at: source, &node)
+      return
+    }
+    // Where much is said at once, the next scheduled one is soon enough, unless many are missing.
+    let isFarAhead = heartbeat.memberCount - node.members.count > node.configuration.crowdSize
+    guard heartbeat.isScheduled || isFarAhead || !isFlooded else { return }
+    if antiEntropy.noteDifference(in: heartbeat, from: peer, at: source, &node) {
+      Heartbeats.send(to: source, &node)
     }
   }
 
@@ -130,7 +134,8 @@ extension Engine {
     guard let byte = try? reader.byte(bytes) else { return }
     var found = AntiEntropy.Findings()
     // While members come, whom they joined tells the others.
-    let wasCalm = node.members.count <= heartbeats.countAtRound
+    let wasCalm =
+      node.members.count <= heartbeats.countAtRound && !antiEntropy.catchUp.isUnderWay(node)
     while !reader.isAtEnd {
       guard let section = try? Section.reread(bytes, &reader) else { break }
       let isNewcomer = section.key == peer && !node.members.contains(peer)

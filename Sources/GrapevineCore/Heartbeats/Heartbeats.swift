@@ -79,7 +79,7 @@ extension Heartbeats {
     send(to: node.members.endpoint(inSlot: slot), isScheduled: true, &node)
   }
 
-  private static func send(
+  static func send(
     to target: Endpoint,
     isScheduled: Bool = false,
     _ node: inout LocalNode

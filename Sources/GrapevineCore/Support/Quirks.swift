@@ -38,12 +38,14 @@ package struct Quirks: Sendable {
     case hastyCompaction = "hasty-compaction"
     /// A wait for replication asks members again that it has asked.
     case forgetfulSpread = "forgetful-spread"
+    /// A difference of one member counts as one of many, which a stream is to fetch.
+    case eagerCatchUp = "eager-catch-up"
 
     /// The site acts once in so many times: the more seldom, the more comes of it.
     package var rarity: UInt64 {
       switch self {
       case .shortShares, .jumpyRotation, .coarseDigest, .eagerSnapshot, .forgetfulSpread,
-        .doubtedVerdict:
+        .doubtedVerdict, .eagerCatchUp:
         4
       case .singlePacket, .eagerStream, .muteDigest, .prunedPush, .busyListener, .lateRings,
         .hastyCompaction:

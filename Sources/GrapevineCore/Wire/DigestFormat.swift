@@ -129,13 +129,18 @@ package struct DigestRange: Hashable, Sendable {
   ///
   /// The parts of the key space that it speaks of must ascend and not overlap: so what an answer
   /// costs grows with the members and with the bytes, never with the product of the two.
+  ///
+  /// - Returns: how many ranges it has.
+  @discardableResult
   package static func validate(
     _ bytes: Span<UInt8>,
     _ start: WireReader
-  ) throws(MalformedDatagram) {
+  ) throws(MalformedDatagram) -> Int {
     var reader = start
     var covered: MemberKey?
+    var rangeCount = 0
     while !reader.isAtEnd {
+      rangeCount += 1
       let range = try read(bytes, &reader)
       let count: Int
       switch range.body {
@@ -155,5 +160,6 @@ package struct DigestRange: Hashable, Sendable {
         previous = entry.key
       }
     }
+    return rangeCount
   }
 }

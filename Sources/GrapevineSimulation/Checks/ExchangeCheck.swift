@@ -201,8 +201,8 @@ extension ExchangeCheck {
       case .heartbeat: heartbeats
       case .push: load.begunCount * push
       // The silent ones, those to be told what is held against them, those whose names are wanted,
-      // and some that are asked whether they hear the node.
-      case .ping: load.observedCount + load.suspectedCount + load.takeoverCount + 2 * challenges + 1
+      // and some that are asked whether they hear the node, or it them.
+      case .ping: load.observedCount + load.suspectedCount + load.takeoverCount + 2 * challenges + 2
       case .pingRequest: relays + load.takeoverCount * relayCount
       // Each question may also go by way of others.
       case .request: (load.spreadCount + load.claimCount) * Question.chunk * (1 + relayCount)
@@ -214,7 +214,8 @@ extension ExchangeCheck {
     /// to the member.
     private func limit(of kind: PacketKind, afterA cause: PacketKind, _ pushes: Int) -> Int {
       switch (cause, kind) {
-      case (.heartbeat, .digest): 1
+      // A peer that lacks many members is told by a heartbeat.
+      case (.heartbeat, .digest), (.heartbeat, .heartbeat): 1
       case (.digest, .delta), (.digest, .digest), (.digest, .ping): burst
       case (.delta, .push), (.ping, .push), (.ack, .push): pushes
       case (.delta, .delta), (.delta, .digest): 1

@@ -1,0 +1,197 @@
+// Digests: how two nodes find out of which members one has more.
+extension AntiEntropy {
+  /// Tells all that this node holds: every member if they fit in a packet, else sums over parts.
+  static func sendDigest(to target: Endpoint, _ node: inout LocalNode) {
+    Self.sendDigest(to: target, &node) { members, bytes, limit in
+      _ = members.appendAnswer(
+        from: .lowest,
+        through: .highest,
+        to: &bytes,
+        limit: limit
+      )
+    }
+  }
+
+  static func sendDigest(
+    to target: Endpoint,
+    _ node: inout LocalNode,
+    _ body: (MemberTable, inout [UInt8], Int) -> Void
+  ) {
+    let coarse = node.quirks.act(at: .coarseDigest) ? 256 : Int.max
+    let size = min(
+      node.configuration.maximumPacketSize,
+      coarse,
+      node.outbox.packets.room(to: target)
+    )
+    guard size >= PacketHeader.size + DigestRange.sizeMaximum + DigestEntry.sizeMaximum else {
+      return
+    }
+    node.metrics.digestsOut += 1
+    let members = node.members
+    node.send(.digest, to: target) { bytes in
+      body(members, &bytes, bytes.count - PacketHeader.size + size)
+    }
+  }
+
+  /// Compares a digest, whose format has been checked, with what is known here.
+  static func compare(
+    _ bytes: Span<UInt8>,
+    _ start: WireReader,
+    _ answer: inout DigestAnswer,
+    _ node: inout LocalNode
+  ) {
+    var reader = start
+    while !reader.isAtEnd {
+      guard let range = try? DigestRange.read(bytes, &reader) else { return }
+      switch range.body {
+      case .fingerprint(let sum, let count):
+        let positions = node.members.positions(from: range.lower, through: range.upper)
+        if sum != node.members.fingerprint(of: positions) || count != positions.count {
+          answer.ranges.append((range.lower, range.upper))
+        } else if range.lower <= node.key, node.key <= range.upper {
+          answer.confirmed = node.members.state(node.slot).version
+        }
+      case .entries(let count):
+        Self.compareEntries(range, count, bytes, &reader, &answer, &node)
+      case .wanted(let count):
+        for _ in 0..<count {
+          guard let entry = try? DigestEntry.read(bytes, &reader) else { return }
+          Self.noteWanted(entry, &answer, &node)
+        }
+      }
+    }
+  }
+
+  private static func compare(
+    _ theirs: DigestEntry,
+    _ slot: Int,
+    _ answer: inout DigestAnswer,
+    _ node: inout LocalNode
+  ) {
+    Self.adoptCompaction(theirs.progress.compacted, slot, &node)
+    node.members.noteAnnounced(slot, theirs.progress.version)
+    if theirs.key == node.key { Self.noteReplica(theirs.progress, &answer, node) }
+    let own = node.members.digestEntry(slot, key: theirs.key)
+    guard own != theirs else { return }
+    let hasOtherStatus = own.statusHash != theirs.statusHash
+    if hasOtherStatus || own.progress.isAhead(of: theirs.progress) {
+      answer.owed.append(
+        Owed(key: own.key, replica: theirs.progress, needsStatus: hasOtherStatus)
+      )
+    }
+    if hasOtherStatus || theirs.progress.isAhead(of: own.progress) {
+      answer.wanted.append(own)
+    }
+  }
+
+  private static func compareEntries(
+    _ range: DigestRange,
+    _ count: Int,
+    _ bytes: Span<UInt8>,
+    _ reader: inout WireReader,
+    _ answer: inout DigestAnswer,
+    _ node: inout LocalNode
+  ) {
+    let positions = node.members.positions(from: range.lower, through: range.upper)
+    var next = node.members.order.cursor(atOrAbove: range.lower)
+    for _ in 0..<count {
+      guard let theirs = try? DigestEntry.read(bytes, &reader) else { return }
+      let (passed, slot) = node.members.order.move(&next, past: theirs.key)
+      if !passed.isEmpty { answer.owe(passed, of: node.members) }
+      if let slot {
+        Self.compare(theirs, slot, &answer, &node)
+      } else {
+        Self.noteUnknown(theirs, &answer, &node)
+      }
+    }
+    answer.owe(next.rank..<positions.upperBound, of: node.members)
+  }
+
+  /// Notes how much a peer says that it holds of this node's state.
+  ///
+  /// Where that is a bound above this node's own it is asked for all that it holds: it would refuse
+  /// what this node writes, and what it says then lets this node begin a later instance.
+  private static func noteReplica(
+    _ progress: Progress,
+    _ answer: inout DigestAnswer,
+    _ node: LocalNode
+  ) {
+    answer.confirmed = progress.version
+    guard progress.compacted > node.members.state(node.slot).compacted else { return }
+    answer.wanted.append(DigestEntry(key: node.key, progress: .none, statusHash: 0))
+  }
+
+  /// Takes over a member's compaction from someone who has heard of it, where that is safe.
+  private static func adoptCompaction(_ compacted: Version, _ slot: Int, _ node: inout LocalNode) {
+    guard compacted > 0 else { return }
+    let known = node.members.state(slot).progress
+    guard compacted > known.compacted, known.version >= compacted,
+      node.members.key(inSlot: slot) != node.key
+    else { return }
+    node.members.update(slot) { $0.state.adopt(compacted: compacted) }
+  }
+
+  /// Notes what a peer asks for.
+  private static func noteWanted(
+    _ entry: DigestEntry,
+    _ answer: inout DigestAnswer,
+    _ node: inout LocalNode
+  ) {
+    guard let slot = node.members.slot(of: entry.key) else { return }
+    if entry.key == node.key { Self.noteReplica(entry.progress, &answer, node) }
+    Self.adoptCompaction(entry.progress.compacted, slot, &node)
+    let own = node.members.digestEntry(slot, key: entry.key)
+    let isUnknown = entry.progress == .none && entry.statusHash == 0
+    let owed = Owed(
+      key: entry.key,
+      replica: entry.progress,
+      needsIdentity: isUnknown,
+      needsStatus: own.statusHash != entry.statusHash
+    )
+    if owed.needsIdentity || owed.needsStatus || own.progress.isAhead(of: entry.progress) {
+      answer.owed.append(owed)
+    }
+  }
+
+  /// Asks for a member that is not known here, unless it has a tombstone.
+  ///
+  /// Where no more members may be held it asks now and then only, as one may be another instance of
+  /// a member that is known.
+  ///
+  /// If the peer's status of a member differs from the tombstone's, the peer is told the
+  /// tombstone's, once a second at most. Its own is asked for, too: it may be a later incarnation.
+  private static func noteUnknown(
+    _ entry: DigestEntry,
+    _ answer: inout DigestAnswer,
+    _ node: inout LocalNode
+  ) {
+    if let tombstone = node.tombstones.find(entry.key) {
+      guard tombstone.status.shortHash != entry.statusHash else { return }
+      // Of a later instance that is known here the peer hears anyhow.
+      let isTold = tombstone.isReplaced && node.members.key(named: tombstone.id.name) != nil
+      if !isTold, node.tombstones.mayTell(entry.key, now: node.clock) {
+        answer.tombstones.append(entry.key)
+      }
+      guard !tombstone.isReplaced else { return }
+    }
+    guard node.members.count < node.configuration.memberLimit || node.random.chance(1, outOf: 8)
+    else { return }
+    answer.wanted.append(DigestEntry(key: entry.key, progress: .none, statusHash: 0))
+  }
+
+  /// Asks a peer at once for members of which it has more.
+  static func pull(_ keys: [MemberKey], from source: Endpoint, _ node: inout LocalNode) {
+    node.metrics.pullsOut += 1
+    var answer = DigestAnswer()
+    for key in keys.sorted() {
+      if let slot = node.members.slot(of: key) {
+        answer.wanted.append(node.members[slot].digestEntry)
+      } else {
+        answer.wanted.append(DigestEntry(key: key, progress: .none, statusHash: 0))
+      }
+    }
+    Self.sendDigest(to: source, &node) { members, bytes, limit in
+      answer.write(to: &bytes, limit: limit, members)
+    }
+  }
+}

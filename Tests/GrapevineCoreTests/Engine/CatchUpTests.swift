@@ -1,0 +1,102 @@
+import GrapevineCore
+import Pacing
+import Testing
+
+/// A node and a peer of which one knows far more members than the other.
+@Suite(.computing) struct CatchUpTests {
+  private let stranger = Stranger()
+  private let crowd = GossipConfiguration().crowdSize
+  private var engine = Engine.alone()
+  private var now = Engine.start
+  private var opened: [Endpoint] = []
+
+  private mutating func learn(_ count: Int) {
+    let names = (0..<count).map { "member-\(engine.memberCount + $0)" }
+    let sections = names.flatMap { Stranger.section(of: MemberID(name: $0, generation: 1)) }
+    engine.receive(stranger.packet(.delta, [0] + sections).span, from: Stranger.endpoint, now: now)
+    _ = engine.packets()
+  }
+
+  /// What the node does about a heartbeat of a peer with so many members; no stream gets through.
+  private mutating func answer(
+    to count: Int,
+    from name: String = "stranger",
+    at source: Endpoint = Stranger.endpoint
+  ) -> (packets: [PacketKind?], streamCount: Int) {
+    let peer = Stranger(id: MemberID(name: name, generation: 1))
+    var body: [UInt8] = []
+    Heartbeat(fingerprint: 1, memberCount: count, isScheduled: true).write(to: &body)
+    engine.receive(peer.packet(.heartbeat, body).span, from: source, now: now)
+    var streamCount = 0
+    while let action = engine.nextStreamAction() {
+      guard case .open(let id, let target) = action else { continue }
+      opened.append(target)
+      streamCount += 1
+      engine.streamClosed(id, .refused, now: now)
+    }
+    return (engine.packets().map { PacketKind(rawValue: $0[3]) }, streamCount)
+  }
+
+  @Test mutating func `up to the limit packets find the members, beyond it a stream`() {
+    #expect(answer(to: 1 + crowd) == ([.digest], 0))
+    #expect(answer(to: 2 + crowd) == ([], 1))
+  }
+
+  @Test mutating func `a peer that lacks more is told so by a heartbeat`() {
+    learn(crowd + 1)
+    #expect(answer(to: 2) == ([.digest], 0))
+    #expect(answer(to: 1) == ([.heartbeat], 0))
+  }
+
+  @Test mutating func `one that is told and does nothing gets a digest and a stream after all`() {
+    learn(crowd + 1)
+    for _ in 0..<Exchange.stuckCount { #expect(answer(to: 1) == ([.heartbeat], 0)) }
+    #expect(answer(to: 1) == ([.digest], 1))
+  }
+
+  @Test mutating func `the next stream waits the longer, the more members the node has`() {
+    #expect(answer(to: 10_000) == ([], 1))
+    learn(1_999)
+    now = now + .milliseconds(299)
+    #expect(answer(to: 10_000) == ([], 0))
+    now = now + .milliseconds(1)
+    #expect(answer(to: 10_000) == ([], 1))
+  }
+
+  @Test mutating func `it goes to the peer with the most members that was heard meanwhile`() {
+    _ = answer(to: 10_000)
+    learn(1_999)
+    let best = Endpoint(ipv4: 0x0C00_0009, port: 9_000)
+    _ = answer(to: 9_000, from: "best", at: best)
+    now = now + .milliseconds(300)
+    #expect(answer(to: 8_000) == ([], 1) && opened.last == best)
+  }
+
+  @Test mutating func `where a stream brings nothing packets go on, whatever a peer claims`() {
+    #expect(answer(to: Int(UInt32.max)) == ([], 1))
+    now = now + .milliseconds(249)
+    #expect(answer(to: 1_000) == ([], 0))
+    now = now + .milliseconds(1)
+    #expect(answer(to: Int(UInt32.max)) == ([.digest], 0))
+    #expect(answer(to: 1_000) == ([.digest], 0))
+  }
+
+  @Test func `a small and a large cluster merge by packets where no stream gets through`() {
+    var pump = Pump()
+    for index in 0..<crowd + 6 { _ = pump.add("node-\(index)") }
+    _ = pump.join(1, to: 0)
+    for index in 3..<pump.engines.count { _ = pump.join(index, to: 2) }
+    pump.run(for: .seconds(1))
+    pump.isStreamLost = { _, _ in true }
+    pump.engines[0].addSeeds([pump.engines[2].localEndpoint], now: pump.now)
+    pump.run(for: .seconds(5))
+    #expect(pump.engines.allSatisfy { $0.liveMemberCount == crowd + 6 })
+  }
+
+  @Test mutating func `members that a node has no room for are not fetched`() {
+    var configuration = GossipConfiguration()
+    configuration.memberLimit = 10
+    engine = Engine.alone("node", configuration)
+    #expect(answer(to: 10_000) == ([.digest], 0))
+  }
+}
