@@ -64,7 +64,8 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// How many members observe each member's heartbeats, 1 to 8.
   ///
-  /// With three, two can agree on a crash while the third is itself down or cut off.
+  /// They get them in turn. With three, two can agree on a crash while the third is itself down or
+  /// cut off.
   public var observerCount = 3
 
   /// Whether changes are pushed along a tree at once, or travel with heartbeats and pulls alone.
@@ -107,11 +108,13 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// How many gaps between a member's heartbeats an observer keeps to compute phi, 4 to 1,024.
   ///
-  /// The default covers about half a minute: enough to recognise a lossy path, and short enough to
-  /// follow when it changes.
+  /// The default covers a minute and a half, or half a minute under heavy loss: enough to recognise
+  /// a lossy path, and short enough to follow when it changes.
   public var arrivalWindow = 64
 
   /// How many intervals of silence lead to a probe whatever the phi, 3 to 1,000.
+  ///
+  /// Intervals in which it is another observer's turn to hear the member don't count.
   public var silenceLimit = 20
 
   /// How many members are asked for an indirect probe of a silent one, up to 16.

@@ -151,7 +151,7 @@ import Testing
     for index in 0..<10 { try simulation.set(3, "key-\(index)", "value") }
     try simulation.run(for: .seconds(1))
     let busy = simulation.traffic(of: 3).packetsPerSecondPeak
-    #expect(rest.allSatisfy { (6...20).contains($0) }, "\(rest)")
+    #expect(rest.allSatisfy { (3...8).contains($0) }, "\(rest)")
     #expect(busy > rest[3])
     #expect(busy <= simulation.traffic(of: 3).packetsOut - sent)
     try simulation.run(for: .seconds(10))

@@ -3,7 +3,7 @@ extension Engine {
   /// Has others told another address of this node from now on.
   package mutating func move(to endpoint: Endpoint, now: Instant) {
     tick(now)
-    let incarnation = node.members[node.slot].status.incarnation
+    let incarnation = node.members.status(node.slot).incarnation
     guard node.phase == .active, endpoint != node.endpoint, incarnation < .max - 1 else { return }
     heartbeats.removeSeeds { $0 == endpoint }
     // A member's address changes with its incarnation; but where nobody knows it, it is a newcomer.

@@ -327,7 +327,7 @@ extension Engine {
     guard let index = node.streams.index(of: id), let peer = node.streams[index].peerID else {
       return
     }
-    if node.members[slot].id.generation < peer.generation {
+    if node.members.id(inSlot: slot).generation < peer.generation {
       accept(id)
     } else {
       refuseName(id, slot, isAnswered: false)
@@ -346,6 +346,6 @@ extension Engine {
   private mutating func refuseName(_ id: StreamID, _ slot: Int, isAnswered: Bool) {
     var claim = node.members[slot].claim(now: node.clock)
     if !isAnswered { claim.status.verdict = max(claim.status.verdict, .down) }
-    refuse(id, nameHeld(by: node.members[slot].id, claim, isAnswered: isAnswered))
+    refuse(id, nameHeld(by: node.members.id(inSlot: slot), claim, isAnswered: isAnswered))
   }
 }

@@ -7,9 +7,9 @@ extension Engine {
 
   /// The version of the node's own state.
   @inline(__always)
-  package var ownVersion: Version { node.members[node.slot].state.version }
+  package var ownVersion: Version { node.members.state(node.slot).version }
 
-  package var ownIncarnation: UInt64 { node.members[node.slot].status.incarnation }
+  package var ownIncarnation: UInt64 { node.members.status(node.slot).incarnation }
 
   /// Says whether the node takes part: it neither left nor gave its name up.
   package var isActive: Bool { node.phase == .active }
@@ -71,27 +71,27 @@ extension Engine {
 
   /// The version held of an instance; nil if it is unknown.
   package func version(of key: MemberKey) -> Version? {
-    node.members.slot(of: key).map { node.members[$0].state.version }
+    node.members.slot(of: key).map { node.members.state($0).version }
   }
 
   /// Says whether what is held of an instance is all that its owner held at that version; nil if it
   /// is unknown.
   package func isWhole(_ key: MemberKey) -> Bool? {
     node.members.slot(of: key).map {
-      node.members[$0].state.version >= node.members[$0].state.horizon
+      node.members.state($0).version >= node.members.state($0).horizon
     }
   }
 
   /// The entry of one key of one instance, unless it is deleted; O(1).
   package func entry(_ key: String, of member: MemberKey) -> Entry? {
-    guard let slot = node.members.slot(of: member), let entry = node.members[slot].state.find(key),
+    guard let slot = node.members.slot(of: member), let entry = node.members.state(slot).find(key),
       !entry.isDeleted, !entry.isReserved
     else { return nil }
     return entry.entry
   }
 
   package func status(of key: MemberKey) -> MemberStatus? {
-    node.members.slot(of: key).map { node.members[$0].status }
+    node.members.slot(of: key).map { node.members.status($0) }
   }
 
   /// When a packet of the member itself came last; zero for never.
@@ -137,7 +137,8 @@ extension Engine {
   /// Says whether the record of a member that is none of `others` has this address.
   package func hasMember(at endpoint: Endpoint, besides others: [MemberKey] = []) -> Bool {
     (0..<node.members.count).contains { slot in
-      node.members[slot].endpoint == endpoint && !others.contains(node.members.key(inSlot: slot))
+      node.members.endpoint(inSlot: slot) == endpoint
+        && !others.contains(node.members.key(inSlot: slot))
     }
   }
 }

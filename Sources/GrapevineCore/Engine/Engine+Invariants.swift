@@ -16,7 +16,7 @@ extension Engine: SelfVerifying {
         node.tombstones.find(node.members.key(inSlot: slot)) == nil,
         "a listed member has a tombstone"
       )
-      let entryCount = node.members[slot].state.entryCount
+      let entryCount = node.members.state(slot).entryCount
       try require(
         entryCount <= configuration.entryLimit + ReservedKeys.count,
         "\(entryCount) entries of a member"
@@ -33,7 +33,7 @@ extension Engine: SelfVerifying {
   ///
   /// What ``verifyInvariants()`` can't see is that it goes back.
   package func progress(of key: MemberKey) -> Progress? {
-    node.members.slot(of: key).map { node.members[$0].state.progress }
+    node.members.slot(of: key).map { node.members.state($0).progress }
   }
 
   /// Throws if more of something is held than `configuration` allows; O(streams).
@@ -146,7 +146,10 @@ extension Engine: SelfVerifying {
         "observations are not in order"
       )
       try require(observation.key != node.key, "the node observes itself")
-      try require(observation.window.count <= configuration.arrivalWindow, "a window is too long")
+      try require(
+        observation.rhythm.window.count <= configuration.arrivalWindow,
+        "a window is too long"
+      )
       try require(
         (1...Observation.cautionLimit).contains(observation.caution),
         "a caution of \(observation.caution)"
@@ -185,7 +188,7 @@ extension Engine: SelfVerifying {
       guard let slot = node.members.slot(of: suspicion.key) else {
         throw BrokenInvariant("an unknown member is suspected")
       }
-      let status = node.members[slot].status
+      let status = node.members.status(slot)
       try require(status.verdict == .alive, "a member is suspected that is down or has left")
       try require(!status.suspectedBy.isEmpty, "a suspicion has no observer")
       try require(

@@ -126,11 +126,10 @@ extension Engine {
     }
     node.tombstones.remove(key)
     node.add(id, key, claim, replacing: replaced)
+    detector.noteRingChange(by: key, &node)
     if let replaced {
-      detector.invalidateRings(isLoss: false, &node)
+      detector.noteRingChange(by: replaced.key, &node)
       forgetMember(replaced.key)
-    } else {
-      detector.noteNewcomer(key, &node)
     }
     let slot = node.members.count - 1
     handleStatus(slot, key, before: nil)

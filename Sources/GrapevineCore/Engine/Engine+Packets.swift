@@ -55,6 +55,7 @@ extension Engine {
       case .pingRequest:
         let request = try PingRequest.read(datagram, &reader)
         inquiries.passOn(request, from: header.sender, at: source, &node)
+        detector.noteProbe(of: request.target, by: header.sender, &node)
       case .ack:
         takeAck(try Ping.read(datagram, &reader), datagram, from: header.sender, at: source)
       case .request:

@@ -44,7 +44,7 @@ extension Engine {
 
 // What the driver's user reads.
 extension Engine {
-  package var localID: MemberID { node.members[node.slot].id }
+  package var localID: MemberID { node.members.id(inSlot: node.slot) }
   package var localEndpoint: Endpoint { node.endpoint }
 
   /// The wrapping sum over all members; two engines with the same sum hold the same.
@@ -87,7 +87,7 @@ extension Engine {
   /// The entry of one key of one member, unless it is deleted; O(1).
   package func entry(_ key: String, of name: String) -> Entry? {
     guard let member = node.members.key(named: name), let slot = node.members.slot(of: member),
-      let entry = node.members[slot].state.find(key), !entry.isDeleted, !entry.isReserved
+      let entry = node.members.state(slot).find(key), !entry.isDeleted, !entry.isReserved
     else { return nil }
     return entry.entry
   }
@@ -97,7 +97,7 @@ extension Engine {
     guard let key = node.members.key(named: name), let slot = node.members.slot(of: key) else {
       return nil
     }
-    return node.members[slot].state.version
+    return node.members.state(slot).version
   }
 
   /// The known members that suspect a member, or did when it was judged.
@@ -105,17 +105,18 @@ extension Engine {
     guard let key = node.members.key(named: name), let slot = node.members.slot(of: key) else {
       return []
     }
-    return node.members[slot].status.suspectedBy.compactMap { observer in
-      node.members.slot(of: observer).map { node.members[$0].id }
+    return node.members.status(slot).suspectedBy.compactMap { observer in
+      node.members.slot(of: observer).map { node.members.id(inSlot: $0) }
     }
   }
 
   private func sortedMembers(now: Instant, withEntries: Bool) -> [Member] {
     var places = (0..<node.members.count).map {
-      (name: NamePrefix(node.members[$0].id.name), slot: $0)
+      (name: NamePrefix(node.members.id(inSlot: $0).name), slot: $0)
     }
     places.sort {
-      $0.name == $1.name ? node.members[$0.slot].id < node.members[$1.slot].id : $0.name < $1.name
+      $0.name == $1.name
+        ? node.members.id(inSlot: $0.slot) < node.members.id(inSlot: $1.slot) : $0.name < $1.name
     }
     return places.map { view($0.slot, now: now, withEntries: withEntries) }
   }

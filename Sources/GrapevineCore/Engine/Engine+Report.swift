@@ -38,8 +38,8 @@ extension Engine {
   private func report(on slot: Int, _ backlog: Backlog, now: Instant) -> PeerReport {
     let record = node.members[slot]
     let observation = record.isLive ? detector.observations.index(of: record.key) : nil
-    let window = observation.map { detector.observations[$0] }.flatMap {
-      $0.isSample ? nil : $0.window
+    let rhythm = observation.map { detector.observations[$0] }.flatMap {
+      $0.isSample ? nil : $0.rhythm
     }
     let silence = record.heardAt == .zero ? nil : now.since(record.heardAt)
     let lag =
@@ -51,9 +51,9 @@ extension Engine {
       isLive: record.isLive,
       isAccused: record.isLive && node.members.isSuspected(slot),
       phi: observation.flatMap { index in
-        window?.phi(of: now.since(detector.observations[index].heardAt), interval: node.interval)
+        rhythm?.phi(heardAt: detector.observations[index].heardAt, now: now)
       },
-      missedHeartbeats: window?.missedCount,
+      missedHeartbeats: rhythm?.window.missedCount,
       silence: silence.map { .nanoseconds(Int64(clamping: $0)) },
       roundTrip: record.roundTrip == 0 ? nil : .microseconds(Int64(record.roundTrip)),
       version: record.state.version,
@@ -89,7 +89,7 @@ extension Engine {
   private var stateCounts: StateCounts {
     var counts = StateCounts()
     for slot in 0..<node.members.count {
-      let state = node.members[slot].state
+      let state = node.members.state(slot)
       counts.entries += state.liveCount
       counts.tombstones += state.tombstoneCount
     }

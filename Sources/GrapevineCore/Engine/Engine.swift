@@ -131,11 +131,11 @@ extension Engine {
     if state.compact(&node) { noteUpdate() }
     names.lookForSharedAddress(inRound: heartbeats.roundCount, &node)
     if node.phase == .active { actForNoReason() }
-    heartbeats.beat(
-      to: detector.currentObservers(&node),
-      lossAt: detector.lossAt(node.members),
-      &node
-    )
+    let observers = detector.currentObservers(&node)
+    let outlook = outlook
+    // A damped node doesn't refute: only being heard tells others that it lives.
+    let reachesFurther = push.isFlooded(outlook, node) || detector.damping.isActive
+    heartbeats.beat(to: observers, outlook, reachesFurther: reachesFurther, &node)
     detector.probeRandomMember(inRound: heartbeats.roundCount, &node)
     heartbeats.contactLost(&node)
     if messaging.hasChannels { messaging.runRound(isLossy: outlook.isLossy, &node) }
@@ -144,7 +144,7 @@ extension Engine {
   /// See ``Quirks``.
   private mutating func actForNoReason() {
     if node.quirks.act(at: .needlessRefutation),
-      node.members[node.slot].status.incarnation < .max - 1
+      node.members.status(node.slot).incarnation < .max - 1
     {
       node.members.update(node.slot) {
         $0.status = MemberStatus(incarnation: $0.status.incarnation + 1)

@@ -4,7 +4,7 @@
 /// whatever the interval is.
 package struct ArrivalWindow: Sendable {
   package static let unit: UInt64 = 1_024
-  /// The gaps below which a rhythm is not known well: the deviation then counts double.
+  /// The rounds below which a rhythm is not known well: the deviation then counts double.
   package static let cautiousCount = 8
 
   private let limit: Int
@@ -47,9 +47,9 @@ package struct ArrivalWindow: Sendable {
   /// The gap, in nanoseconds, at which phi reaches `phi`.
   ///
   /// The mean is at least an interval, and the deviation at least a quarter of one, or a half while
-  /// few gaps are known.
-  package func gap(phi: Int, interval: UInt64) -> UInt64 {
-    let (mean, deviation) = rhythm
+  /// few gaps are known; each stands for `pace` rounds.
+  package func gap(phi: Int, interval: UInt64, pace: UInt64 = 1) -> UInt64 {
+    let (mean, deviation) = distribution(pace: pace)
     let units = mean + deviation * PhiAccrual.deviations(phi: phi) / 1_000
     let bounded = min(units, gapLimit)
     let (product, overflow) = bounded.multipliedReportingOverflow(by: interval)
@@ -57,15 +57,16 @@ package struct ArrivalWindow: Sendable {
   }
 
   /// The phi of a silence of `nanoseconds`.
-  package func phi(of nanoseconds: UInt64, interval: UInt64) -> Double {
-    let (mean, deviation) = rhythm
+  package func phi(of nanoseconds: UInt64, interval: UInt64, pace: UInt64 = 1) -> Double {
+    let (mean, deviation) = distribution(pace: pace)
     let units = Double(nanoseconds) * Double(Self.unit) / Double(max(1, interval))
     return PhiAccrual.phi(deviations: (units - Double(mean)) / Double(deviation))
   }
 
-  private var rhythm: (mean: UInt64, deviation: UInt64) {
+  private func distribution(pace: UInt64) -> (mean: UInt64, deviation: UInt64) {
     var mean = Self.unit
-    var deviation = count < Self.cautiousCount ? Self.unit / 2 : Self.unit / 4
+    let isCautious = count < max(2, Self.cautiousCount / Int(pace))
+    var deviation = isCautious ? Self.unit / 2 : Self.unit / 4
     if count > 0 {
       let number = UInt64(count)
       mean = max(mean, sum / number)

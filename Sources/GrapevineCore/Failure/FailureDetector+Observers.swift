@@ -1,10 +1,13 @@
 // Who hears whose heartbeats: a member's successors on a few rings observe it.
 extension FailureDetector {
-  /// Lets the rings be computed anew if a newcomer has a place near this node or those that it
-  /// observes: of many thousand hardly one has.
-  mutating func noteNewcomer(_ key: MemberKey, _ node: inout LocalNode) {
-    guard ringReach?.holds(key) != false else { return }
-    invalidateRings(isLoss: false, &node)
+  /// Lets the rings be computed anew if a member that came onto them, or fell off them, has a place
+  /// near this node or those that it observes: of many thousand hardly one has.
+  mutating func noteRingChange(by key: MemberKey, isLoss: Bool = false, _ node: inout LocalNode) {
+    guard
+      observers == nil || ringReach?.holds(key) != false || observations.index(of: key) != nil
+        || lossAt(node.members) != nil
+    else { return }
+    invalidateRings(isLoss: isLoss, &node)
   }
 
   /// Lets the rings be computed anew: soon where a member fell off them, so that whom it observed
@@ -56,17 +59,29 @@ extension FailureDetector {
       observations = []
       return
     }
-    observe(found.observed.map { (node.members.key(inSlot: $0.slot), $0.rank) }, isInherited, &node)
+    observe(found.observed, isInherited, &node)
+    if let lossAt = lossAt(node.members) { probeUnheard(since: lossAt, node) }
+  }
+
+  /// Where many are being lost, no other observer may be left to alert this one: so it waits for
+  /// nobody's turn.
+  private mutating func probeUnheard(since lossAt: Instant, _ node: LocalNode) {
+    for index in observations.indices
+    where observations[index].heardAt < lossAt && observations[index].awaitsTurn(node) {
+      observations[index].isInherited = true
+      observations[index].probe(at: node.clock)
+    }
   }
 
   private mutating func observe(
-    _ observed: [(key: MemberKey, rank: Int)],
+    _ observed: [ObserverRings.Observed],
     _ isInherited: Bool,
     _ node: inout LocalNode
   ) {
     var former = observations[...]
     var current: [Observation] = []
-    for (key, rank) in observed.sorted(by: { $0.key < $1.key }) {
+    for member in observed.sorted(by: { $0.key < $1.key }) {
+      let key = member.key
       while let next = former.first, next.key < key {
         if next.isKept(node.members) { current.append(next) }
         former.removeFirst()
@@ -74,11 +89,11 @@ extension FailureDetector {
       var observation =
         former.first?.key == key
         ? former.removeFirst() : Observation(of: key, isInherited: isInherited, node)
-      observation.rank = rank
-      observation.isSample = false
+      observation.place(among: member.observers, rank: member.rank)
       // A random member that has answered waits for nothing any more.
       if observation.dueAt == .never {
         observation.dueAt = node.clock.advanced(by: node.interval)
+        observation.probeAt = observation.dueAt.advanced(by: node.interval / 2)
       }
       current.append(observation)
     }
@@ -105,20 +120,14 @@ extension FailureDetector {
 }
 
 extension Observation {
-  /// Begins to observe a member; one whose observer was lost is probed at once.
-  fileprivate init(of key: MemberKey, isInherited: Bool, _ node: LocalNode) {
-    let window = ArrivalWindow(
-      limit: node.configuration.arrivalWindow,
-      gapLimit: node.configuration.silenceLimit
-    )
-    let gap = window.gap(phi: node.configuration.suspicionThreshold, interval: node.interval)
-    self.init(
-      key: key,
-      window: window,
-      heardAt: node.clock,
-      dueAt: isInherited ? node.clock : node.clock.advanced(by: gap),
-      isInherited: isInherited
-    )
+  /// Notes who observes the member, this node among them.
+  fileprivate mutating func place(among observers: [MemberKey], rank: Int) {
+    if rank != self.rank || observers.count != otherObservers.count + 1 {
+      rhythm.restart(observerCount: observers.count)
+    }
+    self.rank = rank
+    otherObservers = observers.filter { $0 != observers[rank] }
+    isSample = false
   }
 
   /// Says whether it goes on though another observes the member now: who suspects a member goes on

@@ -1,15 +1,16 @@
 /// Finds out which members have crashed, by their silence.
 ///
-/// The life of a crash, from top to bottom: a few observers hear each member; one that is silent
-/// for longer than its rhythm explains is probed, by its observers and by others that they ask; one
-/// that answers no probe is suspected, and declared down unless it refutes that. Who observes whom
-/// is in `+Observers`, and what this node does when it is suspected itself in `+Refutation`.
+/// The life of a crash, from top to bottom: a few observers hear each member in turn; one that is
+/// silent for longer than its ``Rhythm`` explains is pinged, then probed, by its observers and by
+/// others that they ask; one that answers no probe is suspected, and declared down unless it
+/// refutes that. Who observes whom is in `+Observers`, who is asked in `+Relays`, and what this
+/// node does when it is suspected itself in `+Refutation`.
 struct FailureDetector: Sendable {
   /// The members that this node observes, sorted by key.
   var observations: [Observation] = []
   /// Who observes this node; nil where that is to be computed anew.
   var observers: [MemberKey]?
-  /// Where on the rings a newcomer makes a difference to this node; nil while many are being lost.
+  /// Where on the rings a member makes a difference to this node; nil while many are being lost.
   var ringReach: ObserverRings.Reach?
   /// When the rings are to be computed anew.
   var ringsDueAt = Instant.never
@@ -52,10 +53,10 @@ struct FailureDetector: Sendable {
     var missed = 0
     var seen = 0
     for observation in observations {
-      missed += observation.window.missedCount
-      seen += observation.window.count
+      missed += observation.rhythm.window.missedCount
+      seen += observation.rhythm.window.count
     }
-    return Outlook(lossAt: lossAt(members), isLossy: seen >= 16 && missed * 20 > missed + seen)
+    return Outlook(lossAt: lossAt(members), missed: missed, seen: seen)
   }
 
   /// See ``Outlook/lossAt``: many are being lost where at least four members are suspected, and at
@@ -140,7 +141,10 @@ extension FailureDetector {
     silenceExcusedUntil = nil
     node.members.noteHeard(slot, at: node.clock)
     guard let index = observations.index(of: key) else { return }
-    if isScheduled { observations[index].noteArrival(&node) }
+    if isScheduled {
+      observations[index].rhythm.noteArrival(at: node.clock)
+      observations[index].hasToldStreamOnly = false
+    }
     noteLife(index, &node)
   }
 
@@ -154,18 +158,12 @@ extension FailureDetector {
       observations[index].dueAt = .never
       return
     }
-    observations[index].dueAt = node.clock.advanced(by: silenceAllowed(index, node))
-  }
-
-  /// The silence after which an observed member is probed.
-  @inline(__always)
-  private func silenceAllowed(_ index: Int, _ node: LocalNode) -> UInt64 {
     let caution =
       node.clock < observations[index].cautionEndsAt ? observations[index].caution : 1
-    return observations[index].window.gap(
-      phi: node.configuration.suspicionThreshold * health.multiplier * caution,
-      interval: node.interval
-    )
+    let phi = node.configuration.suspicionThreshold * health.multiplier * caution
+    let deadlines = observations[index].rhythm.deadlines(heardAt: node.clock, phi: phi)
+    observations[index].dueAt = deadlines.ping
+    observations[index].probeAt = deadlines.probe
   }
 
   /// The process was not run, or had more to do than time: what it takes for silence was its own.
@@ -183,7 +181,7 @@ extension FailureDetector {
     let length = node.clock.since(before)
     node.members.shiftHeard(by: length)
     for index in observations.indices {
-      observations[index].arrivedAt = nil
+      observations[index].rhythm.skipGap()
       noteLife(index, &node)
     }
     suspicions.shift(by: length)
@@ -226,20 +224,24 @@ extension FailureDetector {
     }
     guard !PlantedFault.accuseUnasked.isPlanted else { return suspect(index, slot, &node) }
     guard let verification = observations[index].verification else {
-      beginProbing(index, slot, &node)
+      if node.clock < observations[index].probeAt {
+        pingOverdue(index, slot, &node)
+      } else {
+        beginProbing(index, slot, &node)
+      }
       return nil
     }
     guard verification.round > 1 else {
       probeAgain(index, slot, verification, &node)
       return nil
     }
-    guard node.members[slot].status.suspectedBy.count < 2 else {
+    guard node.members.status(slot).suspectedBy.count < 2 else {
       // Two are enough; what comes of it is seen soon.
       observations[index].verification = nil
       observations[index].dueAt = node.clock.advanced(by: Self.grace(node))
       return nil
     }
-    let allowedAt = suspicionAllowedAt(verification, observations[index].rank, &node)
+    let allowedAt = suspicionAllowedAt(verification, observations[index], &node)
     guard node.clock >= allowedAt else {
       observations[index].dueAt = allowedAt
       return nil
@@ -247,8 +249,15 @@ extension FailureDetector {
     return suspect(index, slot, &node)
   }
 
+  /// Pings a member whose heartbeat is overdue; any packet of it is an answer.
+  private mutating func pingOverdue(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
+    node.ping(slot, node.takeSequence())
+    let next = node.clock.advanced(by: node.patience / 2)
+    observations[index].dueAt = min(next, observations[index].probeAt)
+  }
+
   /// Says whether so many members are being probed; looks no further than it takes to tell.
-  private func isProbing(_ count: Int) -> Bool {
+  func isProbing(_ count: Int) -> Bool {
     var missing = count
     for observation in observations where observation.verification != nil {
       missing -= 1
@@ -270,7 +279,18 @@ extension FailureDetector {
     guard probe(index, slot, first, &node) else { return }
     if !observations[index].isSample { node.metrics.suspicions += 1 }
     observations[index].dueAt = node.clock.advanced(by: node.patience / 2)
-    if !observations[index].isInherited { probeByStream(index, slot, &node) }
+    guard !observations[index].isInherited else { return }
+    probeByStream(index, slot, &node)
+    if observations[index].rhythm.isInTurn { pingWitness(besides: slot, &node) }
+  }
+
+  /// Finds out whether this node hears anyone at all: where members are heard in turn, two
+  /// intervals without a packet don't tell.
+  private func pingWitness(besides slot: Int, _ node: inout LocalNode) {
+    guard node.clock.since(heardAnyAt) >= node.interval / 2, !isProbing(2),
+      let witness = node.members.lastHeard(since: .zero).last(where: { $0 != slot })
+    else { return }
+    node.ping(witness, node.takeSequence())
   }
 
   private mutating func probeAgain(
@@ -312,41 +332,6 @@ extension FailureDetector {
       node.requestPing(of: observations[index].key, by: relay, verification.sequence)
     }
     return true
-  }
-
-  /// Who is asked to ping a silent member: the one that reached it last, then random members, those
-  /// first that were heard of lately.
-  ///
-  /// None where many are silent, or while one whose observer was lost has not been pinged itself.
-  private func relays(for observation: Observation, _ node: inout LocalNode) -> [Int] {
-    guard !isProbing(3), let verification = observation.verification,
-      verification.round > 1 || !verification.isInherited, node.configuration.relayCount > 0
-    else { return [] }
-    let count = node.configuration.relayCount
-    let recently = recently(node)
-    var heard: [Int] = []
-    var others: [Int] = []
-    for slot in 0..<node.members.count {
-      let key = node.members.key(inSlot: slot)
-      guard key != node.key, key != observation.key, node.members.isLive(slot),
-        !node.members.isSuspected(slot)
-      else { continue }
-      if node.members.heardAt(slot) >= recently { heard.append(slot) } else { others.append(slot) }
-    }
-    node.random.shuffle(&heard)
-    var chosen: [Int] = []
-    if let relay = observation.relay, let slot = node.members.slot(of: relay),
-      node.members.isLive(slot), !node.members.isSuspected(slot)
-    {
-      chosen.append(slot)
-    }
-    for slot in heard where chosen.count < count && !chosen.contains(slot) {
-      chosen.append(slot)
-    }
-    while chosen.count < count, !others.isEmpty {
-      chosen.append(others.remove(at: node.random.index(others.count)))
-    }
-    return Array(chosen.prefix(count))
   }
 
   // MARK: Answers
@@ -392,24 +377,10 @@ extension FailureDetector {
       return false
     }
     if !observations[index].hasToldStreamOnly {
-      node.tell(.answersByStreamOnly(node.members[slot].id))
+      node.tell(.answersByStreamOnly(node.members.id(inSlot: slot)))
     }
     observations[index].hasToldStreamOnly = true
     return true
-  }
-}
-
-extension Observation {
-  /// Notes a scheduled heartbeat.
-  fileprivate mutating func noteArrival(_ node: inout LocalNode) {
-    if let arrivedAt {
-      let gap = node.clock.since(arrivedAt)
-      // What comes sooner is a copy, or was held up.
-      guard gap >= node.interval / 4 else { return }
-      window.add(gap, interval: node.interval)
-    }
-    arrivedAt = node.clock
-    hasToldStreamOnly = false
   }
 }
 
@@ -424,7 +395,7 @@ extension FailureDetector {
   /// From the third place on an observer waits a moment: the first two are enough.
   private mutating func suspicionAllowedAt(
     _ verification: Observation.Verification,
-    _ rank: Int,
+    _ observation: Observation,
     _ node: inout LocalNode
   ) -> Instant {
     guard node.clock >= health.calmAt else { return health.calmAt }
@@ -436,8 +407,12 @@ extension FailureDetector {
       silenceExcusedUntil = excusedUntil
       guard node.clock >= excusedUntil else { return excusedUntil }
     }
-    let turn = rank < 2 ? 0 : node.interval / 8
-    let allowedAt = max(node.clock, verification.startedAt.advanced(by: node.patience + turn))
+    let turn = observation.rank < 2 ? 0 : node.interval / 8
+    var allowedAt = max(node.clock, verification.startedAt.advanced(by: node.patience + turn))
+    if !verification.isInherited {
+      // One that was alerted waits until it has missed a heartbeat itself.
+      allowedAt = max(allowedAt, observation.rhythm.overdueAt(heardAt: observation.heardAt))
+    }
     // Where packets have failed to reach a member that lives, the stream's answer is waited for.
     guard let streamAnswerAt,
       node.clock.since(streamAnswerAt) < Self.streamMemory * node.interval,
@@ -450,7 +425,7 @@ extension FailureDetector {
   private mutating func suspect(_ index: Int, _ slot: Int, _ node: inout LocalNode) -> MemberKey? {
     let key = observations[index].key
     let own = node.key
-    let before = node.members[slot].status
+    let before = node.members.status(slot)
     observations[index].verification = nil
     observations[index].isSuspected = true
     observations[index].dueAt = node.clock.advanced(by: tellingPause(node))
@@ -460,7 +435,7 @@ extension FailureDetector {
     )
     node.members.update(slot) { $0.status.suspect(by: own) }
     node.confront(slot)
-    guard node.members[slot].status != before else { return nil }
+    guard node.members.status(slot) != before else { return nil }
     note(slot, before: before, &node)
     return key
   }
@@ -500,8 +475,9 @@ extension FailureDetector {
     before: MemberStatus?,
     _ node: inout LocalNode
   ) {
+    guard before != nil || node.members.isSuspected(slot) else { return }
     let key = node.members.key(inSlot: slot)
-    let after = node.members[slot].status
+    let after = node.members.status(slot)
     let isLive = after.verdict == .alive
     if isLive, !after.suspectedBy.isEmpty {
       noteSuspicion(of: key, after, &node)
@@ -518,7 +494,7 @@ extension FailureDetector {
     let wasOnRings = before.verdict == .alive && before.suspectedBy.isEmpty
     let isOnRings = isLive && after.suspectedBy.isEmpty
     if wasOnRings != isOnRings || (before.verdict == .alive) != isLive {
-      invalidateRings(isLoss: wasOnRings, &node)
+      noteRingChange(by: key, isLoss: wasOnRings, &node)
     }
     guard let index = observations.index(of: key) else { return }
     if after.incarnation > before.incarnation { noteRefutation(index, &node) }
@@ -578,7 +554,7 @@ extension FailureDetector {
   /// Each is told once for all that one packet or one piece of a stream says of it, and no more of
   /// them are than other packets may follow.
   private mutating func tellSuspected(_ slot: Int, before: MemberStatus, _ node: inout LocalNode) {
-    let status = node.members[slot].status
+    let status = node.members.status(slot)
     let key = node.members.key(inSlot: slot)
     guard status.verdict == .alive, lossAt(node.members) == nil,
       status.incarnation > before.incarnation || before.suspectedBy.count < 2,
@@ -617,10 +593,12 @@ extension FailureDetector {
   /// When one of those who could confirm a suspicion was heard of last: a member that lives and
   /// that nobody suspects; nil if there is none.
   private static func lastSignOfOthers(_ node: LocalNode) -> Instant? {
+    let heard = node.members.lastHeard(since: .zero).last { !node.members.isSuspected($0) }
+    if let heard { return node.members.heardAt(heard) }
     var last: Instant?
     for slot in 0..<node.members.count
     where node.members.isLive(slot) && !node.members.isSuspected(slot) {
-      guard node.members.key(inSlot: slot) != node.key else { continue }
+      guard slot != node.slot else { continue }
       last = max(last ?? .zero, node.members.heardAt(slot))
     }
     return last
@@ -671,14 +649,14 @@ extension FailureDetector {
   }
 
   private mutating func declareDown(_ slot: Int, _ node: inout LocalNode) -> Finding {
-    let before = node.members[slot].status
+    let before = node.members.status(slot)
     let now = PastInstant(node.clock)
     node.members.update(slot) {
       $0.status.verdict = .down
       $0.verdictSince = now
     }
     node.metrics.verdictsOut += 1
-    node.tell(.member(.down(node.members[slot].id)))
+    node.tell(.member(.down(node.members.id(inSlot: slot))))
     note(slot, before: before, &node)
     // All who know of the suspicion conclude the same, and the first suspecting observer tells the
     // others.
@@ -715,7 +693,7 @@ extension FailureDetector {
     _ slot: Int,
     _ node: inout LocalNode
   ) -> Bool {
-    let status = node.members[slot].status
+    let status = node.members.status(slot)
     guard claim.status.verdict == .down, status.verdict == .alive,
       claim.status.incarnation >= status.incarnation
     else { return false }
@@ -735,7 +713,7 @@ extension FailureDetector {
     _ node: inout LocalNode
   ) -> Bool {
     claim.status.verdict == .down && node.members.isLive(slot)
-      && claim.status.incarnation >= node.members[slot].status.incarnation
+      && claim.status.incarnation >= node.members.status(slot).incarnation
       && node.quirks.act(at: .doubtedVerdict)
   }
 

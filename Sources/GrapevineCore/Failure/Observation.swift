@@ -2,15 +2,16 @@
 /// looking into its silence.
 package struct Observation: Sendable {
   package let key: MemberKey
-  package var window: ArrivalWindow
+  package var rhythm: Rhythm
   /// The place of this node among the member's observers.
   package var rank = 0
-  /// When the last scheduled heartbeat came; nil where the next one begins a gap.
-  package var arrivedAt: Instant?
+  package var otherObservers: [MemberKey] = []
   /// When the member last proved that it lives.
   package var heardAt: Instant
   /// When something is to be done about it.
   package var dueAt: Instant
+  /// When it is probed if it stays silent; until then it is only pinged.
+  package var probeAt: Instant
   package var verification: Verification?
   /// Says that this node suspects the member, and that it has not refuted that.
   package var isSuspected = false
@@ -23,24 +24,28 @@ package struct Observation: Sendable {
   package var hasToldStreamOnly = false
   /// Says that the member was picked at random, and is let go of when it answers.
   package var isSample = false
-  /// Says that it has not been heard of since this node began to observe it.
+  /// Says that it has not been heard of since another of its observers was lost, or may be.
   package var isInherited: Bool
 
   package static let cautionLimit = 8
 
-  package init(
-    key: MemberKey,
-    window: ArrivalWindow,
-    heardAt: Instant,
-    dueAt: Instant,
-    isInherited: Bool
-  ) {
+  /// Begins to observe a member; one whose observer was lost is probed at once.
+  init(of key: MemberKey, isInherited: Bool, _ node: LocalNode) {
     self.key = key
     self.isInherited = isInherited
-    self.window = window
-    self.heardAt = heardAt
-    self.dueAt = dueAt
+    rhythm = Rhythm(node.configuration)
+    heardAt = node.clock
+    let usual = rhythm.deadlines(heardAt: heardAt, phi: node.configuration.suspicionThreshold)
+    (dueAt, probeAt) = isInherited ? (heardAt, heardAt) : (usual.ping, usual.probe)
   }
+
+  /// Says that the member has been silent for an interval, and that only its turns excuse that.
+  func awaitsTurn(_ node: LocalNode) -> Bool {
+    rhythm.isInTurn && verification == nil && !isSuspected && node.clock < probeAt
+      && node.clock.since(heardAt) >= node.interval
+  }
+
+  mutating func probe(at time: Instant) { (dueAt, probeAt) = (time, time) }
 
   /// A look into a member's silence: two rounds of questions, then the suspicion.
   package struct Verification: Sendable {

@@ -9,6 +9,7 @@ import GrapevineHashing
 package struct ObserverRings {
   private let table: MemberTable
   private let own: Int
+  private let keysBySlot: [MemberKey]
   /// For each ring the members' places, by slot.
   private let places: [[UInt64]]
   private var isOnRings: [Bool]
@@ -21,9 +22,9 @@ package struct ObserverRings {
   package init(table: MemberTable, ringCount: Int, own: Int) {
     self.table = table
     self.own = own
-    places = (0..<UInt64(ringCount)).map { ring in
-      (0..<table.count).map { mix64(table.key(inSlot: $0).rawValue, ring) }
-    }
+    let keys = table.keysBySlot
+    keysBySlot = keys
+    places = (0..<UInt64(ringCount)).map { ring in keys.map { mix64($0.rawValue, ring) } }
     isOnRings = (0..<table.count).map {
       $0 == own || (table.isLive($0) && !table.isSuspected($0))
     }
@@ -73,12 +74,7 @@ package struct ObserverRings {
     var observers: [(slot: Int, distance: UInt64)] = []
     // No two members have the same place on a ring, which is a bijection's of their keys.
     for (ring, order) in zip(places, orders) {
-      var lower = 0
-      var upper = order.count
-      while lower < upper {
-        let middle = (lower + upper) / 2
-        if order[middle].place < ring[slot] { lower = middle + 1 } else { upper = middle }
-      }
+      let lower = order.partitionPoint { $0.place >= ring[slot] }
       let circle = [order[lower...], order[..<lower]].joined()
       let next = circle.first { other in
         other.slot != slot && !observers.contains { $0.slot == other.slot }
@@ -104,12 +100,10 @@ package struct ObserverRings {
   /// on earlier rings: so only a few have to be looked at.
   /// - Complexity: O(members × rings²); where many are suspected, so that many are to be looked at,
   ///   O(members × rings × (log(members) + rings)).
-  package func observedByOwn() -> [(slot: Int, rank: Int)] { lookAround().observed }
+  package func observedByOwn() -> [Observed] { lookAround().observed }
 
-  /// Who observes the node itself, whom it observes, and which newcomers would change that.
-  package func lookAround() -> (
-    observers: [Int], observed: [(slot: Int, rank: Int)], reach: Reach
-  ) {
+  /// Who observes the node itself, whom it observes, and which members could change that.
+  package func lookAround() -> (observers: [Int], observed: [Observed], reach: Reach) {
     var reached = Reach()
     var isCandidate = [Bool](repeating: false, count: table.count)
     for (number, ring) in places.enumerated() {
@@ -123,8 +117,8 @@ package struct ObserverRings {
       }
       let reach = nearest.count > number ? nearest[number] : .max
       reached.add(ring: number, from: ring[own] &- reach, length: reach)
-      for other in ring.indices where other != own && table.isLive(other) {
-        if ring[own] &- ring[other] <= reach { isCandidate[other] = true }
+      for other in ring.indices where ring[own] &- ring[other] <= reach {
+        if other != own, table.isLive(other) { isCandidate[other] = true }
       }
     }
     /// Whoever comes between a member and one of its observers, on that one's ring, displaces it.
@@ -138,15 +132,26 @@ package struct ObserverRings {
     let orders = candidates.count > Self.walkLimit ? sorted() : nil
     let observers = successors(of: own)
     note(own, observers)
-    var observed: [(slot: Int, rank: Int)] = []
+    var observed: [Observed] = []
     for slot in candidates {
       let successors =
         orders.map { self.successors(of: slot, in: $0) } ?? self.successors(of: slot)
-      guard let rank = successors.firstIndex(where: { $0.slot == own }) else { continue }
-      observed.append((slot, rank))
       note(slot, successors)
+      guard let rank = successors.firstIndex(where: { $0.slot == own }) else { continue }
+      let observers = successors.map { keysBySlot[$0.slot] }
+      observed.append(Observed(slot: slot, key: keysBySlot[slot], observers: observers, rank: rank))
     }
     return (observers.map(\.slot), observed, reached)
+  }
+
+  /// A member that the node observes.
+  package struct Observed: Equatable {
+    package var slot: Int
+    package var key: MemberKey
+    /// All who observe it, in the order of their turns.
+    package var observers: [MemberKey]
+    /// The place of the node among them.
+    package var rank: Int
   }
 
   /// The parts of the rings on which it depends who observes a node, and whom it observes.
@@ -163,10 +168,10 @@ package struct ObserverRings {
       parts.append(Part(ring: UInt64(ring), start: start, length: length))
     }
 
-    /// Says whether a member that is added may observe the node, or a member that it observes, or
-    /// be observed by it; if not, all stays as it is.
-    package func holds(_ newcomer: MemberKey) -> Bool {
-      parts.contains { mix64(newcomer.rawValue, $0.ring) &- $0.start <= $0.length }
+    /// Says whether a member that comes or goes may observe the node, or a member that it observes,
+    /// or be observed by it; if not, all stays as it is.
+    package func holds(_ member: MemberKey) -> Bool {
+      parts.contains { mix64(member.rawValue, $0.ring) &- $0.start <= $0.length }
     }
   }
 }

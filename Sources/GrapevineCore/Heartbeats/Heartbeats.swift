@@ -1,7 +1,7 @@
 /// Heartbeats: a few bytes that tell others what this node holds.
 ///
-/// Once an interval its observers hear it, a random member now and then, and those that may come
-/// back. Where there are updates, a few more heartbeats come early.
+/// Once an interval one of its observers hears it, a random member now and then, and those that may
+/// come back. Where there are updates, a few more heartbeats come early.
 struct Heartbeats: Sendable {
   private(set) var roundAt: Instant
   private(set) var roundCount: UInt64 = 0
@@ -11,6 +11,8 @@ struct Heartbeats: Sendable {
   private var earlyCount = 0
   /// How often the early heartbeats that come next are to be sent again.
   private var earlyRepeats = 0
+  /// Says that too many packets are lost for the observers to take turns.
+  private var isVeryLossy = false
 
   /// Addresses that are contacted now and then for ever, unless a live member has them.
   private(set) var seeds: [Endpoint] = [] { didSet { lostAsOf = nil } }
@@ -44,15 +46,40 @@ extension Heartbeats {
   /// Lets the round begin now, as the process did not run when it was due.
   mutating func makeUp(at time: Instant) { roundAt = time }
 
-  /// Tells all that are to hear this node in each round, and others from time to time.
-  mutating func beat(to observers: [MemberKey], lossAt: Instant?, _ node: inout LocalNode) {
-    Self.send(to: observers, isScheduled: true, &node)
-    if roundCount % 4 == 0 { Self.sendToRandomMember(&node) }
-    if let lossAt { Self.sendToSurvivor(heardSince: lossAt, &node) }
+  /// Tells the observer whose turn it is, and others from time to time.
+  ///
+  /// Where many packets or members are being lost, all observers get a heartbeat. With
+  /// `reachesFurther` as many go out in any case, as when heartbeats must spread the updates.
+  mutating func beat(
+    to observers: [MemberKey],
+    _ outlook: Outlook,
+    reachesFurther: Bool,
+    _ node: inout LocalNode
+  ) {
+    // Two thresholds, so that the pace doesn't change back and forth.
+    isVeryLossy = outlook.loses(oneIn: isVeryLossy ? 10 : 6)
+    let isInTurn = !isVeryLossy && outlook.lossAt == nil
+    let turn = Int(roundCount % UInt64(max(1, observers.count)))
+    let told = isInTurn ? observers[turn...].prefix(1) : observers[...]
+    Self.send(to: told, isScheduled: true, &node)
+    if isInTurn, reachesFurther { Self.sendInPlace(of: observers, &node) }
+    if roundCount % (isInTurn && !reachesFurther ? 16 : 4) == 0 { Self.sendToRandomMember(&node) }
+    if let lossAt = outlook.lossAt { Self.sendToSurvivor(heardSince: lossAt, &node) }
+  }
+
+  /// Sends random members the heartbeats that the other observers don't get.
+  ///
+  /// The observers keep their rhythm. Nodes that know of no turns would take a mix of short and
+  /// long gaps for an unsteady member, and be slow to miss it.
+  private static func sendInPlace(of observers: [MemberKey], _ node: inout LocalNode) {
+    for slot in node.randomLiveMembers(max(0, observers.count - 1)) {
+      let isObserver = observers.contains(node.members.key(inSlot: slot))
+      send(to: node.members.endpoint(inSlot: slot), isScheduled: !isObserver, &node)
+    }
   }
 
   private static func send(
-    to observers: [MemberKey],
+    to observers: some Sequence<MemberKey>,
     isScheduled: Bool,
     _ node: inout LocalNode
   ) {
@@ -70,20 +97,13 @@ extension Heartbeats {
   /// Where many are being lost, the observers may be among them: those who are known to live are to
   /// compare what they hold all the same.
   private static func sendToSurvivor(heardSince lossAt: Instant, _ node: inout LocalNode) {
-    let survivors = (0..<node.members.count).filter { slot in
-      node.members.heardAt(slot) >= lossAt && node.members.isLive(slot)
-        && node.members.key(inSlot: slot) != node.key
-    }
+    let survivors = node.members.lastHeard(since: lossAt)
     guard !survivors.isEmpty else { return }
     let slot = survivors[node.random.index(survivors.count)]
     send(to: node.members.endpoint(inSlot: slot), isScheduled: true, &node)
   }
 
-  static func send(
-    to target: Endpoint,
-    isScheduled: Bool = false,
-    _ node: inout LocalNode
-  ) {
+  static func send(to target: Endpoint, isScheduled: Bool = false, _ node: inout LocalNode) {
     node.metrics.heartbeatsOut += 1
     let heartbeat = Heartbeat(
       fingerprint: node.members.fingerprint,
@@ -107,7 +127,7 @@ extension Heartbeats {
     isFlooded: Bool,
     _ node: inout LocalNode
   ) {
-    earlyRepeats = isLossy ? 2 : 0
+    earlyRepeats = isVeryLossy ? 3 : isLossy ? 2 : 0
     planEarly(within: milliseconds, isFlooded: isFlooded, &node)
   }
 
@@ -151,6 +171,8 @@ extension Heartbeats {
       if seeds.count >= node.configuration.seedLimit { seeds.removeFirst() }
       seeds.append(seed)
     }
+    // Now the table is small, as a rule.
+    node.members.watch(seeds + [node.endpoint])
   }
 
   mutating func removeSeeds(where isGone: (Endpoint) -> Bool) {
@@ -161,7 +183,7 @@ extension Heartbeats {
   /// that is no live member's address, or one that has a tombstone.
   mutating func contactLost(_ node: inout LocalNode) {
     guard roundCount % 2 == 0, node.phase == .active else { return }
-    updateLost(node.members)
+    updateLost(&node)
     // Every other turn is for those with a tombstone, so that neither waits for all of the others.
     if lost.isEmpty || roundCount % 4 == 0,
       let former = node.tombstones.nextContact(now: node.clock, random: &node.random)
@@ -175,22 +197,13 @@ extension Heartbeats {
 
   /// Works out anew who may come back, where an address or a status has changed since: an idle
   /// cluster spends nothing on it.
-  private mutating func updateLost(_ members: MemberTable) {
-    guard lostAsOf != members.addressChanges else { return }
-    lostAsOf = members.addressChanges
-    lost = []
-    if members.liveCount < members.count {
-      members.forEachSlot(at: 0..<members.count) { slot in
-        if members.isDown(slot) { lost.append(members.endpoint(inSlot: slot)) }
-        return true
-      }
-    }
-    guard !seeds.isEmpty else { return }
-    // A set of the few seeds: one of all members would cost more than all else of a round.
-    var unknown = Set(seeds).subtracting(lost)
-    for slot in 0..<members.count where !unknown.isEmpty && members.isLive(slot) {
-      unknown.remove(members.endpoint(inSlot: slot))
-    }
-    for seed in seeds where unknown.contains(seed) { lost.append(seed) }
+  private mutating func updateLost(_ node: inout LocalNode) {
+    guard lostAsOf != node.members.addressChanges else { return }
+    lostAsOf = node.members.addressChanges
+    node.members.watch(seeds + [node.endpoint])
+    let members = node.members
+    lost = members.departed.filter(members.isDown).map(members.endpoint(inSlot:))
+    let ofDown = Set(lost)
+    lost += seeds.filter { members.liveCount(at: $0) == 0 && !ofDown.contains($0) }
   }
 }

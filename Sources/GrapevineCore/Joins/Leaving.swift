@@ -68,7 +68,7 @@ struct Leaving: Sendable {
     }
     let members = node.members
     func rank(_ slot: Int) -> (Int, UInt64) {
-      (members.isSuspected(slot) ? 1 : 0, members[slot].id.generation)
+      (members.isSuspected(slot) ? 1 : 0, members.id(inSlot: slot).generation)
     }
     var elders: [Int] = []
     for slot in 0..<members.count where members.isLive(slot) {

@@ -13,7 +13,7 @@ struct LocalState: Sendable {
     try node.checkMayChange()
     for change in changes { try change.check(node.configuration) }
     let limit = node.configuration.entryLimit
-    guard node.members[node.slot].state.hasRoom(for: changes, limit: limit) else {
+    guard node.members.state(node.slot).hasRoom(for: changes, limit: limit) else {
       throw .tooManyEntries(limit: limit)
     }
     for change in changes { apply(change, &node) }
@@ -39,7 +39,7 @@ struct LocalState: Sendable {
         if !PlantedFault.keepOldTimeToLive.isPlanted { timeToLive.set(key, version: 0, dueAt: nil) }
         return
       }
-      let version = node.members[node.slot].state.find(key)?.version ?? 0
+      let version = node.members.state(node.slot).find(key)?.version ?? 0
       timeToLive.set(key, version: version, dueAt: node.clock + duration)
     case .delete(let key):
       delete(key, &node)
@@ -50,7 +50,7 @@ struct LocalState: Sendable {
     let slot = node.slot
     guard node.members.update(slot, { $0.state.delete(key: key) }) else { return }
     timeToLive.set(key, version: 0, dueAt: nil)
-    tombstones.note(node.members[slot].state, at: node.clock)
+    tombstones.note(node.members.state(slot), at: node.clock)
   }
 
   /// Deletes the next key whose time has come, if there is one.
@@ -70,9 +70,9 @@ extension LocalState {
   /// heard of those that are dropped gets a snapshot.
   private static func makeRoom(for key: String, _ node: inout LocalNode) {
     let slot = node.slot
-    guard node.members[slot].state.entryCount >= node.configuration.entryLimits.entryCount,
-      node.members[slot].state.find(key) == nil,
-      let bound = node.members[slot].state.middleTombstone
+    guard node.members.state(slot).entryCount >= node.configuration.entryLimits.entryCount,
+      node.members.state(slot).find(key) == nil,
+      let bound = node.members.state(slot).middleTombstone
     else { return }
     node.members.update(slot) { $0.state.compact(upTo: bound) }
     node.metrics.compactions += 1
@@ -83,7 +83,7 @@ extension LocalState {
     let slot = node.slot
     let isHasty = node.quirks.act(at: .hastyCompaction)
     let bound = tombstones.bound(
-      for: node.members[slot].state,
+      for: node.members.state(slot),
       threshold: isHasty ? 1 : node.configuration.compactThreshold,
       age: isHasty ? 0 : node.configuration.tombstoneAge.wholeNanoseconds,
       now: node.clock

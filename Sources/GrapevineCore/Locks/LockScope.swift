@@ -26,7 +26,7 @@ extension Engine {
     announcing value: [UInt8],
     now: Instant
   ) throws(StateError) {
-    let state = node.members[node.slot].state
+    let state = node.members.state(node.slot)
     guard state.find(scope.key)?.isDeleted != false else {
       throw .reservedKey(key: scope.key)
     }
@@ -48,7 +48,7 @@ extension Engine {
   package mutating func close(_ scope: LockScope, now: Instant) {
     tick(now)
     guard node.phase == .active else { return }
-    let before = node.members[node.slot].state.version
+    let before = node.members.state(node.slot).version
     state.delete(scope.key, &node)
     pushOwnState(since: before)
   }
@@ -59,7 +59,7 @@ extension Engine {
   package func members(of scope: LockScope, now: Instant) -> [(Member, StoredEntry)] {
     memberSummaries(now: now).compactMap { member in
       guard member.isLive, let slot = node.members.slot(of: MemberKey(member.id)),
-        let entry = node.members[slot].state.find(scope.key), !entry.isDeleted
+        let entry = node.members.state(slot).find(scope.key), !entry.isDeleted
       else { return nil }
       return (member, entry)
     }

@@ -62,7 +62,7 @@ struct Calls: Sendable {
     guard node.clock >= dueAt else { return }
     for (index, call) in calls.enumerated() {
       calls[index].waiting = call.waiting.filter { key, member in
-        let verdict = node.members.slot(of: key).map { node.members[$0].status.verdict }
+        let verdict = node.members.slot(of: key).map { node.members.status($0).verdict }
         guard verdict != .alive || node.clock >= call.deadline else { return true }
         let reason: ClusterMessage.Failure.Reason =
           verdict == .alive ? .timedOut : verdict == .left ? .left : .down

@@ -27,8 +27,8 @@ struct Reaches: Sendable {
       startedAt: node.clock,
       deadline: max(deadline, node.clock.advanced(by: 1)),
       found: Reachability(
-        id: node.members[slot].id,
-        relays: relays.map { node.members[$0].id }
+        id: node.members.id(inSlot: slot),
+        relays: relays.map { node.members.id(inSlot: $0) }
       )
     )
     node.ping(slot, reach.sequence)
@@ -70,7 +70,7 @@ struct Reaches: Sendable {
         node.members.noteRoundTrip(slot, nanoseconds: elapsed)
       }
     } else if let slot = node.members.slot(of: peer) {
-      let id = node.members[slot].id
+      let id = node.members.id(inSlot: slot)
       let found = attempts[index].found
       guard found.relays.contains(id), !found.reachedBy.contains(id) else { return }
       attempts[index].found.reachedBy.append(id)

@@ -12,7 +12,11 @@ extension LocalNode {
   mutating func tellSuspicion(of slot: Int, before: MemberStatus) {
     let wasSuspected = before.verdict == .alive && !before.suspectedBy.isEmpty
     guard members.isLive(slot), members.isSuspected(slot) != wasSuspected else { return }
-    tell(.detail(wasSuspected ? .refuted(members[slot].id) : .suspected(members[slot].id)))
+    tell(
+      .detail(
+        wasSuspected ? .refuted(members.id(inSlot: slot)) : .suspected(members.id(inSlot: slot))
+      )
+    )
   }
 
   @inline(never)
@@ -60,7 +64,7 @@ extension Engine {
     sizeLimit: Int
   ) -> (count: Int, entries: [EntryPreview]) {
     guard let slot = node.members.slot(of: MemberKey(member)) else { return (0, []) }
-    let state = node.members[slot].state
+    let state = node.members.state(slot)
     let isLarge = state.entryCount > max(limit, 100)
     var (count, entries) = (0, [EntryPreview]())
     state.forEach { entry in

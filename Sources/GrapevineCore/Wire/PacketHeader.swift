@@ -80,7 +80,7 @@ package struct Heartbeat: Hashable, Sendable {
 
   package var fingerprint: UInt64
   package var memberCount: Int
-  /// Says that it is one of those that come once an interval: the sender's rhythm.
+  /// Says that it is one of those that go out once an interval: the sender's rhythm.
   package var isScheduled: Bool
 
   package init(fingerprint: UInt64, memberCount: Int, isScheduled: Bool) {

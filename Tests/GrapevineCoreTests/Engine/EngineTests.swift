@@ -44,7 +44,7 @@ struct EngineTests {
     let pings = after.pingsOut - before.pingsOut + after.pingsIn - before.pingsIn
     #expect(after.pingsOut - before.pingsOut <= 200 / 16 + 1)
     #expect(after.packetsOut - before.packetsOut == heartbeats + pings)
-    #expect((630...670).contains(heartbeats), "\(heartbeats) heartbeats in 200 rounds")
+    #expect((205...220).contains(heartbeats), "\(heartbeats) heartbeats in 200 rounds")
     #expect(after.packetBytesOut - before.packetBytesOut == 26 * heartbeats + 28 * pings)
     #expect(after.digestsOut == before.digestsOut)
   }

@@ -15,7 +15,7 @@ import Testing
     for index in 0..<5 { stage.mute(index) }
     while stage.engine.metrics.suspicions < limit { stage.run(for: .milliseconds(1)) }
     stage.run(for: .milliseconds(300))
-    let asked = Set(stage.packets(.ping).map(\.member))
+    let asked = Set(stage.opened.map(\.member))
     #expect(asked.count == limit && stage.engine.metrics.suspicions == limit)
     stage.run(for: .seconds(30))
     for index in 0..<5 { #expect(stage.isDown(index) == true) }

@@ -30,9 +30,11 @@ struct ReportTests {
     let before = try peer(0)
     #expect(before.phi.map { $0 < 3 } == true && before.roundTrip == nil && before.isLive)
     #expect(before.silence.map { $0 <= .milliseconds(500) } == true)
-    stage.silent = [0]
-    stage.run(for: .seconds(5))
-    // It answers pings: at once, as it is made by hand.
+    stage.mute(0)
+    while stage.packets(.ping, to: 0).isEmpty { stage.run(for: .milliseconds(10)) }
+    stage.deaf = []
+    stage.run(for: .seconds(1))
+    // It answers the probe: at once, as it is made by hand.
     #expect(try peer(0).roundTrip == .microseconds(1))
     stage.mute(0)
     stage.run(for: .seconds(2))

@@ -30,6 +30,8 @@ struct Stage {
   /// When each member was heard last.
   private(set) var heardAt: [Instant] = []
   private var beatsAt: [Instant] = []
+  /// The time between two heartbeats of a member.
+  private let gap: UInt64
   /// When the node's last round began.
   private var roundAt = Engine.start
 
@@ -41,11 +43,15 @@ struct Stage {
   }
 
   /// A node and `count` members that are in sync with it, and beat until their rhythm is known.
+  ///
+  /// Each is heard once in `pace` intervals.
   init(
     _ count: Int,
     _ configuration: GossipConfiguration = Self.wide,
+    pace: UInt64 = 1,
     warmUp: Duration = .seconds(8)
   ) {
+    gap = pace * Self.interval
     engine = Engine.alone("node", configuration)
     for index in 0..<count {
       let stranger = Stranger(id: MemberID(name: "member-\(index)", generation: 1))
@@ -105,7 +111,7 @@ struct Stage {
       guard next <= end else { break }
       now = max(now, next)
       for index in members.indices where beatsAt[index] <= now {
-        beatsAt[index] = beatsAt[index].advanced(by: Self.interval)
+        beatsAt[index] = beatsAt[index].advanced(by: gap)
         if !silent.contains(index) { self.beat(index) }
       }
       engine.advance(to: now)
@@ -114,7 +120,7 @@ struct Stage {
     }
     now = end
     for index in members.indices {
-      while beatsAt[index] <= now { beatsAt[index] = beatsAt[index].advanced(by: Self.interval) }
+      while beatsAt[index] <= now { beatsAt[index] = beatsAt[index].advanced(by: gap) }
     }
   }
 
@@ -122,7 +128,7 @@ struct Stage {
   mutating func pause(for duration: Duration) {
     now = now + duration
     for index in members.indices {
-      while beatsAt[index] <= now { beatsAt[index] = beatsAt[index].advanced(by: Self.interval) }
+      while beatsAt[index] <= now { beatsAt[index] = beatsAt[index].advanced(by: gap) }
     }
     engine.advance(to: now)
     collect()

@@ -132,7 +132,7 @@ import Testing
     pump.cut(holder)
     let next = pump.add("name", generation: 9)
     _ = join(&pump, next, to: 0)
-    #expect(pump.engines[0].holdings.questions == 0)
+    #expect(pump.engines[0].takeoverCount == 0)
   }
 
   @Test(arguments: [(1, 2), (2, 1), (1, 1)] as [(UInt64, UInt64)], [true, false])

@@ -48,7 +48,11 @@ import Testing
       }
       let found = rings.observedByOwn()
       #expect(found.count == observed.count, "\(replay)")
-      for (slot, rank) in found { #expect(observed[slot] == rank, "\(replay)") }
+      for member in found {
+        #expect(observed[member.slot] == member.rank, "\(replay)")
+        let observers = rings.observers(of: member.slot).map(table.key(inSlot:))
+        #expect(member.observers == observers, "\(replay)")
+      }
     }
   }
 
@@ -140,13 +144,38 @@ import Testing
         }
         let after = ObserverRings(table: larger, ringCount: ringCount, own: 0).lookAround()
         #expect(after.observers == before.observers, "seed \(seed)")
-        #expect(after.observed.map(\.slot) == before.observed.map(\.slot), "seed \(seed)")
-        #expect(after.observed.map(\.rank) == before.observed.map(\.rank), "seed \(seed)")
+        #expect(after.observed == before.observed, "seed \(seed)")
         // What was found stays good for those who come after.
         table = larger
       }
     }
     #expect(withinCount > 0 && withinCount < 2_000, "\(withinCount) of 4,000")
+  }
+
+  @Test func `a member out of reach changes nothing when it falls off the rings, or comes back`() {
+    var (withinCount, count) = (0, 0)
+    for seed in 0..<Environment.caseCount(usual: 200) {
+      var random = Xoshiro256(seed: Environment.firstSeed &+ UInt64(seed))
+      var table = Samples.table(3 + random.index(200), &random)
+      let ringCount = 1 + random.index(4)
+      let before = ObserverRings(table: table, ringCount: ringCount, own: 0).lookAround()
+      for _ in 0..<20 {
+        let slot = 1 + random.index(table.count - 1)
+        count += 1
+        guard !before.reach.holds(table.key(inSlot: slot)) else {
+          withinCount += 1
+          continue
+        }
+        let statuses = [
+          MemberStatus(), MemberStatus(verdict: .down), MemberStatus(suspectedBy: [.lowest]),
+        ]
+        table.update(slot) { $0.status = statuses[random.index(3)] }
+        let after = ObserverRings(table: table, ringCount: ringCount, own: 0).lookAround()
+        #expect(after.observers == before.observers, "case \(seed)")
+        #expect(after.observed == before.observed, "case \(seed)")
+      }
+    }
+    #expect(withinCount > 0 && withinCount < count / 2, "\(withinCount) of \(count)")
   }
 
   @Test func `every node works out the same observers`() {

@@ -204,7 +204,7 @@ struct AccusationRuleTests {
   @Test func `after a refutation the accuser waits longer, up to eight times the threshold`() throws
   {
     var configuration = Stage.wide
-    configuration.suspicionThreshold = 1
+    configuration.suspicionThreshold = 2
     configuration.arrivalWindow = 4
     var stage = Stage(3, configuration)
     var silences: [UInt64] = []
@@ -216,7 +216,7 @@ struct AccusationRuleTests {
       stage.unmute(0)
       stage.run(for: .seconds(4))
     }
-    let deviations = [1, 2, 4, 8, 8].map { PhiAccrual.deviations(phi: $0) }
+    let deviations = [2, 4, 8, 16, 16].map { PhiAccrual.deviations(phi: $0) }
     for (index, silence) in silences.enumerated() {
       let added = (deviations[index] - deviations[0]) * Stage.interval / 2_000
       let expected = silences[0] + added

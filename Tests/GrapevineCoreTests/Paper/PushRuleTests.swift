@@ -153,6 +153,8 @@ import Testing
     for (index, engine) in pump.engines.enumerated() where index != 5 {
       #expect(engine.member(named: "node-5", now: pump.now)?.hasLeft == true)
     }
+    // Until its budget has refilled a push takes one tree, which may lead through the newcomer.
+    pump.run(for: .seconds(2))
     let late = pump.add("late")
     _ = pump.join(late, to: 0)
     for (index, engine) in pump.engines.enumerated() where index != 5 && index != late {

@@ -13,16 +13,18 @@ struct SuspicionRuleTests {
     stage.mute(0)
     stage.run(for: .seconds(3))
     let pings = stage.packets(.ping, to: 0)
-    let first = try #require(pings.first).at
+    let first = try #require(stage.opened.first).at
+    // A ping alone comes before the probe.
+    #expect(pings.count { $0.at < first } == 1)
     // Two to four intervals of silence: what a phi of 8 stands for in a steady rhythm.
     #expect((2...4).contains(first.since(silentSince) / Stage.interval))
     let accusedAt = try #require(stage.claims(to: 0).first).at
-    #expect(Set(pings.filter { $0.at < accusedAt }.map(\.at)).count == 2)
+    #expect(pings.count { $0.at >= first && $0.at < accusedAt } == 2)
     let asked = stage.packets(.pingRequest).filter { $0.at == first }
     #expect(asked.count == 3 && Set(asked.map(\.member)).count == 3)
     #expect(asked.allSatisfy { $0.member != 0 })
     #expect(stage.packets(.pingRequest).filter { $0.at > first && $0.at < accusedAt }.count == 3)
-    #expect(stage.opened.map(\.member) == [0] && stage.opened.first?.at == first)
+    #expect(stage.opened.map(\.member) == [0])
     // “No answer within max(interval, 4 × the measured round trip)”.
     let patience = accusedAt.since(first)
     #expect(patience >= Stage.interval && patience <= Stage.interval * 5 / 4)
@@ -37,7 +39,7 @@ struct SuspicionRuleTests {
     stage.mute(0)
     var foreseen = stage
     foreseen.run(for: .seconds(3))
-    let times = Set(foreseen.packets(.ping, to: 0).map(\.at)).sorted()
+    let times = Set(foreseen.packets(.pingRequest).map(\.at)).sorted()
     for time in times.prefix(2) {
       stage.run(until: Instant(nanoseconds: time.nanoseconds - 1))
       stage.fillQueue()
@@ -46,7 +48,7 @@ struct SuspicionRuleTests {
     }
     stage.run(for: .seconds(3))
     let accusedAt = try #require(stage.claims(to: 0).first).at
-    let asked = Set(stage.packets(.ping, to: 0).filter { $0.at < accusedAt }.map(\.at)).sorted()
+    let asked = stage.packets(.ping, to: 0).map(\.at).filter { $0 >= times[0] && $0 < accusedAt }
     #expect(asked.count == 2)
     #expect(asked.first?.since(try #require(times.first)) == Stage.interval / 4)
     #expect(stage.engine.metrics.suspicions == 1)
@@ -57,7 +59,7 @@ struct SuspicionRuleTests {
     var stage = Stage(4)
     stage.silent = [0]
     stage.run(for: .seconds(60))
-    #expect(stage.engine.metrics.suspicions >= 10)
+    #expect(stage.packets(.ping, to: 0).count >= 10 && stage.engine.metrics.suspicions == 0)
     #expect(stage.engine.metrics.accusationsOut == 0 && stage.isDown(0) == false)
     #expect(stage.engine.metrics.relayAnswers == 0 && stage.engine.metrics.streamAnswers == 0)
   }
@@ -147,7 +149,7 @@ struct SuspicionRuleTests {
     let silentSince = stage.heardAt[0]
     stage.mute(0)
     stage.run(for: .seconds(6))
-    let first = try #require(stage.packets(.ping, to: 0).first).at
+    let first = try #require(stage.opened.first).at
     #expect((5...6).contains(first.since(silentSince) / Stage.interval))
   }
 
@@ -163,7 +165,7 @@ struct SuspicionRuleTests {
     let silentSince = stage.now
     stage.deaf = [0]
     stage.run(for: .seconds(3))
-    let first = try #require(stage.packets(.ping, to: 0).first).at
+    let first = try #require(stage.opened.first).at
     #expect((2...3).contains(first.since(silentSince) / Stage.interval))
   }
 
@@ -241,8 +243,13 @@ extension Stage {
     for _ in 0..<64 { engine.receive(packet.span, from: Self.endpoint(1), now: now) }
   }
 
-  /// The members that the node observes, reckoned from what it knows; all are live but `gone`.
+  /// The members that the node observes, computed from what it knows; all are live but `gone`.
   func observed(by ringCount: Int, without gone: Int? = nil) -> [Int] {
+    rings(ringCount, without: gone).observedByOwn().map { $0.slot - 1 }
+  }
+
+  /// The node's rings; its own slot is the first, and the members' follow.
+  func rings(_ ringCount: Int, without gone: Int? = nil) -> ObserverRings {
     var table = MemberTable(hash: Samples.hash)
     table.insert(Samples.record("node", generation: 1))
     for member in members {
@@ -250,8 +257,7 @@ extension Stage {
       if let gone, members[gone].id == member.id { record.status.verdict = .down }
       table.insert(record)
     }
-    return ObserverRings(table: table, ringCount: ringCount, own: 0).observedByOwn()
-      .map { $0.slot - 1 }
+    return ObserverRings(table: table, ringCount: ringCount, own: 0)
   }
 
   /// A member that, once down, leaves the node another one to observe.

@@ -29,6 +29,22 @@ import Testing
     try simulation.requireNoGhosts()
   }
 
+  @Test(arguments: [1, 2, 8])
+  func `with any number of observers an idle node sends little, and a crash is found`(count: Int)
+    throws
+  {
+    var configuration = GossipConfiguration()
+    configuration.observerCount = count
+    let (simulation, watch) = try Simulation.settled(10, seed: 1_09, configuration: configuration)
+    let before = simulation.sum(\.packetsOut)
+    try simulation.run(for: .seconds(16))
+    #expect(simulation.sum(\.packetsOut) - before <= 10 * 16 * 5 / 2)
+    simulation.crash(9, .host)
+    // One observer alone must wait for `loneAccuserGrace`.
+    try simulation.run(for: .seconds(count == 1 ? 13 : 3))
+    #expect(watch.downs.map(\.node).sorted() == Array(0..<9))
+  }
+
   @Test func `newcomers do not keep a dead member listed`() throws {
     let (simulation, watch) = try Simulation.settled(Scale.pick(12, full: 64), seed: 1_02)
     let id = simulation.engine(at: 5).localID

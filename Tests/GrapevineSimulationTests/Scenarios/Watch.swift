@@ -11,11 +11,8 @@ enum Scale {
   /// The number of nodes of a large cluster.
   static let nodeCount = isFull ? 64 : 16
 
-  /// What an idle node sends: two rounds a second to three observers, and now and then to others.
-  static let idlePackets = 6.5
-
   /// The most packets that a node may send in any second, whatever happens.
-  static let packetLimit = Int(20 * idlePackets)
+  static let packetLimit = 130
 
   static func pick<Value>(_ brief: Value, usual: Value, full: Value) -> Value {
     #if DEBUG

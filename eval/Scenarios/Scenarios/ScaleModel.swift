@@ -16,9 +16,9 @@ struct ScaleModel: Sendable {
 
   /// The predictions, under the names of the figures that ``ScaleSweep`` measures.
   func figures(of size: Int) -> JSON {
-    // A heartbeat to each observer every interval, one to a random member every fourth, and a ping
-    // with its answer every sixteenth.
-    let heartbeats = (Double(min(configuration.observerCount, size - 1)) + 0.25) / interval
+    // A heartbeat to one observer every interval; every sixteenth one to a random member, and a
+    // ping with its answer.
+    let heartbeats = (1 + 1.0 / 16) / interval
     let pings = 2.0 / 16 / interval
     let bytes = heartbeats * ScaleModel.heartbeatSize + pings * ScaleModel.pingSize
     let hops = hops(size)
@@ -46,24 +46,27 @@ struct ScaleModel: Sendable {
   /// The silence that phi allows, less the half of an interval that has passed of it; the probes,
   /// and the time in which the suspect may refute; the suspicion and the declaration travel.
   private func crash(_ hops: Int) -> Double {
-    var window = ArrivalWindow(
-      limit: configuration.arrivalWindow,
-      gapLimit: configuration.silenceLimit
-    )
-    let unit: UInt64 = 1_000_000
-    let length = UInt64(interval * Double(unit))
-    for _ in 0..<configuration.arrivalWindow { window.add(length, interval: length) }
-    let silence = Double(window.gap(phi: configuration.suspicionThreshold, interval: length))
-    let intervals = silence / Double(length) - 0.5 + 1 + Double(configuration.suspicionGrace)
+    var rhythm = Rhythm(configuration)
+    let (length, count) = (configuration.interval, configuration.observerCount)
+    rhythm.restart(observerCount: count)
+    var now = Instant.zero
+    for _ in 0..<configuration.arrivalWindow {
+      now = now + length * count
+      rhythm.noteArrival(at: now)
+    }
+    // The last heartbeat went to the observer whose turn comes before this one's.
+    let probeAt = rhythm.deadlines(heardAt: now, phi: configuration.suspicionThreshold).probe
+    let silence = probeAt.passed(since: now) / length - Double(count - 1)
+    let intervals = silence - 0.5 + 1 + Double(configuration.suspicionGrace)
     return intervals * interval * 1_000 + 2 * Double(hops) * latency
   }
 
   /// Bytes of a heartbeat, and of a ping without a member status.
   static let heartbeatSize = 26.0
   static let pingSize = 34.0
-  /// Bytes of memory for a member that holds nothing: its record, its place in the order, its
-  /// name's cell, and what arrays keep to grow.
-  static let member = 172.0
+  /// Bytes of memory for a member that holds nothing: its packed name and address, its place in the
+  /// order, its name's cell, and what arrays keep to grow.
+  static let member = 52.0
   /// Bytes of memory for a node beside its members, in the simulator.
   static let node = 20_000.0
 }

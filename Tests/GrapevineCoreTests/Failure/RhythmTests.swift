@@ -1,0 +1,95 @@
+import GrapevineCore
+import Testing
+
+/// Times are in tenths of an interval.
+struct RhythmTests {
+  private static let tenth: UInt64 = 50_000_000
+
+  private var rhythm = Rhythm(GossipConfiguration())
+  private var now = Instant(nanoseconds: 1_000_000_000)
+
+  init() {
+    rhythm.restart(observerCount: 3)
+    rhythm.noteArrival(at: now)
+  }
+
+  private mutating func hear(after gaps: [UInt64]) {
+    for gap in gaps {
+      now = now.advanced(by: gap * Self.tenth)
+      rhythm.noteArrival(at: now)
+    }
+  }
+
+  /// When the member is pinged and probed, counted from its last heartbeat.
+  private func deadlines(heardAfter tenths: UInt64 = 0, phi: Int = 8) -> [UInt64] {
+    let found = rhythm.deadlines(heardAt: now.advanced(by: tenths * Self.tenth), phi: phi)
+    return [found.ping, found.probe].map { ($0.since(now) + Self.tenth / 2) / Self.tenth }
+  }
+
+  @Test mutating func `a member that is heard in turn is pinged soon after its turn, then probed`()
+  {
+    hear(after: [30, 30])
+    #expect(rhythm.pace == 3 && rhythm.window.missedCount == 0)
+    #expect(deadlines() == [34, 42])
+  }
+
+  @Test
+  mutating func `one that is heard in each round is probed after the silence that phi allows`() {
+    hear(after: Array(repeating: 10, count: 8))
+    #expect(rhythm.pace == 1 && deadlines() == [19, 24])
+  }
+
+  @Test mutating func `a new member gets the time for its first turn, and little trust`() {
+    #expect(deadlines() == [33, 38])
+    hear(after: [30])
+    #expect(deadlines() == [34, 56])
+  }
+
+  @Test mutating func `a higher threshold puts the probe off, and not the ping`() {
+    hear(after: [30, 30])
+    #expect(deadlines(phi: 20) == [34, 51])
+  }
+
+  @Test mutating func `other packets put both off to an interval after them at least`() {
+    hear(after: [30, 30])
+    #expect(deadlines(heardAfter: 15) == [34, 42])
+    #expect(deadlines(heardAfter: 25) == [39, 47])
+    // A turn was missed, and a ping answered: the next turn is waited for.
+    #expect(deadlines(heardAfter: 34) == [64, 72])
+    #expect(deadlines(heardAfter: 64) == [78, 86])
+  }
+
+  @Test(
+    arguments: [
+      ([30, 60, 30, 90], 3), ([10, 20, 10, 30, 10], 3),
+      // The pace changes, and nothing is lost.
+      ([10, 10, 30, 30, 30], 0), ([10, 10, 20, 30, 30], 0), ([30, 30, 20, 10, 10], 0),
+      ([30, 30, 10, 10], 0),
+    ] as [([UInt64], Int)]
+  )
+  mutating func `lost heartbeats are told from the turns of others`(gaps: [UInt64], lost: Int) {
+    hear(after: gaps)
+    #expect(rhythm.window.missedCount == lost)
+  }
+
+  @Test mutating func `a copy of a heartbeat is no gap`() {
+    hear(after: [30, 30, 1, 29])
+    #expect(rhythm.pace == 3 && rhythm.window.count == 3)
+  }
+
+  @Test mutating func `the gap in which the turns moved does not count`() {
+    hear(after: [30, 30])
+    rhythm.restart(observerCount: 3)
+    hear(after: [50, 30])
+    #expect(rhythm.window.count == 3 && rhythm.window.missedCount == 0)
+  }
+
+  @Test mutating func `phi does not rise while others have their turns`() {
+    hear(after: [30, 30])
+    func phi(_ tenths: UInt64) -> Double {
+      rhythm.phi(heardAt: now, now: now.advanced(by: tenths * Self.tenth))
+    }
+    #expect(phi(20) < 0.01 && phi(30) < 0.5)
+    #expect((7.5...8.5).contains(phi(44)))
+  }
+}
