@@ -132,7 +132,8 @@ struct SocketOutageTests {
       let what = index < Self.outages.count ? Self.outages[index] : ["nothing"]
       let records = node.lines.filter { $0.text.contains("a socket failed") }.map(\.text)
       report("\(what): \(used) of \(time); \(records)")
-      #expect(used < .milliseconds(100), "\(what)")
+      // A loop that spins takes all of the time.
+      #expect(used < time / 20, "\(what)")
       counts.append(records.count)
     }
     #expect(counts == [1, 1, 0, 1, 1, 2, 0])
