@@ -51,25 +51,26 @@ extension Benchmark {
       var group = try EngineGroup(memberCount: 64)
       return { count in group.run(for: group.interval * count / 64) }
     },
+    Benchmark("engine.round.leave-100000", times: 256, each: (1, "intervals"), departures),
   ]
 
   /// Each gives one of 64 keys another value than it had.
   private static let changes = (0..<128).map { [Change.set("key-\($0 % 64)", to: "value-\($0)")] }
 
-  /// Heartbeats of the members that a member of 64 observes, four times as often as they come.
+  /// Heartbeats of the members that a member of 64 observes, four in an interval from each.
   ///
   /// The rounds between are left out: what they cost is in `engine.idle-64`.
   private static func heartbeats() throws -> Work {
     var group = try EngineGroup(memberCount: 64)
     var scheduled = [Int](repeating: 0, count: 64)
     var packets = [[UInt8]](repeating: [], count: 64)
-    group.run(for: group.interval * 4) { source, target, packet in
+    group.run(for: group.interval * 12) { source, target, packet in
       let isHeartbeat = packet[3] == PacketKind.heartbeat.rawValue
       guard target == 0, isHeartbeat, packet[16] & Heartbeat.scheduledFlag != 0 else { return }
       scheduled[source] += 1
       packets[source] = packet
     }
-    // A scheduled one of someone else comes by chance, and not in each round.
+    // A scheduled one of someone else comes by chance, and not in each turn.
     let observed = packets.indices.filter { scheduled[$0] >= 3 }
     guard !observed.isEmpty else { throw EvaluationError("a member observes no other") }
     var (engine, now) = (group[0], group.now)
@@ -110,12 +111,41 @@ extension Benchmark {
     }
   }
 
+  /// Intervals in each of which one of 100,000 members leaves; a minute later it expires.
+  private static func departures() throws -> Work {
+    var engine = try Sample.engine(0, of: 100_000)
+    var (now, leaver) = (Sample.begin, 1)
+    var bytes: [UInt8] = []
+    func runInterval() throws {
+      let end = now + engine.configuration.interval
+      while engine.nextDeadline <= end {
+        now = max(now, engine.nextDeadline)
+        engine.advance(to: now)
+        try Sample.answerPings(of: &engine, now: now, &bytes)
+      }
+      now = end
+    }
+    // The first rounds find the node's observers.
+    for _ in 0..<4 { try runInterval() }
+    return { count in
+      for _ in 0..<count {
+        leaver += 1
+        let packet = Sample.introduction([leaver], status: MemberStatus(verdict: .left))
+        engine.receive(packet.span, from: Sample.endpoint(leaver), now: now)
+        try runInterval()
+      }
+      guard engine.liveMemberCount == 100_001 - leaver else {
+        throw EvaluationError("\(engine.liveMemberCount) members live after \(leaver - 1) left")
+      }
+    }
+  }
+
   /// Of the sums that tell of 100,000 members one differs; the answer looks into its part.
   private static func compare() throws -> Work {
     var engine = try Sample.engine(0, of: 100_000)
     // One who holds something else is told the sums.
     var heartbeat = Sample.packet(.heartbeat, from: 1)
-    Heartbeat(fingerprint: 1, memberCount: 2, isScheduled: true).write(to: &heartbeat)
+    Heartbeat(fingerprint: 1, memberCount: 100_000, isScheduled: true).write(to: &heartbeat)
     engine.receive(heartbeat.span, from: Sample.endpoint(1), now: Sample.begin)
     var digest: [UInt8] = []
     guard engine.nextDatagram(into: &digest) != nil,

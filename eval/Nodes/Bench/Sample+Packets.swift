@@ -21,14 +21,18 @@ extension Sample {
 
   /// A delta packet that tells who some members are, and the first entry of each if there is to be
   /// one; it calls for no answer.
-  static func introduction(_ members: some Sequence<Int>, version: Version = 0) -> [UInt8] {
+  static func introduction(
+    _ members: some Sequence<Int>,
+    status: MemberStatus = MemberStatus(),
+    version: Version = 0
+  ) -> [UInt8] {
     let sorted = inKeyOrder(members)
     var bytes = packet(.delta, from: sorted[0]) + [0]
     var entries: [UInt8] = []
     if version > 0 { entry(version).write(after: 0, to: &entries) }
     for index in sorted {
       let id = id(index)
-      let claim = Section.Claim(status: MemberStatus(), age: 0, endpoint: endpoint(index))
+      let claim = Section.Claim(status: status, age: 0, endpoint: endpoint(index))
       let head = Section.begin(MemberKey(id), in: &bytes)
       Section.write(identity: id, to: &bytes)
       Section.write(claim, to: &bytes)
@@ -79,6 +83,19 @@ extension Sample {
       throw EvaluationError("an engine knows \(engine.memberCount) of \(memberCount) members")
     }
     return engine
+  }
+
+  /// Takes what an engine has to send and to tell, and answers its pings.
+  static func answerPings(of engine: inout Engine, now: Instant, _ bytes: inout [UInt8]) throws {
+    while let target = engine.nextDatagram(into: &bytes) {
+      defer { bytes.removeAll(keepingCapacity: true) }
+      guard bytes[3] == PacketKind.ping.rawValue else { continue }
+      var reader = WireReader(PacketHeader.size..<bytes.count)
+      var answer = packet(.ack, from: index(of: target))
+      try Ping.read(bytes.span, &reader).writeHead(to: &answer)
+      engine.receive(answer.span, from: target, now: now)
+    }
+    while engine.nextEvent() != nil {}
   }
 
   /// Takes what an engine has to send and to tell; the number of packets.

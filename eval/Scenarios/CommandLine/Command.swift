@@ -147,7 +147,7 @@ extension Options {
     case .processes where nodes < Options.processCount + 2: "at least \(Options.processCount + 2)"
     case .messages where hasProbes && nodes < 4: "at least 4 with --probes, which kills nodes"
     // Memory grows with the square of the number.
-    case .scale where !(64...10_000 ~= nodes): "at least 64 and at most 10000, which takes 17 GB"
+    case .scale where !(64...10_000 ~= nodes): "at least 64 and at most 10000, which takes 5 GB"
     default: nil
     }
   }

@@ -118,8 +118,8 @@ extension Scenario {
     wire.sums, wire.delta, wire.push, wire.ping, wire.ping-request, wire.ack, wire.request, \
     wire.lock-request, wire.reply, wire.lock-reply, wire.frame, wire.hello, table.update-10000, \
     table.digest-100000, table.rings, engine.heartbeat, engine.delta, engine.digest, \
-    engine.push, engine.set, engine.members-1000, engine.exchange, engine.idle-64, node.set, \
-    node.members-1000, sockets.volley-27, sockets.volley-1400.
+    engine.push, engine.set, engine.members-1000, engine.exchange, engine.idle-64, \
+    engine.round, node.set, node.members-1000, sockets.volley-27, sockets.volley-1400.
     """,
     .processes: """
     Runs a cluster on 127.0.0.1 in which \(Options.processCount) nodes are separate processes \
@@ -152,8 +152,8 @@ extension Scenario {
     Simulates clusters of \(ScaleSweep.sizes.map(String.init).joined(separator: ", ")) nodes, \
     as far as these are below --nodes, and one of --nodes. All nodes join through the first one \
     at once. Then follow as many updates as --runs says and \(ScaleSweep.crashCount) crashes, \
-    one after another. Memory and seconds are this machine's; 10,000 nodes take about 20 minutes \
-    and 17 GB. Below each row stands what a model predicts from the configuration. The last \
+    one after another. Memory and seconds are this machine's; 10,000 nodes take about 10 minutes \
+    and 5 GB. Below each row stands what a model predicts from the configuration. The last \
     table is the memory of a member by its number of keys.
     """,
   ]

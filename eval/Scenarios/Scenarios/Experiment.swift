@@ -113,7 +113,8 @@ extension Experiment {
 
   /// Ends all nodes, and frees their memory.
   package func stopCluster() {
-    for node in nodes { cluster.stop(node) }
+    // Simulated nodes go with their cluster.
+    if options.network == .loopback { for node in nodes { cluster.stop(node) } }
     current = nil
   }
 
@@ -121,7 +122,9 @@ extension Experiment {
   package func bootstrap() throws -> [Duration?] {
     let begin = cluster.now
     cluster.join(Array(nodes.dropFirst()), through: nodes[0])
-    return try wait(for: nodes, since: begin, "nodes know all others") {
+    // In a large cluster no node knows all for minutes.
+    var mean: Int { nodes.reduce(0) { $0 + cluster.liveMemberCount(at: $1) } / nodes.count }
+    return try wait(for: nodes, since: begin, "nodes know all others, \(mean) on average") {
       cluster.liveMemberCount(at: $0) == nodes.count
     }
   }
@@ -160,10 +163,10 @@ extension Experiment {
   package func wait(
     for nodes: [Int],
     since begin: Instant,
-    _ goal: String,
+    _ goal: @autoclosure () -> String,
     until isReached: (Int) -> Bool
   ) throws -> [Duration?] {
-    func watch(_ count: Int) { say("\(count) of \(nodes.count) \(goal)") }
+    func watch(_ count: Int) { say("\(count) of \(nodes.count) \(goal())") }
     return try cluster.times(of: nodes, since: begin, limit: patience, watch, until: isReached)
   }
 

@@ -24,7 +24,7 @@ final class ScaleSweep: Experiment {
 
   override func measure() throws {
     // Lets arrays that have grown large give back what they leave behind.
-    allocations_map_from(65_536)
+    allocations_map_from(131_072)
     let sizes = Self.sizes(upTo: options.nodes)
     let found = try sizes.map(figures)
     let rows: Column.Rows = zip(sizes, found).flatMap { size, figures -> Column.Rows in
