@@ -18,7 +18,7 @@ func say(_ words: String) {
 }
 
 try await withThrowingDiscardingTaskGroup { group in
-  for number in 0..<Int(arguments[2]) ?? 0 {
+  for number in 0..<(Int(arguments[2]) ?? 0) {
     let (name, isSeed) = ("\(arguments[1])-\(number)", arguments.last == "seed" && number == 0)
     configuration.name = name
     configuration.bind = "127.0.0.1:\(isSeed ? 7000 : 0)"
