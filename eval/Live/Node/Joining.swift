@@ -42,9 +42,9 @@ extension Joining {
   private var hasCompany: Bool { node.liveMemberCount > 1 }
 
   /// Tries an address until a node there is joined, the time is over, or no further try can bring
-  /// anything; returns what came of the last try, nil if the node left or was closed meanwhile.
+  /// anything; returns what came of the last whole try, nil if the node has left or is closed.
   private func join(_ address: String, until deadline: Instant) async -> JoinAttempt? {
-    var isFirst = true
+    var former: JoinAttempt?
     while true {
       let left = deadline.passed(since: MachineClock.now)
       guard let attempts = try? await node.tryToJoin([address], timeout: left),
@@ -54,12 +54,14 @@ extension Joining {
         await mailbox.send(.connected(attempts.joinedNames))
         return attempt
       }
+      // A try that the deadline cut short may not even have found the node itself.
+      if let former, MachineClock.now >= deadline { return former }
       // A name can lead to the node itself and to others that have yet to start.
       guard !attempt.failures.isEmpty else { return attempt }
       // Once the node is connected it is told of all others.
       if hasCompany || MachineClock.now + Self.pause >= deadline { return attempt }
-      if isFirst { await mailbox.send(.waiting(attempt.failures)) }
-      isFirst = false
+      if former == nil { await mailbox.send(.waiting(attempt.failures)) }
+      former = attempt
       try? await Task.sleep(for: Self.pause)
     }
   }
