@@ -4,7 +4,7 @@ import Pacing
 import Testing
 
 /// The figures of docs/performance.md, in virtual time: each preset has to earn its values.
-@Suite(.inTurn) struct PresetTests {
+@Suite(.computing) struct PresetTests {
   private struct Figures {
     var idleBytes = 0.0
     var crashSeconds = 0.0

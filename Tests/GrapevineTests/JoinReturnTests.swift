@@ -30,8 +30,7 @@ import Testing
     let addresses = [nodes[1].address.description, silent.address, "pods.test:7000"]
     // All that it joins in that moment are told, in the order of the addresses.
     #expect(try await new.join(addresses) == ["b", "a"])
-    let time = ContinuousClock.now - start
-    #expect(time >= Node.joinGracePeriod && time < .seconds(5), "it took \(time)")
+    #expect(start.duration(to: .now) >= Node.joinGracePeriod)
   }
 
   @Test func `It goes on with the other addresses`() async throws {

@@ -34,6 +34,17 @@ private let storedPropertyLimit = 15
     }
   }
 
+  /// It would hold up the suites that wait for sockets and times beside it.
+  @Test func `has no test on a virtual clock that takes a turn`() {
+    for folder in ["Tests/GrapevineCoreTests", "Tests/GrapevineSimulationTests"] {
+      for file in SourceTree.swiftFiles(under: folder) {
+        expectNone(
+          file.places(in: file.codeLines) { $0.contains(".inTurn") || $0.contains(".amongFew") }
+        )
+      }
+    }
+  }
+
   @Test func `has no empty file`() {
     for file in SourceTree.swiftFiles {
       #expect(!file.codeLines.allSatisfy { $0.allSatisfy(\.isWhitespace) }, "\(file.path)")

@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-@Suite(.inTurn) struct BroadcastTests {
+@Suite(.computing) struct BroadcastTests {
   @Test func `A broadcast takes two hops, three packets a member, and then silence`() throws {
     let post = try Post(20)
     try post.broadcast(["hello"])

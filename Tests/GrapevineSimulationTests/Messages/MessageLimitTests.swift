@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-@Suite(.inTurn) struct MessageLimitTests {
+@Suite(.computing) struct MessageLimitTests {
   @Test(arguments: ["queueLimit", "queueByteLimit"])
   func `A full channel refuses until the members have caught up`(setting: String) throws {
     let post = try Post(2) {

@@ -3,8 +3,8 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-@Suite(.inTurn) struct MessageTrialTests {
-  @Test(arguments: 1...6 as ClosedRange<UInt64>)
+@Suite(.computing) struct MessageTrialTests {
+  @Test(arguments: 1...Scale.pick(UInt64(2), usual: 6, full: 6))
   func `Messages keep their promises under faults`(seed: UInt64) throws {
     let report = try MessageTrial(seed: seed, sizeLimit: 4_000).run()
     #expect(report.deliveries > report.broadcasts && report.answers > 0)

@@ -7,6 +7,20 @@ public import Testing
 public struct Turn: SuiteTrait, TestScoping {
   private static let gate = Turnstile()
 
+  /// Ends once the threads that all tests share have kept up for a while.
+  ///
+  /// All tests start together. Until those without a trait are done, a task that wakes up waits
+  /// behind all of them, which can take a minute.
+  private static let rush = Task {
+    var promptCount = 0
+    while promptCount < 10 {
+      let time = try await ContinuousClock().measure {
+        try await Task.sleep(for: .milliseconds(30))
+      }
+      promptCount = time < .milliseconds(300) ? promptCount + 1 : 0
+    }
+  }
+
   /// How many of the turnstile's places the suite takes.
   fileprivate let width: Int
 
@@ -16,6 +30,7 @@ public struct Turn: SuiteTrait, TestScoping {
     testCase: Test.Case?,
     performing body: @concurrent @Sendable () async throws -> Void
   ) async throws {
+    try await Self.rush.value
     await Self.gate.enter(width)
     do {
       try await body()
