@@ -53,7 +53,7 @@ extension HostileTests {
     }
 
     @Test func `Peers that never read do not fill the memory`() async throws {
-      let arena = try await Arena()
+      let arena = try await Arena(interval: Arena.longInterval)
       // Each of them is owed 12 MiB, in values as large as they may be.
       try await arena.victim.ask("fill 12 1048576", answer: "filled")
       try await arena.exchange(within: .seconds(120))
@@ -71,7 +71,7 @@ extension HostileTests {
     }
 
     @Test func `Messages that never end do not fill the memory`() async throws {
-      let arena = try await Arena()
+      let arena = try await Arena(interval: Arena.longInterval)
       try await arena.withstand("64 messages of a mebibyte that never end") {
         let piece = [UInt8](repeating: 1, count: FrameKind.payloadLimit)
         let streams = (0..<64).map { index -> RawStream in
@@ -90,7 +90,7 @@ extension HostileTests {
     }
 
     @Test func `Greetings longer than a frame are broken off`() async throws {
-      let arena = try await Arena()
+      let arena = try await Arena(interval: Arena.longInterval)
       try await arena.withstand("64 greetings of a mebibyte") {
         let piece = [UInt8](repeating: 1, count: FrameKind.payloadLimit)
         let streams = (0..<64).map { _ in RawStream(to: arena.target) }

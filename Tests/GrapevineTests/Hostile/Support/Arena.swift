@@ -12,8 +12,10 @@ struct Arena: Sendable {
   static let memoryRest = 6 << 20
   /// How long the attacked node lets a stream be silent.
   static let streamTimeout = Duration.milliseconds(hasFullSize ? 10_000 : 1_000)
-  /// Under a sanitizer an attack that takes memory stops the node for a second.
-  static let interval = Duration.milliseconds(hasFullSize ? 500 : isSanitized ? 400 : 100)
+  /// For a node that an attack stops for a second: under a sanitizer, or when a debug build on a
+  /// busy machine is sent megabytes.
+  static let longInterval = Duration.milliseconds(hasFullSize ? 500 : 400)
+  static let interval = hasFullSize || isSanitized ? longInterval : .milliseconds(100)
 
   /// `FULL=1` runs the sizes that the defaults are made for, which take minutes.
   static var hasFullSize: Bool { getenv("FULL") != nil }
