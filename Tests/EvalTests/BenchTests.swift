@@ -14,7 +14,10 @@ import Testing
   }
 
   @Test func `every benchmark can be repeated`() throws {
-    for benchmark in Benchmark.all { try benchmark.prepare()(1) }
+    // A debug build takes long to make 100,000 members; `.ci/run bench` runs those.
+    for benchmark in Benchmark.all where !benchmark.name.hasSuffix("-100000") {
+      try benchmark.prepare()(1)
+    }
     let lines = try outcome("--only=wire", "--operations=2").lines
     #expect(lines.count == Benchmark.named("wire").count)
     for (benchmark, line) in zip(Benchmark.named("wire"), lines) {

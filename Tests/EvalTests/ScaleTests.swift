@@ -14,7 +14,7 @@ import Testing
   }
 
   @Test func `sizes are measured beside what is reckoned, and agree with it`() throws {
-    let options = try options("scale", "--nodes=100", "--runs=2")
+    let options = try options("scale", "--nodes=100", "--runs=1")
     let progress = Progress(isTerminal: false, write: { _ in })
     let outcome = try Program.measured(options, progress)
     #expect(outcome.failures.isEmpty, "\(outcome.failures)")

@@ -110,14 +110,14 @@ import Testing
   // MARK: Campaigns
 
   @Test func `what comes of seeds does not depend on the number of threads`() throws {
-    let one = try options("--seeds=8", "--duration=2s", "--jobs=1")
-    let three = try options("--seeds=8", "--duration=2s", "--jobs=3")
+    let one = try options("--seeds=8", "--nodes=4", "--duration=2s", "--jobs=1")
+    let three = try options("--seeds=8", "--nodes=4", "--duration=2s", "--jobs=3")
+    let later = try options("--seeds=8", "--nodes=4", "--duration=2s", "--seed=8")
     let first = try Campaign(one).run(silent())
     let second = try Campaign(three).run(silent())
     #expect(first.seedCount == 8 && first.failures.isEmpty)
     #expect(Simulate.json(first, one).text == Simulate.json(second, one).text)
-    let other = try Campaign(try options("--seeds=8", "--seed=8", "--duration=2s")).run(silent())
-    #expect(other.fingerprint != first.fingerprint)
+    #expect(try Campaign(later).run(silent()).fingerprint != first.fingerprint)
   }
 
   @Test func `the failure that is told is the smallest seed's, and ends the campaign`() throws {

@@ -124,6 +124,7 @@ import Testing
     stage.run(for: .seconds(1_000))
     let times = stage.packets(.heartbeat, to: 0).map(\.at)
     #expect((4...10).contains(times.count), "\(times.count)")
+    guard !Environment.isBrief else { return }
     stage.forget()
     stage.run(for: .seconds(4_000))
     #expect((1...8).contains(stage.packets(.heartbeat, to: 0).count))

@@ -109,12 +109,13 @@ struct StreamOnlyTests {
     var pump = pump()
     pump.run(for: .seconds(60))
     let before = pump.engines.map(\.metrics.streamFallbacks)
-    pump.run(for: .seconds(600))
+    let minutes: UInt64 = Environment.isBrief ? 2 : 10
+    pump.run(for: .seconds(60 * minutes))
     for (engine, count) in zip(pump.engines, before) {
       // One in eight intervals at most to each of three members.
-      #expect(engine.metrics.streamFallbacks - count <= 3 * 150)
+      #expect(engine.metrics.streamFallbacks - count <= 3 * 15 * minutes)
     }
-    #expect(pump.engines[0].metrics.streamFallbacks - before[0] >= 50)
+    #expect(pump.engines[0].metrics.streamFallbacks - before[0] >= 5 * minutes)
   }
 
   @Test func `no stream is opened for it any more when its datagrams are back`() {

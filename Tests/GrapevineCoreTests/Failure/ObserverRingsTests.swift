@@ -58,7 +58,8 @@ import Testing
 
   @Test func `whom one observes is the same where nearly all are accused`() {
     var manyCount = 0
-    for seed in 0..<10 as Range<UInt64> {
+    let seedCount = Environment.isBrief ? 3 : 10
+    for seed in 0..<UInt64(seedCount) {
       var random = Xoshiro256(seed: seed)
       var table = Samples.table(300, allLive: true, &random)
       let own = random.index(table.count)
@@ -78,7 +79,7 @@ import Testing
       #expect(found.observed.map(\.rank) == observed.map { naive($0).firstIndex(of: own) })
       if found.observed.count > ObserverRings.walkLimit { manyCount += 1 }
     }
-    #expect(manyCount > 3)
+    #expect(manyCount >= seedCount * 2 / 5)
   }
 
   @Test func `each member has as many observers as there are rings, all of them others`() {

@@ -11,14 +11,18 @@ enum Environment {
     if isVerbose { print(figure) }
   }
 
+  /// Says that long tests are to be cut short: in a debug build, which takes its time.
+  static var isBrief: Bool {
+    #if DEBUG
+      true
+    #else
+      false
+    #endif
+  }
+
   /// The number of cases to run: `CASES`, or `usual`, of which a debug build runs a tenth.
   static func caseCount(usual: Int) -> Int {
-    #if DEBUG
-      let count = usual / 10
-    #else
-      let count = usual
-    #endif
-    return number(named: "CASES").map { Int($0) } ?? count
+    number(named: "CASES").map { Int($0) } ?? (isBrief ? usual / 10 : usual)
   }
 
   /// The seed of the first case; each further case has the next one.
