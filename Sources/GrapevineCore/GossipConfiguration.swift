@@ -109,7 +109,9 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// How many gaps between a member's heartbeats an observer keeps to compute phi, 4 to 1,024.
   ///
   /// The default covers a minute and a half, or half a minute under heavy loss: enough to recognise
-  /// a lossy path, and short enough to follow when it changes.
+  /// a lossy path, and short enough to follow when it changes. A node judges loss from at least 16
+  /// gaps, so keep this times ``observerCount`` well above 16: otherwise it never notices heavy
+  /// loss, and goes on sending each heartbeat to one observer.
   public var arrivalWindow = 64
 
   /// How many intervals of silence lead to a probe whatever the phi, 3 to 1,000.
