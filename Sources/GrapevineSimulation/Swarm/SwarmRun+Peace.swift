@@ -209,8 +209,9 @@ extension SwarmRun {
     let engines = { [simulation] in group.map { simulation.engine(at: $0) } }
     let fingerprints = engines().map(\.fingerprint)
     guard Set(fingerprints).count == 1 else { return }
-    // A heartbeat of before may be on its way, and be answered.
-    try advance(options.configuration.interval * 2)
+    // A heartbeat of before may be on its way, and begin an exchange of several packets in a row.
+    let exchange = Duration.nanoseconds(20 * options.conditions.latency.mean)
+    try advance(options.configuration.interval * 2 + exchange)
     let before = engines().map(\.metrics)
     try advance(options.configuration.interval * 4)
     // Keys whose time is up, and tombstones that are dropped, are news.
