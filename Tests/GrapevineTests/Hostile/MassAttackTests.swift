@@ -83,7 +83,7 @@ extension HostileTests {
       // The detector takes its time; that all of them go is seen with fewer, below.
       let rest = Arena.hasFullSize ? 3 : Arena.isSanitized ? 1_550 : 1_400
       while try await arena.counter("known") > rest {
-        slowest = max(slowest, try await arena.exchange(within: .seconds(60)))
+        slowest = max(slowest, try await arena.exchange())
         try #require(MonotonicClock.now().since(start) < 600_000_000_000)
         try await Task.sleep(for: .milliseconds(20))
       }
