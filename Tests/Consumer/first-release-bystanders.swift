@@ -18,6 +18,8 @@ for await case .event(let event) in events {
   if case .left = event { leftCount += 1 }
   if leftCount == 4 { break }
 }
+// The last to leave has yet to get an acknowledgement.
+try await Task.sleep(for: .seconds(2))
 keyCount += nodes.flatMap(\.members).flatMap(\.allEntries).count
 let forwarded = nodes.reduce(0) { $0 + $1.counters.pushPacketsOut }
 let malformed = nodes.reduce(0) { $0 + $1.counters.drops[.malformed] }
