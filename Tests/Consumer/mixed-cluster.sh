@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs a cluster in a network of its own, half of it the program OLD and half NEW, both built from
 # mixed-cluster.swift. Nodes of each kind are killed or stopped in turn. All others must report each
-# crash, and no live member; the times are printed.
+# crash within 8 s, and no live member; the times are printed.
 #
 #   [NODES=32] [CRASHES=4] Tests/Consumer/mixed-cluster.sh OLD NEW
 set -Eeuo pipefail
@@ -57,6 +57,7 @@ for ((crash = 0; crash < crashes; crash++)); do
   await $((2 * half)) "$report"
   known=$(grep "$report" "$log" | sort -n | awk 'END { print $1 }')
   echo "SIG$signal, ${kinds[crash % 2]} node: all knew after $((known - began)) ms"
+  ((known - began < 8000)) || { echo "that is more than 8 s" >&2; exit 1; }
   sleep "1.$((RANDOM % 10))"
 done
 

@@ -70,7 +70,8 @@ extension HostileTests {
     }
 
     @Test func `1600 invented members are forgotten again`() async throws {
-      let arena = try await Arena()
+      // Among so many the three take about a hundred intervals to find each other.
+      let arena = try await Arena(newsLimit: .seconds(240))
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
       let inventions = Self.inventions(1_600, at: socket.endpoint.with(port: 9))

@@ -56,7 +56,7 @@ extension HostileTests {
       let arena = try await Arena(interval: Arena.longInterval)
       // Each of them is owed 12 MiB, in values as large as they may be.
       try await arena.victim.ask("fill 12 1048576", answer: "filled")
-      try await arena.exchange()
+      try await arena.exchange(within: .seconds(120))
       try await arena.withstand("64 peers that never read") {
         let streams = (0..<64).map { index -> RawStream in
           let stream = RawStream(to: arena.target, receiving: 4_096)

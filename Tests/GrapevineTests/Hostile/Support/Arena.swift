@@ -31,6 +31,8 @@ struct Arena: Sendable {
   let watch: ProcessWatch
   /// What the packets of all three go by.
   let transport: Node.Transport
+  /// How long news may take.
+  private let newsLimit: Duration
   private let downs: Locked<[MemberID]>
   /// What went wrong on an attacker's thread, which no test is known on.
   private let complaints = Locked<[String]>([])
@@ -41,9 +43,11 @@ struct Arena: Sendable {
     sealer: (any PacketSealer)? = nil,
     transport: Node.Transport = .datagramsAndStreams,
     interval: Duration = Self.interval,
-    expiry: Duration = .seconds(1)
+    expiry: Duration = .seconds(1),
+    newsLimit: Duration = .seconds(40)
   ) async throws {
     self.transport = transport
+    self.newsLimit = newsLimit
     let timeout = Self.streamTimeout.wholeNanoseconds / 1_000_000
     victim = try ChildNode(
       "victim",
@@ -84,16 +88,14 @@ struct Arena: Sendable {
 
   /// Lets the attacked node hear of an honest one and the other way round; returns the longer of
   /// the two times in nanoseconds.
-  ///
-  /// Among 1,600 invented members the three take about a hundred intervals to find each other.
   @discardableResult
-  func exchange(within limit: Duration = .seconds(240)) async throws -> UInt64 {
+  func exchange(within limit: Duration? = nil) async throws -> UInt64 {
     let start = MonotonicClock.now()
     let text = "\(start.nanoseconds)"
     try honest[0].set("news-\(text)", text)
     victim.tell("set answer \(text)")
     var times: [UInt64?] = [nil, nil]
-    try await eventually("news pass both ways", within: limit) {
+    try await eventually("news pass both ways", within: limit ?? newsLimit) {
       if times[0] == nil, let line = hasHeard("news-\(text)", of: "honest-b", after: start) {
         times[0] = line.time.since(start)
       }
