@@ -31,6 +31,8 @@ struct CatchUp: Sendable {
 
   mutating func step(after peer: Peer, _ node: inout LocalNode) -> Step {
     let count = node.members.count
+    // Streams can't be judged by the growth of a cluster that has shrunk.
+    if let attempt, count < attempt.memberCount { (self.attempt, best) = (nil, nil) }
     let lacking = min(peer.memberCount, node.configuration.memberLimit) - count
     let isEager = lacking != 0 && node.quirks.act(at: .eagerCatchUp)
     let limit = isEager ? 0 : node.configuration.crowdSize

@@ -72,6 +72,20 @@ import Testing
     #expect(answer(to: 8_000) == ([], 1) && opened.last == best)
   }
 
+  @Test mutating func `after the cluster has shrunk, many new members come by stream again`() {
+    learn(200)
+    #expect(answer(to: 1_000) == ([], 1))
+    while engine.memberCount > 1 {
+      now = engine.nextDeadline
+      engine.advance(to: now)
+      while let action = engine.nextStreamAction() {
+        if case .open(let id, _) = action { engine.streamClosed(id, .refused, now: now) }
+      }
+      _ = engine.packets()
+    }
+    #expect(answer(to: 1_000) == ([], 1))
+  }
+
   @Test mutating func `where a stream brings nothing packets go on, whatever a peer claims`() {
     #expect(answer(to: Int(UInt32.max)) == ([], 1))
     now = now + .milliseconds(249)
