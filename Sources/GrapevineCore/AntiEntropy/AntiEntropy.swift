@@ -94,7 +94,8 @@ extension AntiEntropy {
     if pings {
       node.pingExpired(overtaken[node.random.index(overtaken.count)], by: peer, at: source)
     }
-    let asksForMore = !answer.wanted.isEmpty
+    // A peer that refuses this node says why only by stream.
+    let asksForMore = !answer.wanted.isEmpty || answer.introduces(node.key)
     let isStuck = exchanges.update(peer) { exchange in
       exchange.unanswered = 0
       exchange.fruitless += asksForMore ? 1 : 0

@@ -6,7 +6,7 @@ package struct Exchange: Sendable {
   package var behind: [MemberKey] = []
   /// Says that something of the burst under way was new.
   package var hasProgress = false
-  /// How often in a row the peer was asked for something and brought nothing new.
+  /// How often in a row the peer was asked for something, or lacked this node, to no avail.
   package var fruitless = 0
   /// How many digests in a row were sent to the peer without an answer.
   package var unanswered = 0

@@ -73,6 +73,8 @@ extension Engine {
     tick(now)
     expireStreams()
     joins.advance(&node)
+    // Anything below may end a stream for which a join waits.
+    defer { if !joins.pending.isEmpty { joins.advance(&node) } }
     guard !node.isSilent else { return }
     names.advanceCheck(&node)
     while let answer = names.nextAnswer(&node) { self.answer(answer) }

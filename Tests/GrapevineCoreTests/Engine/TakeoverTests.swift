@@ -57,6 +57,40 @@ import Testing
     }
   }
 
+  /// One that has had the holder's generation itself has a tombstone of it, and never asks for it.
+  @Test(arguments: [false, true])
+  func `a newcomer that only sends packets finds out that its name is taken`(wasTwin: Bool) {
+    var (pump, holder) = cluster()
+    let newcomer = pump.add("name", generation: wasTwin ? 5 : 6)
+    if wasTwin {
+      let left = Stage.section(of: pump.engines[holder].localID, 0, MemberStatus(verdict: .left))
+      let packet = Stranger().packet(.delta, [0] + left)
+      pump.engines[newcomer].receive(packet.span, from: Stranger.endpoint, now: pump.now)
+    }
+    #expect(pump.engines[newcomer].localID.generation == 6)
+    pump.engines[newcomer].addSeeds([pump.engines[0].localEndpoint], now: pump.now)
+    pump.run(for: .seconds(10))
+    #expect(pump.engines[newcomer].isSuperseded)
+    #expect(pump.engines[holder].lockEpoch(of: Self.lock) != nil)
+  }
+
+  @Test func `a join that waits for a stream gets the one by which a holder was asked`() {
+    var configuration = GossipConfiguration()
+    configuration.outboundStreamLimit = 2
+    configuration.interval = .milliseconds(50)
+    var pump = Pump()
+    let (node, holder) = (pump.add("a", configuration), pump.add("name", configuration))
+    _ = pump.join(holder, to: node)
+    pump.run(for: .seconds(2))
+    pump.cut(holder)
+    pump.silent.insert(pump.engines[holder].localEndpoint)
+    let (newcomer, other) = (pump.add("name", generation: 9), pump.add("b"))
+    _ = pump.join(newcomer, to: node)
+    let (outcome, time) = join(&pump, node, to: other)
+    #expect(outcome == .joined(pump.engines[other].localID))
+    #expect(time > .zero && time < configuration.nameCheckTimeout, "\(time)")
+  }
+
   @Test func `lost packets cost a member nothing, nor does a firewall that takes its streams`() {
     var (pump, holder) = cluster()
     let address = pump.engines[holder].localEndpoint
