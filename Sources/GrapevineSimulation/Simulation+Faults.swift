@@ -6,6 +6,7 @@ extension Simulation {
   func noteFaults() {
     let running = nodes.indices.filter { nodes[$0].state == .running }
     faults.setWild(isWild(running), at: time)
+    faults.setLoss(conditions.loss.share, at: time)
     for node in nodes.indices {
       faults.setCutOff(node, isCutOff(node, among: running), at: time)
     }

@@ -105,7 +105,7 @@ package final class VerdictCheck: Check {
     let running = simulation.nodes.indices.filter { simulation.nodes[$0].state == .running }
     let deaf = running.filter { isRecent(simulation.faults.lastCutOff($0, at: simulation.time)) }
     let passedOn = 1 - Double(deaf.count) / Double(max(running.count, 1))
-    let lost = 1 - (1 - simulation.conditions.loss.share) * passedOn
+    let lost = 1 - (1 - simulation.faults.worstLoss(isRecent)) * passedOn
     guard lost > Self.lossRefuted else { return false }
     let suspectedBy = simulation.nodes[observer].engine.status(of: MemberKey(id))?.suspectedBy ?? []
     return deaf.count { suspectedBy.contains(simulation.nodes[$0].engine.ownKey) } > 1

@@ -93,6 +93,19 @@ import Testing
     #expect(!isViolation(simulation))
   }
 
+  @Test(arguments: [0, 18])
+  func `the word of one that is cut off explains it only if packets were lost lately`(
+    percent: UInt64
+  ) throws {
+    let simulation = Simulation.cluster(12, seed: 71)
+    try simulation.requireConvergence(within: .seconds(20))
+    simulation.isolate([11])
+    try simulation.run(for: .seconds(20))
+    simulation.conditions.loss = .percent(percent)
+    simulation.conditions.loss = .never
+    #expect(isViolation(simulation) == (percent == 0))
+  }
+
   @Test func `a pause of a second explains nothing`() throws {
     let simulation = try settled()
     simulation.pause(7)
