@@ -5,7 +5,7 @@ extension Engine {
 
   /// Does what is due about silent members.
   mutating func detectFailures() {
-    if node.clock >= detector.ringsDueAt { detector.updateRings(&node) }
+    if node.clock >= detector.rings.dueAt { detector.updateRings(&node) }
     // The others may have taken over what a damped node held.
     if detector.beginsCheckWhileDamped(node) { locks.lose(&node) }
     push(detector.checkReachability(&node))

@@ -37,7 +37,7 @@ extension Engine {
     for session in node.streams { earliest = min(earliest, session.deadline) }
     for join in joins.pending where join.isHeld { earliest = min(earliest, join.deadline) }
     guard !node.isSilent else { return earliest }
-    earliest = min(earliest, heartbeats.nextDue, detector.ringsDueAt, detector.damping.dueAt)
+    earliest = min(earliest, heartbeats.nextDue, detector.rings.dueAt, detector.damping.dueAt)
     earliest = min(earliest, push.pending.dueAt, names.check?.retryAt ?? .never, messaging.nextDue)
     for observation in detector.observations { earliest = min(earliest, observation.dueAt) }
     for index in detector.suspicions.indices {

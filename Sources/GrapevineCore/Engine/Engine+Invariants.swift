@@ -161,7 +161,7 @@ extension Engine: SelfVerifying {
     }
     let verified = detector.observations.count { $0.verification != nil }
     try require(verified <= configuration.verificationLimit, "\(verified) members are being probed")
-    if let observers = detector.observers {
+    if let observers = detector.rings.observers {
       try require(observers.count <= configuration.observerCount, "\(observers.count) observers")
       try require(Set(observers).count == observers.count, "an observer is listed twice")
       try require(!observers.contains(node.key), "the node is its own observer")

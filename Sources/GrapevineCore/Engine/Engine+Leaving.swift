@@ -15,7 +15,7 @@ extension Engine {
       $0.status.verdict = .left
       $0.verdictSince = time
     }
-    detector.invalidateRings(isLoss: false, &node)
+    detector.rings.invalidate(&node)
     joins.endAll(.closed, &node)
     for session in node.streams where session.isUnansweredJoin {
       node.streams.drop(session.id, aborting: true)

@@ -123,7 +123,7 @@ extension Engine {
     node.key = record.key
     node.tombstones.remove(node.key)
     node.members.insert(record)
-    detector.invalidateRings(isLoss: false, &node)
+    detector.rings.invalidate(&node)
     node.tell(.generationRaised(id))
     joins.resume(at: node.clock)
     pushNewcomer(node.key)

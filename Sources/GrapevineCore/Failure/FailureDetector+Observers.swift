@@ -4,63 +4,47 @@ extension FailureDetector {
   /// near this node or those that it observes: of many thousand hardly one has.
   mutating func noteRingChange(by key: MemberKey, isLoss: Bool = false, _ node: inout LocalNode) {
     guard
-      observers == nil || ringReach?.holds(key) != false || observations.index(of: key) != nil
+      rings.depends(on: key) || observations.index(of: key) != nil
         || lossAt(node.members) != nil
     else { return }
-    invalidateRings(isLoss: isLoss, &node)
-  }
-
-  /// Lets the rings be computed anew: soon where a member fell off them, so that whom it observed
-  /// is not left alone; else with the next round.
-  mutating func invalidateRings(isLoss: Bool, _ node: inout LocalNode) {
-    if node.quirks.act(at: .lateRings) {
-      ringsDueAt = min(ringsDueAt, node.clock.advanced(by: node.interval))
-    } else {
-      observers = nil
-    }
-    if isLoss { lookFurther(&node) }
-  }
-
-  /// Lets this node observe those whose observers it has lost, or may have.
-  mutating func lookFurther(_ node: inout LocalNode) {
-    hasLostObservers = true
-    ringsDueAt = min(ringsDueAt, node.clock.advanced(by: node.interval / 16))
+    rings.invalidate(&node)
+    if isLoss { rings.noteLoss(node) }
   }
 
   /// The members that observe this node.
   mutating func currentObservers(_ node: inout LocalNode) -> [MemberKey] {
-    if observers == nil { updateRings(&node) }
-    return observers ?? []
+    if rings.observers == nil { updateRings(&node) }
+    return rings.observers ?? []
   }
 
   /// Computes who observes this node, and whom it observes.
   mutating func updateRings(_ node: inout LocalNode) {
-    ringsDueAt = .never
-    var rings = ObserverRings(
+    var current = ObserverRings(
       table: node.members,
       ringCount: node.configuration.observerCount,
       own: node.slot
     )
-    let isInherited = hasLostObservers
-    hasLostObservers = false
+    let isInherited = rings.hasLostObservers
     var toldSlots: [Int]?
-    let isLosingMany = lossAt(node.members) != nil
-    if isLosingMany {
-      toldSlots = rings.observers(of: node.slot)
+    let lossAt = lossAt(node.members)
+    if lossAt != nil {
+      toldSlots = current.observers(of: node.slot)
       // Where many are lost, those who have not answered so far are not waited for.
       for observation in observations where observation.verification?.round == 2 {
-        if let slot = node.members.slot(of: observation.key) { rings.remove(slot) }
+        if let slot = node.members.slot(of: observation.key) { current.remove(slot) }
       }
     }
-    let found = rings.lookAround()
-    ringReach = isLosingMany ? nil : found.reach
-    observers = (toldSlots ?? found.observers).map { node.members.key(inSlot: $0) }
+    let found = current.lookAround()
+    rings = RingCache(
+      observers: (toldSlots ?? found.observers).map { node.members.key(inSlot: $0) },
+      reach: lossAt == nil ? found.reach : nil
+    )
     guard node.phase == .active else {
       observations = []
       return
     }
     observe(found.observed, isInherited, &node)
-    if let lossAt = lossAt(node.members) { probeUnheard(since: lossAt, node) }
+    if let lossAt { probeUnheard(since: lossAt, node) }
   }
 
   /// Where many are being lost, no other observer may be left to alert this one: so it waits for

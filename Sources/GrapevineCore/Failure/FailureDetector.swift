@@ -8,14 +8,7 @@
 struct FailureDetector: Sendable {
   /// The members that this node observes, sorted by key.
   var observations: [Observation] = []
-  /// Who observes this node; nil where that is to be computed anew.
-  var observers: [MemberKey]?
-  /// Where on the rings a member makes a difference to this node; nil while many are being lost.
-  var ringReach: ObserverRings.Reach?
-  /// When the rings are to be computed anew.
-  var ringsDueAt = Instant.never
-  /// Says that a member fell off the rings since they were computed.
-  var hasLostObservers = false
+  var rings = RingCache()
 
   private(set) var suspicions = SuspicionList()
   /// Reports that a member is down, which that member is asked about first.
@@ -40,7 +33,7 @@ struct FailureDetector: Sendable {
 
   @inline(__always)
   var nextDue: Instant {
-    var deadline = min(ringsDueAt, damping.dueAt)
+    var deadline = min(rings.dueAt, damping.dueAt)
     guard !PlantedFault.sleepLate.isPlanted else { return deadline }
     for observation in observations { deadline = min(deadline, observation.dueAt) }
     deadline = min(deadline, suspicions.dueAt)
@@ -307,7 +300,7 @@ extension FailureDetector {
       node.clock.advanced(by: 1)
     )
     if first.isInherited { probeByStream(index, slot, &node) }
-    if lossAt(node.members) != nil { lookFurther(&node) }
+    if lossAt(node.members) != nil { rings.noteLoss(node) }
   }
 
   private mutating func probeByStream(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
