@@ -115,9 +115,9 @@ extension FaultLog {
     return troubles[node].pauseLength
   }
 
-  /// The greatest share of packets that is lost everywhere, or was until a recent time.
-  func worstLoss(_ isRecent: (UInt64?) -> Bool) -> Double {
-    formerLosses.reduce(loss) { isRecent($1.end) ? max($0, $1.share) : $0 }
+  /// The greatest share of packets that is lost everywhere, or was at `moment` or later.
+  func worstLoss(since moment: UInt64) -> Double {
+    formerLosses.reduce(loss) { $1.end >= moment ? max($0, $1.share) : $0 }
   }
 
   /// When the whole network was last worse than members can stand.

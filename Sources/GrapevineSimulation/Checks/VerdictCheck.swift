@@ -37,6 +37,8 @@ package final class VerdictCheck: Check {
   /// Up to this share of pushes that are lost, or end with the deaf, a refutation outruns the
   /// verdict.
   static let lossRefuted = 0.1
+  /// Within so many intervals after loss has ended, exchanges bring a refutation that was lost.
+  static let repairIntervals: UInt64 = 6
   /// Latencies up to this part of an interval are within the deviation that members allow for.
   static let latencyDivisor: UInt64 = 4
   /// Paths that take less carry no verdicts and refutations with certainty.
@@ -105,7 +107,9 @@ package final class VerdictCheck: Check {
     let running = simulation.nodes.indices.filter { simulation.nodes[$0].state == .running }
     let deaf = running.filter { isRecent(simulation.faults.lastCutOff($0, at: simulation.time)) }
     let passedOn = 1 - Double(deaf.count) / Double(max(running.count, 1))
-    let lost = 1 - (1 - simulation.faults.worstLoss(isRecent)) * passedOn
+    let interval = simulation.nodes[observer].configuration.interval.wholeNanoseconds
+    let unrepairedSince = simulation.time - min(simulation.time, Self.repairIntervals * interval)
+    let lost = 1 - (1 - simulation.faults.worstLoss(since: unrepairedSince)) * passedOn
     guard lost > Self.lossRefuted else { return false }
     let suspectedBy = simulation.nodes[observer].engine.status(of: MemberKey(id))?.suspectedBy ?? []
     return deaf.count { suspectedBy.contains(simulation.nodes[$0].engine.ownKey) } > 1

@@ -93,17 +93,21 @@ import Testing
     #expect(!isViolation(simulation))
   }
 
-  @Test(arguments: [0, 18])
+  @Test(arguments: [(0, 2, true), (18, 2, false), (18, 4, true)] as [(UInt64, Int, Bool)])
   func `the word of one that is cut off explains it only if packets were lost lately`(
-    percent: UInt64
+    percent: UInt64,
+    rest: Int,
+    isBroken: Bool
   ) throws {
     let simulation = Simulation.cluster(12, seed: 71)
     try simulation.requireConvergence(within: .seconds(20))
     simulation.isolate([11])
     try simulation.run(for: .seconds(20))
     simulation.conditions.loss = .percent(percent)
+    try simulation.run(for: .seconds(1))
     simulation.conditions.loss = .never
-    #expect(isViolation(simulation) == (percent == 0))
+    try simulation.run(for: .seconds(rest))
+    #expect(isViolation(simulation) == isBroken)
   }
 
   @Test func `a pause of a second explains nothing`() throws {
