@@ -94,14 +94,12 @@ extension AntiEntropy {
     if pings {
       node.pingExpired(overtaken[node.random.index(overtaken.count)], by: peer, at: source)
     }
-    // A peer that refuses this node says why only by stream.
-    let asksForMore = !answer.wanted.isEmpty || answer.introduces(node.key)
-    let isStuck = exchanges.update(peer) { exchange in
-      exchange.unanswered = 0
-      exchange.fruitless += asksForMore ? 1 : 0
-      return exchange.isStuck
+    let (isStuck, isRefused) = exchanges.update(peer) { [key = node.key] exchange in
+      exchange.take(answer, own: key)
+      return (exchange.isStuck, exchange.isRefused)
     }
-    if isStuck { requestSync(with: peer, at: source, isFallback: true, &node) }
+    // A peer that refuses this node says why only by stream.
+    if isStuck || isRefused { requestSync(with: peer, at: source, isFallback: isStuck, &node) }
     if !answer.isEmpty, room > (hasSent ? 1 : 0) {
       Self.sendDigest(to: source, &node) { members, bytes, limit in
         answer.write(to: &bytes, limit: limit, members)
@@ -364,6 +362,17 @@ extension AntiEntropy {
 }
 
 extension Exchange {
+  /// Notes what a digest has shown.
+  fileprivate mutating func take(_ answer: DigestAnswer, own: MemberKey) {
+    unanswered = 0
+    if !answer.wanted.isEmpty { fruitless += 1 }
+    if answer.owed.contains(where: { $0.key == own && $0.needsIdentity }) {
+      introductions += 1
+    } else if answer.confirmed != nil {
+      introductions = 0
+    }
+  }
+
   /// Notes what a packet has brought; returns what to ask for after the last one.
   fileprivate mutating func take(
     _ found: AntiEntropy.Findings,
@@ -415,6 +424,7 @@ extension AntiEntropy {
       defer { exchange.isSourceNext.toggle() }
       exchange.fruitless = 0
       exchange.unanswered = 0
+      exchange.introductions = 0
       exchange.streamPause = min(max(exchange.streamPause * 2, patience / 4), longestPause)
       exchange.streamAllowedAt = now.advanced(by: exchange.streamPause)
       return exchange.isSourceNext ? source : told

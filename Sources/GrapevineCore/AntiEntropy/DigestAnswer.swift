@@ -33,11 +33,6 @@ package struct DigestAnswer: Sendable {
     omittedCount += positions.count - listed.count
   }
 
-  /// Says whether the peer is to be told who a member is.
-  func introduces(_ key: MemberKey) -> Bool {
-    owed.contains { $0.key == key && $0.needsIdentity }
-  }
-
   package var isEmpty: Bool { wanted.isEmpty && ranges.isEmpty }
 
   /// The bytes that the digest which goes back wants, header included: all that is asked for, and

@@ -6,14 +6,19 @@ package struct Exchange: Sendable {
   package var behind: [MemberKey] = []
   /// Says that something of the burst under way was new.
   package var hasProgress = false
-  /// How often in a row the peer was asked for something, or lacked this node, to no avail.
+  /// How often in a row the peer was asked for something and brought nothing new.
   package var fruitless = 0
   /// How many digests in a row were sent to the peer without an answer.
   package var unanswered = 0
+  /// How often in a row the peer did not know this node.
+  var introductions = 0
 
   /// Says that packets do not get through as they should.
   package var isStuck: Bool { fruitless >= Self.stuckCount || unanswered > Self.stuckCount }
   package static let stuckCount = 3
+  /// Says that the peer won't have this node for a member, as when another has its name.
+  var isRefused: Bool { introductions >= Self.introductionLimit }
+  private static let introductionLimit = 8
   /// No stream is opened to the peer for want of progress before this.
   package var streamAllowedAt = Instant.zero
   /// The next pause after a stream that brought nothing either, in nanoseconds.
@@ -43,6 +48,7 @@ package struct Exchange: Sendable {
     hasProgress = false
     fruitless = 0
     unanswered = 0
+    introductions = 0
     streamPause = 0
     isSourceNext = false
   }

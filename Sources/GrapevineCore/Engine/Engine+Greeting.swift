@@ -210,7 +210,7 @@ extension Engine {
     case .sync where isTwin:
       fail(id, .nameTaken(by: peer, at: claim.endpoint), aborting: true)
     case .sync:
-      names.isAccepted = true
+      names.noteAccepted()
       AntiEntropy.beginExchange(index, &node)
     }
   }

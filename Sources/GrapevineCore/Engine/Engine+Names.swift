@@ -27,6 +27,7 @@ extension Engine {
     if state.end > own.state.version || state.compacted > own.state.compacted {
       // An earlier instance with this very identity wrote or dropped more than this one has; who
       // holds that would refuse what this one writes.
+      names.noteForeignState()
       raiseGeneration(above: own.id.generation)
     }
   }

@@ -4,7 +4,9 @@ struct Names: Sendable {
   /// A check whether another process with this node's name lives.
   private(set) var check: NameCheck?
   /// Says that another node has taken this one for a member.
-  var isAccepted = false
+  private(set) var isAccepted = false
+  /// Says that whom they took for a member may have been another process with this one's identity.
+  private var mayBeMistaken = false
   /// How often the own generation has been raised; bounded, so that two nodes never drive each
   /// other on.
   private var raiseCount = 0
@@ -18,6 +20,11 @@ struct Names: Sendable {
 
   mutating func noteRaised() { raiseCount += 1 }
 
+  mutating func noteAccepted() { (isAccepted, mayBeMistaken) = (true, false) }
+
+  /// Others hold state under this node's identity that it did not write.
+  mutating func noteForeignState() { mayBeMistaken = true }
+
   @inline(__always)
   var nextDue: Instant {
     takeovers.reduce(check?.retryAt ?? .never) { min($0, $1.dueAt) }
@@ -26,7 +33,7 @@ struct Names: Sendable {
   /// Says that this node is no newcomer any more: it has been a member for so long that whoever had
   /// its name before would have been found.
   func isEstablished(_ node: LocalNode) -> Bool {
-    isAccepted && node.clock.since(node.startedAt) >= node.namePatience
+    isAccepted && !mayBeMistaken && node.clock.since(node.startedAt) >= node.namePatience
   }
 }
 

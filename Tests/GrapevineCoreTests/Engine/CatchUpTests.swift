@@ -75,7 +75,7 @@ import Testing
   @Test mutating func `after the cluster has shrunk, many new members come by stream again`() {
     learn(200)
     #expect(answer(to: 1_000) == ([], 1))
-    while engine.memberCount > 1 {
+    while engine.memberCount > 1, now < Engine.start + .seconds(600) {
       now = engine.nextDeadline
       engine.advance(to: now)
       while let action = engine.nextStreamAction() {

@@ -59,7 +59,7 @@ import Testing
 
   /// One that has had the holder's generation itself has a tombstone of it, and never asks for it.
   @Test(arguments: [false, true])
-  func `a newcomer that only sends packets finds out that its name is taken`(wasTwin: Bool) {
+  func `a newcomer that only sends packets finds out that its name is taken`(wasTwin: Bool) throws {
     var (pump, holder) = cluster()
     let newcomer = pump.add("name", generation: wasTwin ? 5 : 6)
     if wasTwin {
@@ -69,8 +69,27 @@ import Testing
     }
     #expect(pump.engines[newcomer].localID.generation == 6)
     pump.engines[newcomer].addSeeds([pump.engines[0].localEndpoint], now: pump.now)
-    pump.run(for: .seconds(10))
+    for count in 0..<100 {
+      for writer in 0...2 { try pump.set(writer, "count", "\(count)") }
+      pump.run(for: .milliseconds(200))
+    }
     #expect(pump.engines[newcomer].isSuperseded)
+    #expect(pump.engines[holder].lockEpoch(of: Self.lock) != nil)
+  }
+
+  @Test func `a twin that others took for the holder does not take its name`() throws {
+    var (pump, holder) = cluster()
+    try pump.set(holder, "key", "value")
+    let twin = pump.add("name", generation: 5)
+    pump.run(for: .seconds(3))
+    // It hears of a member, whose digests then list the holder's version.
+    let section = Stranger.section(of: pump.engines[0].localID, at: pump.engines[0].localEndpoint)
+    let packet = Stranger().packet(.delta, [0] + section)
+    pump.engines[twin].receive(packet.span, from: Stranger.endpoint, now: pump.now)
+    // A ping would tell it of the holder's address.
+    pump.isLost = { $0.to == twin && $0.kind == .ping }
+    pump.run(for: .seconds(20))
+    #expect(pump.engines[twin].isSuperseded && pump.engines[twin].localID.generation == 6)
     #expect(pump.engines[holder].lockEpoch(of: Self.lock) != nil)
   }
 
