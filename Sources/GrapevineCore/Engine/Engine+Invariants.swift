@@ -10,6 +10,7 @@ extension Engine: SelfVerifying {
   ) throws(BrokenInvariant) {
     try node.members.verifyInvariants()
     try require(node.members.contains(node.key), "the node itself is not among its members")
+    try require(node.phase != .left || !node.members.isLive(node.slot), "it left, yet lives")
     try verifyLimits(of: configuration)
     for slot in 0..<node.members.count {
       try require(

@@ -107,7 +107,7 @@ extension FailureDetector {
 
   /// Notes that a member has answered this node itself, by packet or by stream.
   mutating func noteAnswer(by peer: MemberKey, _ node: inout LocalNode) -> Refutation? {
-    guard damping.check != nil else { return nil }
+    guard node.phase == .active, damping.check != nil else { return nil }
     damping.contact = peer
     damping.check?.waiting.removeAll { $0 == peer }
     guard damping.check?.isPassed == true, damping.noteSuccess(now: node.clock) else { return nil }

@@ -73,4 +73,35 @@ struct FlapDampingTests {
     let (damping, now) = Self.damped(3, every: FlapDamping.memory)
     #expect(Self.passesNeeded(damping, at: now) == FlapDamping.firstGoal)
   }
+
+  @Test func `a damped node that has left stays so when it is answered`() {
+    var stage = Stage(2)
+    stage.deaf = [0, 1]
+    for incarnation: UInt64 in 0...1 {
+      let status = MemberStatus(incarnation: incarnation, verdict: .down)
+      let section = Stranger.section(
+        of: stage.engine.localID,
+        status,
+        at: stage.engine.localEndpoint
+      )
+      stage.say(0, .delta, [0] + section)
+      stage.run(for: .seconds(10))
+    }
+    #expect(stage.count(of: .damped(true)) == 1)
+    func answerPings(_ stage: inout Stage) {
+      for ping in stage.packets(.ping) {
+        stage.say(ping.member ?? 0, .ack, Array(ping.bytes[PacketHeader.size...].prefix(12)))
+      }
+    }
+    for _ in 0..<200 where stage.count(of: .damped(false)) == 0 {
+      stage.forget()
+      stage.run(for: .milliseconds(100))
+      var leaver = stage
+      leaver.engine.leave(now: stage.now)
+      answerPings(&leaver)
+      #expect(leaver.engine.status(of: leaver.engine.ownKey)?.verdict == .left)
+      answerPings(&stage)
+    }
+    #expect(stage.count(of: .damped(false)) == 1)
+  }
 }
