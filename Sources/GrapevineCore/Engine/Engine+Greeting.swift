@@ -187,6 +187,9 @@ extension Engine {
     let session = node.streams[index]
     let isTwin = hello.instance != node.instance && peer.name.hasSameBytes(as: node.id.name)
     switch session.purpose {
+    case .ping where isTwin && claim.status.verdict == .left:
+      // It answers until it is closed, but holds the name no more.
+      fail(id, .closed, aborting: false)
     case .ping:
       node.streams.drop(id, aborting: false)
       takeStreamAnswer(id, by: MemberKey(peer))
@@ -269,7 +272,9 @@ extension Engine {
     _ session: StreamSession,
     hasAnswered: Bool
   ) {
-    guard session.purpose == .sync else { return fail(session.id, .closed, aborting: false) }
+    guard session.purpose == .sync, node.phase == .active else {
+      return fail(session.id, .closed, aborting: false)
+    }
     node.streams.drop(session.id, aborting: false)
     let join = joins.index(of: session.ticket)
     if names.isEstablished(node), holder.generation < node.id.generation {

@@ -5,8 +5,6 @@ struct Names: Sendable {
   private(set) var check: NameCheck?
   /// Says that another node has taken this one for a member.
   private(set) var isAccepted = false
-  /// Says that whom they took for a member may have been another process with this one's identity.
-  private var mayBeMistaken = false
   /// How often the own generation has been raised; bounded, so that two nodes never drive each
   /// other on.
   private var raiseCount = 0
@@ -20,10 +18,11 @@ struct Names: Sendable {
 
   mutating func noteRaised() { raiseCount += 1 }
 
-  mutating func noteAccepted() { (isAccepted, mayBeMistaken) = (true, false) }
+  mutating func noteAccepted() { isAccepted = true }
 
-  /// Others hold state under this node's identity that it did not write.
-  mutating func noteForeignState() { mayBeMistaken = true }
+  /// Others hold state under this node's identity that it did not write: whom they took for a
+  /// member may have been another process.
+  mutating func noteForeignState() { isAccepted = false }
 
   @inline(__always)
   var nextDue: Instant {
@@ -33,7 +32,7 @@ struct Names: Sendable {
   /// Says that this node is no newcomer any more: it has been a member for so long that whoever had
   /// its name before would have been found.
   func isEstablished(_ node: LocalNode) -> Bool {
-    isAccepted && !mayBeMistaken && node.clock.since(node.startedAt) >= node.namePatience
+    isAccepted && node.clock.since(node.startedAt) >= node.namePatience
   }
 }
 

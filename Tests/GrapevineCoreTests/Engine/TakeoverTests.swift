@@ -77,7 +77,8 @@ import Testing
     #expect(pump.engines[holder].lockEpoch(of: Self.lock) != nil)
   }
 
-  @Test func `a twin that others took for the holder does not take its name`() throws {
+  @Test(arguments: [false, true])
+  func `a twin that others took for the holder does not take its name`(meetsHolder: Bool) throws {
     var (pump, holder) = cluster()
     try pump.set(holder, "key", "value")
     let twin = pump.add("name", generation: 5)
@@ -88,9 +89,61 @@ import Testing
     pump.engines[twin].receive(packet.span, from: Stranger.endpoint, now: pump.now)
     // A ping would tell it of the holder's address.
     pump.isLost = { $0.to == twin && $0.kind == .ping }
+    for _ in 0..<2_000 where pump.engines[twin].localID.generation == 5 {
+      pump.run(for: .milliseconds(10))
+    }
+    if meetsHolder {
+      pump.engines[twin].addSeeds([pump.engines[holder].localEndpoint], now: pump.now)
+    }
     pump.run(for: .seconds(20))
     #expect(pump.engines[twin].isSuperseded && pump.engines[twin].localID.generation == 6)
     #expect(pump.engines[holder].lockEpoch(of: Self.lock) != nil)
+  }
+
+  @Test func `a holder that has left keeps no name, though nobody has heard of it yet`() {
+    var (pump, holder) = cluster()
+    pump.isLost = { $0.from == holder && $0.kind != .ack }
+    pump.isStreamLost = { from, _ in from == holder }
+    pump.leave(holder)
+    let next = pump.add("name", generation: 9)
+    let ticket = pump.join(next, to: 0)
+    pump.run(for: .milliseconds(100))
+    pump.isLost = { _ in false }
+    pump.isStreamLost = { _, _ in false }
+    pump.run(for: .seconds(5))
+    #expect(pump.events[next].contains(.joinFinished(ticket, .joined(pump.engines[0].localID))))
+    #expect(pump.engines[0].member(named: "name", now: pump.now)?.id == pump.engines[next].localID)
+  }
+
+  @Test func `a node outlives a later instance that has left and still answers`() {
+    var pump = Pump()
+    let (node, later) = (pump.add("name", generation: 5), pump.add("name", generation: 9))
+    pump.leave(later)
+    let other = pump.engines[later]
+    let section = Stranger.section(of: other.localID, at: other.localEndpoint)
+    let packet = Stranger().packet(.delta, [0] + section)
+    pump.engines[node].receive(packet.span, from: Stranger.endpoint, now: pump.now)
+    pump.run(for: .seconds(3))
+    #expect(pump.engines[node].isActive && pump.engines[node].localID.generation == 10)
+  }
+
+  @Test func `a leave ends though the node is told meanwhile that its name is taken`() {
+    var (pump, _) = cluster()
+    let twin = pump.add("name", generation: 5)
+    // It knows one member, which does not answer, and fetches the others from a peer.
+    pump.silent.insert(Stranger.endpoint)
+    let section = Stranger.section(of: Stranger().id, at: Stranger.endpoint)
+    let delta = Stranger().packet(.delta, [0] + section)
+    pump.engines[twin].receive(delta.span, from: Stranger.endpoint, now: pump.now)
+    var body: [UInt8] = []
+    Heartbeat(fingerprint: 1, memberCount: 1_000, isScheduled: true).write(to: &body)
+    let heartbeat = Stranger(id: pump.engines[0].localID).packet(.heartbeat, body)
+    pump.engines[twin].receive(heartbeat.span, from: pump.engines[0].localEndpoint, now: pump.now)
+    pump.carriesDatagrams = false
+    pump.leave(twin)
+    #expect(pump.engines[0].metrics.streamsRefused == 1)
+    pump.run(for: .seconds(30))
+    #expect(pump.events[twin].contains(.leaveFinished(asked: [Stranger().id], acknowledged: [])))
   }
 
   @Test func `a join that waits for a stream gets the one by which a holder was asked`() {
