@@ -33,7 +33,7 @@ extension FailureDetector {
   func answer(to claim: Section.Claim, _ node: LocalNode) -> Section.Claim {
     let own = node.members[node.slot].claim(now: node.clock)
     let isConceded =
-      damping.isActive && claim.status.verdict == .down
+      damping.isActive && node.phase == .active && claim.status.verdict == .down
       && claim.status.incarnation >= own.status.incarnation
     return isConceded ? claim : own
   }

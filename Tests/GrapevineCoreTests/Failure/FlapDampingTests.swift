@@ -74,7 +74,8 @@ struct FlapDampingTests {
     #expect(Self.passesNeeded(damping, at: now) == FlapDamping.firstGoal)
   }
 
-  @Test func `a damped node that has left stays so when it is answered`() {
+  /// A node that nobody answers, and that has been declared down twice.
+  private static func dampedStage() -> Stage {
     var stage = Stage(2)
     stage.deaf = [0, 1]
     for incarnation: UInt64 in 0...1 {
@@ -88,6 +89,26 @@ struct FlapDampingTests {
       stage.run(for: .seconds(10))
     }
     #expect(stage.count(of: .damped(true)) == 1)
+    return stage
+  }
+
+  @Test func `a damped node that has left does not concede that it is down`() throws {
+    var stage = Self.dampedStage()
+    stage.engine.leave(now: stage.now)
+    stage.forget()
+    var body: [UInt8] = []
+    Ping(sequence: 1, target: stage.engine.ownKey).writeHead(to: &body)
+    let down = MemberStatus(incarnation: 1, verdict: .down)
+    body += Stranger.section(of: stage.engine.localID, down, at: stage.engine.localEndpoint)
+    stage.say(0, .ping, body)
+    let bytes = try #require(stage.packets(.ack).first).bytes
+    var reader = WireReader(PacketHeader.size..<bytes.count)
+    let ack = try Ping.read(bytes.span, &reader)
+    #expect(ack.section?.claim?.status.verdict == .left)
+  }
+
+  @Test func `a damped node that has left stays so when it is answered`() {
+    var stage = Self.dampedStage()
     func answerPings(_ stage: inout Stage) {
       for ping in stage.packets(.ping) {
         stage.say(ping.member ?? 0, .ack, Array(ping.bytes[PacketHeader.size...].prefix(12)))
