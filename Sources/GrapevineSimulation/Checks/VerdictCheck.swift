@@ -84,7 +84,9 @@ package final class VerdictCheck: Check {
     // Who wakes reads first what was sent to it while it slept, or before.
     let interval = simulation.nodes[observer].configuration.interval.wholeNanoseconds
     let wokeSince = time - min(time, Self.backlogIntervals * interval)
-    let memory = memory + faults.lengthOfPause(observer, endedSince: wokeSince)
+    let slept = faults.lengthOfPause(observer, endedSince: wokeSince)
+    let memory = memory + slept
+    let unrepairedSince = time - min(time, Self.repairIntervals * interval + slept)
     func isRecent(_ moment: UInt64?) -> Bool {
       moment.map { time - $0 <= memory } ?? false
     }
@@ -94,7 +96,7 @@ package final class VerdictCheck: Check {
       || (life.isReused && isRecent(life.began))
       || isRecent(faults.lastRivalry(id.name)) || simulation.hasRival(life.node)
       || isHearsay(id, observer, isRecent)
-      || isOutrun(id, observer, isRecent)
+      || isOutrun(id, observer, loss: faults.worstLoss(since: unrepairedSince), isRecent)
   }
 
   /// Says whether two that are deaf accuse the member, or one has called it down, and its
@@ -103,13 +105,16 @@ package final class VerdictCheck: Check {
   /// Who hears only a few others can't tell that from the loss of all the rest. What it says is
   /// refuted, but where packets are lost not at once everywhere; what a deaf one is to pass on is
   /// lost as well.
-  private func isOutrun(_ id: MemberID, _ observer: Int, _ isRecent: (UInt64?) -> Bool) -> Bool {
+  private func isOutrun(
+    _ id: MemberID,
+    _ observer: Int,
+    loss: Double,
+    _ isRecent: (UInt64?) -> Bool
+  ) -> Bool {
     let running = simulation.nodes.indices.filter { simulation.nodes[$0].state == .running }
     let deaf = running.filter { isRecent(simulation.faults.lastCutOff($0, at: simulation.time)) }
     let passedOn = 1 - Double(deaf.count) / Double(max(running.count, 1))
-    let interval = simulation.nodes[observer].configuration.interval.wholeNanoseconds
-    let unrepairedSince = simulation.time - min(simulation.time, Self.repairIntervals * interval)
-    let lost = 1 - (1 - simulation.faults.worstLoss(since: unrepairedSince)) * passedOn
+    let lost = 1 - (1 - loss) * passedOn
     guard lost > Self.lossRefuted else { return false }
     let suspectedBy = simulation.nodes[observer].engine.status(of: MemberKey(id))?.suspectedBy ?? []
     return deaf.count { suspectedBy.contains(simulation.nodes[$0].engine.ownKey) } > 1

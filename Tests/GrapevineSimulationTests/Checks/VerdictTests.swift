@@ -110,6 +110,20 @@ import Testing
     #expect(isViolation(simulation) == isBroken)
   }
 
+  @Test func `who slept through the loss may act on that word when it wakes`() throws {
+    let simulation = Simulation.cluster(12, seed: 71)
+    try simulation.requireConvergence(within: .seconds(20))
+    simulation.isolate([11])
+    try simulation.run(for: .seconds(20))
+    simulation.pause(0)
+    simulation.conditions.loss = .percent(18)
+    try simulation.run(for: .seconds(1))
+    simulation.conditions.loss = .never
+    try simulation.run(for: .seconds(4))
+    simulation.resume(0)
+    #expect(!isViolation(simulation))
+  }
+
   @Test func `a pause of a second explains nothing`() throws {
     let simulation = try settled()
     simulation.pause(7)
