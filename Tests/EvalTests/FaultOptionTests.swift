@@ -88,4 +88,14 @@ import Testing
     #expect(Evaluation.heading(Options(scenario: .propagate)).count == 2)
     #expect(TextLayout.listed(["one two", "three", "four"], 15) == ["one two, three,", "four"])
   }
+
+  @Test func `a debug build warns of its real times, not of virtual ones`() {
+    var options = Options(scenario: .propagate)
+    #expect(Evaluation.caveat(options, isOptimized: false).isEmpty)
+    options.network = .loopback
+    #expect(Evaluation.caveat(options, isOptimized: true).isEmpty)
+    for timed in [options, Options(scenario: .shard), Options(scenario: .messages)] {
+      #expect(Evaluation.caveat(timed, isOptimized: false).first?.contains("-c release") == true)
+    }
+  }
 }

@@ -3,17 +3,17 @@
 # killed and restarts under its name, and all leave. Prints what each process printed, and how long
 # the others took to see each step.
 #
-#   docs/examples/three-terminals.sh            builds eval and uses it
-#   docs/examples/three-terminals.sh PROGRAM    uses this build of eval
+#   docs/examples/three-terminals.sh            builds grapevine and uses it
+#   docs/examples/three-terminals.sh PROGRAM    uses this build of it
 set -Eeuo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 program=${1:-}
 if [[ -z $program ]]; then
-  swift build -c release --product eval
-  program=$(swift build -c release --show-bin-path)/eval
+  swift build --product grapevine
+  program=$(swift build --show-bin-path)/grapevine
 fi
-# Has EvalNodes built, too, if it is missing or old.
+# If it is eval, this has the part built that runs nodes.
 "$program" node --help >/dev/null
 folder=$(mktemp -d)
 # The running processes, by terminal.
@@ -26,12 +26,12 @@ clean_up() {
 }
 trap clean_up EXIT
 
-# Starts `eval node` in the terminal $1 with the arguments that follow.
+# Starts a node in the terminal $1 with the arguments that follow.
 start() {
   local terminal=$1
   shift
   mkfifo "$folder/$terminal.typed"
-  printf '$ swift run -c release eval node %s\n' "$*" >"$folder/$terminal"
+  printf '$ swift run grapevine node %s\n' "$*" >"$folder/$terminal"
   "$program" node "$@" <"$folder/$terminal.typed" >>"$folder/$terminal" 2>&1 &
   processes[$terminal]=$!
   # Held open, so that standard input doesn't end.

@@ -2,6 +2,12 @@ internal import GrapevineCore
 
 /// The whole program but for the process around it.
 package enum Evaluation {
+  #if DEBUG
+    package static let isOptimized = false
+  #else
+    package static let isOptimized = true
+  #endif
+
   /// Obeys the arguments that follow the program's name; `run` does what asks for more than words.
   ///
   /// - Returns: the exit status, as ``Help`` explains it: 0; 1 when something failed or could not
@@ -30,7 +36,7 @@ package enum Evaluation {
     _ measure: (Measurement) throws -> Outcome
   ) throws -> CInt {
     let file = try jsonFile(options)
-    StandardOutput.write(heading(options).joined(separator: "\n") + "\n\n")
+    StandardOutput.write(lines: heading(options) + caveat(options, isOptimized: isOptimized) + [""])
     let progress = Progress()
     let measurement = Measurement(options: options, progress: progress, clusters: clusters)
     defer { progress.finish() }

@@ -55,7 +55,7 @@ enum Bench {
 
   private static func thresholds(_ options: Options) throws -> Thresholds? {
     guard options.checkPath != nil || options.recordPath != nil else { return nil }
-    guard isOptimized else {
+    guard Evaluation.isOptimized else {
       throw EvaluationError("this is a debug build: --check and --record need swift run -c release")
     }
     guard ChildProgram.find("valgrind") != nil else {
@@ -74,7 +74,7 @@ enum Bench {
       progress.report("\(benchmark.name): time")
       return try BenchFigures(measuring: benchmark)
     }
-    guard isOptimized, let valgrind = ChildProgram.find("valgrind") else { return found }
+    guard Evaluation.isOptimized, let valgrind = ChildProgram.find("valgrind") else { return found }
     let callgrind = try Callgrind(valgrind: valgrind)
     for (index, benchmark) in all.enumerated() where benchmark.isChecked {
       progress.report("\(benchmark.name): counts")
@@ -82,12 +82,6 @@ enum Bench {
     }
     return found
   }
-
-  #if DEBUG
-    private static let isOptimized = false
-  #else
-    private static let isOptimized = true
-  #endif
 
   private static func outcome(_ found: [BenchFigures]) -> Outcome {
     let header = ["per operation", "instructions", "ns", "allocations", "bytes", "per second"]
@@ -98,7 +92,7 @@ enum Bench {
     }
     var outcome = Outcome()
     outcome.lines = TextTable.lines([header] + rows)
-    if !isOptimized {
+    if !Evaluation.isOptimized {
       outcome.lines += ["", "instructions are not counted: this is a debug build"]
     } else if found.contains(where: { $0.isChecked && $0.instructions == nil }) {
       outcome.lines += ["", "instructions are not counted: valgrind isn't in PATH"]

@@ -7,6 +7,12 @@ extension Evaluation {
       + TextLayout.listed(conditions(options)) + TextLayout.wrapped(details(options) ?? "")
   }
 
+  /// Says so if the build spoils the times; virtual ones are the same in every build.
+  static func caveat(_ options: Options, isOptimized: Bool) -> [String] {
+    guard !isOptimized, !options.isSimulated else { return [] }
+    return ["a debug build is slow: for times that count, use swift run -c release eval"]
+  }
+
   private static func conditions(_ options: Options) -> [String] {
     let (nodes, seed) = ("\(options.nodes) nodes", "seed \(options.seed)")
     let (interval, duration) = ("interval \(options.interval.text)", options.duration.text)
