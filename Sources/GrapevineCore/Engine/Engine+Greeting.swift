@@ -117,7 +117,9 @@ extension Engine {
       yieldName(to: twin, at: claim.endpoint)
       return
     }
-    node.tell(.member(.nameConflict(own: own, rival: twin, address: claim.endpoint)))
+    if node.phase == .active {
+      node.tell(.member(.nameConflict(own: own, rival: twin, address: claim.endpoint)))
+    }
     if isAsking {
       node.streams[index].say(.hello, hello(.ping))
       guard node.members.count > 1 else { return }
@@ -213,7 +215,7 @@ extension Engine {
     case .sync where isTwin:
       fail(id, .nameTaken(by: peer, at: claim.endpoint), aborting: true)
     case .sync:
-      names.noteAccepted()
+      names.noteAccepted(.byStream)
       AntiEntropy.beginExchange(index, &node)
     }
   }

@@ -78,7 +78,7 @@ extension Engine {
     at source: Endpoint
   ) {
     if agrees {
-      names.noteAccepted()
+      names.noteAccepted(.byPacket)
       noteConfirmed(ownVersion, by: peer)
       antiEntropy.noteAgreement(with: peer)
       return
@@ -121,7 +121,7 @@ extension Engine {
   mutating func noteConfirmed(_ version: Version?, by peer: MemberKey) {
     guard let version, let slot = node.members.slot(of: peer) else { return }
     // Who asks for a member that it does not know says 0, too.
-    if version > 0 { names.noteAccepted() }
+    if version > 0 { names.noteAccepted(.byPacket) }
     node.members.noteConfirmed(slot, version)
   }
 

@@ -1,10 +1,18 @@
 /// Who has which name: whether another process has this node's, and whether a newcomer may have
 /// that of a member.
 struct Names: Sendable {
+  /// How another node has taken this one for a member.
+  enum Acceptance: Comparable {
+    case none
+    /// Packets tell no process from another with the same identity.
+    case byPacket
+    /// Who answers a stream has made sure that no other has the name.
+    case byStream
+  }
+
   /// A check whether another process with this node's name lives.
   private(set) var check: NameCheck?
-  /// Says that another node has taken this one for a member.
-  private(set) var isAccepted = false
+  private var acceptance = Acceptance.none
   /// How often the own generation has been raised; bounded, so that two nodes never drive each
   /// other on.
   private var raiseCount = 0
@@ -18,11 +26,15 @@ struct Names: Sendable {
 
   mutating func noteRaised() { raiseCount += 1 }
 
-  mutating func noteAccepted() { isAccepted = true }
+  var isAccepted: Bool { acceptance != .none }
+
+  mutating func noteAccepted(_ way: Acceptance) { acceptance = max(acceptance, way) }
 
   /// Others hold state under this node's identity that it did not write: whom they took for a
   /// member may have been another process.
-  mutating func noteForeignState() { isAccepted = false }
+  mutating func noteForeignState() {
+    if acceptance == .byPacket { acceptance = .none }
+  }
 
   @inline(__always)
   var nextDue: Instant {

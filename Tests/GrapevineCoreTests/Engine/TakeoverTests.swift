@@ -100,6 +100,35 @@ import Testing
     #expect(pump.engines[holder].lockEpoch(of: Self.lock) != nil)
   }
 
+  @Test func `a member that has joined keeps its name when a twin has written more`() {
+    var (pump, holder) = cluster()
+    let twin = pump.add("name", generation: 5)
+    func tell(_ engine: Int, _ section: [UInt8]) {
+      let packet = Stranger().packet(.delta, [0] + section)
+      pump.engines[engine].receive(packet.span, from: Stranger.endpoint, now: pump.now)
+    }
+    var foreign: [UInt8] = []
+    let head = Section.begin(pump.engines[holder].ownKey, in: &foreign)
+    let state = Section.beginState(
+      isSnapshot: false,
+      compacted: 0,
+      base: 0,
+      end: 9,
+      horizon: 9,
+      in: &foreign
+    )
+    Section.end(state, in: &foreign)
+    Section.end(head, in: &foreign)
+    tell(holder, foreign)
+    let raised = pump.engines[holder]
+    #expect(raised.localID.generation == 6)
+    // It is asked before any member has confirmed the new instance.
+    pump.carriesDatagrams = false
+    tell(twin, Stranger.section(of: raised.localID, at: raised.localEndpoint))
+    pump.settle()
+    #expect(pump.engines[holder].isActive && pump.engines[twin].isSuperseded)
+  }
+
   @Test func `a holder that has left keeps no name, though nobody has heard of it yet`() {
     var (pump, holder) = cluster()
     pump.isLost = { $0.from == holder && $0.kind != .ack }
@@ -125,6 +154,7 @@ import Testing
     pump.engines[node].receive(packet.span, from: Stranger.endpoint, now: pump.now)
     pump.run(for: .seconds(3))
     #expect(pump.engines[node].isActive && pump.engines[node].localID.generation == 10)
+    #expect(!pump.events[later].contains { if case .member = $0 { true } else { false } })
   }
 
   @Test func `a leave ends though the node is told meanwhile that its name is taken`() {
