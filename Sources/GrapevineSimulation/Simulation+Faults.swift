@@ -25,7 +25,7 @@ extension Simulation {
     if quirkSites.contains(.prunedPush) {
       loss = 1 - (1 - loss) * (1 - 1 / Double(Quirks.Site.prunedPush.rarity))
     }
-    return loss > VerdictCheck.lossLimit
+    return running.contains { loss > VerdictCheck.lossLimit(nodes[$0].configuration) }
       || conditions.latency.mean > shortest / VerdictCheck.latencyDivisor
       || conditions.datagramSizeLimit < VerdictCheck.datagramSizeMinimum
       || conditions.linkBandwidth ?? .max < VerdictCheck.bandwidthMinimum
@@ -51,7 +51,7 @@ extension Simulation {
     if isCut(source, from: target) { return true }
     guard let rule = rules[Link(source: source, target: target)] else { return false }
     let interval = nodes[source].configuration.interval.wholeNanoseconds
-    return rule.loss?.share ?? 0 > VerdictCheck.lossLimit
+    return rule.loss?.share ?? 0 > VerdictCheck.lossLimit(nodes[source].configuration)
       || rule.latency?.mean ?? 0 > interval / VerdictCheck.latencyDivisor
       || rule.datagramSizeLimit ?? .max < VerdictCheck.datagramSizeMinimum
       || rule.bandwidth ?? .max < VerdictCheck.bandwidthMinimum

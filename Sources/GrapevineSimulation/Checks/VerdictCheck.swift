@@ -31,9 +31,9 @@ package final class VerdictCheck: Check {
   static let pauseIntervals: UInt64 = 2
   /// Within so many intervals a node that wakes reads what waited for it.
   static let backlogIntervals: UInt64 = 2
-  /// The share of lost packets up to which members must stand it: then two rounds of pings, direct
-  /// and by three relays, fail once in fifty times, and those by stream never.
-  static let lossLimit = 0.25
+  /// The share of lost packets up to which members must stand it, with no relay to three or more:
+  /// then two rounds of pings, direct and by the relays, fail once in fifty times.
+  private static let lossLimits = [0.07, 0.15, 0.2, 0.25]
   /// Up to this share of pushes that are lost, or end with the deaf, a refutation outruns the
   /// verdict.
   static let lossRefuted = 0.1
@@ -144,6 +144,10 @@ package final class VerdictCheck: Check {
   private func memory(of node: Int) -> UInt64 {
     let interval = simulation.nodes[node].configuration.interval.wholeNanoseconds
     return max(Self.window.wholeNanoseconds, Self.windowIntervals * interval)
+  }
+
+  static func lossLimit(_ configuration: GossipConfiguration) -> Double {
+    lossLimits[min(configuration.relayCount, lossLimits.count - 1)]
   }
 
   /// The longest pause of a node that explains no verdict.

@@ -214,6 +214,21 @@ import Testing
     #expect(isViolation(mild))
   }
 
+  @Test(
+    arguments: [(0, 7, true), (0, 8, false), (3, 25, true), (16, 26, false)]
+      as [(Int, UInt64, Bool)]
+  )
+  func `with fewer relays less loss explains it`(relays: Int, percent: UInt64, isBroken: Bool)
+    throws
+  {
+    var configuration = GossipConfiguration()
+    configuration.relayCount = relays
+    let simulation = Simulation.cluster(8, seed: 71, configuration: configuration)
+    try simulation.requireConvergence(within: .seconds(20))
+    simulation.conditions.loss = .percent(percent)
+    #expect(isViolation(simulation) == isBroken)
+  }
+
   @Test func `a twin explains it`() throws {
     let simulation = try settled()
     let id = simulation.engine(at: 7).localID
