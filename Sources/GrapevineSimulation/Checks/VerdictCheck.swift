@@ -31,9 +31,6 @@ package final class VerdictCheck: Check {
   static let pauseIntervals: UInt64 = 2
   /// Within so many intervals a node that wakes reads what waited for it.
   static let backlogIntervals: UInt64 = 2
-  /// The share of lost packets up to which members must stand it, with no relay to three or more:
-  /// then two rounds of pings, direct and by the relays, fail once in fifty times.
-  private static let lossLimits = [0.07, 0.15, 0.2, 0.25]
   /// Up to this share of pushes that are lost, or end with the deaf, a refutation outruns the
   /// verdict.
   static let lossRefuted = 0.1
@@ -146,8 +143,10 @@ package final class VerdictCheck: Check {
     return max(Self.window.wholeNanoseconds, Self.windowIntervals * interval)
   }
 
+  /// The share of lost packets up to which members must stand it: then two rounds of pings fail
+  /// once in fifty times with three relays, and once in eleven at most with one or none.
   static func lossLimit(_ configuration: GossipConfiguration) -> Double {
-    lossLimits[min(configuration.relayCount, lossLimits.count - 1)]
+    configuration.relayCount == 0 ? 0.15 : 0.25
   }
 
   /// The longest pause of a node that explains no verdict.

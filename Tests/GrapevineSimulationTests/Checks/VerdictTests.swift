@@ -215,10 +215,10 @@ import Testing
   }
 
   @Test(
-    arguments: [(0, 7, true), (0, 8, false), (3, 25, true), (16, 26, false)]
+    arguments: [(0, 15, true), (0, 16, false), (1, 25, true), (3, 26, false)]
       as [(Int, UInt64, Bool)]
   )
-  func `with fewer relays less loss explains it`(relays: Int, percent: UInt64, isBroken: Bool)
+  func `without relays less loss explains it`(relays: Int, percent: UInt64, isBroken: Bool)
     throws
   {
     var configuration = GossipConfiguration()
