@@ -611,6 +611,8 @@ extension FailureDetector {
     let lonely = node.interval.multipliedClamping(node.configuration.loneAccuserGrace)
     let hasStoodLong = node.clock.since(suspicion.firstAt) >= max(lonely, grace)
     suspicions[index].dueAt = Self.timeToJudge(node.clock.advanced(by: node.interval), node)
+    // No push brings a refutation to one that has left.
+    guard node.phase == .active else { return false }
     let heardAt = node.members.heardAt(slot)
     if heardAt > suspicion.secondAt ?? suspicion.firstAt {
       // It lives, and has not heard what is said of it. If it falls silent now, that counts anew.

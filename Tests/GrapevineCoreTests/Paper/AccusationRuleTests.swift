@@ -101,6 +101,16 @@ struct AccusationRuleTests {
     #expect(at.since(firstAt) >= 20 * Stage.interval)
   }
 
+  @Test(arguments: [1, 2], [false, true])
+  func `a node that has left judges nobody`(accuserCount: Int, hasLeft: Bool) {
+    var (stage, target, others) = Self.stageOfUnobserved()
+    let status = Self.accused(by: stage, Array(others.prefix(accuserCount)))
+    stage.push(others[0], about: target, status)
+    if hasLeft { stage.engine.leave(now: stage.now) }
+    stage.run(for: .seconds(12))
+    #expect(stage.isDown(target) == !hasLeft)
+  }
+
   /// “Eligible: live, unaccused members, other than the accused, that the judging node has itself
   /// heard of since shortly before the accusation (so the last survivors of a mass failure can
   /// still judge), the node itself included”.
