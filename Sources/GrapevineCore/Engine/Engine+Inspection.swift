@@ -19,6 +19,9 @@ extension Engine {
   /// Says whether it gave its name up, so that it sends and takes nothing more.
   package var isSuperseded: Bool { node.isSilent }
 
+  /// Says whether it has stopped refuting: see ``FlapDamping``.
+  package var isDamped: Bool { detector.damping.isActive }
+
   /// How many intervals have begun.
   package var roundNumber: UInt64 { heartbeats.roundCount }
 

@@ -194,6 +194,11 @@ extension SwarmRun {
   private mutating func requireAccord() throws(Swarm.Failure) {
     let group = members
     try demand { () throws(Violation) in try simulation.requireAllHeldLive(among: group) }
+    // Where all are damped, each suspects one of the dead at a time.
+    for _ in simulation.nodeIndices
+    where !members.isEmpty && members.allSatisfy({ simulation.engine(at: $0).isDamped }) {
+      try advance(options.configuration.interval * FlapDamping.suspicionPause)
+    }
     try advance(options.configuration.memberExpiry + patience)
     _ = try converge(within: options.healDuration)
     try requireNoGhosts()
