@@ -192,6 +192,12 @@ extension AntiEntropy {
       node.streams[index].sync.staged = (section.key, snapshot)
       return true
     }
-    return node.apply(snapshot, to: section.key)
+    guard let outcome = node.apply(snapshot, to: slot) else { return false }
+    if outcome.isForeign, !node.streams[index].sync.hasMetForeignState {
+      // No exchange mends what two processes wrote under one identity; a later instance does.
+      node.streams[index].sync.hasMetForeignState = true
+      node.retire(slot)
+    }
+    return outcome.isNew
   }
 }

@@ -57,6 +57,8 @@ package enum Acceptance: Hashable, Sendable {
   case refused
   /// An entry, or the number of entries, is over a limit.
   case overLimit
+  /// A snapshot lists what the replica would hold if one process had written both.
+  case foreign
 
   /// The rule for a plain section that builds on `base` and was cut at compaction `compacted`.
   package static func plain(

@@ -19,6 +19,8 @@ struct StreamSync: Sendable {
   /// From where the peer's digest goes on; nil when it has come whole.
   var expectedFrom: MemberKey? = .lowest
   var hasReceivedDone = false
+  /// Says that a snapshot contradicted what is held here: one member per stream is told so.
+  var hasMetForeignState = false
   var hasProgress = false
   var progressAt: Instant
 

@@ -23,6 +23,13 @@ extension LocalNode {
     ping(slot, takeSequence(), claim: members[slot].claim(now: clock), at: source)
   }
 
+  /// Tells a live member to go on as a later instance.
+  mutating func retire(_ slot: Int) {
+    guard members.isLive(slot) else { return }
+    let claim = Section.Claim(status: .replaced, age: 0, endpoint: members.endpoint(inSlot: slot))
+    ping(slot, takeSequence(), claim: claim)
+  }
+
   /// Sends a member its tombstone, so that it refutes that if it lives.
   ///
   /// It goes to the tombstone's address, or to `source` if the member itself sent from there. A
@@ -32,8 +39,7 @@ extension LocalNode {
     metrics.pingsOut += 1
     let ping = Ping(sequence: takeSequence(), target: key)
     let claim = Section.Claim(
-      status: tombstone.isReplaced
-        ? MemberStatus(incarnation: .max, verdict: .down) : tombstone.status,
+      status: tombstone.isReplaced ? .replaced : tombstone.status,
       age: tombstone.verdictAge(now: clock),
       endpoint: tombstone.endpoint
     )
@@ -71,4 +77,9 @@ extension Ping {
     Section.write(claim, to: &bytes)
     Section.end(head, in: &bytes)
   }
+}
+
+extension MemberStatus {
+  /// What no instance can refute, so that it takes a later generation.
+  fileprivate static let replaced = MemberStatus(incarnation: .max, verdict: .down)
 }

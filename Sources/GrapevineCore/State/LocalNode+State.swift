@@ -17,27 +17,26 @@ extension LocalNode {
     switch acceptance {
     case .accepted: break
     case .gap: metrics.drops[.gap] += 1
-    case .refused: metrics.drops[.refused] += 1
+    case .refused, .foreign: metrics.drops[.refused] += 1
     case .overLimit: refuse(slot, limit: "entryLimit, keySizeLimit or valueSizeLimit")
     }
     let progress = members.state(slot).progress
     return (progress != before, progress.version < state.end && acceptance != .overLimit)
   }
 
-  /// Applies a snapshot that a stream has brought whole; says whether it was new.
-  mutating func apply(_ snapshot: StagedSnapshot, to key: MemberKey) -> Bool {
-    guard key != self.key, let slot = members.slot(of: key) else { return false }
-    guard hasRoom(for: snapshot.footprint, slot) else { return false }
+  /// Applies a snapshot that a stream has brought whole; nil if there is no room for it.
+  mutating func apply(_ snapshot: StagedSnapshot, to slot: Int) -> (isNew: Bool, isForeign: Bool)? {
+    guard hasRoom(for: snapshot.footprint, slot) else { return nil }
     var log = ChangeLog(isRecording: outbox.reportsEntries)
     let before = members.state(slot).progress
     let acceptance = members.update(slot) { $0.state.apply(snapshot, log: &log) }
     guard acceptance == .accepted else {
       metrics.drops[.refused] += 1
-      return false
+      return (false, acceptance == .foreign)
     }
     metrics.snapshotsIn += 1
     report(log, slot)
-    return members.state(slot).progress != before
+    return (members.state(slot).progress != before, false)
   }
 
   private mutating func report(_ log: ChangeLog, _ slot: Int) {

@@ -120,7 +120,10 @@ extension VersionedState {
       if snapshot.keeps(entry, &runs) { keptCount += 1 }
       return true
     }
-    guard keptCount == snapshot.retainedCount else { return .refused }
+    guard keptCount == snapshot.retainedCount else {
+      // What was written again after the snapshot's version may be missing here.
+      return horizon > snapshot.progress.version ? .refused : .foreign
+    }
     let earlier = self
     runs = snapshot.retained[...]
     replace(

@@ -228,10 +228,9 @@ extension History {
     if acceptance == .refused,
       Acceptance.snapshot(snapshot.progress, own: own.progress) == .accepted
     {
-      if own.horizon > snapshot.progress.version {
-        coverage.retentionsLacking += 1
-        return acceptance
-      }
+      coverage.retentionsLacking += 1
+    }
+    if acceptance == .foreign {
       throw HistoryFailure(
         description: "a snapshot of \(snapshot.progress) from \(snapshot.base) names what "
           + "\(node) lacks at \(own.progress)"

@@ -19,7 +19,7 @@ struct HistoryCoverage {
     case .accepted: if isSnapshot { snapshots += 1 } else { applied += 1 }
     case .refused: if isSnapshot { snapshotRefusals += 1 } else { refusals += 1 }
     case .gap: gaps += 1
-    case .overLimit: break
+    case .overLimit, .foreign: break
     }
   }
 

@@ -148,6 +148,26 @@ extension StreamInputTests {
     #expect(engine.entry("kept", of: key) != nil && engine.entry("more", of: key) != nil)
   }
 
+  @Test func `a member is told once to go on anew if a snapshot contradicts its state`() throws {
+    var owner = Engine.alone("owner")
+    let key = owner.ownKey
+    var engine = Engine.alone()
+    engine.hear(stranger.packet(.delta, [0] + Stranger.section(of: owner.localID)))
+    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    engine.hear(stream, stranger.hello() + stranger.digest())
+    let held = HandMadeSection(end: 5, entries: [Samples.entry("held", "value", at: 5)])
+    engine.hear(stream, stranger.frame(.delta, held.bytes(key)))
+    _ = engine.packets()
+    let other = HandMadeSection(isSnapshot: true, compacted: 9, base: 5, end: 9, retained: [4...4])
+    for _ in 0..<3 { engine.hear(stream, stranger.frame(.delta, other.bytes(key))) }
+    #expect(engine.version(of: key) == 5)
+    let pings = engine.packets().filter { $0[3] == PacketKind.ping.rawValue }
+    try #require(pings.count == 1)
+    let generation = owner.localID.generation
+    owner.hear(stranger.packet(.ping, Array(pings[0].dropFirst(PacketHeader.size))))
+    #expect(owner.localID.generation == generation + 1)
+  }
+
   @Test func `snapshots on their way share one budget, whatever streams they come by`() {
     var configuration = GossipConfiguration()
     configuration.remoteStateLimit = 1_000

@@ -152,7 +152,7 @@ struct ApplyTests {
     section.retained = [1...2]
     #expect(try state.take(section) == .gap)
     _ = state.delete(key: "a")
-    #expect(try state.take(section) == .refused)
+    #expect(try state.take(section) == .foreign)
     #expect(before == ["a=@1"] && state.text == ["a deleted@2"] && state.version == 2)
   }
 
@@ -163,7 +163,7 @@ struct ApplyTests {
     }
     var section = HandMadeSection(isSnapshot: true, compacted: 2, base: 2, end: 2)
     section.retained = [2...2]
-    #expect(try state.take(section) == .refused)
+    #expect(try state.take(section) == .foreign)
     section.retained = []
     section.base = 0
     section.entries = [Samples.entry("b", nil, at: 2)]
