@@ -164,6 +164,8 @@ extension AntiEntropy {
       throw .malformed
     }
     guard section.key != node.key, let slot = node.members.slot(of: section.key) else {
+      // What was staged would lack this piece if the member were known again by the next.
+      node.streams[index].sync.staged = nil
       return true
     }
     var snapshot = StagedSnapshot(state)
@@ -193,7 +195,7 @@ extension AntiEntropy {
       return true
     }
     guard let outcome = node.apply(snapshot, to: slot) else { return false }
-    if outcome.isForeign, !node.streams[index].sync.hasMetForeignState {
+    if outcome.isForeign, node.members.isLive(slot), !node.streams[index].sync.hasMetForeignState {
       // No exchange mends what two processes wrote under one identity; a later instance does.
       node.streams[index].sync.hasMetForeignState = true
       node.retire(slot)

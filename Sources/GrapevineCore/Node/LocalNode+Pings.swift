@@ -25,7 +25,6 @@ extension LocalNode {
 
   /// Tells a live member to go on as a later instance.
   mutating func retire(_ slot: Int) {
-    guard members.isLive(slot) else { return }
     let claim = Section.Claim(status: .replaced, age: 0, endpoint: members.endpoint(inSlot: slot))
     ping(slot, takeSequence(), claim: claim)
   }
