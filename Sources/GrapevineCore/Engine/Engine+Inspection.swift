@@ -45,6 +45,8 @@ extension Engine {
     for observation in detector.observations { earliest = min(earliest, observation.dueAt) }
     for index in detector.suspicions.indices {
       earliest = min(earliest, detector.suspicions[index].dueAt)
+      // Those beyond the limit wait for their turn.
+      earliest = min(earliest, max(detector.suspicions[index].askAt, detector.suspicions.askAt))
     }
     for challenge in detector.challenges { earliest = min(earliest, challenge.dueAt) }
     for spread in queries.spreads.waits { earliest = min(earliest, spread.dueAt) }

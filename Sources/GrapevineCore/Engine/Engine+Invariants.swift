@@ -201,6 +201,7 @@ extension Engine: SelfVerifying {
         "a second suspecting observer and its time do not match"
       )
       try require(suspicion.dueAt < .never, "a suspicion is never due")
+      try require(detector.suspicions.askAt < .never, "a suspected member is never asked")
     }
     let suspected = (0..<node.members.count).count {
       node.members.isLive($0) && node.members.isSuspected($0)

@@ -147,18 +147,13 @@ extension Engine {
     }
     guard let before = node.merge(claim, slot) else { return false }
     let key = node.members.key(inSlot: slot)
-    handleStatus(slot, key, before: before, isExchanged: path == .exchange)
+    handleStatus(slot, key, before: before)
     return true
   }
 
   /// Goes on from a member's new status, `before` being nil for a newcomer.
-  private mutating func handleStatus(
-    _ slot: Int,
-    _ key: MemberKey,
-    before: MemberStatus?,
-    isExchanged: Bool = false
-  ) {
-    detector.note(slot, before: before, isExchanged: isExchanged, &node)
+  private mutating func handleStatus(_ slot: Int, _ key: MemberKey, before: MemberStatus?) {
+    detector.note(slot, before: before, &node)
     messaging.noteMembersChanged(at: node.clock)
     if node.members.isLive(slot), before?.verdict != .alive {
       widen(to: key)

@@ -3,7 +3,6 @@ extension Engine {
   /// Takes one datagram.
   package mutating func receive(_ datagram: Span<UInt8>, from source: Endpoint, now: Instant) {
     tick(now)
-    detector.beginInput()
     node.metrics.packetsIn += 1
     node.metrics.packetBytesIn += datagram.count
     guard !node.isSilent else { return }

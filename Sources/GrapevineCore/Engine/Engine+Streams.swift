@@ -39,7 +39,6 @@ extension Engine {
 
   package mutating func streamReceived(_ id: StreamID, _ bytes: Span<UInt8>, now: Instant) {
     tick(now)
-    detector.beginInput()
     node.metrics.streamBytesIn += bytes.count
     var offset = 0
     while let index = node.streams.index(of: id) {

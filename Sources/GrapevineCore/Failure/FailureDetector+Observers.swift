@@ -75,7 +75,7 @@ extension FailureDetector {
         ? former.removeFirst() : Observation(of: key, isInherited: isInherited, node)
       observation.place(among: member.observers, rank: member.rank)
       // A random member that has answered waits for nothing any more.
-      if observation.dueAt == .never {
+      if observation.dueAt == .never, !observation.isSuspected {
         observation.dueAt = node.clock.advanced(by: node.interval)
         observation.probeAt = observation.dueAt.advanced(by: node.interval / 2)
       }
@@ -91,7 +91,7 @@ extension FailureDetector {
   /// them.
   mutating func probeRandomMember(inRound round: UInt64, _ node: inout LocalNode) {
     guard node.phase == .active else { return }
-    observations.removeAll { $0.isSample && $0.dueAt == .never }
+    observations.removeAll { $0.isSample && $0.dueAt == .never && !$0.isSuspected }
     guard round % 16 == 8 || lossAt(node.members) != nil, let slot = node.randomLiveMember(),
       !node.members.isSuspected(slot), node.members.heardAt(slot) < recently(node)
     else { return }
@@ -114,8 +114,8 @@ extension Observation {
     isSample = false
   }
 
-  /// Says whether it goes on though another observes the member now: who suspects a member goes on
-  /// to tell it so, and what was begun is brought to its end.
+  /// Says whether it goes on though another observes the member now: who suspects a member waits
+  /// for its refutation, and what was begun is brought to its end.
   fileprivate func isKept(_ members: MemberTable) -> Bool {
     (isSuspected || (isSample && verification != nil)) && members.isLive(key)
   }

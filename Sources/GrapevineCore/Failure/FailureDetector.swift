@@ -13,8 +13,6 @@ struct FailureDetector: Sendable {
   private(set) var suspicions = SuspicionList()
   /// Reports that a member is down, which that member is asked about first.
   private(set) var challenges: [Challenge] = []
-  /// The suspected members that this node has told so since the current input began.
-  private var told: [MemberKey] = []
 
   var health: LocalHealth
   var damping: FlapDamping
@@ -36,7 +34,7 @@ struct FailureDetector: Sendable {
     var deadline = min(rings.dueAt, damping.dueAt)
     guard !PlantedFault.sleepLate.isPlanted else { return deadline }
     for observation in observations { deadline = min(deadline, observation.dueAt) }
-    deadline = min(deadline, suspicions.dueAt)
+    deadline = min(deadline, suspicions.dueAt, suspicions.askAt)
     for challenge in challenges { deadline = min(deadline, challenge.dueAt) }
     return deadline
   }
@@ -72,9 +70,6 @@ struct FailureDetector: Sendable {
       2 * node.patience
     )
   }
-
-  /// A new input: what came in before told nobody anything.
-  mutating func beginInput() { told = [] }
 
   /// A member is none any more: nobody suspects or observes it.
   mutating func forget(_ key: MemberKey) {
@@ -115,6 +110,7 @@ extension FailureDetector {
     if !pass.hasJudged {
       if let down = judgeNext(&pass, &node) { return down }
       pass.hasJudged = true
+      askSuspected(&node)
     }
     return nextUnrefuted(&node)
   }
@@ -190,6 +186,7 @@ extension FailureDetector {
     for index in observations.indices { noteLife(index, &node) }
     for index in suspicions.indices {
       suspicions[index].firstAt = node.clock
+      suspicions[index].askedAt = nil
       if suspicions[index].secondAt != nil { suspicions[index].secondAt = node.clock }
       suspicions[index].dueAt = node.clock.advanced(by: Self.grace(node))
     }
@@ -202,17 +199,11 @@ extension FailureDetector {
   /// probe; returns it if others are to be told.
   private mutating func lookInto(_ index: Int, _ node: inout LocalNode) -> MemberKey? {
     guard observations[index].dueAt <= node.clock else { return nil }
-    guard node.phase == .active, let slot = node.members.slot(of: observations[index].key),
-      node.members.isLive(slot)
+    guard node.phase == .active, !observations[index].isSuspected,
+      let slot = node.members.slot(of: observations[index].key), node.members.isLive(slot)
     else {
       observations[index].verification = nil
       observations[index].dueAt = .never
-      return nil
-    }
-    if observations[index].isSuspected {
-      // It may live, and not have heard that it is suspected.
-      node.confront(slot)
-      observations[index].dueAt = node.clock.advanced(by: tellingPause(node))
       return nil
     }
     guard !PlantedFault.accuseUnasked.isPlanted else { return suspect(index, slot, &node) }
@@ -421,7 +412,7 @@ extension FailureDetector {
     let before = node.members.status(slot)
     observations[index].verification = nil
     observations[index].isSuspected = true
-    observations[index].dueAt = node.clock.advanced(by: tellingPause(node))
+    observations[index].dueAt = .never
     node.metrics.accusationsOut += 1
     damping.suspectsAt = node.clock.advanced(
       by: UInt64(FlapDamping.suspicionPause) * node.interval
@@ -443,31 +434,9 @@ extension FailureDetector {
     return suspect(index, slot, &node)
   }
 
-  /// The time between two pings that tell a member that it is suspected: longer where many are.
-  private func tellingPause(_ node: LocalNode) -> UInt64 {
-    let count = observations.count { $0.isSuspected }
-    return node.interval.multipliedClamping(1 + count / 4)
-  }
-
   /// Keeps suspicions, rings and observation in step with a status that has changed, or is that of
   /// a newcomer.
-  ///
-  /// Where this node heard of it by an exchange, a suspected member is told.
-  mutating func note(
-    _ slot: Int,
-    before: MemberStatus?,
-    isExchanged: Bool = false,
-    _ node: inout LocalNode
-  ) {
-    keepUp(slot, before: before, &node)
-    if isExchanged, let before { tellSuspected(slot, before: before, &node) }
-  }
-
-  private mutating func keepUp(
-    _ slot: Int,
-    before: MemberStatus?,
-    _ node: inout LocalNode
-  ) {
+  mutating func note(_ slot: Int, before: MemberStatus?, _ node: inout LocalNode) {
     guard before != nil || node.members.isSuspected(slot) else { return }
     let key = node.members.key(inSlot: slot)
     let after = node.members.status(slot)
@@ -510,7 +479,8 @@ extension FailureDetector {
           key: key,
           incarnation: status.incarnation,
           firstAt: node.clock,
-          dueAt: .never
+          dueAt: .never,
+          askAt: Self.timeToAsk(node)
         )
       )
     }
@@ -538,24 +508,27 @@ extension FailureDetector {
     noteLife(index, &node)
   }
 
-  /// Tells a member of the first two observers that suspect it and of which this node heard by an
-  /// exchange.
+  /// Tells suspected members what is held of them: one that lives answers with its refutation.
   ///
-  /// An observer that pushes tells the member, too. One that reaches others by streams alone, or
-  /// that does not push, may have told all but the member, which then had no time to refute.
-  ///
-  /// Each is told once for all that one packet or one piece of a stream says of it, and no more of
-  /// them are than other packets may follow.
-  private mutating func tellSuspected(_ slot: Int, before: MemberStatus, _ node: inout LocalNode) {
-    let status = node.members.status(slot)
-    let key = node.members.key(inSlot: slot)
-    guard status.verdict == .alive, lossAt(node.members) == nil,
-      status.incarnation > before.incarnation || before.suspectedBy.count < 2,
-      status.suspectedBy.contains(where: { !before.suspectedBy.contains($0) }),
-      told.count < max(1, node.configuration.burst - 2), !told.contains(key)
-    else { return }
-    told.append(key)
-    node.confront(slot)
+  /// That is pushed to all, too, but a push may be lost, and the member may not even have heard
+  /// that it is suspected. So no node relies on others for it.
+  private mutating func askSuspected(_ node: inout LocalNode) {
+    guard suspicions.askAt <= node.clock else { return }
+    let asked = suspicions.takeTurns(
+      now: node.clock,
+      againAt: Self.timeToAsk(node),
+      othersAt: Self.timeToJudge(node.clock.advanced(by: 1), node)
+    )
+    guard node.phase == .active else { return }
+    for key in asked {
+      if let slot = node.members.slot(of: key) { node.confront(slot) }
+    }
+  }
+
+  /// When a suspected member is asked next: three times within its grace, and not before a pushed
+  /// refutation has had the time to make that needless.
+  private static func timeToAsk(_ node: LocalNode) -> Instant {
+    timeToJudge(node.clock.advanced(by: grace(node) / 4), node)
   }
 }
 
@@ -618,7 +591,6 @@ extension FailureDetector {
       // It lives, and has not heard what is said of it. If it falls silent now, that counts anew.
       suspicions[index].firstAt = heardAt
       if suspicion.secondAt != nil { suspicions[index].secondAt = heardAt }
-      node.confront(slot)
       return false
     }
     guard !PlantedFault.neverJudge.isPlanted else { return false }
@@ -695,10 +667,9 @@ extension FailureDetector {
     guard claim.status.incarnation == status.incarnation,
       let index = suspicions.index(of: node.members.key(inSlot: slot))
     else { return true }
-    let suspectedAt = suspicions[index].firstAt
-    // One that was suspected a moment ago may be about to refute it.
-    return node.members.heardAt(slot) > suspectedAt
-      || node.clock.since(suspectedAt) < Self.grace(node) / 2
+    // One that was asked a moment ago may be about to refute it.
+    return node.members.heardAt(slot) > suspicions[index].firstAt
+      || suspicions[index].askedAt.map { node.clock.since($0) < Self.grace(node) / 2 } ?? true
   }
 
   /// See ``Quirks``.

@@ -67,13 +67,25 @@ package struct Suspicion: Sendable {
   package var firstAt: Instant
   /// When this node learned of a second one.
   package var secondAt: Instant?
+  /// When it is judged.
   package var dueAt: Instant
+  /// When this node asks the member next.
+  package var askAt: Instant
+  /// When this node asked the member first.
+  package var askedAt: Instant?
 
-  package init(key: MemberKey, incarnation: UInt64, firstAt: Instant, dueAt: Instant) {
+  package init(
+    key: MemberKey,
+    incarnation: UInt64,
+    firstAt: Instant,
+    dueAt: Instant,
+    askAt: Instant
+  ) {
     self.key = key
     self.incarnation = incarnation
     self.firstAt = firstAt
     self.dueAt = dueAt
+    self.askAt = askAt
   }
 }
 

@@ -7,8 +7,15 @@ package struct SuspicionList: Sendable {
   private var places: [MemberKey: Int] = [:]
   /// No suspicion is due before.
   package private(set) var dueAt = Instant.never
+  /// No member is to be asked before.
+  package private(set) var askAt = Instant.never
+  /// Where the search for those to be asked goes on.
+  private var turn = 0
   /// No suspicion was learned of before; never, where there are none.
   private var bound = Instant.never
+
+  /// The most members that are asked at one time, which bounds the pings after a mass failure.
+  package static let askLimit = 4
 
   package init() {}
 
@@ -34,6 +41,7 @@ package struct SuspicionList: Sendable {
     places[suspicion.key] = suspicions.count
     bound = min(bound, suspicion.firstAt)
     dueAt = min(dueAt, suspicion.dueAt)
+    askAt = min(askAt, suspicion.askAt)
     suspicions.append(suspicion)
     return suspicions.count - 1
   }
@@ -46,7 +54,30 @@ package struct SuspicionList: Sendable {
       suspicions[index] = last
       places[last.key] = index
     }
-    if suspicions.isEmpty { (dueAt, bound) = (.never, .never) }
+    if suspicions.isEmpty { (dueAt, askAt, bound) = (.never, .never, .never) }
+  }
+
+  /// Returns the members to be asked now, and notes when they are asked again.
+  ///
+  /// Where more than ``askLimit`` are due, the others come first the next time, at `othersAt`.
+  package mutating func takeTurns(now: Instant, againAt: Instant, othersAt: Instant) -> [MemberKey]
+  {
+    var asked: [MemberKey] = []
+    askAt = .never
+    for _ in suspicions.indices {
+      guard asked.count < Self.askLimit else {
+        askAt = othersAt
+        break
+      }
+      turn = (turn + 1) % suspicions.count
+      if suspicions[turn].askAt <= now {
+        suspicions[turn].askAt = againAt
+        suspicions[turn].askedAt = suspicions[turn].askedAt ?? now
+        asked.append(suspicions[turn].key)
+      }
+      askAt = min(askAt, suspicions[turn].askAt)
+    }
+    return asked
   }
 
   /// Lets all go on as if a time had not passed.
@@ -54,6 +85,7 @@ package struct SuspicionList: Sendable {
     for index in suspicions.indices {
       suspicions[index].firstAt = suspicions[index].firstAt.advanced(by: length)
       suspicions[index].secondAt = suspicions[index].secondAt?.advanced(by: length)
+      suspicions[index].askedAt = suspicions[index].askedAt?.advanced(by: length)
       suspicions[index].dueAt = suspicions[index].dueAt.advanced(by: length)
     }
     findNextDue()

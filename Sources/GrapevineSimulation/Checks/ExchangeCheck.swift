@@ -26,7 +26,6 @@ package final class ExchangeCheck: Check {
     var pushCountAtRound = 0
     var round: UInt64 = 0
     var observedCount = 0
-    var suspectedCount = 0
     var claimCount = 0
     var takeoverCount = 0
 
@@ -35,7 +34,6 @@ package final class ExchangeCheck: Check {
     mutating func note(_ engine: Engine, _ begunCount: Int) -> Int? {
       pushCount += begunCount
       observedCount = engine.observedCount
-      suspectedCount = engine.suspectedCount
       claimCount = engine.claimCount
       takeoverCount = engine.takeoverCount
       if engine.roundNumber != round {
@@ -52,6 +50,7 @@ package final class ExchangeCheck: Check {
     /// Pushes that it began with this input.
     var begunCount: Int
     var observedCount: Int
+    /// Suspected members that it may have asked.
     var suspectedCount: Int
     var spreadCount: Int
     /// Locks that it held or claimed, before the input or after it.
@@ -85,7 +84,7 @@ package final class ExchangeCheck: Check {
       let load = Load(
         begunCount: begunCount,
         observedCount: max(states[node].observedCount, engine.observedCount),
-        suspectedCount: states[node].suspectedCount + engine.suspectedCount,
+        suspectedCount: min(engine.suspectedCount, SuspicionList.askLimit),
         spreadCount: engine.spreadCount,
         claimCount: max(states[node].claimCount, engine.claimCount),
         takeoverCount: max(states[node].takeoverCount, engine.takeoverCount)
@@ -153,8 +152,6 @@ extension ExchangeCheck {
     /// Scheduled and early ones to the observers, one each to a member of chance; one to a
     /// survivor, and one to a member that was lost.
     let heartbeats: Int
-    /// Members that are told who accuses them.
-    let tellings: Int
 
     init(_ configuration: GossipConfiguration) {
       burst = configuration.burst
@@ -165,7 +162,6 @@ extension ExchangeCheck {
       relays = configuration.verificationLimit * configuration.relayCount
       relayCount = configuration.relayCount
       heartbeats = 2 * configuration.observerCount + 4
-      tellings = max(1, configuration.burst - 2)
     }
 
     /// The most of all kinds together; no bound of its own where the sum of the kinds is one.
@@ -186,7 +182,7 @@ extension ExchangeCheck {
       case .stream:
         return switch kind {
         case .push: pushes
-        case .ping: challenges + tellings + 1
+        case .ping: challenges + 1
         case .pingRequest: relayCount
         default: 0
         }
@@ -219,7 +215,7 @@ extension ExchangeCheck {
       case (.digest, .delta), (.digest, .digest), (.digest, .ping): burst
       case (.delta, .push), (.ping, .push), (.ack, .push): pushes
       case (.delta, .delta), (.delta, .digest): 1
-      case (.delta, .ping): burst + challenges + tellings + 1
+      case (.delta, .ping): burst + challenges + 1
       // A newcomer speaks for itself: others are asked whether the one that has its name lives.
       case (.delta, .pingRequest), (.push, .pingRequest): relayCount
       case (.push, .push): fanout + pushes

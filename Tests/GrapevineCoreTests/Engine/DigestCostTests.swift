@@ -113,34 +113,25 @@ import Testing
     #expect(keys.last?.first == MemberKey(known))
   }
 
-  @Test func `of many that one packet accuses as many are told as packets may follow`() {
+  @Test func `a packet that accuses many, again and again, has each asked once and in turn`() {
     var engine = engine(knowing: 20)
-    let ids = (0..<20).map { MemberID(name: "member-\($0)", generation: 1) }
+    let ids = (0..<6).map { MemberID(name: "member-\($0)", generation: 1) }
     var body: [UInt8] = [0]
-    for id in ids {
-      let accuser = MemberKey(rawValue: 1)
-      body += Stranger.section(of: id, MemberStatus(incarnation: 1, suspectedBy: [accuser]))
-      body += Stranger.section(of: id, MemberStatus(incarnation: 2))
+    for incarnation in 1...4 as ClosedRange<UInt64> {
+      let status = MemberStatus(incarnation: incarnation, suspectedBy: [MemberKey(rawValue: 1)])
+      for id in ids { body += Stranger.section(of: id, status) }
     }
     engine.hear(stranger.packet(.delta, body))
-    #expect(engine.packets().count { $0[3] == PacketKind.ping.rawValue } == 6)
-  }
-
-  @Test func `one that is accused again and again by one packet is told once`() {
-    var engine = engine(knowing: 20)
-    let ids = (0..<20).map { MemberID(name: "member-\($0)", generation: 1) }
-    var body: [UInt8] = [0]
-    // Three, as of four none is told; each is said to live on, time and again.
-    for incarnation in 1...9 as ClosedRange<UInt64> {
-      for id in ids.prefix(3) {
-        body += Stranger.section(
-          of: id,
-          MemberStatus(incarnation: incarnation, suspectedBy: [MemberKey(rawValue: incarnation)])
-        )
-      }
+    #expect(engine.suspectedCount == 6 && engine.metrics.pingsOut == 0)
+    var asked: [Int] = []
+    while engine.nextDeadline < Engine.start + .milliseconds(400) {
+      engine.advance(to: engine.nextDeadline)
+      asked.append(
+        engine.packets().count {
+          $0[3] == PacketKind.ping.rawValue && $0.count > PacketHeader.size + 12
+        }
+      )
     }
-    engine.hear(stranger.packet(.delta, body))
-    let pings = engine.packets().filter { $0[3] == PacketKind.ping.rawValue }
-    #expect(pings.count == 3)
+    #expect(asked.filter { $0 > 0 } == [SuspicionList.askLimit, 6 - SuspicionList.askLimit])
   }
 }

@@ -55,24 +55,6 @@ struct StandingInputTests {
     engine.checkInvariants()
   }
 
-  @Test func `who is accused is told so where that came by exchange`() {
-    var engine = Engine.alone()
-    let now = Engine.start
-    tell(&engine, MemberStatus(), age: 0, at: now)
-    let suspectedBy = (1...3).map { MemberKey(MemberID(name: "accuser-\($0)", generation: 1)) }
-    // Two accusers are enough for a verdict, so the member is told of two.
-    for (count, pings) in [(1, 1), (1, 1), (2, 2), (3, 2)] {
-      let status = MemberStatus(suspectedBy: Array(suspectedBy.prefix(count)))
-      tell(&engine, status, age: 0, at: now)
-      #expect(engine.metrics.pingsOut == pings)
-    }
-    // An incarnation higher than all is no accusation that can be answered by the same one.
-    tell(&engine, MemberStatus(incarnation: 1), age: 0, at: now)
-    #expect(engine.metrics.pingsOut == 2)
-    tell(&engine, MemberStatus(incarnation: 1, suspectedBy: [suspectedBy[0]]), age: 0, at: now)
-    #expect(engine.metrics.pingsOut == 3)
-  }
-
   @Test func `a verdict on the node itself is refuted`() {
     var engine = Engine.alone()
     let own = engine.localID

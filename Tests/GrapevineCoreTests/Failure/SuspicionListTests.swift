@@ -7,7 +7,8 @@ import Testing
       key: MemberKey(rawValue: key),
       incarnation: 0,
       firstAt: Instant(nanoseconds: first),
-      dueAt: Instant(nanoseconds: due)
+      dueAt: Instant(nanoseconds: due),
+      askAt: Instant(nanoseconds: first)
     )
   }
 
@@ -54,6 +55,34 @@ import Testing
     list.remove(MemberKey(rawValue: 2))
     #expect(list.count == 1)
     list.remove(MemberKey(rawValue: 1))
-    #expect(list.count == 0 && list.dueAt == .never && list.first == nil)
+    #expect(list.count == 0 && list.dueAt == .never && list.first == nil && list.askAt == .never)
+  }
+
+  @Test(arguments: [SuspicionList.askLimit, SuspicionList.askLimit + 1])
+  func `are asked as many as the limit at a time`(count: Int) {
+    var list = SuspicionList()
+    for key in 0..<UInt64(count) { _ = list.append(Self.accusation(key, first: 3, due: 99)) }
+    _ = list.append(Self.accusation(77, first: 20, due: 99))
+    var asked: [Int] = []
+    while list.askAt.nanoseconds < 10 {
+      let now = list.askAt
+      let keys = list.takeTurns(
+        now: now,
+        againAt: now.advanced(by: 10),
+        othersAt: now.advanced(by: 1)
+      )
+      if !keys.isEmpty { asked.append(keys.count) }
+    }
+    #expect(asked == (count > SuspicionList.askLimit ? [SuspicionList.askLimit, 1] : [count]))
+    #expect(list.askAt.nanoseconds == 13)
+  }
+
+  @Test func `are all asked before any is asked again`() {
+    var list = SuspicionList()
+    let count = UInt64(10 * SuspicionList.askLimit)
+    for key in 0..<count { _ = list.append(Self.accusation(key, first: 0, due: 99)) }
+    let asked = (0..<10).flatMap { _ in list.takeTurns(now: .zero, againAt: .zero, othersAt: .zero)
+    }
+    #expect(asked.map(\.rawValue).sorted() == Array(0..<count))
   }
 }

@@ -101,6 +101,42 @@ struct AccusationRuleTests {
     #expect(at.since(firstAt) >= 20 * Stage.interval)
   }
 
+  @Test func `a node asks a suspected member three times before it declares it down`() throws {
+    var (stage, target, others) = Self.stageOfUnobserved()
+    let suspectedAt = stage.now
+    stage.push(others[0], about: target, Self.accused(by: stage, Array(others[..<2])))
+    stage.run(for: .seconds(5))
+    #expect(stage.isDown(target) == true)
+    let quarters = stage.claims(to: target).map { $0.at.since(suspectedAt) / (Stage.interval / 2) }
+    #expect(quarters == [1, 2, 3])
+  }
+
+  @Test func `a suspicion that comes by exchange, again and again, costs no more questions`() {
+    var (stage, target, others) = Self.stageOfUnobserved()
+    for count in [1, 1, 2, 3] {
+      stage.tell(others[0], about: target, Self.accused(by: stage, Array(others[..<count])))
+    }
+    stage.run(for: .milliseconds(400))
+    #expect(stage.claims(to: target).count == 1)
+  }
+
+  @Test func `a member that answers is not declared down, though no refutation is pushed`() {
+    var (stage, target, others) = Self.stageOfUnobserved()
+    stage.deaf = []
+    stage.push(others[0], about: target, Self.accused(by: stage, Array(others[..<2])))
+    stage.run(for: .seconds(15))
+    #expect(stage.time(of: .down(stage.members[target].id)) == nil)
+  }
+
+  @Test func `a refutation that is pushed in time saves all questions`() {
+    var (stage, target, others) = Self.stageOfUnobserved()
+    stage.push(others[0], about: target, Self.accused(by: stage, Array(others[..<2])))
+    stage.run(for: .milliseconds(240))
+    stage.push(others[2], about: target, MemberStatus(incarnation: 1))
+    stage.run(for: .seconds(2))
+    #expect(stage.claims(to: target).isEmpty)
+  }
+
   @Test(arguments: [1, 2], [false, true])
   func `a node that has left judges nobody`(accuserCount: Int, hasLeft: Bool) {
     var (stage, target, others) = Self.stageOfUnobserved()
@@ -109,6 +145,7 @@ struct AccusationRuleTests {
     if hasLeft { stage.engine.leave(now: stage.now) }
     stage.run(for: .seconds(12))
     #expect(stage.isDown(target) == !hasLeft)
+    #expect(stage.claims(to: target).isEmpty == hasLeft)
   }
 
   /// “Eligible: live, unaccused members, other than the accused, that the judging node has itself
