@@ -46,7 +46,9 @@ extension Engine {
     for index in detector.suspicions.indices {
       earliest = min(earliest, detector.suspicions[index].dueAt)
       // Those beyond the limit wait for their turn.
-      earliest = min(earliest, max(detector.suspicions[index].askAt, detector.suspicions.askAt))
+      let askAt = detector.suspicions[index].askAt
+      let turnAt = node.clock.advanced(by: max(node.interval / 16, 1))
+      earliest = min(earliest, askAt > node.clock ? askAt : turnAt)
     }
     for challenge in detector.challenges { earliest = min(earliest, challenge.dueAt) }
     for spread in queries.spreads.waits { earliest = min(earliest, spread.dueAt) }

@@ -185,9 +185,7 @@ extension FailureDetector {
   mutating func distrustSilence(_ node: inout LocalNode) {
     for index in observations.indices { noteLife(index, &node) }
     for index in suspicions.indices {
-      suspicions[index].firstAt = node.clock
-      suspicions[index].askedAt = nil
-      if suspicions[index].secondAt != nil { suspicions[index].secondAt = node.clock }
+      suspicions[index].restart(at: node.clock, askAt: Self.timeToAsk(node))
       suspicions[index].dueAt = node.clock.advanced(by: Self.grace(node))
     }
     suspicions.findNextDue()
@@ -486,10 +484,10 @@ extension FailureDetector {
     }
     if status.suspectedBy.count > 1, suspicions[index].secondAt == nil {
       suspicions[index].secondAt = node.clock
+      suspicions[index].askAt = min(suspicions[index].askAt, Self.timeToAsk(node))
     }
-    let since = suspicions[index].secondAt ?? suspicions[index].firstAt
     suspicions[index].dueAt = Self.timeToJudge(
-      max(since.advanced(by: Self.grace(node)), node.clock.advanced(by: 1)),
+      max(suspicions[index].since.advanced(by: Self.grace(node)), node.clock.advanced(by: 1)),
       node
     )
   }
@@ -511,24 +509,27 @@ extension FailureDetector {
   /// Tells suspected members what is held of them: one that lives answers with its refutation.
   ///
   /// That is pushed to all, too, but a push may be lost, and the member may not even have heard
-  /// that it is suspected. So no node relies on others for it.
+  /// that it is suspected. So each node asks for itself.
   private mutating func askSuspected(_ node: inout LocalNode) {
     guard suspicions.askAt <= node.clock else { return }
-    let asked = suspicions.takeTurns(
-      now: node.clock,
-      againAt: Self.timeToAsk(node),
-      othersAt: Self.timeToJudge(node.clock.advanced(by: 1), node)
-    )
+    let nextStep = Self.timeToJudge(node.clock.advanced(by: 1), node)
+    let turns = suspicions.takeTurns(now: node.clock, othersAt: nextStep) {
+      Self.timeToAsk(after: node.clock.since($0.since), node)
+    }
     guard node.phase == .active else { return }
-    for key in asked {
-      if let slot = node.members.slot(of: key) { node.confront(slot) }
+    for index in turns {
+      guard let slot = node.members.slot(of: suspicions[index].key), node.confront(slot) else {
+        continue
+      }
+      if suspicions[index].askedAt == nil { suspicions[index].askedAt = node.clock }
     }
   }
 
-  /// When a suspected member is asked next: three times within its grace, and not before a pushed
-  /// refutation has had the time to make that needless.
-  private static func timeToAsk(_ node: LocalNode) -> Instant {
-    timeToJudge(node.clock.advanced(by: grace(node) / 4), node)
+  /// When a member is asked next whose grace began `age` ago: three times within the grace, the
+  /// first when a pushed refutation would have come, and ever less often after it.
+  private static func timeToAsk(after age: UInt64 = 0, _ node: LocalNode) -> Instant {
+    let pause = grace(node) / 4
+    return timeToJudge(node.clock.advanced(by: age < 3 * pause ? pause : age), node)
   }
 }
 
@@ -587,13 +588,17 @@ extension FailureDetector {
     // No push brings a refutation to one that has left.
     guard node.phase == .active else { return false }
     let heardAt = node.members.heardAt(slot)
-    if heardAt > suspicion.secondAt ?? suspicion.firstAt {
+    if heardAt > suspicion.since {
       // It lives, and has not heard what is said of it. If it falls silent now, that counts anew.
-      suspicions[index].firstAt = heardAt
-      if suspicion.secondAt != nil { suspicions[index].secondAt = heardAt }
+      suspicions[index].restart(at: heardAt, askAt: Self.timeToAsk(node))
       return false
     }
     guard !PlantedFault.neverJudge.isPlanted else { return false }
+    guard suspicions.unanswered(index, now: node.clock) >= grace / 4 else {
+      // This node ran late, or had many to ask.
+      suspicions[index].dueAt = Self.timeToAsk(node)
+      return false
+    }
     if !hasTwo, hasStoodLong { node.metrics.loneVerdicts += 1 }
     if hasTwo || hasStoodLong { return true }
     // Nobody is left who could confirm the suspicion if none was heard of since shortly before.
@@ -669,7 +674,7 @@ extension FailureDetector {
     else { return true }
     // One that was asked a moment ago may be about to refute it.
     return node.members.heardAt(slot) > suspicions[index].firstAt
-      || suspicions[index].askedAt.map { node.clock.since($0) < Self.grace(node) / 2 } ?? true
+      || suspicions.unanswered(index, now: node.clock) < Self.grace(node) / 2
   }
 
   /// See ``Quirks``.

@@ -87,6 +87,17 @@ package struct Suspicion: Sendable {
     self.dueAt = dueAt
     self.askAt = askAt
   }
+
+  /// When its grace began.
+  var since: Instant { secondAt ?? firstAt }
+
+  /// Lets it count as if it had been learned of at `time`, and the member had not been asked.
+  mutating func restart(at time: Instant, askAt: Instant) {
+    firstAt = time
+    if secondAt != nil { secondAt = time }
+    askedAt = nil
+    self.askAt = min(self.askAt, askAt)
+  }
 }
 
 /// A verdict that came from elsewhere about a member held alive, and that was put to it.

@@ -16,6 +16,8 @@ package struct SuspicionList: Sendable {
 
   /// The most members that are asked at one time, which bounds the pings after a mass failure.
   package static let askLimit = 4
+  /// So many are asked within two intervals. Where more are suspected, no verdict waits for that.
+  package static let crowdSize = 128
 
   package init() {}
 
@@ -31,6 +33,7 @@ package struct SuspicionList: Sendable {
       precondition(newValue.key == suspicions[index].key, "a suspicion of another member")
       dueAt = min(dueAt, newValue.dueAt)
       bound = min(bound, newValue.firstAt)
+      if newValue.askAt != suspicions[index].askAt { askAt = min(askAt, newValue.askAt) }
       suspicions[index] = newValue
     }
   }
@@ -57,12 +60,15 @@ package struct SuspicionList: Sendable {
     if suspicions.isEmpty { (dueAt, askAt, bound) = (.never, .never, .never) }
   }
 
-  /// Returns the members to be asked now, and notes when they are asked again.
+  /// Returns where those lie that are to be asked now; `againAt` says when each is asked next.
   ///
   /// Where more than ``askLimit`` are due, the others come first the next time, at `othersAt`.
-  package mutating func takeTurns(now: Instant, againAt: Instant, othersAt: Instant) -> [MemberKey]
-  {
-    var asked: [MemberKey] = []
+  package mutating func takeTurns(
+    now: Instant,
+    othersAt: Instant,
+    againAt: (Suspicion) -> Instant
+  ) -> [Int] {
+    var asked: [Int] = []
     askAt = .never
     for _ in suspicions.indices {
       guard asked.count < Self.askLimit else {
@@ -71,13 +77,18 @@ package struct SuspicionList: Sendable {
       }
       turn = (turn + 1) % suspicions.count
       if suspicions[turn].askAt <= now {
-        suspicions[turn].askAt = againAt
-        suspicions[turn].askedAt = suspicions[turn].askedAt ?? now
-        asked.append(suspicions[turn].key)
+        suspicions[turn].askAt = againAt(suspicions[turn])
+        asked.append(turn)
       }
       askAt = min(askAt, suspicions[turn].askAt)
     }
     return asked
+  }
+
+  /// For how long a member has been asked in vain; in a crowd, for how long it has been suspected.
+  package func unanswered(_ index: Int, now: Instant) -> UInt64 {
+    let suspicion = suspicions[index]
+    return now.since(count > Self.crowdSize ? suspicion.firstAt : suspicion.askedAt ?? now)
   }
 
   /// Lets all go on as if a time had not passed.

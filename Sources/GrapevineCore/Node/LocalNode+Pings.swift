@@ -18,8 +18,9 @@ extension LocalNode {
     return true
   }
 
-  /// Tells a member what is held of it.
-  mutating func confront(_ slot: Int, at source: Endpoint? = nil) {
+  /// Tells a member what is held of it; returns whether there was room.
+  @discardableResult
+  mutating func confront(_ slot: Int, at source: Endpoint? = nil) -> Bool {
     ping(slot, takeSequence(), claim: members[slot].claim(now: clock), at: source)
   }
 

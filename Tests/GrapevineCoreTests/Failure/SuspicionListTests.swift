@@ -66,12 +66,10 @@ import Testing
     var asked: [Int] = []
     while list.askAt.nanoseconds < 10 {
       let now = list.askAt
-      let keys = list.takeTurns(
-        now: now,
-        againAt: now.advanced(by: 10),
-        othersAt: now.advanced(by: 1)
-      )
-      if !keys.isEmpty { asked.append(keys.count) }
+      let turns = list.takeTurns(now: now, othersAt: now.advanced(by: 1)) { _ in
+        now.advanced(by: 10)
+      }
+      if !turns.isEmpty { asked.append(turns.count) }
     }
     #expect(asked == (count > SuspicionList.askLimit ? [SuspicionList.askLimit, 1] : [count]))
     #expect(list.askAt.nanoseconds == 13)
@@ -81,8 +79,16 @@ import Testing
     var list = SuspicionList()
     let count = UInt64(10 * SuspicionList.askLimit)
     for key in 0..<count { _ = list.append(Self.accusation(key, first: 0, due: 99)) }
-    let asked = (0..<10).flatMap { _ in list.takeTurns(now: .zero, againAt: .zero, othersAt: .zero)
-    }
-    #expect(asked.map(\.rawValue).sorted() == Array(0..<count))
+    var asked: [Int] = []
+    for _ in 0..<10 { asked += list.takeTurns(now: .zero, othersAt: .zero) { _ in .zero } }
+    #expect(asked.sorted() == Array(list.indices))
+  }
+
+  @Test(arguments: [SuspicionList.crowdSize, SuspicionList.crowdSize + 1])
+  func `count as asked in a crowd`(count: Int) {
+    var list = SuspicionList()
+    for key in 0..<UInt64(count) { _ = list.append(Self.accusation(key, first: 3, due: 99)) }
+    let unanswered = list.unanswered(0, now: Instant(nanoseconds: 10))
+    #expect(unanswered == (count > SuspicionList.crowdSize ? 7 : 0))
   }
 }

@@ -26,9 +26,8 @@ struct AccusationRuleTests {
     MemberStatus(incarnation: incarnation, suspectedBy: suspectedBy.map { stage.key($0) })
   }
 
-  /// “the observer adds itself to the accusers and pushes the standing, to the accused as well, and
-  /// again each interval while it stays silent”.
-  @Test func `an accuser tells all, and the accused again and again`() throws {
+  /// “the observer adds itself to the accusers and pushes the standing, to the accused as well”.
+  @Test func `an accuser tells all, and the accused ever less often`() throws {
     var configuration = Stage.wide
     configuration.loneAccuserGrace = 1_000
     var stage = Stage(4, configuration)
@@ -38,10 +37,8 @@ struct AccusationRuleTests {
     let first = try #require(claims.first)
     let pushes = stage.packets(.push).filter { $0.at >= first.at }
     #expect(Set(pushes.compactMap(\.member)).isSuperset(of: [1, 2, 3]))
-    for (earlier, later) in zip(claims, claims.dropFirst()) {
-      #expect(later.at.since(earlier.at) <= Stage.interval + Stage.interval / 8)
-    }
-    #expect(claims.count >= 10)
+    let quarters = claims.map { $0.at.since(first.at) / (Stage.interval / 2) }
+    #expect(quarters.prefix(5) == [0, 1, 2, 3, 6] && claims.count == 7, "\(quarters)")
     var reader = WireReader(PacketHeader.size..<first.bytes.count)
     let section = try Ping.read(first.bytes.span, &reader).section
     #expect(section?.claim?.status.suspectedBy == [MemberKey(stage.engine.localID)])
@@ -118,6 +115,33 @@ struct AccusationRuleTests {
     }
     stage.run(for: .milliseconds(400))
     #expect(stage.claims(to: target).count == 1)
+  }
+
+  @Test func `a second accuser has the member asked three times more`() {
+    var (stage, target, others) = Self.stageOfUnobserved()
+    stage.push(others[0], about: target, Self.accused(by: stage, [others[0]]))
+    stage.run(for: .seconds(4))
+    stage.forget()
+    stage.push(others[1], about: target, Self.accused(by: stage, Array(others[..<2])))
+    stage.run(for: .seconds(2))
+    #expect(stage.claims(to: target).count == 3 && stage.isDown(target) == true)
+  }
+
+  @Test func `a node that ran late asks before it judges`() {
+    var unnoticedCount = 0
+    for phase in stride(from: 0, to: 500, by: 100) {
+      var stage = Stage(3, warmUp: .milliseconds(2_000 + phase))
+      stage.mute(0)
+      stage.push(1, about: 0, Self.accused(by: stage, [1, 2]))
+      stage.run(for: .milliseconds(240))
+      stage.pause(for: .milliseconds(800))
+      // One that is noticed extends the grace.
+      if stage.pauseCount == 0 { unnoticedCount += 1 }
+      #expect(stage.isDown(0) == false && stage.claims(to: 0).count == 1)
+      stage.run(for: .seconds(1))
+      #expect(stage.isDown(0) == true)
+    }
+    #expect(unnoticedCount > 0)
   }
 
   @Test func `a member that answers is not declared down, though no refutation is pushed`() {

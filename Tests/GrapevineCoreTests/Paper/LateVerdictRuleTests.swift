@@ -5,7 +5,6 @@ import Testing
 struct LateVerdictRuleTests {
   private static let down = MemberStatus(verdict: .down)
 
-  /// “A verdict that comes by push is adopted at once”: where the accusation came before it.
   @Test(arguments: [200, 700, 800])
   func `a verdict by push is adopted once the member has had the time to answer`(after: Int) {
     var stage = Stage(6)
@@ -36,12 +35,16 @@ struct LateVerdictRuleTests {
     #expect(stage.isDown(0) == true)
   }
 
-  @Test func `a verdict by push is doubtful where the member was heard of since its accusation`() {
+  /// Before the end of the grace, and after it.
+  @Test(arguments: [0, 140])
+  func `a verdict by push is doubtful where the member was heard of since`(milliseconds: Int) {
     var stage = Stage(6)
+    stage.mute(0)
     let suspectedBy = [stage.key(2), stage.key(3)]
     stage.push(1, about: 0, MemberStatus(suspectedBy: suspectedBy))
-    stage.run(for: .milliseconds(600))
+    stage.run(for: .milliseconds(900))
     stage.tell(0, about: 1, MemberStatus())
+    stage.run(for: .milliseconds(milliseconds))
     stage.forget()
     stage.push(1, about: 0, MemberStatus(verdict: .down, suspectedBy: suspectedBy))
     #expect(stage.isDown(0) == false && stage.claims(to: 0).count == 1)
