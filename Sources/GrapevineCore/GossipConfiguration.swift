@@ -137,7 +137,8 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// How many intervals pass between the second observer's suspicion and the moment the member is
   /// declared down, 1 to 100.
   ///
-  /// In this time a live member refutes the suspicion.
+  /// In this time a live member refutes the suspicion. It is never shorter than two intervals or
+  /// eight round trips.
   public var suspicionGrace = 2
 
   /// How many intervals the suspicion of a single observer must last to declare a member down, 1 to

@@ -63,7 +63,7 @@ extension Engine {
       inquiries.take(ack, &node)
       queries.roundTrips.take(ack, &node)
       // Who is asked about a report may concede it.
-      let path = detector.isChallenged(peer, by: ack.sequence) ? Path.challenge : .push
+      let path = detector.challenges.expects(ack.sequence, from: peer) ? Path.challenge : .push
       if let section = ack.section, apply(section, bytes, by: path, from: peer).isBehind {
         // One that had a member tombstone here has refuted that.
         AntiEntropy.pull([peer], from: source, &node)

@@ -50,7 +50,7 @@ extension Engine {
       let turnAt = node.clock.advanced(by: max(node.interval / 16, 1))
       earliest = min(earliest, askAt > node.clock ? askAt : turnAt)
     }
-    for challenge in detector.challenges { earliest = min(earliest, challenge.dueAt) }
+    for challenge in detector.challenges.open { earliest = min(earliest, challenge.dueAt) }
     for spread in queries.spreads.waits { earliest = min(earliest, spread.dueAt) }
     for reach in queries.reaches.attempts { earliest = min(earliest, reach.deadline) }
     for takeover in names.takeovers { earliest = min(earliest, takeover.dueAt) }
@@ -124,7 +124,8 @@ extension Engine {
       },
       stagedBytes: node.streams.reduce(0) { $0 + ($1.sync.staged?.snapshot.footprint ?? 0) },
       packets: node.outbox.packets.count,
-      questions: inquiries.relays.count + detector.challenges.count + queries.spreads.waits.count
+      questions: inquiries.relays.count + detector.challenges.open.count
+        + queries.spreads.waits.count
         + queries.reaches.attempts.count + names.takeovers.count,
       exchanges: antiEntropy.exchanges.count + antiEntropy.pulls.count
     )

@@ -71,8 +71,8 @@ extension Engine: SelfVerifying {
       "\(detector.suspicions.count) suspected members"
     )
     try require(
-      detector.challenges.count <= configuration.verificationLimit,
-      "\(detector.challenges.count) checks of reports that a member is down"
+      detector.challenges.open.count <= configuration.verificationLimit,
+      "\(detector.challenges.open.count) checks of reports that a member is down"
     )
     try require(
       inquiries.relays.count <= configuration.relayLimit,
@@ -217,10 +217,10 @@ extension Engine: SelfVerifying {
     of configuration: GossipConfiguration
   ) throws(BrokenInvariant) {
     try require(
-      Set(detector.challenges.map(\.key)).count == detector.challenges.count,
+      Set(detector.challenges.open.map(\.key)).count == detector.challenges.open.count,
       "a report that a member is down is checked twice"
     )
-    for challenge in detector.challenges {
+    for challenge in detector.challenges.open {
       try require(
         challenge.claim.status.verdict == .down,
         "a report is checked that does not say down"

@@ -11,8 +11,7 @@ struct FailureDetector: Sendable {
   var rings = RingCache()
 
   private(set) var suspicions = SuspicionList()
-  /// Reports that a member is down, which that member is asked about first.
-  private(set) var challenges: [Challenge] = []
+  private(set) var challenges = Challenges()
 
   var health: LocalHealth
   var damping: FlapDamping
@@ -34,9 +33,7 @@ struct FailureDetector: Sendable {
     var deadline = min(rings.dueAt, damping.dueAt)
     guard !PlantedFault.sleepLate.isPlanted else { return deadline }
     for observation in observations { deadline = min(deadline, observation.dueAt) }
-    deadline = min(deadline, suspicions.dueAt, suspicions.askAt)
-    for challenge in challenges { deadline = min(deadline, challenge.dueAt) }
-    return deadline
+    return min(deadline, suspicions.dueAt, suspicions.askAt, challenges.nextDue)
   }
 
   /// What the silence of members says about the network.
@@ -112,7 +109,7 @@ extension FailureDetector {
       pass.hasJudged = true
       askSuspected(&node)
     }
-    return nextUnrefuted(&node)
+    return challenges.nextUnrefuted(&node).map { .report($0.claim, $0.slot) }
   }
 }
 
@@ -174,10 +171,7 @@ extension FailureDetector {
       noteLife(index, &node)
     }
     suspicions.shift(by: length)
-    for index in challenges.indices {
-      challenges[index].startedAt = challenges[index].startedAt.advanced(by: length)
-      challenges[index].endsAt = challenges[index].endsAt.advanced(by: length)
-    }
+    challenges.shift(by: length)
   }
 
   /// The others have declared this node down: it was cut off, and what it took for their silence is
@@ -447,9 +441,7 @@ extension FailureDetector {
     guard let before else { return }
     if node.outbox.reportsDetails { node.tellSuspicion(of: slot, before: before) }
     if after.incarnation > before.incarnation {
-      let openCount = challenges.count
-      challenges.removeAll { $0.key == key && $0.claim.status.incarnation < after.incarnation }
-      node.metrics.challengesRefuted += openCount - challenges.count
+      challenges.noteIncarnation(after.incarnation, of: key, &node)
     }
     let wasOnRings = before.verdict == .alive && before.suspectedBy.isEmpty
     let isOnRings = isLive && after.suspectedBy.isEmpty
@@ -651,7 +643,7 @@ extension FailureDetector {
   ) -> Bool? {
     let isDoubtful =
       isDoubtful(claim, slot, &node) || (isPushed && isDoubtedForNoReason(claim, slot, &node))
-    return isDoubtful ? challenge(claim, slot, &node) : nil
+    return isDoubtful ? challenges.begin(claim, slot, grace: Self.grace(node), &node) : nil
   }
 
   /// Says whether there is doubt about a report: its member is held alive here, and nothing here
@@ -686,64 +678,6 @@ extension FailureDetector {
     claim.status.verdict == .down && node.members.isLive(slot)
       && claim.status.incarnation >= node.members.status(slot).incarnation
       && node.quirks.act(at: .doubtedVerdict)
-  }
-
-  private mutating func challenge(
-    _ claim: Section.Claim,
-    _ slot: Int,
-    _ node: inout LocalNode
-  ) -> Bool {
-    let key = node.members.key(inSlot: slot)
-    guard !challenges.contains(where: { $0.key == key }),
-      challenges.count < node.configuration.verificationLimit
-    else { return false }
-    let end = node.clock.advanced(by: Self.grace(node))
-    let sequence = node.takeSequence()
-    challenges.append(
-      Challenge(
-        key: key,
-        sequence: sequence,
-        claim: claim,
-        startedAt: node.clock,
-        endsAt: end,
-        dueAt: Self.nextAsking(before: end, node)
-      )
-    )
-    node.metrics.challengesOut += 1
-    node.ping(slot, sequence, claim: claim)
-    return true
-  }
-
-  /// Says whether an answer is one to a report: then the member may concede it.
-  func isChallenged(_ key: MemberKey, by sequence: SequenceNumber) -> Bool {
-    challenges.contains { $0.key == key && $0.sequence == sequence }
-  }
-
-  /// When a member is asked again: a ping may be lost, and so may its answer.
-  private static func nextAsking(before end: Instant, _ node: LocalNode) -> Instant {
-    min(end, node.clock.advanced(by: max(node.interval / 4, min(node.roundTrip, node.interval))))
-  }
-
-  /// Asks again those who have not answered; returns the next report that its member has not
-  /// refuted in time.
-  ///
-  /// Who was heard meanwhile lives, and did not hear of it: the report is dropped until an exchange
-  /// brings it again.
-  private mutating func nextUnrefuted(_ node: inout LocalNode) -> Finding? {
-    while let index = challenges.firstIndex(where: { $0.dueAt <= node.clock }) {
-      let challenge = challenges[index]
-      let slot = node.members.slot(of: challenge.key)
-      guard node.clock >= challenge.endsAt else {
-        challenges[index].dueAt = Self.nextAsking(before: challenge.endsAt, node)
-        if let slot { node.ping(slot, challenge.sequence, claim: challenge.claim) }
-        continue
-      }
-      challenges.remove(at: index)
-      if let slot, node.members.heardAt(slot) <= challenge.startedAt {
-        return .report(challenge.claim, slot)
-      }
-    }
-    return nil
   }
 }
 

@@ -100,20 +100,6 @@ package struct Suspicion: Sendable {
   }
 }
 
-/// A verdict that came from elsewhere about a member held alive, and that was put to it.
-package struct Challenge: Sendable {
-  package let key: MemberKey
-  /// What an answer to it is known by.
-  package let sequence: SequenceNumber
-  package var claim: Section.Claim
-  /// When it was put to it first.
-  package var startedAt: Instant
-  /// When it is adopted.
-  package var endsAt: Instant
-  /// When something is to be done about it: asking again, or adopting it.
-  package var dueAt: Instant
-}
-
 extension [Observation] {
   /// The place of a member in a list that is sorted by key.
   func index(of key: MemberKey) -> Int? {

@@ -16,7 +16,7 @@ package struct SuspicionList: Sendable {
 
   /// The most members that are asked at one time, which bounds the pings after a mass failure.
   package static let askLimit = 4
-  /// So many are asked within two intervals. Where more are suspected, no verdict waits for that.
+  /// So many are asked within two intervals; where more are suspected, no verdict waits for that.
   package static let crowdSize = 128
 
   package init() {}
