@@ -67,8 +67,9 @@ extension HostileTests {
         }
         arena.expectEnded(streams, "of those that never read")
       }
-      // A sanitized newcomer that takes in so much is silent for longer than a stream may be.
-      if Arena.isSanitized { try await arena.victim.ask("fill 12 1", answer: "filled") }
+      // On a busy machine, a newcomer that takes in so much is silent for longer than the second
+      // that a stream has here.
+      if !Arena.hasFullSize { try await arena.victim.ask("fill 12 1", answer: "filled") }
       try await arena.expectNewcomer()
     }
 
