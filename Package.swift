@@ -138,51 +138,47 @@ let package = Package(
       dependencies: ["GrapevineCore", "GrapevineHashing"],
       swiftSettings: strict
     ),
-    .target(name: "CAllocations", path: "eval/Allocations"),
     .target(
       name: "GrapevineTesting",
       dependencies: ["Grapevine", "GrapevineCore", "GrapevineSimulation", "GrapevineTransport"],
       swiftSettings: strict
     ),
     .target(
+      name: "GrapevineCommandLine",
+      dependencies: ["GrapevineCore", "GrapevineHashing"],
+      swiftSettings: strict
+    ),
+    .target(
+      name: "GrapevineCommand",
+      dependencies: ["Grapevine", "GrapevineCommandLine", "GrapevineCore", "GrapevineTransport"],
+      swiftSettings: strict
+    ),
+    .executableTarget(
+      name: "grapevine",
+      dependencies: ["GrapevineCommand"],
+      path: "Sources/GrapevineMain"
+    ),
+    .target(name: "CAllocations", path: "eval/Allocations"),
+    .target(
       name: "EvalScenarios",
-      dependencies: ["CAllocations", "GrapevineCore", "GrapevineHashing"],
+      dependencies: ["CAllocations", "GrapevineCommandLine", "GrapevineCore", "GrapevineHashing"],
       path: "eval/Scenarios",
       swiftSettings: strict
     ),
-    .target(
-      name: "EvalSimulation",
-      dependencies: ["EvalScenarios", "GrapevineCore", "GrapevineSimulation"],
-      path: "eval/Simulated",
-      swiftSettings: strict
-    ),
-    // Whoever runs it first waits until all that it needs is compiled, so that is little.
     .executableTarget(
       name: "eval",
-      dependencies: ["EvalScenarios", "EvalSimulation"],
-      path: "eval/Main",
-      swiftSettings: strict
-    ),
-    .target(
-      name: "EvalLive",
-      dependencies: ["EvalScenarios", "Grapevine", "GrapevineCore", "GrapevineTransport"],
-      path: "eval/Live",
-      swiftSettings: strict
-    ),
-    .executableTarget(name: "grapevine", dependencies: ["EvalLive"], path: "eval/Command"),
-    .executableTarget(
-      name: "EvalNodes",
       dependencies: [
-        "CAllocations", "EvalLive", "EvalScenarios", "EvalSimulation", "Grapevine", "GrapevineCore",
-        "GrapevineSharding", "GrapevineTransport",
+        "CAllocations", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
+        "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport",
       ],
-      path: "eval/Nodes",
+      path: "eval/Main",
       swiftSettings: strict
     ),
     .executableTarget(
       name: "sealing",
       dependencies: [
-        "EvalScenarios", "Grapevine", "GrapevineCore", "GrapevineEncryption", "GrapevineTransport",
+        "Grapevine", "GrapevineCommandLine", "GrapevineCore", "GrapevineEncryption",
+        "GrapevineTransport",
       ],
       path: "eval/Sealing",
       swiftSettings: strict
@@ -247,7 +243,7 @@ let package = Package(
     .testTarget(
       name: "EvalTests",
       dependencies: [
-        "Pacing", "EvalLive", "EvalNodes", "EvalScenarios", "EvalSimulation", "Grapevine",
+        "Pacing", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
         "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport", "eval",
       ],
       swiftSettings: strict

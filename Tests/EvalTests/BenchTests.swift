@@ -2,13 +2,14 @@ import GrapevineCore
 import Pacing
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
+@testable import eval
 
 @Suite(.computing) struct BenchTests {
   private func outcome(_ arguments: String...) throws -> Outcome {
     guard case .run(let options) = try Command(arguments: ["bench"] + arguments) else {
-      throw EvaluationError("no run")
+      throw CommandError("no run")
     }
     return try Program.measured(options, Progress(isTerminal: false, write: { _ in }))
   }
@@ -82,7 +83,7 @@ import Testing
   }
 
   @Test func `a debug build can't be checked`() {
-    let error = #expect(throws: EvaluationError.self) { try outcome("--check=/nowhere") }
+    let error = #expect(throws: CommandError.self) { try outcome("--check=/nowhere") }
     #expect(error?.description.contains("debug build") == true)
   }
 
@@ -215,7 +216,7 @@ extension Thresholds {
       text.contains(#""shard.key": {"instructions": 1234.57, "allocations": 0.5, "bytes": 7}"#)
     )
     #expect(try Thresholds(text: text).verdict(on: found) == Thresholds.Verdict())
-    #expect(throws: EvaluationError.self) { try Thresholds.json([figures(nil, 0)]) }
+    #expect(throws: CommandError.self) { try Thresholds.json([figures(nil, 0)]) }
   }
 
   @Test func `few allocations in many operations are recorded as some`() throws {
@@ -239,7 +240,7 @@ extension Thresholds {
     let text =
       short.hasPrefix("K:")
       ? #"{"build": "\#(Thresholds.build)", "K"\#(short.dropFirst())}"# : short
-    let error = #expect(throws: EvaluationError.self) { try Thresholds(text: text) }
+    let error = #expect(throws: CommandError.self) { try Thresholds(text: text) }
     #expect(error?.description.contains(answer) == true, "\(String(describing: error))")
   }
 }
@@ -268,7 +269,7 @@ extension Thresholds {
     #expect(child.wait() == 7)
     #expect(child.output == "1\n")
     #expect(try ChildProgram(["/bin/sh", "-c", "kill -9 $$"]).wait() == 128 + 9)
-    let error = #expect(throws: EvaluationError.self) {
+    let error = #expect(throws: CommandError.self) {
       _ = try ChildProgram(["/nowhere/x"]).wait()
     }
     #expect(error?.description == "can't start /nowhere/x: No such file or directory")
@@ -284,6 +285,6 @@ extension Thresholds {
       return folder.path
     }
     let path = try fill()
-    #expect(throws: EvaluationError.self) { _ = try OutputFile(path: "\(path)/two") }
+    #expect(throws: CommandError.self) { _ = try OutputFile(path: "\(path)/two") }
   }
 }

@@ -3,8 +3,9 @@ import GrapevineCore
 import Pacing
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// What a process leaves behind when it is ended from outside.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(1))) struct ChildEndTests {

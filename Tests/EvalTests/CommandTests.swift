@@ -1,6 +1,7 @@
 import Testing
 
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
 
 @Suite struct CommandTests {
   @Test func `no argument means propagate with every default`() throws {

@@ -2,6 +2,7 @@ import Pacing
 import Testing
 
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
 
 /// The scenario that sets the model beside what is documented.
 @Suite(.computing, .timeLimit(.minutes(15))) struct CompareDetectionTests {
@@ -29,7 +30,7 @@ import Testing
   private func median(_ outcome: Outcome, _ nodes: String) throws -> Double {
     let times = try #require(members(outcome, "detection_s").first { $0.name == nodes }?.value)
     guard case .object(let members) = times, case .number(let median)? = members.first?.value
-    else { throw EvaluationError("no median in \(times.text)") }
+    else { throw CommandError("no median in \(times.text)") }
     return median
   }
 
@@ -43,7 +44,7 @@ import Testing
     }
     #expect(members(outcome, "detection_s").map(\.name) == ["16"])
     for (_, value) in members(outcome, "difference") {
-      guard case .number(let difference) = value else { throw EvaluationError("\(value)") }
+      guard case .number(let difference) = value else { throw CommandError("\(value)") }
       #expect(difference.magnitude <= 0.2)
     }
     #expect(Evaluation.heading(options).allSatisfy { $0.count <= 80 })

@@ -2,8 +2,9 @@ import GrapevineCore
 import Pacing
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// Configurations side by side.
 @Suite(.computing, .timeLimit(.minutes(15))) struct CompareTests {

@@ -2,6 +2,7 @@ import GrapevineCore
 import Testing
 
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
 
 /// The options of scenarios in which something goes wrong on purpose.
 @Suite struct FaultOptionTests {

@@ -3,9 +3,9 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
-@testable import EvalSimulation
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// What the scenarios make of clusters in which something goes wrong.
 @Suite(.computing, .timeLimit(.minutes(15))) struct FaultScenarioTests {

@@ -1,7 +1,8 @@
 import Testing
 
-@testable import EvalLive
 @testable import EvalScenarios
+@testable import GrapevineCommand
+@testable import GrapevineCommandLine
 
 @Suite struct JSONReadingTests {
   @Test func `what is written is read as it was`() throws {
@@ -55,7 +56,7 @@ import Testing
     (#""\ud83d\u0041""#, "half of a surrogate pair"),
   ])
   func `what is no JSON is told with its place`(text: String, reason: String) {
-    let error = #expect(throws: EvaluationError.self) { try JSON(text: text) }
+    let error = #expect(throws: CommandError.self) { try JSON(text: text) }
     #expect(error?.description.contains(reason) == true, "\(String(describing: error))")
   }
 
@@ -64,7 +65,7 @@ import Testing
       String(repeating: "[", count: depth) + String(repeating: "]", count: depth)
     }
     _ = try JSON(text: nested(64))
-    let error = #expect(throws: EvaluationError.self) { try JSON(text: nested(65)) }
+    let error = #expect(throws: CommandError.self) { try JSON(text: nested(65)) }
     #expect(error?.description == "line 1, column 65: the value is nested too deeply")
   }
 }

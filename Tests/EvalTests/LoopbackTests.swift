@@ -1,9 +1,10 @@
+@testable import GrapevineCommandLine
 import GrapevineCore
 import Pacing
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import eval
 
 /// The scenarios on small clusters of real sockets.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(1))) struct LoopbackTests {

@@ -2,8 +2,9 @@ import Glibc
 import GrapevineCore
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
+@testable import eval
 
 @Suite struct MachineTests {
   @Test func `the kernel's counters are found by their names`() {
@@ -51,7 +52,7 @@ import Testing
   }
 
   @Test func `a file that can't be opened is named with the reason`() {
-    let error = #expect(throws: EvaluationError.self) {
+    let error = #expect(throws: CommandError.self) {
       _ = try OutputFile(path: "/nowhere/x.json")
     }
     #expect(error?.description == "can't open “/nowhere/x.json”: No such file or directory")
@@ -59,7 +60,7 @@ import Testing
 
   @Test func `more files than the system allows are refused in words`() throws {
     try DescriptorLimit.require(64)
-    let error = #expect(throws: EvaluationError.self) { try DescriptorLimit.require(1 << 40) }
+    let error = #expect(throws: CommandError.self) { try DescriptorLimit.require(1 << 40) }
     #expect(error?.description.contains("fewer --nodes") == true)
   }
 }

@@ -2,8 +2,9 @@ import GrapevineCore
 import Pacing
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
+@testable import eval
 
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct MessageLoadTests {
   private func measure(_ given: Options) async throws -> Outcome {

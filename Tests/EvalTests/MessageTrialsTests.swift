@@ -3,7 +3,8 @@ import Pacing
 import Testing
 
 @testable import EvalScenarios
-@testable import EvalSimulation
+@testable import GrapevineCommandLine
+@testable import eval
 
 @Suite(.computing) struct MessageTrialsTests {
   @Test func `the command that repeats a seed runs that seed's trial`() throws {
@@ -11,7 +12,7 @@ import Testing
     let given = try options("simulate-messages", "--seed=3", "--runs=1")
     #expect(try Command(arguments: Array(words[5...])) == .run(given))
     let progress = Progress(isTerminal: false, write: { _ in })
-    let outcome = try Simulator.measure(Measurement(options: given, progress: progress))
+    let outcome = try Program.measure(Measurement(options: given, progress: progress))
     let report = try MessageTrial(seed: 3).run()
     #expect(outcome.json["passed"] == 1)
     #expect(outcome.json["deliveries"] == Double(report.deliveries))

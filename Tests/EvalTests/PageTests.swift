@@ -3,8 +3,9 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// The page, from a small cluster with invented figures of real sockets.
 @Suite(.computing, .timeLimit(.minutes(15))) struct PageTests {
@@ -114,7 +115,7 @@ import Testing
 
   @Test func `what can't be measured is told on the page, which has all else`() throws {
     let (page, outcome) = try Self.made(nodes: 16) { _, _ in
-      throw EvaluationError("no sockets <here>")
+      throw CommandError("no sockets <here>")
     }
     #expect(outcome.failures.count == 2)
     #expect(page.contains("no sockets &lt;here&gt;"))
@@ -135,7 +136,7 @@ import Testing
       options: options,
       progress: Progress(isTerminal: false, write: { _ in })
     )
-    #expect(throws: EvaluationError.self) {
+    #expect(throws: CommandError.self) {
       try Report.run(
         measurement,
         real: { _, _ in

@@ -1,7 +1,7 @@
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import eval
 
 /// Where things stand in a plot.
 @Suite struct PlotTests {

@@ -1,8 +1,9 @@
 import Pacing
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// Nodes in processes of their own, beside some in this one.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct ProcessesTests {
@@ -61,7 +62,7 @@ import Testing
     options.givenDuration = .seconds(1)
     options.interval = .milliseconds(100)
     let program = try NodeTerminal.program
-    let error = await #expect(throws: EvaluationError.self) {
+    let error = await #expect(throws: CommandError.self) {
       try await BlockingThread.run { [options] in
         let progress = Progress(isTerminal: false, write: { _ in })
         let measurement = Measurement(options: options, progress: progress) { options, seed in

@@ -1,12 +1,12 @@
-@testable import EvalLive
-@testable import EvalNodes
 @testable import EvalScenarios
-@testable import EvalSimulation
+@testable import GrapevineCommand
+@testable import GrapevineCommandLine
+@testable import eval
 
 extension Measurement {
   /// A measurement of simulated clusters.
   convenience init(options: Options, progress: EvalScenarios.Progress) {
-    self.init(options: options, progress: progress, clusters: Simulator.cluster)
+    self.init(options: options, progress: progress, clusters: Program.cluster)
   }
 }
 
@@ -29,7 +29,7 @@ func nodeOptions(_ arguments: [Argument]) throws -> NodeOptions {
   guard case .node(let rest) = try Command(arguments: ["node"] + arguments) else {
     throw UsageError("something else was read")
   }
-  return try NodeOptions(arguments: rest)
+  return try NodeOptions(arguments: rest, of: Program.node)
 }
 
 /// What is said of a command line that can't be used; nil of one that can.
@@ -41,7 +41,7 @@ func failure(_ arguments: [String]) -> String? {
 func failure(of arguments: [Argument]) -> String? {
   do {
     switch try Command(arguments: arguments) {
-    case .node(let rest): _ = try NodeOptions(arguments: rest)
+    case .node(let rest): _ = try NodeOptions(arguments: rest, of: Program.node)
     case .run(let options) where options.scenario == .bench: try Bench.check(options)
     case .run(let options) where options.scenario == .simulate: try Simulate.check(options)
     default: break

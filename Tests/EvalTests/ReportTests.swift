@@ -2,6 +2,7 @@ import GrapevineCore
 import Testing
 
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
 
 @Suite struct ReportTests {
   @Test func `percentiles are measured values of the nearest rank`() {

@@ -1,8 +1,9 @@
 import Testing
 
-@testable import EvalLive
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommand
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// Files and lines of commands as editors save them.
 @Suite struct SavedTextTests {
@@ -33,14 +34,14 @@ import Testing
 
   @Test(arguments: ["", "\u{FEFF}"], [true, false])
   func `thresholds in UTF-16 are called that`(mark: String, littleEndian: Bool) {
-    let error = #expect(throws: EvaluationError.self) {
+    let error = #expect(throws: CommandError.self) {
       try Thresholds(file: utf16(mark + text, littleEndian: littleEndian))
     }
     #expect(error?.description == "it is UTF-16: it must be saved as UTF-8")
   }
 
   @Test func `thresholds in another encoding are told with the line`() {
-    let error = #expect(throws: EvaluationError.self) {
+    let error = #expect(throws: CommandError.self) {
       try Thresholds(file: Array("\u{FEFF}{\r\n\"".utf8) + [0xFC] + Array("\": 1}".utf8))
     }
     #expect(error?.description == "line 2 is not UTF-8: it must be saved as UTF-8")

@@ -1,8 +1,9 @@
 import Pacing
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// Clusters of many sizes beside the model.
 @Suite(.computing, .timeLimit(.minutes(15))) struct ScaleTests {

@@ -4,7 +4,8 @@ import Pacing
 import Testing
 
 @testable import EvalScenarios
-@testable import EvalSimulation
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// The scenarios on small simulated clusters of real engines.
 @Suite(.computing, .timeLimit(.minutes(15))) struct ScenarioTests {

@@ -1,13 +1,14 @@
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// The scenario that compares the algorithms of sharding.
 struct ShardTests {
   private func outcome(_ arguments: String...) throws -> Outcome {
     guard case .run(let options) = try Command(arguments: ["shard"] + arguments) else {
-      throw EvaluationError("no run")
+      throw CommandError("no run")
     }
     return try Program.measured(options, Progress(isTerminal: false, write: { _ in }))
   }
@@ -22,7 +23,7 @@ struct ShardTests {
     switch value {
     case .number(let number): return number
     case .integer(let number): return Double(number)
-    default: throw EvaluationError("no number in \(value.text)")
+    default: throw CommandError("no number in \(value.text)")
     }
   }
 

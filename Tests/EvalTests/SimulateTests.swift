@@ -6,7 +6,8 @@ import Synchronization
 import Testing
 
 @testable import EvalScenarios
-@testable import EvalSimulation
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// Runs that a seed draws, as the command line asks for them.
 @Suite(.computing, .timeLimit(.minutes(15))) struct SimulateTests {

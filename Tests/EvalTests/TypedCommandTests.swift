@@ -2,9 +2,10 @@ import Grapevine
 import GrapevineCore
 import Testing
 
-@testable import EvalLive
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommand
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// Command lines as people type and paste them, and as scripts from other systems have them.
 @Suite struct TypedCommandTests {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
 
 @Suite struct ValueTextTests {
   @Test(arguments: [

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
 
 @Suite struct VersionTests {
   @Test func `the version is that of the latest changes, with the wire format`() throws {

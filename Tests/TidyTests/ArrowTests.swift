@@ -38,8 +38,8 @@ private let arrows = [
   Arrow(
     "eval/Sealing",
     [
-      "EvalScenarios", "Grapevine", "GrapevineCore", "GrapevineEncryption", "GrapevineTransport",
-      "Glibc",
+      "Grapevine", "GrapevineCommandLine", "GrapevineCore", "GrapevineEncryption",
+      "GrapevineTransport", "Glibc",
     ]
   ),
   Arrow("Sources/GrapevineSwiftLog", ["Grapevine", "Logging"]),
@@ -49,26 +49,23 @@ private let arrows = [
     "Sources/GrapevineEtcd",
     ["Grapevine", "GrapevineTransport", "GRPCCore", "GRPCNIOTransportHTTP2Posix"]
   ),
+  Arrow("Sources/GrapevineCommandLine", ["GrapevineCore", "GrapevineHashing", "Glibc"]),
+  Arrow(
+    "Sources/GrapevineCommand",
+    ["Grapevine", "GrapevineCommandLine", "GrapevineCore", "GrapevineTransport", "Glibc"]
+  ),
   Arrow(
     "eval/Scenarios",
-    ["CAllocations", "GrapevineCore", "GrapevineHashing", "Glibc"]
+    ["CAllocations", "GrapevineCommandLine", "GrapevineCore", "GrapevineHashing", "Glibc"]
   ),
   Arrow(
-    "eval/Simulated",
-    ["EvalScenarios", "GrapevineCore", "GrapevineSimulation", "Glibc", "Synchronization"]
-  ),
-  Arrow(
-    "eval/Live",
-    ["EvalScenarios", "Grapevine", "GrapevineCore", "GrapevineTransport", "Glibc"]
-  ),
-  Arrow(
-    "eval/Nodes",
+    "eval/Main",
     [
-      "CAllocations", "EvalLive", "EvalScenarios", "EvalSimulation", "Grapevine", "GrapevineCore",
-      "GrapevineSharding", "GrapevineTransport", "Glibc", "Synchronization",
+      "CAllocations", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
+      "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport", "Glibc",
+      "Synchronization",
     ]
   ),
-  Arrow("eval/Main", ["EvalScenarios", "EvalSimulation", "Glibc"]),
 ]
 
 @Suite(.computing) struct `The architecture` {

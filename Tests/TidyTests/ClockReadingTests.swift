@@ -24,6 +24,7 @@ import Testing
         "Sources/Grapevine/Node.swift: WallClock.",
         "Sources/Grapevine/StatusPage/ChangeJournal.swift: WallClock.",
         "Sources/Grapevine/StatusPage/ClusterView.swift: WallClock.",
+        "Sources/GrapevineCommand/Queries/ChangeFeed.swift: WallClock.",
         "Sources/GrapevineTransport/MonotonicClock.swift: CLOCK_REALTIME",
       ]
     )

@@ -39,7 +39,7 @@ private struct Exception: Sendable {
   @Test func `reads errno but where the system is called`() {
     let exceptions = [
       Exception(file: "System.swift", reason: "it wraps every call of the transport"),
-      Exception(file: "Files.swift", reason: "eval reads and writes files, the transport does not"),
+      Exception(file: "Files.swift", reason: "programs use files, the transport does not"),
       Exception(file: "ChildProgram.swift", reason: "eval runs programs, the transport does not"),
     ]
     for file in shipped where !exceptions.contains(where: { $0.file == file.name }) {

@@ -13,8 +13,6 @@ if [[ -z $program ]]; then
   swift build --product grapevine
   program=$(swift build --show-bin-path)/grapevine
 fi
-# If it is eval, this has the part built that runs nodes.
-"$program" node --help >/dev/null
 folder=$(mktemp -d)
 # The running processes, by terminal.
 declare -A processes=()
@@ -53,7 +51,7 @@ shows() {
     ! grep -qF -- "$text" "$folder/$terminal" || return 0
     sleep 0.01
   done
-  echo "terminal $terminal doesn't show “$text”:" >&2
+  echo "terminal $terminal doesn't show '$text':" >&2
   cat "$folder/$terminal" >&2
   return 1
 }

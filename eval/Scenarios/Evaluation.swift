@@ -1,33 +1,13 @@
+package import GrapevineCommandLine
 internal import GrapevineCore
 
-/// The whole program but for the process around it.
+/// Runs a scenario and reports its outcome.
 package enum Evaluation {
   #if DEBUG
     package static let isOptimized = false
   #else
     package static let isOptimized = true
   #endif
-
-  /// Obeys the arguments that follow the program's name; `run` does what asks for more than words.
-  ///
-  /// - Returns: the exit status, as ``Help`` explains it: 0; 1 when something failed or could not
-  ///   be measured; 2 when the arguments are wrong; 3 when a simulation found a violated invariant;
-  ///   4 when one never took a rare path.
-  package static func run(_ run: (Command) throws -> CInt) -> CInt {
-    ParentProcess.endWithIt()
-    do {
-      switch try Command(arguments: Argument.ofProcess) {
-      case .help(let scenario): StandardOutput.write(Help.text(scenario) + "\n")
-      case .fullHelp: StandardOutput.write(Help.fullText + "\n")
-      case .version: StandardOutput.write(VersionText.text + "\n")
-      case let command: return try run(command)
-      }
-      return 0
-    } catch {
-      StandardError.write("eval: \(error)\n")
-      return error is UsageError ? 2 : 1
-    }
-  }
 
   /// Measures with `measure`, and prints and writes what came of it.
   package static func run(
@@ -74,9 +54,9 @@ package enum Evaluation {
     case .compareDetection: try CompareDetection(measurement).run()
     case .compare: try Compare.run(measurement)
     case .scale: try ScaleSweep(measurement).run()
-    case .messages: throw EvaluationError("messages needs real nodes")
+    case .messages: throw CommandError("messages needs real nodes")
     case .simulate, .locks, .handover, .shard, .bench, .processes, .report, .simulateMessages:
-      throw EvaluationError("\(measurement.options.scenario.rawValue) has no cluster")
+      throw CommandError("\(measurement.options.scenario.rawValue) has no cluster")
     }
   }
 

@@ -1,6 +1,6 @@
-import EvalScenarios
 import Glibc
 import Grapevine
+import GrapevineCommandLine
 import GrapevineCore
 import GrapevineEncryption
 import GrapevineTransport
@@ -94,14 +94,14 @@ enum Sealing {
         opener.open(inbox, receiver)
         times.opening += MachineClock.processorTime.since(middle)
         guard kind == .whole || batch == 0 || opener.packets.isEmpty else {
-          throw EvaluationError("a forged packet was opened")
+          throw CommandError("a forged packet was opened")
         }
         count += inbox.count
       }
       let all = Double(Self.batches * DatagramOutbox.batchSize)
       let opened = receiver.metrics.withLock { $0.packetsOpened }
       guard count == Int(all), kind != .whole || opened == count else {
-        throw EvaluationError("\(opened) of \(count) packets were opened")
+        throw CommandError("\(opened) of \(count) packets were opened")
       }
       return (Double(times.sealing) / all, Double(times.opening) / all)
     }

@@ -1,11 +1,12 @@
 import Testing
 
-@testable import EvalLive
 @testable import EvalScenarios
+@testable import GrapevineCommand
+@testable import GrapevineCommandLine
 
 @Suite struct GrapevineCommandTests {
-  private func command(_ line: String) throws -> GrapevineCommand {
-    try GrapevineCommand(arguments: line.split(separator: " ").map { Argument(String($0)) })
+  private func command(_ line: String) throws -> Invocation {
+    try Invocation(arguments: line.split(separator: " ").map { Argument(String($0)) })
   }
 
   @Test(arguments: [

@@ -1,8 +1,9 @@
 import GrapevineCore
 import Testing
 
-@testable import EvalLive
 @testable import EvalScenarios
+@testable import GrapevineCommand
+@testable import GrapevineCommandLine
 
 @Suite struct InstructionTests {
   private func failure(_ line: String) -> String? {

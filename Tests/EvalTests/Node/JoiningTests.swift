@@ -4,8 +4,8 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-@testable import EvalLive
 @testable import EvalScenarios
+@testable import GrapevineCommand
 
 /// How `eval node` deals with a name that leads to the node itself, as that of a headless service
 /// does.

@@ -3,8 +3,10 @@ import GrapevineCore
 import GrapevineSharding
 import Testing
 
-@testable import EvalLive
 @testable import EvalScenarios
+@testable import GrapevineCommand
+@testable import GrapevineCommandLine
+@testable import eval
 
 @Suite struct NodeCommandTests {
   private func options(_ arguments: String...) throws -> NodeOptions {
@@ -13,7 +15,7 @@ import Testing
 
   @Test func `no argument means a node alone on port 7000, named after host and port`() throws {
     let options = try options()
-    #expect(options == NodeOptions())
+    #expect(options == NodeOptions(program: Program.node))
     #expect(options.bind == ":7000")
     #expect(options.name == "\(ProcessIdentity.hostName)-7000")
     #expect(try self.options("--bind=[::1]:81").name == "\(ProcessIdentity.hostName)-81")
@@ -27,7 +29,7 @@ import Testing
   }
 
   @Test func `every option puts its value into the options`() throws {
-    var expected = NodeOptions()
+    var expected = NodeOptions(program: Program.node)
     expected.bind = "[::1]:7001"
     expected.joins = ["a.example", "[::1]:7000", "::1", "10.0.0.7", "b:1"]
     expected.joinTimeout = .milliseconds(1_500)
@@ -131,7 +133,7 @@ import Testing
   @Test func `the help lists every option, command and status within 80 columns`() throws {
     #expect(try Command(arguments: ["node", "--help"]) == .nodeHelp)
     #expect(try Command(arguments: ["-h", "node", "--bind", "x"]) == .nodeHelp)
-    let text = NodeProgram.eval.help
+    let text = Program.node.help
     #expect(text.split(separator: "\n").allSatisfy { $0.count <= 80 })
     for option in NodeOptions.table { #expect(text.contains("  \(option.name)")) }
     for (usage, _) in Instruction.usages { #expect(text.contains("  \(usage)")) }
@@ -141,8 +143,8 @@ import Testing
   @Test(arguments: ["--bind", "--join-timeout", "--interval", "--state", "--status-page"])
   func `the default that the help names is that of the options`(name: String) throws {
     let option = try #require(NodeOptions.table.first { $0.name == name })
-    var options = NodeOptions()
+    var options = NodeOptions(program: Program.node)
     try option.put(&options, Argument(option.standard(options)))
-    #expect(options == NodeOptions())
+    #expect(options == NodeOptions(program: Program.node))
   }
 }

@@ -3,8 +3,8 @@ import Glibc
 import Pacing
 import Testing
 
-@testable import EvalLive
 @testable import EvalScenarios
+@testable import GrapevineCommand
 
 /// What `eval node --json` prints, read by a program.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct NodeJSONLoopbackTests {

@@ -3,8 +3,8 @@ import GrapevineCore
 import Pacing
 import Testing
 
-@testable import EvalLive
 @testable import EvalScenarios
+@testable import GrapevineCommand
 
 /// `eval node` as it is used: real processes on the loopback, typed at, killed and started again.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct NodeLoopbackTests {

@@ -2,6 +2,7 @@ import Glibc
 import GrapevineTransport
 
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
 
 /// `eval node` as a person has it at a terminal: the built program in a process of its own.
 ///

@@ -4,8 +4,10 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-@testable import EvalLive
 @testable import EvalScenarios
+@testable import GrapevineCommand
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// What `grapevine` prints of real nodes.
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct QueryTests {
@@ -14,7 +16,12 @@ import Testing
     bind: String = "127.0.0.1:0",
     page: Node.StatusPage = .local
   ) throws -> Node {
-    var configuration = NodeOptions(bind: bind, givenName: name, statusPage: page).configuration
+    var configuration = NodeOptions(
+      program: Program.node,
+      bind: bind,
+      givenName: name,
+      statusPage: page
+    ).configuration
     configuration.statusPage.timeout = .seconds(60)
     return try Node(configuration)
   }
@@ -116,7 +123,7 @@ import Testing
     var modest = try PageClient("\(node.address)", timeout: .seconds(120))
     modest.sizeLimit = 10
     for (client, reason) in [(hasty, "did not answer within 10ms"), (modest, "more than 10 B")] {
-      let error = await #expect(throws: EvaluationError.self) {
+      let error = await #expect(throws: CommandError.self) {
         try await BlockingThread.run { try client.get("/status", having: "name") }
       }
       #expect(error?.description.contains(reason) == true)

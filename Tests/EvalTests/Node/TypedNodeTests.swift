@@ -2,8 +2,9 @@ import Glibc
 import Pacing
 import Testing
 
-@testable import EvalNodes
 @testable import EvalScenarios
+@testable import GrapevineCommandLine
+@testable import eval
 
 /// What the system hands to a real process: bytes, and whatever a script has at its line ends.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(1))) struct TypedNodeTests {

@@ -1,3 +1,4 @@
+package import GrapevineCommandLine
 internal import GrapevineCore
 
 /// What nodes have sent, and by which means.

@@ -1,3 +1,4 @@
+package import GrapevineCommandLine
 internal import GrapevineCore
 
 /// What the arguments ask for.

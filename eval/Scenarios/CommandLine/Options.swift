@@ -1,3 +1,4 @@
+internal import GrapevineCommandLine
 package import GrapevineCore
 
 /// What a person asked for, with the default of everything that was not said.
@@ -71,8 +72,8 @@ package struct Options: Sendable, Equatable {
     return options
   }
 
-  /// Says whether a simulator is enough.
-  package var isSimulated: Bool {
+  /// Says whether all times are virtual.
+  var isSimulated: Bool {
     network == .simulated && ![.shard, .bench, .report].contains(scenario)
   }
 
@@ -109,21 +110,5 @@ package struct Options: Sendable, Equatable {
     say("--runs", "\(runs)", unless: givenRuns == nil || runs == plain.runs)
     say("--seed", "\(seed)", unless: seed == plain.seed)
     return words
-  }
-}
-
-/// Arguments or commands that can't be obeyed, with what would be right.
-package struct UsageError: Error, Equatable, CustomStringConvertible {
-  package let description: String
-
-  /// Says what is wrong, on one line: what was typed may have characters that a terminal obeys.
-  package init(_ description: String) {
-    self.description = description.printable
-  }
-
-  /// Says that `word` is none of the `names` of its kind; without `advice`, lists them.
-  package init(no kind: String, _ word: String, among names: [String], advice: String? = nil) {
-    let advice = advice ?? "the \(kind)s are \(names.joined(separator: ", "))"
-    self.init("there is no \(kind) “\(word)”\(Suggestion.hint(word, among: names)): \(advice)")
   }
 }

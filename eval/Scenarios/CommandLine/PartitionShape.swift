@@ -1,3 +1,5 @@
+internal import GrapevineCommandLine
+
 /// How many nodes are on each side of a split network.
 package enum PartitionShape: Sendable, Equatable {
   /// The number of nodes of each side.

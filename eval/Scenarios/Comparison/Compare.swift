@@ -1,3 +1,5 @@
+internal import GrapevineCommandLine
+
 /// A named set of configurations side by side, each measured by the scenarios of those names.
 enum Compare {
   static func run(_ measurement: Measurement) throws -> Outcome {

@@ -1,3 +1,4 @@
+package import GrapevineCommandLine
 internal import GrapevineCore
 
 /// One configuration, and what `propagate`, `idle` and `detect` found with it.

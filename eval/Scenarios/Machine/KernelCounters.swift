@@ -1,3 +1,5 @@
+internal import GrapevineCommandLine
+
 /// What the kernel has counted in this process's network namespace.
 enum KernelCounters {
   /// UDP packets sent, and the bytes that passed the loopback interface; nil where it can't be

@@ -1,5 +1,6 @@
 internal import CAllocations
 internal import Glibc
+internal import GrapevineCommandLine
 
 /// The process that started this one, if both are `eval`.
 package enum ParentProcess {
@@ -12,7 +13,7 @@ package enum ParentProcess {
   package static var setting: String { "\(name)=" + "\(getpid())".aligned(to: 10, with: "0") }
 
   /// Lets this process end with its parent, if that has said so.
-  static func endWithIt() {
+  package static func endWithIt() {
     guard let text = getenv(name), let parent = pid_t(String(cString: text)) else { return }
     parent_takes_along()
     // It may have ended before this one has asked to be told.

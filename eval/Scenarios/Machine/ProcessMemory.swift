@@ -1,3 +1,5 @@
+internal import GrapevineCommandLine
+
 /// The resident memory of processes, in bytes.
 package enum ProcessMemory {
   package static var resident: Int { systemSize("VmRSS", in: "/proc/self/status") }

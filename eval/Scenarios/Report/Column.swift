@@ -1,3 +1,5 @@
+package import GrapevineCommandLine
+
 /// How people are shown one figure of a JSON object.
 ///
 /// A scenario states each figure once, as `--json` writes it. Tables and plots read it from there.

@@ -1,3 +1,5 @@
+package import GrapevineCommandLine
+
 /// Percentiles of a sample by the nearest rank.
 ///
 /// The p-th percentile is the smallest value of the sample that at least p % of its values do not

@@ -1,3 +1,4 @@
+internal import GrapevineCommandLine
 package import GrapevineCore
 
 /// Tells a waiting person how far a measurement is.

@@ -1,3 +1,5 @@
+internal import GrapevineCommandLine
+
 /// A text plot of the share of nodes that something had reached, over time.
 package enum SharePlot {
   private static let width = 72

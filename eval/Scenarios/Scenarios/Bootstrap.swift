@@ -1,3 +1,5 @@
+internal import GrapevineCommandLine
+
 /// All nodes join through one seed at once until all know all.
 final class Bootstrap: Experiment {
   override func measure() throws {

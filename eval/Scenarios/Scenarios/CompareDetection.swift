@@ -1,3 +1,4 @@
+internal import GrapevineCommandLine
 internal import GrapevineCore
 
 /// How long kite's rule takes to detect a crash, by a model of it.

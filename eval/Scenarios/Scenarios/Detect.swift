@@ -1,3 +1,4 @@
+internal import GrapevineCommandLine
 internal import GrapevineCore
 
 /// Nodes are killed until all others say that they are down.
@@ -45,7 +46,7 @@ final class Detect: Experiment {
     cluster.join([fresh], through: pick(nodes))
     nodes.append(fresh)
     guard try agreement(on: .living) != nil else {
-      throw EvaluationError("\(title): the nodes did not agree again \(inTime)")
+      throw CommandError("\(title): the nodes did not agree again \(inTime)")
     }
     cluster.stop(victim)
     try settle()

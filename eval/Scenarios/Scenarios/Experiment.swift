@@ -1,3 +1,4 @@
+internal import GrapevineCommandLine
 package import GrapevineCore
 
 /// A scenario with a cluster: it measures some runs, collects times and failures, and reports.
@@ -108,7 +109,7 @@ extension Experiment {
     let reached = try bootstrap()
     if let time = reached.completion { return time }
     let missing = "\(reached.missingCount) of \(nodes.count) nodes"
-    throw EvaluationError("the cluster did not start: \(missing) did not know all others \(inTime)")
+    throw CommandError("the cluster did not start: \(missing) did not know all others \(inTime)")
   }
 
   /// Ends all nodes, and frees their memory.
@@ -228,7 +229,7 @@ extension Experiment {
       exchanges = current
       try sleep(options.interval * 2, "waiting until the cluster is idle")
     }
-    throw EvaluationError("\(title): the cluster did not become idle within 120 intervals")
+    throw CommandError("\(title): the cluster did not become idle within 120 intervals")
   }
 
   /// What all nodes together send in a second while nothing changes; ``peak`` is beside it.
@@ -268,7 +269,7 @@ extension Experiment {
     }
     cluster.stop(node)
     guard !gone.contains(nil) else {
-      throw EvaluationError("\(title): not all nodes learned that \(cluster.name(of: node)) left")
+      throw CommandError("\(title): not all nodes learned that \(cluster.name(of: node)) left")
     }
     try settle()
   }

@@ -1,3 +1,4 @@
+internal import GrapevineCommandLine
 internal import GrapevineCore
 
 /// The network is split, and heals until all nodes agree again.

@@ -1,3 +1,4 @@
+internal import GrapevineCommandLine
 internal import GrapevineCore
 
 /// What an idle cluster sends, computes and keeps in memory.

@@ -1,3 +1,4 @@
+internal import GrapevineCommandLine
 package import GrapevineCore
 
 /// What every scenario works with: the options, randomness, and a way to say how far it is.
@@ -44,29 +45,4 @@ package final class Measurement {
     let more = lines.count > 3 ? "; and \(lines.count - 3) more" : ""
     return ": " + lines.prefix(3).joined(separator: "; ") + more
   }
-}
-
-/// Why a scenario could not be run at all.
-package struct EvaluationError: Error, Equatable, CustomStringConvertible {
-  package let description: String
-
-  package init(_ description: String) {
-    self.description = description
-  }
-
-  /// Does something that can fail, and puts `failure` in front of the reason if it does.
-  package static func explaining<Result>(
-    _ failure: @autoclosure () -> String,
-    _ body: () throws -> Result
-  ) throws -> Result {
-    do {
-      return try body()
-    } catch {
-      throw EvaluationError("\(failure()): \(error)")
-    }
-  }
-}
-
-extension Instant {
-  package func passed(since earlier: Instant) -> Duration { .nanoseconds(Int64(since(earlier))) }
 }

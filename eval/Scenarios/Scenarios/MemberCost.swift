@@ -1,4 +1,5 @@
 internal import CAllocations
+internal import GrapevineCommandLine
 internal import GrapevineCore
 
 /// The memory that a member takes in a node's table, and an entry of it.

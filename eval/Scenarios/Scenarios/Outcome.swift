@@ -1,3 +1,5 @@
+package import GrapevineCommandLine
+
 /// What a scenario found.
 package struct Outcome: Sendable {
   /// The scenario's own fields of the JSON object.

@@ -1,3 +1,5 @@
+internal import GrapevineCommandLine
+
 /// The most packets that one node sent in a second, beside what one sends when idle.
 struct PacketPeak {
   /// What a node of each cluster sends in a second when idle.

@@ -1,3 +1,5 @@
+internal import GrapevineCommandLine
+
 /// When nodes were reached, over several runs.
 package struct ReachTimes: Sendable {
   /// Milliseconds until all nodes of a run were reached, of runs in which they were.

@@ -1,3 +1,4 @@
+internal import GrapevineCommandLine
 internal import GrapevineCore
 
 /// What a cluster of any size should take, computed from the configuration.

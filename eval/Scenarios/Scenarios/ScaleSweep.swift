@@ -1,4 +1,5 @@
 internal import CAllocations
+internal import GrapevineCommandLine
 internal import GrapevineCore
 
 /// One cluster of each size, beside what ``ScaleModel`` predicts.

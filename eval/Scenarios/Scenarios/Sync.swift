@@ -1,3 +1,4 @@
+internal import GrapevineCommandLine
 internal import GrapevineCore
 
 /// Many keys until a new node, or a whole cluster, holds them; the first node is their owner.
@@ -19,7 +20,7 @@ final class Sync: Experiment {
     let begin = cluster.now
     try SyncPayload(options, run: 0).write(to: nodes[0], of: cluster)
     guard try !spread(from: nodes[0], to: nodes, since: begin).contains(nil) else {
-      throw EvaluationError("the cluster that the new node joins did not get all keys")
+      throw CommandError("the cluster that the new node joins did not get all keys")
     }
     try settle()
   }

@@ -1,3 +1,4 @@
+internal import GrapevineCommandLine
 internal import GrapevineCore
 
 /// One node overwrites its keys in turn at a steady rate until all nodes are equal.

@@ -1,0 +1,109 @@
+internal import GrapevineCommandLine
+
+/// What a line of standard input asks a running node to do.
+enum Instruction: Sendable, Equatable {
+  case set(key: String, value: [UInt8])
+  case delete(key: String)
+  case members
+  /// All keys of a member, or one of them.
+  case show(name: String, key: String?)
+  case listen(topic: String)
+  case broadcast(topic: String, payload: [UInt8])
+  case send(name: String, topic: String, payload: [UInt8])
+  case ask(topic: String, payload: [UInt8])
+  case answer(topic: String, payload: [UInt8])
+  case metrics
+  case prometheus
+  case leave
+  case help
+}
+
+extension Instruction {
+  /// How each instruction is written, and what it does.
+  static let usages = [
+    ("set KEY VALUE", "Sets KEY to VALUE, the rest of the line; \"\" is an empty value."),
+    ("delete KEY", "Deletes KEY."),
+    ("members", "Lists the members that this node knows."),
+    ("show NAME [KEY]", "Shows the keys of a member, or one value in full."),
+    ("listen TOPIC", "Prints the messages on TOPIC from now on."),
+    ("broadcast TOPIC TEXT", "Sends TEXT, the rest of the line, to all members."),
+    ("send NAME TOPIC TEXT", "Sends TEXT to one member, and says if it was taken."),
+    ("ask TOPIC TEXT", "Asks all members, and prints their answers."),
+    ("answer TOPIC TEXT", "Answers all questions on TOPIC with TEXT from now on."),
+    ("metrics", "Shows the counters of this node that aren't zero."),
+    ("prometheus", "Shows all metrics in the Prometheus text format."),
+    ("leave", "Leaves the cluster and exits; also quit and exit."),
+    ("help", "Lists these commands."),
+  ]
+
+  private static let names = usages.map { String($0.0.prefix { $0 != " " }) }
+
+  /// Reads a line; nil for one of blanks.
+  ///
+  /// - Throws: ``UsageError``, which says what would be right.
+  init?(line: some Sequence<UInt8>) throws {
+    var words = LineWords(line)
+    guard let bytes = try words.next() else { return nil }
+    let verb = ByteText.shown(bytes, limit: 60)
+    switch verb {
+    case "set":
+      let key = try words.text("a key and a value", "set role web")
+      guard let value = try words.next(isLast: true) else {
+        let pair = key.split(separator: "=", maxSplits: 1).joined(separator: " ")
+        let example = pair == key ? "set \(key) something" : "set \(pair)"
+        throw UsageError("set takes a key and a value, as in: \(example)")
+      }
+      self = .set(key: key, value: value)
+    case "delete":
+      self = .delete(key: try words.text("a key", "delete role"))
+    case "show":
+      let name = try words.text("a member's name", "show web-1")
+      self = .show(name: name, key: try words.optionalText())
+    case "listen": self = .listen(topic: try words.text("a topic", "listen news"))
+    case "broadcast", "ask", "answer":
+      let make = verb == "ask" ? Self.ask : verb == "answer" ? Self.answer : Self.broadcast
+      let (what, example) = ("a topic and a text", "\(verb) news hello")
+      self = try make(words.text(what, example), words.rest(what, example))
+    case "send":
+      let (what, example) = ("a member's name, a topic and a text", "send web-1 news hello")
+      let (name, topic) = try (words.text(what, example), words.text(what, example))
+      self = .send(name: name, topic: topic, payload: try words.rest(what, example))
+    case "members": self = .members
+    case "metrics": self = .metrics
+    case "prometheus": self = .prometheus
+    case "leave", "quit", "exit": self = .leave
+    case "help", "?": self = .help
+    default: throw UsageError(no: "command", verb, among: Self.names)
+    }
+    if let more = try words.next() {
+      throw UsageError("unexpected “\(ByteText.shown(more, limit: 60))” at the end of \(verb)")
+    }
+  }
+}
+
+extension LineWords {
+  /// The next word as text, which must be there.
+  fileprivate mutating func text(_ what: String, _ example: String) throws -> String {
+    guard let text = try optionalText(), !text.isEmpty else { throw Self.lack(what, example) }
+    return text
+  }
+
+  /// The rest of the line, which must be there.
+  fileprivate mutating func rest(_ what: String, _ example: String) throws -> [UInt8] {
+    guard let bytes = try next(isLast: true) else { throw Self.lack(what, example) }
+    return bytes
+  }
+
+  private static func lack(_ what: String, _ example: String) -> UsageError {
+    UsageError("\(example.prefix { $0 != " " }) takes \(what), as in: \(example)")
+  }
+
+  /// The next word as text; nil at the end of the line.
+  fileprivate mutating func optionalText() throws -> String? {
+    guard let word = try next() else { return nil }
+    guard let text = String(validating: word, as: UTF8.self) else {
+      throw UsageError("“\(ByteText.shown(word, limit: 60))” is not UTF-8: names and keys must be")
+    }
+    return text
+  }
+}

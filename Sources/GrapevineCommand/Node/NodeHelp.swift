@@ -1,0 +1,46 @@
+internal import GrapevineCommandLine
+
+/// The text that `node --help` prints.
+enum NodeHelp {
+  static func text(of program: NodeProgram) -> String {
+    let options = NodeOptions.table.map {
+      ($0.usage, "\($0.explanation) Default: \($0.standard(NodeOptions(program: program))).")
+    }
+    let events = TextLayout.listed(Self.events, Help.columns - 2).map { "  \($0)" }
+    let opening = [
+      "\(program.name) node: \(Help.nodeSummary)", "",
+      "usage: \(program.command) node [OPTIONS]", "",
+    ]
+    let lines =
+      opening + TextLayout.wrapped(explanation, Help.columns)
+      + Help.section("options:", options, 24)
+      + Help.section("commands on standard input:", Instruction.usages, 24)
+      + ["", "events, which --json has in “event”:"] + events
+      + Help.section("exit status:", statuses, 24)
+    return lines.joined(separator: "\n")
+  }
+
+  private static let explanation = """
+    Each line has the seconds since the start, an event, and the member that it is about. Values \
+    are bytes: what isn't plain text is shown in quotes, with \\n, \\r, \\t, \\xHH and \\u{…}, and \
+    you can type it the same way. With --json, a value that is UTF-8 is in "value", any other in \
+    "base64". SIGINT (Ctrl-C), SIGTERM and SIGHUP make the node leave, which takes up to 5 s; a \
+    second signal ends it at once. Signals that are ignored at the start, as with nohup, stay \
+    ignored. The node continues when standard input ends, and leaves when nothing reads its \
+    output any more.
+    """
+
+  /// What a line can say that happened, as text or JSON, besides answers to commands.
+  private static let events = [
+    "started", "waiting", "connected", "unreached", "alone", "joined", "leaving", "left", "down",
+    "up", "restarted", "expired", "set", "deleted", "conflict", "missed", "stopping", "gone",
+    "message", "question", "error",
+  ]
+
+  private static let statuses = [
+    ("0", "The node left the cluster."),
+    ("1", "The node could not bind or join, or another live member has its name."),
+    ("2", "Wrong arguments."),
+    ("129, 130, 143", "A second signal ended it: SIGHUP, SIGINT or SIGTERM."),
+  ]
+}

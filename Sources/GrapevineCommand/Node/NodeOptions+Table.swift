@@ -1,0 +1,96 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+extension NodeOptions {
+  private typealias Row = Option<NodeOptions>
+
+  /// Every option of a node, in the order of the help.
+  static let table: [Option<NodeOptions>] = [
+    Row(
+      "--bind ADDRESS",
+      "The address to listen on, by UDP and TCP: :7000 for all interfaces, 127.0.0.1:7000 or "
+        + "[::1]:7000 for one; port 0 picks a free port."
+    )
+    .takes("“:port”, “IPv4 address:port” or “[IPv6 address]:port”", or: ":7000") {
+      $0.bind = try $1.text()
+    },
+    Row(
+      "--join ADDRESS",
+      "The address or host name of another node; the default port is this node's own. Repeat the "
+        + "option for more nodes; one that answers is enough."
+    )
+    .takes("\(PeerAddress.rule), one for each --join", or: "none, so others join this node") {
+      let text = try $1.text()
+      if let problem = PeerAddress.problem(with: text) { throw ValueProblem.reason(problem) }
+      $0.joins.append(text)
+    }
+    .repeatable,
+    Row(
+      "--join-timeout TIME",
+      "How long to retry these addresses. If no other node answers in that time, the node "
+        + "continues alone if one of them is its own; otherwise it exits with status 1."
+    )
+    .duration(\.joinTimeout, "100ms..24h", "10s"),
+    Row(
+      "--advertise ADDRESS",
+      "The address at which others reach the node, if it isn't the bound one."
+    )
+    .takes(
+      "an IPv4 or IPv6 address that others can reach, with or without a port",
+      or: "the bound address, or that of an interface"
+    ) { $0.advertise = try $1.text() },
+    Row("--tcp-only", "Uses no UDP, for networks that drop it. Set it on all nodes.")
+      .sets(\.hasStreamsOnly),
+    Row(
+      "--name NAME",
+      "The node's name. A restarted node with the same name replaces the previous instance."
+    )
+    .takes("1 to 255 bytes of UTF-8", or: "HOST-PORT, or HOST-PID with port 0") {
+      $0.givenName = try $1.text()
+    },
+    Row("--label LABEL", "The cluster's label. Nodes join only nodes with the same label.")
+      .takes("1 to 255 bytes of UTF-8") { $0.label = try $1.text() },
+    Row(
+      "--preset NETWORK",
+      "The gossip settings: local for one machine, lan for one data centre, wan for several. Set "
+        + "the same one on all nodes."
+    )
+    .choice(\.preset, ["local": .local, "lan": .lan, "wan": .wan]),
+    Row("--interval TIME", "Overrides the preset's gossip interval. Set the same one on all nodes.")
+      .duration(\.interval, "10ms..60min", "500ms or 2s"),
+    Row(
+      "--set KEY=VALUE",
+      "A key that the node has from the start. Repeat the option for more keys."
+    )
+    .takes(
+      "KEY=VALUE, such as role=web, with a key of 1 to 1024 bytes of UTF-8, without white space "
+        + "around it, that does not begin with \(ReservedKeys.prefix)"
+    ) { $0.settings.append(try Setting($1).taken()) }
+    .repeatable,
+    Row(
+      "--state STATE",
+      "The node's role in placement: a participant owns keys, a viewer doesn't."
+    )
+    .choice(\.state, ["viewer": .viewer, "participant": .participant]),
+    Row(
+      "--status-page WHO",
+      "Who can read members, keys and values by HTTP on the node's port: off (nobody), local "
+        + "(this machine) or network (all who reach the port)."
+    )
+    .choice(\.statusPage, ["off": .off, "local": .local, "network": .network]),
+    Row("--json", "Prints one JSON object per line instead of text.").sets(\.isJSON),
+  ]
+}
+
+extension NodeOptions.Setting {
+  /// Takes the value's bytes as they are: only the key must be text.
+  fileprivate init?(_ argument: Argument) {
+    let (name, value) = argument.parts
+    guard let value, let key = try? name.text(), key == key.trimmed,
+      1...GossipConfiguration().keySizeLimit ~= key.utf8.count,
+      !key.hasPrefix(ReservedKeys.prefix)
+    else { return nil }
+    self.init(key: key, value: value.bytes)
+  }
+}

@@ -1,0 +1,313 @@
+internal import Glibc
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+/// A real node and the person at its terminal.
+///
+/// One thread, the process's first, reads and writes; others send it what they have to tell. A
+/// thread of its own waits for signals, so that a reader of the output who reads no more can't keep
+/// the node from leaving.
+final class NodeSession {
+  private let options: NodeOptions
+  private let node: Node
+  private let mailbox: Mailbox<NodeMessage>
+  private let start = MachineClock.now
+  private var input = InputLines()
+  private var isInputOpen = true
+  private var isOutputOpen = true
+  private var isConnected = false
+  private var isLeaving = false
+  /// The topics that it listens to, as bytes, which is how nodes compare them.
+  private var listened: Set<[UInt8]> = []
+  /// How long it waits for others to take note that it leaves.
+  private static let leaveLimit: Duration = .seconds(5)
+
+  /// The time of what was told last: an event that comes late does not turn it back.
+  private var lastTime: Instant
+  /// What the process ends with, once it is to end.
+  private var status: CInt?
+
+  /// Runs a node until it has left.
+  ///
+  /// - Returns: the exit status.
+  /// - Throws: ``CommandError`` if the node can't be started, ``UsageError`` if the options ask
+  ///   for what no node takes.
+  static func run(_ options: NodeOptions) throws -> CInt {
+    // No socket may take the place of a standard file that was closed.
+    for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
+      _ = open("/dev/null", O_RDWR)
+    }
+    signal(SIGPIPE, SIG_IGN)
+    // A background process of a terminal that reads is told so, in place of being stopped.
+    signal(SIGTTIN, SIG_IGN)
+    let signals = StopSignals()
+    let session = try NodeSession(options)
+    defer { session.node.close() }
+    try session.begin(signals)
+    return session.loop()
+  }
+
+  private init(_ options: NodeOptions) throws {
+    self.options = options
+    lastTime = start
+    mailbox = try Mailbox()
+    do throws(NodeError) {
+      node = try Node(options.configuration)
+    } catch {
+      throw CommandError("the node can't be started: \(error)\(Self.advice(error))")
+    }
+  }
+
+  private static func advice(_ error: NodeError) -> String {
+    switch error.code {
+    case .addressInUse: "; another process uses that port: --bind :0 picks a free one"
+    case .addressUnavailable: "; this machine doesn't have that address: --bind :7000 uses all"
+    default: ""
+    }
+  }
+}
+
+// The beginning and the end.
+extension NodeSession {
+  private func begin(_ signals: StopSignals) throws {
+    do throws(NodeError) {
+      try node.update(options.settings.map { .set(key: $0.key, value: $0.value) })
+    } catch {
+      throw UsageError("--set: \(error)")
+    }
+    if options.state != .viewer { changeState() }
+    tell(SessionLine(started: node, options))
+    if StandardInput.isTerminal, !options.isJSON { tell(.help) }
+    let notices = node.events()
+    for member in notices.members where !member.isSelf {
+      tell(SessionLine(.joined(member.id), at: node))
+      for entry in member.entries { tell(SessionLine("set", entry, of: member.id)) }
+    }
+    let (node, mailbox) = (node, mailbox)
+    Task { await node.report(notices, to: mailbox) }
+    _ = try WorkerThread {
+      let first = signals.next()
+      mailbox.postIfRoom(.signal(first))
+      Self.leave(node, mailbox)
+      StopSignals.end(signals.next())
+    }
+    let (addresses, limit) = (options.joins, options.joinTimeout)
+    guard !addresses.isEmpty else { return }
+    let joining = Joining(node: node, addresses: addresses, limit: limit, mailbox: mailbox)
+    Task { await mailbox.send(.joinEnded(await joining.run())) }
+  }
+
+  /// Takes the state that was asked for, which is over at once while the node is alone.
+  private func changeState() {
+    let (node, mailbox, state) = (node, mailbox, options.state)
+    Task {
+      // A viewer can become a participant, and no other state can be asked for.
+      try? await node.changeShardState(to: state)
+      await mailbox.send(.stateChanged)
+    }
+    var file = pollfd(fd: mailbox.readEnd, events: Int16(POLLIN), revents: 0)
+    while mailbox.take() == nil { poll(&file, 1, -1) }
+  }
+
+  /// Lets the node leave; what came of it is told once.
+  private static func leave(_ node: Node, _ mailbox: Mailbox<NodeMessage>) {
+    let leaving = Task {
+      mailbox.postIfRoom(.left(await lastLine(leaving: node)))
+      Task {
+        // Whoever reads the output may read no more: then nobody is left to be told.
+        try? await Task.sleep(for: .seconds(2))
+        _exit(0)
+      }
+    }
+    Task {
+      // Whoever stops processes does not wait for long, and the node has left all the same.
+      try? await Task.sleep(for: leaveLimit)
+      leaving.cancel()
+    }
+  }
+
+  private static func lastLine(leaving node: Node) async -> SessionLine {
+    do throws(NodeError) {
+      return SessionLine(gone: try await node.leave())
+    } catch let error where error.code == .leaveFailed {
+      return SessionLine(gone: LeaveReport(asked: error.members, acknowledged: []))
+    } catch {
+      guard error.code == .cancelled else { return SessionLine(error: error) }
+      // Which members it told is not known.
+      let text = "acknowledged by no member within \(leaveLimit.text)"
+      return SessionLine("gone", text, ["asked": JSON.null, "acknowledged": JSON.array([])])
+    }
+  }
+
+  private func leave() {
+    guard !isLeaving else { return }
+    isLeaving = true
+    Self.leave(node, mailbox)
+  }
+}
+
+// What the thread does.
+extension NodeSession {
+  private func loop() -> CInt {
+    while true {
+      var files = [
+        pollfd(fd: mailbox.readEnd, events: Int16(POLLIN), revents: 0),
+        // A negative descriptor is passed over.
+        pollfd(fd: isInputOpen ? STDIN_FILENO : -1, events: Int16(POLLIN), revents: 0),
+        // No event is asked for: what comes unasked is that nobody reads any more.
+        pollfd(fd: isOutputOpen ? STDOUT_FILENO : -1, events: 0, revents: 0),
+      ]
+      poll(&files, nfds_t(files.count), -1)
+      while let message = mailbox.take() {
+        handle(message)
+        if let status { return status }
+      }
+      if files[2].revents != 0 { outputHasEnded() }
+      if files[1].revents != 0 { read() }
+      if let status { return status }
+    }
+  }
+
+  private func tell(_ line: SessionLine, at time: Instant = MachineClock.now) {
+    guard isOutputOpen else { return }
+    lastTime = max(lastTime, time)
+    let text = line.rendered(after: lastTime.passed(since: start), isJSON: options.isJSON)
+    if !StandardOutput.write(text) { outputHasEnded() }
+  }
+
+  private func outputHasEnded() {
+    isOutputOpen = false
+    leave()
+  }
+
+  private func handle(_ message: NodeMessage) {
+    let limit = options.joinTimeout.text
+    switch message {
+    case .line(let line, let time):
+      tell(line, at: time)
+      if line.verb == "conflict" { checkName() }
+    case .connected(let names):
+      isConnected = true
+      let through = names.map(ByteText.word).joined(separator: ", ")
+      tell(SessionLine("connected", "through \(through)", ["through": names]))
+    case .waiting(let failures):
+      guard !isConnected, !isLeaving else { break }
+      tell(SessionLine("waiting", failures, last: ["retrying for \(limit)"]))
+    case .joinEnded(.connected), .joinEnded(.ended), .stateChanged: break
+    case .joinEnded(.alone(let failures)):
+      let reason = "no other node answers at the --join addresses"
+      tell(SessionLine("alone", failures, first: [reason]))
+    case .joinEnded(.failed(let failures)):
+      guard !isLeaving else { break }
+      let lines = failures.map { "\n  \($0)" }.joined()
+      fail("no node could be joined within \(limit):\(lines)")
+    case .signal(let number):
+      isLeaving = true
+      let name = StopSignals.name(number)
+      let text = "on \(name); a second signal ends the process at once"
+      tell(SessionLine("stopping", text, ["signal": name]))
+    case .left(let line):
+      tell(line)
+      status = status ?? 0
+    }
+  }
+
+  /// Of two processes with one name one goes on; the other can do nothing more.
+  private func checkName() {
+    guard case .nameTaken(let rival) = node.status else { return }
+    let name = "\(rival)".printable
+    fail("the live member \(name) has this node's name; choose another with --name")
+  }
+
+  private func fail(_ reason: String) {
+    StandardError.write("\(options.program.name): \(reason)\n")
+    status = 1
+  }
+}
+
+// What is typed.
+extension NodeSession {
+  private func read() {
+    switch StandardInput.read() {
+    case .bytes(let bytes):
+      for line in input.take(bytes) { obey(line) }
+    case .nothing: break
+    case .notForThisProcess:
+      // Others type now, in the foreground: each of their keys would wake this thread.
+      MachineClock.sleep(.milliseconds(200))
+    case .end where StandardInput.isTerminal:
+      // Ctrl-D; more can be typed behind it.
+      tell(.help)
+    case .end:
+      isInputOpen = false
+      if let line = input.finish() { obey(line) }
+    }
+  }
+
+  private func obey(_ line: InputLines.Line) {
+    do {
+      switch line {
+      case .tooLong:
+        throw UsageError("the line was ignored: it has more than \(InputLines.limit) bytes")
+      case .utf16:
+        throw UsageError("the input was ignored: it is UTF-16 and must be UTF-8")
+      case .whole(let bytes):
+        guard let instruction = try Instruction(line: bytes) else { return }
+        try obey(instruction)
+      }
+    } catch {
+      tell(SessionLine(error: error))
+    }
+  }
+
+  private func obey(_ instruction: Instruction) throws {
+    let topics = NodeTopics(node: node, mailbox: mailbox)
+    switch instruction {
+    case .set(let key, let value):
+      let version = try node.set(key, value)
+      tell(SessionLine("set", Entry(key: key, value: value, version: version), of: node.id))
+    case .delete(let key):
+      let id = node.id
+      guard node.entry(of: key, member: id.name) != nil else {
+        throw UsageError("this node has no key “\(key)”")
+      }
+      tell(SessionLine(deleted: key, version: try node.delete(key), of: id))
+    case .members:
+      let peers = node.metrics.peers
+      tell(SessionLine(members: node.members) { id in peers.first { $0.id == id }?.silence })
+    case .show(let name, let key): try show(name, key)
+    case .listen(let topic):
+      if !listened.contains(Array(topic.utf8)) { try topics.listen(to: topic) }
+      listened.insert(Array(topic.utf8))
+      tell(SessionLine("listening", ByteText.word(topic), ["topic": topic]))
+    case .broadcast(let topic, let payload):
+      try node.broadcast(topic, payload)
+      let size = payload.count
+      tell(SessionLine("broadcast", topic: topic, NumberText.bytes(size), ["size": size]))
+    case .send(let name, let topic, let payload): topics.send(topic, payload, to: name)
+    case .ask(let topic, let payload): topics.ask(topic, payload)
+    case .answer(let topic, let payload):
+      try topics.answer(topic, with: payload)
+      tell(SessionLine("answering", ByteText.word(topic), ["topic": topic]))
+    case .metrics: tell(SessionLine(metrics: node.counters))
+    case .prometheus: tell(SessionLine(prometheus: node.metrics))
+    case .leave: leave()
+    case .help: tell(.help)
+    }
+  }
+
+  private func show(_ name: String, _ key: String?) throws {
+    guard let member = node.member(named: name) else {
+      // What others are called must not be obeyed by the terminal.
+      let names = node.memberSummaries.map { ByteText.word($0.name) }
+      throw UsageError("there is no member “\(name)”\(Suggestion.hint(name, among: names))")
+    }
+    guard let key else { return tell(SessionLine(show: member)) }
+    guard let entry = node.entry(of: key, member: name) else {
+      let keys = member.entries.map { ByteText.word($0.key) }
+      throw UsageError("“\(name)” has no key “\(key)”\(Suggestion.hint(key, among: keys))")
+    }
+    tell(SessionLine("show", entry, of: member.id, limit: .max))
+  }
+}

@@ -1,0 +1,72 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+/// The commands of a session that are about messages; what comes later goes to its mailbox.
+struct NodeTopics: Sendable {
+  let node: Node
+  let mailbox: Mailbox<NodeMessage>
+
+  func listen(to topic: String) throws {
+    try node.receive(topic) {
+      await tell(SessionLine("message", $0))
+    } onMissed: { count in
+      await tell(SessionLine("missed", topic: topic, "messages: \(count)", ["count": count]))
+    }
+  }
+
+  func answer(_ topic: String, with payload: [UInt8]) throws {
+    try node.answer(topic) { question in
+      await tell(SessionLine("question", question))
+      return payload
+    }
+  }
+
+  func send(_ topic: String, _ payload: [UInt8], to name: String) {
+    begin {
+      try await node.send(topic, payload, to: name, whenFull: .fail)
+      return SessionLine("sent", topic: topic, "taken by \(ByteText.word(name))", ["name": name])
+    }
+  }
+
+  func ask(_ topic: String, _ payload: [UInt8]) {
+    begin {
+      let answers = try await node.ask(topic, payload, whenFull: .fail)
+      for await answer in answers { await tell(SessionLine("answer", answer)) }
+      let (asked, failures) = (answers.asked.map(\.name), answers.unanswered)
+      let text = "answered by \(asked.count - failures.count) of \(asked.count) members"
+      let rest = failures.map {
+        $0.member.fields.adding(["reason": "\($0.reason)", "detail": $0.detail])
+      }
+      var line = SessionLine("asked", topic: topic, text, ["asked": asked, "unanswered": rest])
+      line.more = failures.map { "\($0)" }
+      return line
+    }
+  }
+
+  /// Begins a call on this thread, so that calls go out in the order in which they were typed.
+  private func begin(_ call: @escaping @Sendable () async throws -> SessionLine) {
+    Task.immediate {
+      do {
+        await tell(try await call())
+      } catch {
+        await tell(SessionLine(error: error))
+      }
+    }
+  }
+
+  private func tell(_ line: SessionLine) async { await mailbox.send(.line(line)) }
+}
+
+extension SessionLine {
+  init(_ verb: String, topic: String, _ text: String, _ fields: JSON) {
+    self.init(verb, "\(ByteText.word(topic)): \(text)", fields.adding(["topic": topic]))
+  }
+
+  fileprivate init(_ verb: String, _ message: ClusterMessage) {
+    let (name, topic) = (ByteText.word(message.sender.name), ByteText.word(message.topic))
+    let text = "\(name)  \(topic): \(ByteText.shown(message.payload, limit: 100))"
+    let fields = message.sender.fields.adding(["topic": message.topic])
+    self.init(verb, text, fields.adding(message.payload.fields))
+  }
+}

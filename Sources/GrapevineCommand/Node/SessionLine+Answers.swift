@@ -1,0 +1,110 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+// What a node answers to those who ask it.
+extension SessionLine {
+  /// The node is there; without others to join, how others join it.
+  init(started node: Node, _ options: NodeOptions) {
+    let label = options.label.map(\.trimmed)
+    let word = label.map(ByteText.word)
+    let place = "\(node.address)\(word.map { ", label \($0)" } ?? "")"
+    let pid = ProcessIdentity.number
+    let page = options.pageURL(bound: node.runtime.boundEndpoint, advertised: node.address)
+    let fields = node.id.fields.adding([
+      "address": "\(node.address)", "label": label, "page": page, "pid": pid,
+    ])
+    self.init("started", "\(ByteText.word(node.id.name)) at \(place), pid \(pid)", fields)
+    if options.statusPage != .off {
+      more = ["status page: \(page ?? "needs --status-page network, or --bind :PORT")"]
+    }
+    guard options.joins.isEmpty else { return }
+    // Some shells take brackets for a pattern.
+    let address = node.address.isIPv6 ? "'\(node.address)'" : "\(node.address)"
+    more += [
+      "to join it from another terminal:",
+      "\(options.program.command) node --bind :0 --join \(address)"
+        + (options.preset == .lan ? "" : " --preset \(options.preset)")
+        + (word.map { " --label \($0)" } ?? ""),
+    ]
+  }
+
+  /// All members with how long ago each was heard, nil for one that never was.
+  init(members: [Member], silence: (MemberID) -> Duration?) {
+    var rows = [["NAME", "ADDRESS", "STATE", "ROLE", "KEYS", "VERSION", "HEARD"]]
+    var values: [JSON] = []
+    for member in members {
+      let heard = member.isSelf ? nil : silence(member.id)
+      let ago = heard.map { "\(NumberText.fixed($0.seconds, 1)) s ago" } ?? "-"
+      rows.append([
+        ByteText.word(member.name), "\(member.address)", Self.state(of: member),
+        "\(member.shardState)", "\(member.entries.count)", "\(member.version)",
+        member.isSelf ? "self" : ago,
+      ])
+      values.append(Self.fields(of: member).adding(["heard": heard.map(Self.rounded)]))
+    }
+    let live = members.count(where: \.isLive)
+    self.init("members", "\(members.count) known, \(live) live", ["members": values])
+    more = TextTable.lines(rows, areWords: true)
+  }
+
+  private static func fields(of member: Member) -> JSON {
+    member.id.fields.adding([
+      "address": "\(member.address)", "state": state(of: member), "part": "\(member.shardState)",
+      "keys": member.entries.count, "version": member.version, "self": JSON.boolean(member.isSelf),
+    ])
+  }
+
+  private static func state(of member: Member) -> String {
+    member.hasLeft ? "left" : member.isDown ? "down" : member.isLeaving ? "leaving" : "live"
+  }
+
+  /// One member with all its keys.
+  init(show member: Member) {
+    let entries = member.entries
+      .sorted { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }
+    let rows = entries.map { entry in
+      [ByteText.word(entry.key), ByteText.shown(entry.value, limit: 60), "\(entry.version)"]
+    }
+    let state = "\(Self.state(of: member)), \(member.shardState), version \(member.version)"
+    let fields = Self.fields(of: member).adding(["entries": entries.map(\.fields)])
+    self.init("show", "\(ByteText.word(member.name)) at \(member.address), \(state)", fields)
+    let table = TextTable.lines([["KEY", "VALUE", "VERSION"]] + rows, areWords: true)
+    more = entries.isEmpty ? ["no keys"] : table
+  }
+
+  /// All counters; the text has only those that aren't zero.
+  init(metrics: GossipMetrics) {
+    var counters: [(String, JSON)] = []
+    for case let (name?, value as Int) in Mirror(reflecting: metrics).children {
+      counters.append((name, value.json))
+    }
+    let drops = GossipMetrics.DropReason.allCases.map { ("\($0)", metrics.drops[$0].json) }
+    let told = (counters + drops.map { ("drops.\($0)", $1) }).filter { $0.1 != .integer(0) }
+    let fields = JSON.object(counters).adding(["drops": JSON.object(drops)])
+    self.init("metrics", "counters since the start that aren't zero", fields)
+    more = TextTable.lines([["COUNTER", "VALUE"]] + told.map { [$0, $1.line] })
+  }
+
+  /// All metrics, as Prometheus reads them.
+  init(prometheus metrics: NodeMetrics) {
+    let text = metrics.prometheusText()
+    self.init("metrics", "in the Prometheus text format", ["prometheus": text])
+    more = text.split(separator: "\n").map(String.init)
+  }
+
+  static var help: SessionLine {
+    let usages = Instruction.usages
+    var line = SessionLine("help", "commands:", ["commands": usages.map(\.0)])
+    line.more = usages.map { $0.padded(to: 22) + $1 }
+    return line
+  }
+
+  /// The node has left, and some of the members that it told acknowledged it.
+  init(gone report: LeaveReport) {
+    let (asked, acknowledged) = (report.asked.map(\.name), report.acknowledged.map(\.name))
+    let text = "acknowledged by \(acknowledged.count) of \(asked.count) notified members"
+    let fields: JSON = ["asked": asked, "acknowledged": acknowledged]
+    self.init("gone", asked.isEmpty ? "no other member was live" : text, fields)
+  }
+}

@@ -1,0 +1,81 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+
+/// The answers of a status page for people; all their text goes through ``ByteText``.
+enum AnswerText {
+  static func members(_ answer: JSON) -> [String] {
+    let rows = answer.list("members").map { member -> [String] in
+      let keys = member.list("keys").map { "\($0.word("key"))=\(value(of: $0, limit: 24))" }
+      let trip = member["roundTripMilliseconds"].flatMap { 0..<1e9 ~= $0 ? $0.fixed(1) : nil }
+      return ["name", "address", "state", "role"].map(member.word) + [
+        age(member.count("ageSeconds")),
+        member.isTrue("self") ? "self" : trip.map { "\($0)ms" } ?? "-",
+        member.word("lagVersions"), (keys + omittedKeys(of: member)).joined(separator: ", "),
+      ]
+    }
+    let header = ["NAME", "ADDRESS", "STATE", "ROLE", "AGE", "RTT", "LAG", "KEYS"]
+    return TextTable.lines([header] + rows, areWords: true)
+  }
+
+  static func member(_ member: JSON) -> [String] {
+    let word = member.word
+    let state = "\(word("state")), \(word("role")), version \(word("version"))"
+    let rows = member.list("keys").map {
+      [$0.word("key"), value(of: $0, limit: 60), $0.word("version")]
+    }
+    let table = TextTable.lines([["KEY", "VALUE", "VERSION"]] + rows, areWords: true)
+    return ["\(word("name")) at \(word("address")), \(state)"]
+      + (rows.isEmpty ? ["no keys"] : table) + omittedKeys(of: member)
+  }
+
+  static func status(_ status: JSON) -> [String] {
+    let (word, count) = (status.word, (status.member("members") ?? .null).word)
+    func size(_ name: String) -> String { status.count(name).map(NumberText.bytes) ?? "-" }
+    let live = "\(count("live")) live (\(count("suspected")) suspected, \(count("leaving")) leaving"
+    let rows: [[String]] = [
+      ["name", word("name")],
+      ["address", word("address")],
+      ["status", "\(word("status")), \(status.isTrue("ready") ? "ready" : "not ready")"],
+      ["uptime", age(status.count("uptimeSeconds"))],
+      ["members", "\(live)), \(count("down")) down, \(count("left")) left"],
+      ["label", word("label")],
+      ["encrypted", status.isTrue("encrypted") ? "yes" : "no"],
+      ["interval", "\(word("intervalMilliseconds"))ms"],
+      ["state", "\(size("stateBytes")), fingerprint \(word("fingerprint"))"],
+      ["received", "\(word("packetsIn")) packets, \(size("bytesIn"))"],
+      ["sent", "\(word("packetsOut")) packets, \(size("bytesOut"))"],
+    ]
+    return TextTable.lines(rows, areWords: true)
+  }
+
+  /// A change or a note of a ``ChangeFeed``.
+  static func change(_ change: JSON) -> String {
+    let time = LogTime(millisecondsSince1970: UInt64(change.count("time") ?? 0))
+    // The words that a node prints itself.
+    let verbs = [
+      "keySet": "set", "keyDeleted": "deleted", "down": "DOWN", "nameConflict": "CONFLICT",
+    ]
+    let kind = change.word("kind")
+    var text = change.string("note").map { ByteText.shown(Array($0.utf8)) } ?? change.word("member")
+    if change.member("key") != nil { text += "  \(change.word("key"))" }
+    if kind == "keySet" { text += " = \(value(of: change, limit: 100))" }
+    return "\(time)  \((verbs[kind] ?? kind).padded(to: 11))  \(text)"
+  }
+
+  private static func value(of key: JSON, limit: Int) -> String {
+    let size = key.isTrue("truncated") ? key.count("size") : nil
+    return ByteText.shown(key.valueBytes, limit: limit, wholeSize: size)
+  }
+
+  private static func omittedKeys(of member: JSON) -> [String] {
+    let count = (member.count("keyCount") ?? 0) - member.list("keys").count
+    return count > 0 ? ["and \(count) more"] : []
+  }
+
+  private static func age(_ seconds: Int?) -> String {
+    guard let seconds else { return "-" }
+    let units = [("d", 86_400), ("h", 3_600), ("min", 60)]
+    let (unit, scale) = units.first { seconds >= 2 * $0.1 } ?? ("s", 1)
+    return "\(seconds / scale)\(unit)"
+  }
+}

@@ -1,0 +1,175 @@
+internal import Glibc
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+internal import GrapevineTransport
+
+/// Reads JSON from a node's status page; each request blocks for a limited time.
+struct PageClient: Sendable {
+  /// The most bytes of a response; a member takes about 1 KiB of the list.
+  var sizeLimit = 64 << 20
+  private let addresses: [PeerAddress]
+  private let timeout: Duration
+  private let resolver = Resolver()
+
+  /// Takes an address as `--join` does, `:PORT` for this machine, or a URL.
+  init(_ text: String, timeout: Duration) throws {
+    var place = text.trimmed
+    if place.lowercased().hasPrefix("https://") {
+      throw UsageError("the address is “\(text)”: a node has no TLS, so it must begin with http://")
+    }
+    if place.lowercased().hasPrefix("http://") {
+      place = String(place.dropFirst("http://".count).prefix { !"/?#".contains($0) })
+    }
+    let isPort = place.hasPrefix(":") && !place.hasPrefix("::")
+    let places = isPort ? ["127.0.0.1\(place)", "[::1]\(place)"] : [place]
+    if let problem = PeerAddress.problem(with: places[0]) {
+      throw UsageError("the address is “\(text)”: \(problem)")
+    }
+    addresses = places.compactMap { PeerAddress($0, defaultPort: 7_000) }
+    self.timeout = timeout
+  }
+}
+
+extension PageClient {
+  /// The address as messages show it.
+  var place: String {
+    switch addresses[0] {
+    case .endpoint(let endpoint): addresses.count > 1 ? ":\(endpoint.port)" : "\(endpoint)"
+    case .host(let name, let port): "\(name):\(port)"
+    }
+  }
+
+  var notGrapevine: CommandError {
+    CommandError("\(place) is not a Grapevine node: give the address that a node gossips on")
+  }
+
+  /// The text as a part of a URL.
+  static func encoded(_ text: String) -> String {
+    text.utf8.map { "%" + String($0, radix: 16).aligned(to: 2, with: "0") }.joined()
+  }
+
+  /// The object at a path that every node has; `field` tells it from other servers' objects.
+  func get(_ path: String, having field: String) throws -> JSON {
+    guard let answer = try find(path, having: field) else { throw notGrapevine }
+    return answer
+  }
+
+  /// The object at a path; nil if there is none.
+  func find(_ path: String, having field: String) throws -> JSON? {
+    let (code, body) = try request(path)
+    guard code != 404 else { return nil }
+    let answer = (try? JSON(text: String(decoding: body, as: UTF8.self))) ?? .null
+    if code == 200, answer.member(field) != nil { return answer }
+    guard let reason = answer.string("error") else { throw notGrapevine }
+    let text = ByteText.shown(Array(reason.utf8), limit: 500)
+    throw CommandError("\(place) refuses (\(code)): \(text)")
+  }
+}
+
+// HTTP.
+extension PageClient {
+  private static let headSizeLimit = 8_192
+
+  private func request(_ path: String) throws -> (code: Int, body: ArraySlice<UInt8>) {
+    let deadline = MachineClock.now + timeout
+    let (connection, peer) = try connect(until: deadline)
+    // A node refuses names that it doesn't know, and a zone means nothing to it.
+    let host = peer.isIPv6 ? Endpoint(ipv6: peer.high, peer.low, port: peer.port) : peer
+    let request = "GET \(path) HTTP/1.1\r\nHost: \(host)\r\nConnection: close\r\n\r\n"
+    connection.enqueue(Array(request.utf8))
+    // If the connection has failed, the read tells.
+    while (try? connection.flush()) != nil, connection.queuedByteCount > 0 {
+      try wait(for: POLLOUT, of: connection, until: deadline)
+    }
+    var (bytes, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 65_536))
+    while true {
+      if let (code, body) = try head(of: bytes), body.upperBound <= bytes.count {
+        return (code, bytes[body])
+      }
+      try wait(for: POLLIN, of: connection, until: deadline)
+      switch buffer.withUnsafeMutableBufferPointer({ try? connection.read(into: $0) }) {
+      case .bytes(let count)?: bytes += buffer[..<count]
+      case .nothing?: break
+      case .ended?, nil:
+        guard bytes.isEmpty else { throw CommandError("the answer of \(place) broke off") }
+        throw CommandError(
+          "\(place) closed the connection without an answer: if the node's status page is off, "
+            + "start it with --status-page local, or set configuration.statusPage"
+        )
+      }
+    }
+  }
+
+  /// The status of a response and where its body lies; nil if the head is not whole yet.
+  private func head(of bytes: [UInt8]) throws -> (code: Int, body: Range<Int>)? {
+    guard zip(bytes, "HTTP/1.".utf8).allSatisfy({ $0 == $1 }) else { throw notGrapevine }
+    guard let end = bytes.prefix(Self.headSizeLimit).firstRange(of: "\r\n\r\n".utf8)?.upperBound
+    else {
+      guard bytes.count < Self.headSizeLimit else { throw notGrapevine }
+      return nil
+    }
+    let lines = String(decoding: bytes[..<end], as: UTF8.self).lowercased()
+      .split(whereSeparator: \.isNewline).map { $0.split { $0 == " " || $0 == ":" } }
+    let length = lines.first { $0.first == "content-length" }?.last
+    guard let code = Int(lines[0].dropFirst().first ?? ""), let size = UInt(length ?? "") else {
+      throw notGrapevine
+    }
+    guard size <= sizeLimit else {
+      throw CommandError("the answer of \(place) has more than \(NumberText.bytes(sizeLimit))")
+    }
+    return (code, end..<end + Int(size))
+  }
+}
+
+// TCP.
+extension PageClient {
+  /// Tries the addresses in turn, each for its share of the time.
+  private func connect(until deadline: Instant) throws -> (StreamConnection, Endpoint) {
+    let endpoints = try addresses.flatMap(endpoints)
+    var failure: (any Error)?
+    for (index, endpoint) in endpoints.enumerated() {
+      let share = deadline.passed(since: MachineClock.now) / (endpoints.count - index)
+      do {
+        let connection = try StreamConnection(connectingTo: endpoint)
+        try wait(for: POLLOUT, of: connection, until: MachineClock.now + share)
+        try connection.checkConnected()
+        return (connection, endpoint)
+      } catch let error as SystemError where error.code == ECONNREFUSED {
+        let advice = "check the address, or start a node: grapevine node --bind :\(endpoint.port)"
+        failure = CommandError("nothing listens at \(place): \(advice)")
+      } catch let error as SystemError {
+        failure = failure ?? CommandError("\(place) can't be reached: \(error)")
+      } catch {
+        failure = failure ?? error
+      }
+    }
+    throw failure ?? silence
+  }
+
+  private func endpoints(of address: PeerAddress) throws -> [Endpoint] {
+    switch address {
+    case .endpoint(let endpoint): return [endpoint]
+    case .host(let name, let port):
+      let found = Locked<Resolver.Answer?>(nil)
+      resolver.resolve(name, port: port) { answer in found.withLockNotifying { $0 = answer } }
+      guard let answer: Resolver.Answer = found.wait(atMost: timeout, until: { $0 }) else {
+        throw ResolutionError(host: name, reason: .temporary)
+      }
+      return try answer.get()
+    }
+  }
+
+  private func wait(for event: CInt, of connection: StreamConnection, until end: Instant) throws {
+    var file = pollfd(fd: connection.rawDescriptor, events: Int16(event), revents: 0)
+    while case let left = end.passed(since: MachineClock.now), left > .zero {
+      if poll(&file, 1, CInt(left.milliseconds) + 1) > 0 { return }
+    }
+    throw silence
+  }
+
+  private var silence: CommandError {
+    let advice = "check the address and firewalls, or raise --timeout"
+    return CommandError("\(place) did not answer within \(timeout.text): \(advice)")
+  }
+}

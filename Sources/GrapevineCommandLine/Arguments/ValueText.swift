@@ -1,0 +1,119 @@
+internal import GrapevineHashing
+
+/// Values as they are written on a command line.
+package enum ValueText {
+  /// In nanoseconds; the name of each ends in no later one's.
+  fileprivate static let units: [(name: String, scale: Int64)] = [
+    ("h", 3_600_000_000_000), ("min", 60_000_000_000), ("s", 1_000_000_000), ("ms", 1_000_000),
+    ("us", 1_000),
+  ]
+
+  /// A duration such as `500ms`, `2s` or `1.5s`; nil unless it is one, with its unit, and not
+  /// negative.
+  package static func duration(_ text: String) -> Duration? {
+    guard let unit = units.last(where: { text.hasSuffix($0.name) }),
+      let number = decimal(text.dropLast(unit.name.count))
+    else { return nil }
+    let nanoseconds = (number * Double(unit.scale)).rounded()
+    return nanoseconds < 1e18 ? .nanoseconds(Int64(nanoseconds)) : nil
+  }
+
+  /// A range of durations such as `1ms..5ms`, or one duration as a range of one.
+  package static func durations(_ text: String) -> ClosedRange<Duration>? {
+    let parts = text.split(separator: "..", omittingEmptySubsequences: false)
+    guard parts.count <= 2, let first = parts.first, let last = parts.last,
+      let low = duration(String(first)), let high = duration(String(last)), low <= high
+    else { return nil }
+    return low...high
+  }
+
+  /// A number of bytes such as `4096`, `64KiB` or `1MiB`.
+  ///
+  /// - Throws: ``ValueProblem`` as ``count(_:)`` does.
+  package static func size(_ text: String) throws -> Int? {
+    let units = [("KiB", 1_024), ("MiB", 1_048_576)]
+    let (unit, scale) = units.first { text.hasSuffix($0.0) } ?? ("", 1)
+    guard let number = try count(String(text.dropLast(unit.count))) else { return nil }
+    let (product, overflow) = number.multipliedReportingOverflow(by: scale)
+    return overflow ? nil : product
+  }
+
+  /// A whole number of digits and nothing else; `10_000` and `10,000` are read as 10000.
+  ///
+  /// - Throws: ``ValueProblem`` where commas do anything but separate thousands: many people write
+  ///   `2,5` for 2.5.
+  package static func count(_ text: String) throws -> Int? {
+    try wholeNumber(text).flatMap { Int(exactly: $0) }
+  }
+
+  private static func wholeNumber(_ text: String) throws -> UInt64? {
+    let groups = text.split(separator: ",", omittingEmptySubsequences: false)
+    let digits = groups.count > 1 ? groups.joined(separator: "") : text.filter { $0 != "_" }
+    guard digits.utf8.allSatisfy(isDigit) else { return nil }
+    let separatesThousands =
+      1...3 ~= groups[0].utf8.count && groups[0].first != "0"
+      && groups.dropFirst().allSatisfy { $0.utf8.count == 3 }
+    guard groups.count == 1 || separatesThousands else {
+      throw ValueProblem.rule("; commas may only separate thousands, as in 2,500")
+    }
+    return UInt64(digits)
+  }
+
+  private static func isDigit(_ byte: UInt8) -> Bool {
+    UInt8(ascii: "0")...UInt8(ascii: "9") ~= byte
+  }
+
+  /// Up to 100 numbers with commas between them.
+  package static func counts(_ text: String, in range: ClosedRange<Int>) -> [Int]? {
+    let parts = text.split(separator: ",", omittingEmptySubsequences: false)
+    let counts = parts.compactMap { try? count(String($0)) }.filter(range.contains)
+    return counts.count == parts.count && counts.count <= 100 ? counts : nil
+  }
+
+  /// A seed, in decimal digits or as `0x…`; or the name of a commit, from which it is hashed.
+  ///
+  /// - Throws: ``ValueProblem`` as ``count(_:)`` does.
+  package static func seed(_ text: String) throws -> UInt64? {
+    if text.utf8.count == 40, text.utf8.allSatisfy({ isDigit($0) || 0x61...0x66 ~= $0 }) {
+      return XXH64.hash(text.utf8)
+    }
+    guard text.hasPrefix("0x") else { return try wholeNumber(text) }
+    let digits = text.dropFirst(2)
+    return digits.first == "+" ? nil : UInt64(digits, radix: 16)
+  }
+
+  /// The name of a file; nil if it is empty or has control characters.
+  ///
+  /// In a script with Windows line ends the last word of a line ends in one.
+  package static func path(_ text: String) -> String? {
+    let isWritten = text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
+    return isWritten && !text.isEmpty ? text : nil
+  }
+
+  /// A number of digits with at most one point; no sign, exponent or `inf`.
+  package static func decimal(_ text: some StringProtocol) -> Double? {
+    text.utf8.allSatisfy { isDigit($0) || $0 == UInt8(ascii: ".") } ? Double(String(text)) : nil
+  }
+
+  /// The range as ``durations(_:)`` reads it.
+  package static func text(_ durations: ClosedRange<Duration>) -> String {
+    let ends = [durations.lowerBound, durations.upperBound].map(\.text)
+    return ends[0] == ends[1] ? ends[0] : ends.joined(separator: "..")
+  }
+}
+
+extension Duration {
+  /// The duration in the largest unit that leaves it whole, such as `500ms`.
+  package var text: String {
+    let unit = ValueText.units.dropLast().first { nanoseconds > 0 && nanoseconds % $0.scale == 0 }
+    return unit.map { "\(nanoseconds / $0.scale)\($0.name)" }
+      ?? "\(NumberText.trimmed(milliseconds, 6))ms"
+  }
+
+  /// The duration in whole nanoseconds; those of the command line always fit.
+  package var nanoseconds: Int64 { Int64(attoseconds / 1_000_000_000) }
+
+  package var milliseconds: Double { Double(nanoseconds) / 1e6 }
+
+  package var seconds: Double { Double(nanoseconds) / 1e9 }
+}

@@ -1,0 +1,165 @@
+extension JSON {
+  /// Reads a text that is one JSON value.
+  ///
+  /// - Throws: ``CommandError`` with the line and column of what is wrong. A name that is twice
+  ///   in one object, a number that can't be held, and values more than 64 deep count as wrong.
+  package init(text: String) throws {
+    var reader = JSONReader(text: Array(text.unicodeScalars))
+    self = try reader.value(depth: 0)
+    reader.skipBlanks()
+    guard reader.next == nil else { throw reader.wrong("unexpected text after the value") }
+  }
+}
+
+/// Reads JSON as RFC 8259 has it.
+private struct JSONReader {
+  let text: [Unicode.Scalar]
+  var offset = 0
+
+  mutating func value(depth: Int) throws -> JSON {
+    skipBlanks()
+    guard depth < 64 else { throw wrong("the value is nested too deeply") }
+    switch next {
+    case "{"?: return .object(try members(depth + 1))
+    case "["?: return .array(try elements(depth + 1))
+    case "\""?: return .string(try string())
+    case "-"?, ("0"..."9")?: return try number()
+    default:
+      let words = [("true", JSON.boolean(true)), ("false", .boolean(false)), ("null", .null)]
+      let rest = text[offset...]
+      guard let (word, value) = words.first(where: { rest.starts(with: $0.0.unicodeScalars) })
+      else { throw wrong("a value is expected") }
+      offset += word.count
+      return value
+    }
+  }
+
+  private mutating func members(_ depth: Int) throws -> [(name: String, value: JSON)] {
+    var members: [(name: String, value: JSON)] = []
+    var names: Set<[UInt8]> = []
+    offset += 1
+    guard !take("}") else { return [] }
+    repeat {
+      skipBlanks()
+      guard next == "\"" else { throw wrong("a name in quotes is expected") }
+      let start = offset
+      let name = try string()
+      guard names.insert(Array(name.utf8)).inserted else {
+        throw wrong("duplicate name “\(name)”", at: start)
+      }
+      guard take(":") else { throw wrong("“:” is expected") }
+      members.append((name, try value(depth: depth)))
+    } while take(",")
+    guard take("}") else { throw wrong("“,” or “}” is expected") }
+    return members
+  }
+
+  private mutating func elements(_ depth: Int) throws -> [JSON] {
+    var elements: [JSON] = []
+    offset += 1
+    guard !take("]") else { return [] }
+    repeat { elements.append(try value(depth: depth)) } while take(",")
+    guard take("]") else { throw wrong("“,” or “]” is expected") }
+    return elements
+  }
+
+  private mutating func number() throws -> JSON {
+    let start = offset
+    _ = accept("-")
+    let hasLeadingZero = next == "0"
+    guard try digits() == 1 || !hasLeadingZero else { throw wrong("a number can't begin with 0") }
+    if accept(".") { _ = try digits() }
+    if accept("e", "E") {
+      _ = accept("+", "-")
+      _ = try digits()
+    }
+    let number = String(String.UnicodeScalarView(text[start..<offset]))
+    // What has no point and no exponent is whole.
+    if let value = Int(number) { return .integer(value) }
+    if let value = UInt64(number) { return .unsigned(value) }
+    guard let value = Double(number), value.isFinite else {
+      throw wrong("\(number) is out of range", at: start)
+    }
+    return .number(value)
+  }
+
+  private mutating func digits() throws -> Int {
+    let count = text[offset...].prefix { "0"..."9" ~= $0 }.count
+    guard count > 0 else { throw wrong("a digit is expected") }
+    offset += count
+    return count
+  }
+
+  private mutating func string() throws -> String {
+    let start = offset
+    var content = String.UnicodeScalarView()
+    offset += 1
+    while !accept("\"") {
+      guard let letter = next else {
+        throw wrong("the string that begins here has no end", at: start)
+      }
+      guard letter >= " " else { throw wrong("a control character must be written as \\u") }
+      offset += 1
+      content.append(try letter == "\\" ? escaped() : letter)
+    }
+    return String(content)
+  }
+
+  private static let escapes: [Unicode.Scalar: Unicode.Scalar] = [
+    "\"": "\"", "\\": "\\", "/": "/", "b": "\u{8}", "f": "\u{C}", "n": "\n", "r": "\r", "t": "\t",
+  ]
+
+  /// What a backslash and the letters after it stand for; UTF-16 takes two units for some.
+  private mutating func escaped() throws -> Unicode.Scalar {
+    guard let letter = next else { throw wrong("an escape is expected") }
+    offset += 1
+    if let scalar = Self.escapes[letter] { return scalar }
+    guard letter == "u" else { throw wrong("unknown escape", at: offset - 1) }
+    let first = try unit()
+    if let scalar = Unicode.Scalar(first) { return scalar }
+    let place = offset
+    guard first < 0xDC00, accept("\\"), accept("u") else {
+      throw wrong("half of a surrogate pair", at: place)
+    }
+    let second = try unit()
+    guard 0xDC00...0xDFFF ~= second,
+      let scalar = Unicode.Scalar(0x10000 + (first - 0xD800) << 10 + (second - 0xDC00))
+    else { throw wrong("half of a surrogate pair") }
+    return scalar
+  }
+
+  private mutating func unit() throws -> UInt32 {
+    let digits = text[offset...].prefix(4)
+    guard digits.count == 4, digits.allSatisfy(\.properties.isASCIIHexDigit),
+      let value = UInt32(String(String.UnicodeScalarView(digits)), radix: 16)
+    else { throw wrong("four hexadecimal digits are expected") }
+    offset += 4
+    return value
+  }
+
+  var next: Unicode.Scalar? { offset < text.count ? text[offset] : nil }
+
+  mutating func skipBlanks() {
+    while accept(" ", "\t", "\n", "\r") {}
+  }
+
+  /// Moves behind the letter if it is what follows, after blanks or none.
+  private mutating func take(_ letter: Unicode.Scalar) -> Bool {
+    skipBlanks()
+    return accept(letter)
+  }
+
+  /// Moves behind one of the letters if it follows at once.
+  private mutating func accept(_ letters: Unicode.Scalar...) -> Bool {
+    guard let next, letters.contains(next) else { return false }
+    offset += 1
+    return true
+  }
+
+  func wrong(_ reason: String, at place: Int? = nil) -> CommandError {
+    let before = text[..<(place ?? offset)]
+    let line = before.count { $0 == "\n" } + 1
+    let column = before.reversed().prefix { $0 != "\n" }.reduce(1) { $0 + UTF8.width($1) }
+    return CommandError("line \(line), column \(column): \(reason)")
+  }
+}

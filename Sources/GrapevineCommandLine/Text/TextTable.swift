@@ -1,0 +1,16 @@
+/// Tables for people.
+package enum TextTable {
+  /// The lines of a table whose first row is the header, without blanks at their ends.
+  ///
+  /// The first column is aligned left, and the others right unless they are words.
+  package static func lines(_ rows: [[String]], areWords: Bool = false) -> [String] {
+    let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
+    return rows.map { row in
+      let cells = row.enumerated().map { column, cell in
+        column == 0 || areWords ? cell.padded(to: widths[column]) : cell.aligned(to: widths[column])
+      }
+      let line = cells.joined(separator: "   ")
+      return String(line.reversed().drop { $0 == " " }.reversed())
+    }
+  }
+}

@@ -1,0 +1,118 @@
+internal import EvalScenarios
+internal import GrapevineCommandLine
+
+/// What small things cost, in counts that are the same each time, and in time.
+enum Bench {
+  static func run(_ measurement: Measurement) throws -> Outcome {
+    let options = measurement.options
+    let benchmarks = options.only.map(Benchmark.named) ?? Benchmark.all
+    if let count = options.operations {
+      var outcome = Outcome()
+      for benchmark in benchmarks { outcome.lines.append(try repeated(benchmark, count)) }
+      return outcome
+    }
+    let thresholds = try thresholds(options)
+    // Thresholds are input as well, and outlive a run that fails.
+    let record = try options.recordPath.map { path in try OutputFile(path: path, emptied: false) }
+    let found = try measure(benchmarks, measurement.progress)
+    var outcome = outcome(found)
+    if let thresholds {
+      let verdict = thresholds.verdict(on: found)
+      outcome.failures += verdict.failures
+      outcome.lines +=
+        verdict.notes.isEmpty ? [] : ["", "better than \(options.checkPath ?? ""):"]
+      outcome.lines += verdict.notes.map { "  \($0)" }
+    }
+    try record?.write(Thresholds.json(found).text + "\n")
+    return outcome
+  }
+
+  /// Refuses options that keep each other from meaning anything.
+  static func check(_ options: Options) throws {
+    if let only = options.only, Benchmark.named(only).isEmpty {
+      let advice = "eval bench --help lists the families"
+      throw UsageError(no: "benchmark", only, among: Benchmark.allNames, advice: advice)
+    }
+    let files = [
+      ("--check", options.checkPath), ("--record", options.recordPath),
+      ("--json", options.jsonPath),
+    ]
+    if options.operations != nil, let (name, _) = files.first(where: { $0.1 != nil }) {
+      throw UsageError("--operations measures nothing for \(name): leave out \(name)")
+    }
+    if options.recordPath != nil, options.only != nil {
+      throw UsageError("--record is for all benchmarks: leave out --only")
+    }
+  }
+
+  /// Does an operation over and over, and nothing but what must come before: for tools that watch.
+  ///
+  /// - Returns: What the operations allocated, as a line.
+  private static func repeated(_ benchmark: Benchmark, _ count: Int) throws -> String {
+    let work = try benchmark.prepare()
+    try work(benchmark.operationCount)
+    return try AllocationCount.made { try work(count) }.line(of: benchmark.name)
+  }
+
+  private static func thresholds(_ options: Options) throws -> Thresholds? {
+    guard options.checkPath != nil || options.recordPath != nil else { return nil }
+    guard Evaluation.isOptimized else {
+      throw CommandError("this is a debug build: --check and --record need swift run -c release")
+    }
+    guard ChildProgram.find("valgrind") != nil else {
+      throw CommandError("--check and --record need valgrind, which isn't in PATH")
+    }
+    guard let path = options.checkPath else { return nil }
+    let file = try readBytes(path)
+    return try CommandError.explaining("--check: “\(path)” isn't a file from --record") {
+      try Thresholds(file: file)
+    }
+  }
+
+  private static func measure(_ all: [Benchmark], _ progress: Progress) throws -> [BenchFigures] {
+    // All times are taken before other processes of this one's making keep the machine busy.
+    var found = try all.map { benchmark in
+      progress.report("\(benchmark.name): time")
+      return try BenchFigures(measuring: benchmark)
+    }
+    guard Evaluation.isOptimized, let valgrind = ChildProgram.find("valgrind") else { return found }
+    let callgrind = try Callgrind(valgrind: valgrind)
+    for (index, benchmark) in all.enumerated() where benchmark.isChecked {
+      progress.report("\(benchmark.name): counts")
+      try callgrind.count(benchmark, into: &found[index])
+    }
+    return found
+  }
+
+  private static func outcome(_ found: [BenchFigures]) -> Outcome {
+    let header = ["per operation", "instructions", "ns", "allocations", "bytes", "per second"]
+    let rows = found.map { figures in
+      let numbers = [figures.instructions, figures.time, figures.allocations, figures.bytes]
+      return [figures.name] + numbers.map(text)
+        + [text(rate: figures.rate, of: figures.output.unit)]
+    }
+    var outcome = Outcome()
+    outcome.lines = TextTable.lines([header] + rows)
+    if !Evaluation.isOptimized {
+      outcome.lines += ["", "instructions are not counted: this is a debug build"]
+    } else if found.contains(where: { $0.isChecked && $0.instructions == nil }) {
+      outcome.lines += ["", "instructions are not counted: valgrind isn't in PATH"]
+    }
+    outcome.figures = found.map { ($0.name, $0.json) }
+    return outcome
+  }
+
+  /// How many come in a second, in thousands or millions, and of what.
+  static func text(rate: Double?, of unit: String) -> String {
+    guard let rate else { return "-" }
+    let (scale, name) = rate >= 1e6 ? (1e6, " M") : rate >= 1e3 ? (1e3, " k") : (1, "")
+    let scaled = rate / scale
+    let number = NumberText.trimmed(scaled, scaled < 99.95 ? 1 : 0) + name
+    return unit.isEmpty ? number : "\(number) \(unit)"
+  }
+
+  private static func text(_ value: Double?) -> String {
+    guard let value else { return "-" }
+    return value < 1_000 ? NumberText.trimmed(value, 1) : NumberText.fixed(value, 0)
+  }
+}

@@ -1,0 +1,98 @@
+internal import EvalScenarios
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+/// Engines that know one another and hear each other at once, and a clock turned by hand.
+struct EngineGroup {
+  /// Sees each packet on its way.
+  typealias Look = (_ source: Int, _ target: Int, [UInt8]) -> Void
+
+  let interval: Duration
+  private(set) var now = Sample.begin
+  private var engines: [Engine]
+  private var deadlines: [Instant] = []
+  /// Those that may have something to send.
+  private var busy: [Int] = []
+  /// Kept for its room.
+  private var packet: [UInt8] = []
+
+  /// Makes engines that have known one another for a while.
+  init(memberCount: Int, _ configuration: GossipConfiguration = GossipConfiguration()) throws {
+    interval = configuration.interval
+    engines = try (0..<memberCount).map { try Sample.engine($0, of: memberCount, configuration) }
+    for index in engines.indices { deadlines.append(EngineGroup.deadline(of: &engines[index])) }
+    run(for: interval * 100)
+    guard engines.allSatisfy({ $0.fingerprint == engines[0].fingerprint }),
+      engines.allSatisfy({ $0.liveMemberCount == memberCount })
+    else { throw CommandError("\(memberCount) engines did not come to agree") }
+  }
+
+  /// Makes two engines that send nothing but heartbeats, and what these lead to; all entries fit in
+  /// one packet.
+  static func pair() throws -> EngineGroup {
+    var configuration = GossipConfiguration()
+    configuration.push = .off
+    configuration.maximumPacketSize = 9_000
+    return try EngineGroup(memberCount: 2, configuration)
+  }
+
+  /// The engine of a member as it is now.
+  subscript(index: Int) -> Engine { engines[index] }
+
+  /// Lets the first member change its own state.
+  mutating func update(_ changes: [Change]) throws {
+    _ = try engines[0].update(changes, now: now)
+    deadlines[0] = EngineGroup.deadline(of: &engines[0])
+  }
+
+  /// Lets the clock run, deadline by deadline.
+  mutating func run(for duration: Duration, _ look: Look = { _, _, _ in }) {
+    let end = now + duration
+    while step(until: end, look) {}
+    now = end
+  }
+
+  /// Lets the clock run until the first two members hold the same.
+  mutating func settle() throws {
+    let end = now + interval * 1_000
+    while EngineGroup.fingerprint(of: &engines[0]) != EngineGroup.fingerprint(of: &engines[1]) {
+      guard step(until: end, { _, _, _ in }) else {
+        throw CommandError("two engines do not come to agree")
+      }
+    }
+  }
+
+  /// Lets the clock run to the next deadline; false if that is after `end`.
+  private mutating func step(until end: Instant, _ look: Look) -> Bool {
+    var next = 0
+    for index in deadlines.indices where deadlines[index] < deadlines[next] { next = index }
+    guard deadlines[next] <= end else { return false }
+    now = max(now, deadlines[next])
+    engines[next].advance(to: now)
+    busy.append(next)
+    while let index = busy.popLast() { carry(from: index, look) }
+    return true
+  }
+
+  /// Carries what one engine sends to the others.
+  private mutating func carry(from index: Int, _ look: Look) {
+    var packet: [UInt8] = []
+    swap(&packet, &self.packet)
+    while let endpoint = engines[index].nextDatagram(into: &packet) {
+      let target = Sample.index(of: endpoint)
+      look(index, target, packet)
+      engines[target].receive(packet.span, from: Sample.endpoint(index), now: now)
+      busy.append(target)
+      packet.removeAll(keepingCapacity: true)
+    }
+    swap(&packet, &self.packet)
+    while engines[index].nextEvent() != nil {}
+    deadlines[index] = EngineGroup.deadline(of: &engines[index])
+  }
+
+  // They ask the engine where it lies: as an element's property it would be copied before.
+
+  private static func deadline(of engine: inout Engine) -> Instant { engine.nextDeadline }
+
+  private static func fingerprint(of engine: inout Engine) -> UInt64 { engine.fingerprint }
+}

@@ -1,0 +1,113 @@
+internal import EvalScenarios
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+// What engines are told of sample members.
+extension Sample {
+  /// The member that an endpoint is of.
+  static func index(of endpoint: Endpoint) -> Int {
+    Int(UInt32(truncatingIfNeeded: endpoint.low) - 0x7F00_0001)
+  }
+
+  static func header(_ kind: PacketKind, from index: Int = 0) -> PacketHeader {
+    PacketHeader(kind: kind, label: PacketHeader.hash(label: nil), sender: key(index))
+  }
+
+  /// A packet that has its header and no body yet.
+  static func packet(_ kind: PacketKind, from index: Int = 0) -> [UInt8] {
+    var bytes: [UInt8] = []
+    header(kind, from: index).write(to: &bytes)
+    return bytes
+  }
+
+  /// A delta packet that tells who some members are, and the first entry of each if there is to be
+  /// one; it calls for no answer.
+  static func introduction(
+    _ members: some Sequence<Int>,
+    status: MemberStatus = MemberStatus(),
+    version: Version = 0
+  ) -> [UInt8] {
+    let sorted = inKeyOrder(members)
+    var bytes = packet(.delta, from: sorted[0]) + [0]
+    var entries: [UInt8] = []
+    if version > 0 { entry(version).write(after: 0, to: &entries) }
+    for index in sorted {
+      let id = id(index)
+      let claim = Section.Claim(status: status, age: 0, endpoint: endpoint(index))
+      let head = Section.begin(MemberKey(id), in: &bytes)
+      Section.write(identity: id, to: &bytes)
+      Section.write(claim, to: &bytes)
+      if version > 0 { writeState(entries, base: 0, end: version, to: &bytes) }
+      Section.end(head, in: &bytes)
+    }
+    return bytes
+  }
+
+  /// Appends the state field that brings a replica from `base` to `end`, with encoded entries.
+  static func writeState(_ entries: [UInt8], base: Version, end: Version, to bytes: inout [UInt8]) {
+    let mark = Section.beginState(
+      isSnapshot: false,
+      compacted: 0,
+      base: base,
+      end: end,
+      horizon: end,
+      in: &bytes
+    )
+    bytes.append(contentsOf: entries)
+    Section.markComplete(mark, in: &bytes)
+    Section.end(mark, in: &bytes)
+  }
+
+  /// An engine that knows members besides itself; each of them has an entry at `version`, unless
+  /// that is zero.
+  static func engine(
+    _ index: Int,
+    of memberCount: Int,
+    _ configuration: GossipConfiguration = GossipConfiguration(),
+    version: Version = 0
+  ) throws -> Engine {
+    var engine = Engine(
+      id: id(index),
+      endpoint: endpoint(index),
+      configuration: configuration,
+      seed: UInt64(index + 1),
+      now: begin
+    )
+    let others = (0..<memberCount).lazy.filter { $0 != index }
+    if memberCount > 1 {
+      let packet = introduction(others, version: version)
+      engine.receive(packet.span, from: endpoint(index == 0 ? 1 : 0), now: begin)
+    }
+    var bytes: [UInt8] = []
+    _ = drain(&engine, into: &bytes)
+    guard engine.memberCount == memberCount else {
+      throw CommandError("an engine knows \(engine.memberCount) of \(memberCount) members")
+    }
+    return engine
+  }
+
+  /// Takes what an engine has to send and to tell, and answers its pings.
+  static func answerPings(of engine: inout Engine, now: Instant, _ bytes: inout [UInt8]) throws {
+    while let target = engine.nextDatagram(into: &bytes) {
+      defer { bytes.removeAll(keepingCapacity: true) }
+      guard bytes[3] == PacketKind.ping.rawValue else { continue }
+      var reader = WireReader(PacketHeader.size..<bytes.count)
+      var answer = packet(.ack, from: index(of: target))
+      try Ping.read(bytes.span, &reader).writeHead(to: &answer)
+      engine.receive(answer.span, from: target, now: now)
+    }
+    while engine.nextEvent() != nil {}
+  }
+
+  /// Takes what an engine has to send and to tell; the number of packets.
+  static func drain(_ engine: inout Engine, into bytes: inout [UInt8]) -> Int {
+    var count = 0
+    bytes.removeAll(keepingCapacity: true)
+    while engine.nextDatagram(into: &bytes) != nil {
+      count += 1
+      bytes.removeAll(keepingCapacity: true)
+    }
+    while engine.nextEvent() != nil {}
+    return count
+  }
+}

@@ -1,0 +1,118 @@
+internal import EvalScenarios
+internal import GrapevineCommand
+internal import GrapevineCommandLine
+
+/// What each benchmark's operation may cost; the figures of an earlier run.
+struct Thresholds: Sendable {
+  /// By how many percent a count may be more, or less, without a word.
+  static let tolerance = 2.0
+
+  /// The counts of each benchmark.
+  private let limits: JSON
+
+  /// Reads a file that ``json(_:)`` wrote, and an editor may have saved again.
+  ///
+  /// - Throws: ``CommandError``, which names what is wrong.
+  init(file: [UInt8]) throws {
+    let json = try JSON(text: SavedText.read(file))
+    guard case .object = json else { throw CommandError("it isn't a JSON object") }
+    guard case .string(let build) = json.member("build") else {
+      throw CommandError("it has no “build”")
+    }
+    guard build == Thresholds.build else {
+      throw CommandError("it is for “\(build)”, but this build is “\(Thresholds.build)”")
+    }
+    limits = .object(json.members.filter { $0.name != "build" })
+    if let flaw = limits.members.compactMap(Thresholds.flaw).first { throw CommandError(flaw) }
+  }
+
+  /// What is wrong with the counts of one benchmark; nil if nothing is.
+  private static func flaw(_ name: String, _ counts: JSON) -> String? {
+    guard case .object(let members) = counts else { return "“\(name)” isn't an object" }
+    for (count, value) in members {
+      guard let number = value.asNumber else { return "“\(count)” of “\(name)” isn't a number" }
+      if !BenchFigures.counts.contains(count) { return "“\(name)” has an unknown count “\(count)”" }
+      if number < 0 { return "“\(count)” of “\(name)” is negative" }
+    }
+    return BenchFigures.counts.first { counts[$0] == nil }.map { "“\(name)” has no “\($0)”" }
+  }
+}
+
+extension Thresholds {
+  /// What has become worse by more than may be, and what better.
+  struct Verdict: Equatable {
+    var failures: [String] = []
+    var notes: [String] = []
+  }
+
+  /// Compares figures with their thresholds.
+  ///
+  /// Counts that are missing fail. So do thresholds of what is no benchmark any more. What is only
+  /// timed is passed over, but that there be nothing else fails.
+  func verdict(on found: [BenchFigures]) -> Verdict {
+    var verdict = Verdict()
+    for figures in found where figures.isChecked {
+      guard limits.member(figures.name) != nil else {
+        verdict.failures.append("\(figures.name) has no threshold: --record writes it")
+        continue
+      }
+      for count in BenchFigures.counts { compare(count, of: figures, &verdict) }
+    }
+    if !found.contains(where: \.isChecked) {
+      verdict.failures.append("nothing was checked: these benchmarks are only timed")
+    }
+    let checked = Benchmark.all.filter(\.isChecked)
+    for limit in limits.members where !checked.contains(where: { $0.name == limit.name }) {
+      verdict.failures.append("\(limit.name) has a threshold, but isn't a checked benchmark")
+    }
+    return verdict
+  }
+
+  private func compare(_ count: String, of found: BenchFigures, _ verdict: inout Verdict) {
+    guard let measured = found.json[count], let allowed = limits.member(found.name)?[count] else {
+      return verdict.failures.append("\(found.name): \(count) could not be counted")
+    }
+    let isMore = measured * 100 > allowed * (100 + Self.tolerance)
+    let isLess = Self.recorded(measured) * 100 < allowed * (100 - Self.tolerance)
+    guard isMore || isLess else { return }
+    let share = allowed == 0 ? "" : " (\(((measured / allowed - 1).magnitude * 100).fixed(1)) %)"
+    let sentence =
+      "\(found.name): \(NumberText.trimmed(measured, 2)) \(count), "
+      + "\(isMore ? "more" : "less")\(share) than \(NumberText.trimmed(allowed, 2))"
+    if isMore { verdict.failures.append(sentence) } else { verdict.notes.append(sentence) }
+  }
+
+  /// The object that ``init(file:)`` reads.
+  static func json(_ found: [BenchFigures]) throws -> JSON {
+    try found.filter(\.isChecked).reduce(["build": build]) { all, figures in
+      let counts = try BenchFigures.counts.map { count in
+        if let value = figures.json[count] { return (count, recorded(value).json) }
+        throw CommandError("--record: some counts are missing")
+      }
+      return all.adding([figures.name: JSON.object(counts)])
+    }
+  }
+
+  /// A count as it is recorded: what lies behind is the noise of the process around the operation.
+  ///
+  /// It is rounded up, so that it is enough: few allocations in many operations are not none.
+  private static func recorded(_ value: Double) -> Double { (value * 100).rounded(.up) / 100 }
+
+  /// What counts depend on besides the source and the compiler: calls into a library that is loaded
+  /// take instructions of their own.
+  static let build: String = {
+    let maps = (try? readFile("/proc/self/maps")) ?? ""
+    let isStatic = !maps.contains("/libswiftCore.so")
+    return "\(architecture), \(isStatic ? "static" : "dynamic") standard library"
+  }()
+
+  private static var architecture: String {
+    #if arch(x86_64)
+      "x86_64"
+    #elseif arch(arm64)
+      "arm64"
+    #else
+      "other"
+    #endif
+  }
+}

@@ -1,0 +1,248 @@
+internal import EvalScenarios
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+internal import GrapevineTransport
+
+/// A cluster of real nodes in this process, on UDP and TCP sockets of 127.0.0.1.
+///
+/// What a node holds is asked of the node itself, again and again, rather than told by a watcher:
+/// a watcher would add a queue and a thread per loop to what is measured, and falls behind when
+/// many keys come at once. One look at a node is a lock and a table look-up; with 64 nodes the
+/// looks take less than a twentieth of one processor, but for the first 20 ms of what is waited
+/// for, and the processor willing a time is late by a millisecond at most.
+final class LoopbackCluster: Cluster {
+  private let options: Options
+  private var seeds: Xoshiro256
+  private let loops: [Node.Loop]
+  private var slots: [Slot] = []
+  private let failedJoins = Locked<[String]>([])
+  /// What the watchers' threads have reported, if that is kept.
+  private var downLog: Locked<[DownReport]>?
+  private var meter: PeakMeter?
+  private(set) var latenesses: [Double] = []
+
+  /// One node's processes, one after the other.
+  private struct Slot {
+    /// The process that runs, or one that fell silent and still has its sockets.
+    var node: Node?
+    var isRunning = true
+    /// What the last process was, once it is gone.
+    var id: MemberID
+    let address: Endpoint
+  }
+
+  /// Starts the loops and makes sure that the process may open as many files as the nodes need.
+  init(_ options: Options, seed: UInt64) throws {
+    // A node has two sockets, and there is a stream or two between it and others now and then.
+    // Without UDP it has a connection to each of the others, and one from each, too.
+    let tunnels = options.hasStreamsOnly ? 2 * min(options.nodes, 256) : 0
+    try DescriptorLimit.require(options.nodes * (4 + tunnels) + options.loops * 8 + 256)
+    self.options = options
+    seeds = Xoshiro256(seed: seed)
+    loops = try CommandError.explaining("an event loop could not be started") {
+      try (0..<options.loops).map { _ in try Node.Loop() }
+    }
+  }
+
+  deinit {
+    for slot in slots { slot.node?.close() }
+  }
+
+  func running(_ node: Int) -> Node {
+    guard slots[node].isRunning, let running = slots[node].node else {
+      preconditionFailure("node \(node) was stopped")
+    }
+    return running
+  }
+
+  private var runningNodes: [Int] { slots.indices.filter { slots[$0].isRunning } }
+}
+
+extension LoopbackCluster {
+  func start(_ name: String) throws -> Int {
+    slots.append(try makeSlot(name, slots.count))
+    return slots.count - 1
+  }
+
+  func restart(_ node: Int, atSameAddress: Bool) throws {
+    precondition(!slots[node].isRunning, "node \(node) runs")
+    stop(node)
+    // Another socket can have been given the port meanwhile.
+    let same = atSameAddress ? try? makeSlot(name(of: node), node, slots[node].address.port) : nil
+    slots[node] = try same ?? makeSlot(name(of: node), node)
+  }
+
+  private func makeSlot(_ name: String, _ index: Int, _ port: UInt16 = 0) throws -> Slot {
+    var configuration = Node.Configuration()
+    configuration.bind = "127.0.0.1:\(port)"
+    configuration.name = name
+    configuration.gossip = GossipConfiguration(options)
+    // What goes wrong here is made to, and measured.
+    configuration.logSink = nil
+    configuration.transport = options.hasStreamsOnly ? .streams : .datagramsAndStreams
+    configuration.loop = loops[index % loops.count]
+    if options.loss > 0 {
+      configuration.sendLoss = SendLoss(rate: options.loss, seed: seeds.next())
+    }
+    let node = try CommandError.explaining("\(name) could not be started") {
+      try Node(configuration)
+    }
+    if let downLog {
+      node.watch(.down) { id in downLog.withLock { $0.append((MachineClock.now, index, id)) } }
+    }
+    return Slot(node: node, id: node.id, address: node.address)
+  }
+
+  func kill(_ node: Int, _ kind: Kill) {
+    slots[node].id = id(of: node)
+    if kind == .silence { running(node).fallSilent() } else { slots[node].node.take()?.close() }
+    slots[node].isRunning = false
+  }
+
+  func join(_ nodes: [Int], through member: Int) {
+    let address = "\(running(member).address)"
+    for node in nodes.map(running) {
+      Task { [failedJoins] in
+        do throws(NodeError) {
+          try await node.join([address])
+        } catch {
+          // A node that is told to leave or closed as soon as it is known gives up the rest of its
+          // join.
+          guard error.code != .closed, error.code != .left else { return }
+          failedJoins.withLock { $0.append("\(node.id.name) could not join: \(error)") }
+        }
+      }
+    }
+  }
+
+  var complaints: [String] { failedJoins.withLock { $0 } }
+
+  func leave(_ node: Int) {
+    let node = running(node)
+    // Whether it worked is seen at the other nodes.
+    Task { _ = try? await node.leave() }
+  }
+
+  func update(_ node: Int, _ changes: [Change]) throws {
+    _ = try CommandError.explaining("\(name(of: node)) refused a change") {
+      try running(node).update(changes)
+    }
+  }
+}
+
+extension LoopbackCluster {
+  var now: Instant { MachineClock.now }
+
+  func id(of node: Int) -> MemberID {
+    slots[node].isRunning ? running(node).id : slots[node].id
+  }
+
+  func read<Result>(_ node: Int, _ body: (borrowing Engine, Instant) -> Result) -> Result {
+    running(node).runtime.inspectEngine(body)
+  }
+
+  func exposition(of node: Int) -> String? { running(node).metrics.prometheusText() }
+
+  func keepDownReports() { downLog = Locked([]) }
+
+  var downReports: [DownReport] { downLog?.withLock { $0 } ?? [] }
+}
+
+// Faults of the network.
+extension LoopbackCluster {
+  func split(_ sides: [[Int]]) {
+    for (index, side) in sides.enumerated() {
+      let others = sides.enumerated().flatMap { $0 == index ? [] : $1 }
+      let unreachable = Set(others.map { slots[$0].address })
+      for node in side where slots[node].isRunning { running(node).setUnreachable(unreachable) }
+    }
+  }
+
+  func cutOneWay(_ links: [(source: Int, target: Int)]) {
+    for (source, links) in Dictionary(grouping: links, by: { $0.source }) {
+      running(source).setUnreachable(Set(links.map { slots[$0.target].address }))
+    }
+  }
+
+  func heal() {
+    for node in runningNodes { running(node).setUnreachable([]) }
+  }
+
+  func resetPacketPeaks() {
+    meter = PeakMeter()
+    meterPackets()
+  }
+
+  func packetPeak(of nodes: [Int]) -> Int? { meter?.peak(of: nodes) }
+
+  private func meterPackets() {
+    guard let meter, meter.isDue(now) else { return }
+    let counts = runningNodes.map { ($0, metrics(of: $0).packetsOut) }
+    self.meter?.add(Dictionary(uniqueKeysWithValues: counts), at: now)
+  }
+}
+
+extension LoopbackCluster {
+  /// Lets the measuring thread sleep for at most a tenth of a second.
+  private func pause(_ nanoseconds: UInt64) {
+    MachineClock.sleep(.nanoseconds(Int64(min(nanoseconds, 100_000_000))))
+    meterPackets()
+  }
+
+  func sleep(_ duration: Duration, _ watch: () -> Void) {
+    let end = now + duration
+    while case let left = end.since(now), left > 0 {
+      pause(left)
+      watch()
+    }
+  }
+
+  func times(
+    of nodes: [Int],
+    since begin: Instant,
+    limit: Duration,
+    _ watch: (_ reachedCount: Int) -> Void,
+    until isReached: (Int) -> Bool
+  ) -> [Duration?] {
+    var times = [Duration?](repeating: nil, count: nodes.count)
+    var pending = Array(nodes.indices)
+    var lastLook = begin
+    while true {
+      let lookBegin = now
+      pending.removeAll { index in
+        guard isReached(nodes[index]) else { return false }
+        times[index] = now.passed(since: begin)
+        return true
+      }
+      let lookEnd = now
+      guard !pending.isEmpty, lookEnd < begin + limit else {
+        latenesses.append(lookEnd.passed(since: lastLook).milliseconds)
+        return times
+      }
+      lastLook = lookBegin
+      watch(nodes.count - pending.count)
+      pause(LoopbackCluster.pause(after: lookEnd.since(lookBegin), lookEnd.since(begin)))
+    }
+  }
+
+  func observe(until end: Instant, _ look: (_ node: Int) -> Bool) {
+    while case let lookBegin = now, lookBegin < end {
+      guard runningNodes.allSatisfy(look) else { return }
+      let duration = now.since(lookBegin)
+      pause(min(LoopbackCluster.pause(after: duration, .max), end.since(now)))
+    }
+  }
+
+  /// How long to wait after a look at the nodes that took so long, `elapsed` after what is waited
+  /// for began.
+  ///
+  /// Looks take long where there are many nodes, or where one's lock was held meanwhile. They are
+  /// close at first, when some updates can be nearly everywhere within a millisecond.
+  private static func pause(after look: UInt64, _ elapsed: UInt64) -> UInt64 {
+    let isBeginning = elapsed < 20_000_000
+    let pause = max(look * (isBeginning ? 3 : 20), isBeginning ? 50_000 : 150_000)
+    // Looks at very many nodes must not take much of the time that these need.
+    return min(pause, max(1_000_000, look * 4))
+  }
+}

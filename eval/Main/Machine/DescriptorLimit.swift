@@ -1,0 +1,24 @@
+internal import EvalScenarios
+internal import Glibc
+internal import GrapevineCommandLine
+
+/// How many files this process may have open.
+enum DescriptorLimit {
+  /// Raises the limit as far as is needed.
+  ///
+  /// - Throws: ``CommandError`` with the limit that the system sets, if that is lower.
+  static func require(_ count: Int) throws {
+    var limit = rlimit()
+    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0,
+      limit.rlim_cur < rlim_t(count)
+    else { return }
+    guard limit.rlim_max >= rlim_t(count) else {
+      throw CommandError(
+        "this needs up to \(count) open files, but the system allows \(limit.rlim_max): "
+          + "use fewer --nodes or raise the limit (ulimit -n)"
+      )
+    }
+    limit.rlim_cur = rlim_t(count)
+    _ = setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
+  }
+}

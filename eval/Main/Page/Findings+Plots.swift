@@ -1,0 +1,142 @@
+internal import EvalScenarios
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+// The plots of the page, by section.
+extension Findings {
+  var plotsOfSpreading: [Plot] {
+    let carried = trials(.losses) + trials(.push).dropFirst()
+    let completion = distribution(of: .propagate, carried) {
+      Findings.shares(of: $0.completions, among: $0.runCount)
+    }
+    let figures: KeyValuePairs<String, Column> = ["p50": .update, "p99": .slowUpdate]
+    return [
+      share(carried).captioned(
+        "share",
+        "Nodes that have an update, over time",
+        "The share of \(nodes) that have an update, by the time since it was made on one of "
+          + "them, over all runs."
+      ),
+      completion.captioned(
+        "completion",
+        "Time until the last node has an update",
+        "The share of runs in which all \(nodes) have the update, by the time since then."
+      ),
+      trend(of: .update, by: .sizes, curves(.sizes, figures)).captioned(
+        "spread-by-size",
+        "Updates by number of nodes",
+        "The time until all nodes have an update. Bars of other systems go from p50 to p99; "
+          + "they gossip every 100 ms, ckit every 200 ms and Grapevine every 500 ms."
+      ),
+      trend(of: .update, by: .losses, curves(.losses, figures)).captioned(
+        "spread-by-loss",
+        "Updates by packet loss",
+        "The same with \(nodes) (other systems: 64) and packet loss."
+      ),
+    ]
+  }
+
+  var plotsOfCrashes: [Plot] {
+    let detection = distribution(of: .detect, trials(.losses)) { reach in
+      Findings.shares(of: reach.completions.map { $0 / 1_000 }, among: reach.runCount)
+    }
+    let figures: KeyValuePairs<String, Column> = ["p50": .crash, "worst": .slowCrash]
+    let alone = Quantity(title: Quantity.crash.title, column: .crash, anchors: [])
+    return [
+      detection.captioned(
+        "detection",
+        "Time until the last node reports a crash",
+        "The share of runs in which all survivors of \(nodes) report a silent one as down, by "
+          + "the time since its crash."
+      ),
+      trade.captioned(
+        "trade",
+        "Detection time and idle traffic",
+        "Idle traffic of each of \(nodes) (other systems: 64), and the time until all "
+          + "survivors report a crash. Closer to the lower left corner is better."
+      ),
+      trend(of: .crash, by: .sizes, curves(.sizes, figures)).captioned(
+        "detection-by-size",
+        "Crash detection by number of nodes",
+        "From a crash until all survivors report the node as down, with each system's default "
+          + "settings; kite, whose time grows with its interval, at 100 ms."
+      ),
+      trend(of: alone, by: .losses, curves(.losses, figures)).captioned(
+        "detection-by-loss",
+        "Crash detection by packet loss",
+        "The same with \(nodes) and packet loss. There are no such figures for other systems."
+      ),
+    ]
+  }
+
+  var plotsOfCosts: [Plot] {
+    [
+      traffic.captioned(
+        "traffic",
+        "Idle traffic by number of nodes",
+        "Bytes that a node sends per second while nothing changes, with 28 bytes of headers "
+          + "per packet."
+      ),
+      memory.captioned(
+        "memory",
+        "Memory by number of nodes",
+        "Resident memory per node, sockets and threads included: the growth of the process "
+          + "since its start, divided by the number of nodes."
+      ),
+    ]
+  }
+
+  private var nodes: String { "\(base.nodes) nodes" }
+
+  private func share(_ trials: [Trial]) -> Plot {
+    let ofNodes = { (reach: ReachTimes) in Findings.shares(of: reach.each, among: reach.total) }
+    var plot = distribution(of: .propagate, trials, ofNodes)
+    // Real sockets have no say in the scale, so that what is simulated is drawn the same each time.
+    plot.x = Plot.Axis(plot.x.title, .decades(of: [0.1] + plot.series.places))
+    plot.y.title = "% of nodes"
+    guard let spread else { return plot }
+    let name = "no loss, real sockets on this machine"
+    let (style, points) = (Plot.Style(colour: 6, dash: "1 3"), ofNodes(spread.outcome.reach))
+    plot.series.append(Plot.Series(name: name, style: style, shape: .steps, points: points))
+    plot.commands.append(spread.options.arguments)
+    return plot
+  }
+
+  private var trade: Plot {
+    let points = trials(.intervals).compactMap { trial -> Plot.Point? in
+      guard let bytes = Column.bytes.value(in: trial.json) else { return nil }
+      let label = trial.options.interval.text
+      return Column.crash.value(in: trial.json).map { Plot.Point(bytes, $0, label: label) }
+    }
+    let usual = System.allCases.compactMap { own in Anchor.crashes.first { $0.system == own } }
+    let others = references(usual) { crash in
+      Anchor.traffic.first { $0.system == crash.system && $0.nodes == crash.nodes }?.value ?? 0
+    }
+    let series = [Plot.Series(name: "Grapevine, by interval", points: points)] + others
+    let x = Plot.Axis(Quantity.traffic.title, .decades(of: series.places))
+    let y = Plot.Axis(Quantity.crash.title, .decades(of: series.heights))
+    return Plot(x: x, y: y, series: series, commands: [command(.intervals)])
+  }
+
+  private var traffic: Plot {
+    var ours = curves(.sizes, ["interval \(base.interval.text)": .bytes])
+    if let slow = trials(.intervals).last, let bytes = Column.bytes.value(in: slow.json) {
+      let (name, style) = ("Grapevine, \(slow.name)", Plot.Style(mark: .square))
+      let point = Plot.Point(Double(slow.options.nodes), bytes)
+      ours.append(Plot.Series(name: name, style: style, shape: .marks, points: [point]))
+    }
+    var plot = trend(of: .traffic, by: .sizes, ours)
+    plot.commands.append(command(.intervals))
+    return plot
+  }
+
+  private var memory: Plot {
+    let points = rest.compactMap { options, outcome in
+      Column.memory.value(in: outcome.json).map { Plot.Point(Double(options.nodes), $0) }
+    }
+    var plot = trend(of: .memory, by: .sizes, [Plot.Series(name: "Grapevine", points: points)])
+    plot.commands = rest.map(\.options.arguments)
+    plot.isReal = true
+    return plot
+  }
+}

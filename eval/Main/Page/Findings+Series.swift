@@ -1,0 +1,86 @@
+internal import EvalScenarios
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+// The two kinds of plots.
+extension Findings {
+  /// A share over time, of runs unless the caller says otherwise, with a line for each trial.
+  func distribution(
+    of scenario: Scenario,
+    _ trials: [Trial],
+    _ points: (ReachTimes) -> [Plot.Point]
+  ) -> Plot {
+    let series = trials.enumerated().map { index, trial in
+      var name =
+        trial.options.loss > 0 ? "\((trial.options.loss * 100).fixed(0)) % loss" : "no loss"
+      if trial.options.push == .off { name += ", push off" }
+      let points = points(trial[scenario].reach)
+      return Plot.Series(name: name, style: .ours(index), shape: .steps, points: points)
+    }
+    let x =
+      scenario == .detect
+      ? Plot.Axis("s after the crash", .fromZero(series.places))
+      : Plot.Axis("ms after the update", .decades(of: series.places))
+    let y = Plot.Axis("% of runs", Scale(.linear, 0, 100), ticks: [0, 25, 50, 75, 100])
+    let commands = trials.map { $0.options.part(scenario).arguments }
+    return Plot(x: x, y: y, series: series, commands: commands)
+  }
+
+  /// The share of `total` whose values do not exceed each value, in percent; at most some hundred
+  /// points, which are values that were measured.
+  static func shares(of values: [Double], among total: Int) -> [Plot.Point] {
+    let sorted = values.sorted()
+    guard total > 0, !sorted.isEmpty else { return [] }
+    var points: [Plot.Point] = []
+    let steps = min(sorted.count, 200)
+    for step in 1...steps {
+      let value = sorted[sorted.count * step / steps - 1]
+      let share = Double(sorted.prefix(while: { $0 <= value }).count) / Double(total) * 100
+      if points.last?.x != value { points.append(Plot.Point(value, share)) }
+    }
+    return points
+  }
+
+  /// A quantity by the number of nodes or by packet loss: our series beside the other systems.
+  func trend(of quantity: Quantity, by set: ComparisonSet, _ ours: [Plot.Series]) -> Plot {
+    let anchors = quantity.anchors.filter { set == .sizes ? $0.loss == 0 : $0.nodes == 64 }
+    let series = ours + references(anchors) { set == .sizes ? Double($0.nodes) : $0.loss * 100 }
+    let (low, high) = (series.places.reduce(16, min), series.places.reduce(256, max))
+    let sizes = ComparisonSet.sizesCompared.map(Double.init).filter { low...high ~= $0 }
+    let x =
+      set == .sizes
+      ? Plot.Axis("nodes", Scale(.logarithmic, low / 1.15, high * 1.15), ticks: sizes)
+      : Plot.Axis("% of packets lost", Scale(.linear, 0, 25), ticks: [0, 5, 10, 25])
+    // Only other systems differ from ours by orders of magnitude.
+    let scale: Scale = anchors.isEmpty ? .fromZero(series.heights) : .decades(of: series.heights)
+    return Plot(x: x, y: Plot.Axis(quantity.title, scale), series: series, commands: [command(set)])
+  }
+
+  /// Our lines through the trials of a set, one for each named figure.
+  func curves(_ set: ComparisonSet, _ figures: KeyValuePairs<String, Column>) -> [Plot.Series] {
+    zip(figures, [Plot.Style(), Plot.Style(dash: "2 3", mark: .square)]).map { figure, style in
+      let points = trials(set).compactMap { trial in
+        let place = set == .sizes ? Double(trial.options.nodes) : trial.options.loss * 100
+        return figure.value.value(in: trial.json).map { Plot.Point(place, $0) }
+      }
+      return Plot.Series(name: "Grapevine, \(figure.key)", style: style, points: points)
+    }
+  }
+
+  /// A series for each other system that has anchors.
+  func references(_ anchors: [Anchor], at place: (Anchor) -> Double) -> [Plot.Series] {
+    // Marks that all have one place would hide each other.
+    let spacing = Set(anchors.map(place)).count == 1 ? 5 : 0
+    return System.allCases.enumerated().compactMap { index, system in
+      let own = anchors.filter { $0.system == system }
+      guard let first = own.first else { return nil }
+      return Plot.Series(
+        name: first.name,
+        style: .of(system),
+        shape: own.count > 1 ? .line : .marks,
+        points: own.map { Plot.Point(place($0), $0.value, range: $0.range) }.sorted { $0.x < $1.x },
+        nudge: (2 * index + 1 - System.allCases.count) * spacing
+      )
+    }
+  }
+}

@@ -1,0 +1,170 @@
+internal import EvalScenarios
+internal import GrapevineCommandLine
+
+/// A plot as an SVG, and what stands around it.
+///
+/// The SVG is the area between the axes alone, whatever its size: places are shares of it, so that
+/// lines and text keep their weight on a phone and on paper. What stands outside of the axes
+/// overflows into the room that the style sheet leaves.
+extension Plot {
+  /// The whole figure.
+  var html: String {
+    """
+    <figure id="\(name)">
+    <h3>\(PageText.escaped(title))\(isReal ? " <span class=\"real\">real sockets</span>" : "")</h3>
+    <p class="note">\(PageText.escaped(note))</p>
+    <div class="frame">
+    \(svg)
+    </div>
+    <ul class="legend">
+    \(series.map(\.key).joined(separator: "\n"))
+    </ul>
+    <p class="by">Measured with</p>
+    \(PageText.commands(commands))
+    <details><summary>Figures</summary>
+    \(PageText.table([["series", x.title, y.title]] + series.flatMap(\.rows)))</details>
+    </figure>
+    """
+  }
+
+  var svg: String {
+    // For a reader who does not see the plot.
+    let description =
+      "\(note) X axis: \(x.title). Y axis: \(y.title). Series: "
+      + "\(series.map(\.name).joined(separator: "; ")). The table below has the figures."
+    let parts =
+      [
+        #"<svg class="plot" role="img" aria-labelledby="\#(name)-title \#(name)-text">"#,
+        "<title id=\"\(name)-title\">\(PageText.escaped(title))</title>",
+        "<desc id=\"\(name)-text\">\(PageText.escaped(description))</desc>",
+      ] + grid + series.reversed().flatMap(drawn) + ["</svg>"]
+    return parts.joined(separator: "\n")
+  }
+
+  private var grid: [String] {
+    let rows = y.ticks.map { tick in
+      let place = height(tick)
+      return Plot.line("grid", x: ("0", "100%"), y: (place, place))
+        + #"<text class="tick" x="-8" y="\#(place)" dy="0.35em" text-anchor="end">"#
+        + "\(PageText.number(tick))</text>"
+    }
+    let columns = x.ticks.map { tick in
+      let place = Plot.percent(x.scale.position(tick))
+      return Plot.line("grid", x: (place, place), y: ("0", "100%"))
+        + #"<text class="tick" x="\#(place)" y="100%" dy="1.5em" text-anchor="middle">"#
+        + "\(PageText.number(tick))</text>"
+    }
+    return rows + columns + [
+      Plot.line("axis", x: ("0", "100%"), y: ("100%", "100%")),
+      Plot.line("axis", x: ("0", "0"), y: ("0", "100%")),
+      #"<text class="name" x="-56" y="0" dy="-0.9em">\#(PageText.escaped(y.title))</text>"#
+        + #"<text class="name" x="100%" y="100%" dy="3.1em" text-anchor="end">"#
+        + "\(PageText.escaped(x.title))</text>",
+    ]
+  }
+
+  private func drawn(_ series: Series) -> [String] {
+    let nudge = series.nudge == 0 ? "" : " transform=\"translate(\(series.nudge) 0)\""
+    let corners = corners(of: series).map { place in
+      "\(NumberText.trimmed(place.x, 1)),\(NumberText.trimmed(place.y, 1))"
+    }
+    let line =
+      #"<svg viewBox="0 0 1000 1000" preserveAspectRatio="none" width="100%" height="100%">"#
+      + "<polyline class=\"line\"\(series.style.dashes) "
+      + "points=\"\(corners.joined(separator: " "))\"/></svg>"
+    return ["<g class=\"\(series.style.group)\"\(nudge)>"] + (corners.count > 1 ? [line] : [])
+      + (series.shape == .steps ? [] : series.points.map { mark($0, series) }) + ["</g>"]
+  }
+
+  /// The corners of a series' line in a square of 1,000 units that is stretched over the area,
+  /// downwards as an SVG counts.
+  private func corners(of series: Series) -> [(x: Double, y: Double)] {
+    let places = series.points.map { point in
+      (x: x.scale.position(point.x) * 1_000, y: (1 - y.scale.position(point.y)) * 1_000)
+    }
+    guard series.shape == .steps, let first = places.first, let end = places.last else {
+      return series.shape == .line ? places : []
+    }
+    var corners = [(x: first.x, y: 1_000.0)]
+    for place in places {
+      if let last = corners.last, last.x != place.x { corners.append((place.x, last.y)) }
+      corners.append(place)
+    }
+    return end.x < 1_000 ? corners + [(1_000, end.y)] : corners
+  }
+
+  private func mark(_ point: Point, _ series: Series) -> String {
+    let (across, up) = (Plot.percent(x.scale.position(point.x)), height(point.y))
+    let range = point.range.map {
+      Plot.line("range", x: (across, across), y: (height($0.lowerBound), height($0.upperBound)))
+    }
+    let label = point.label.map {
+      #"<text class="label" x="\#(across)" y="\#(up)" dx="9" dy="-0.5em">"#
+        + "\(PageText.escaped($0))</text>"
+    }
+    // What is said of a point that is pointed at.
+    let told =
+      "\(series.name(of: point)) · \(x.title): \(PageText.number(point.x)) · "
+      + "\(y.title): \(point.value("to"))"
+    return (range ?? "") + "<use \(series.style.place(across, up))>"
+      + "<title>\(PageText.escaped(told))</title></use>" + (label ?? "")
+  }
+
+  private func height(_ value: Double) -> String { Plot.percent(1 - y.scale.position(value)) }
+
+  /// A share as percents of the area.
+  private static func percent(_ share: Double) -> String {
+    NumberText.trimmed(share * 100, 2) + "%"
+  }
+
+  private static func line(_ kind: String, x: (String, String), y: (String, String)) -> String {
+    #"<line class="\#(kind)" x1="\#(x.0)" x2="\#(x.1)" y1="\#(y.0)" y2="\#(y.1)"/>"#
+  }
+}
+
+// What stands below the area.
+extension Plot.Series {
+  fileprivate var key: String {
+    let line = #"<line class="line" x1="0" x2="34" y1="7" y2="7"\#(style.dashes)/>"#
+    let mark = "<use \(style.place("17", "7"))/>"
+    return #"<li><svg class="key" width="34" height="14" aria-hidden="true">"#
+      + "<g class=\"\(style.group)\">\(shape == .marks ? "" : line)"
+      + "\(shape == .steps ? "" : mark)</g></svg>\(PageText.escaped(name))</li>"
+  }
+
+  /// The figures of the points; of a line in steps the first at or above some shares.
+  fileprivate var rows: [[String]] {
+    var shown = points
+    if shape == .steps {
+      shown = []
+      for share in [10.0, 25, 50, 75, 90, 95, 99, 100] {
+        guard let point = points.first(where: { $0.y >= share - 1e-9 }) else { continue }
+        if shown.last != point { shown.append(point) }
+      }
+    }
+    return shown.map { [name(of: $0), PageText.number($0.x), $0.value("–")] }
+  }
+
+  fileprivate func name(of point: Plot.Point) -> String {
+    name + (point.label.map { ", \($0)" } ?? "")
+  }
+}
+
+extension Plot.Point {
+  /// The upright value, or the ends of its range with a word between them.
+  fileprivate func value(_ word: String) -> String {
+    guard let range else { return PageText.number(y) }
+    return "\(PageText.number(range.lowerBound)) \(word) \(PageText.number(range.upperBound))"
+  }
+}
+
+extension Plot.Style {
+  /// The classes of what is drawn in it.
+  fileprivate var group: String { "c\(colour)\(isOurs ? " ours" : "")" }
+  fileprivate var dashes: String { dash.isEmpty ? "" : " stroke-dasharray=\"\(dash)\"" }
+
+  /// The attributes of a mark.
+  fileprivate func place(_ x: String, _ y: String) -> String {
+    "href=\"#mark-\(mark)\" x=\"\(x)\" y=\"\(y)\""
+  }
+}

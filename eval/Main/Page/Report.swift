@@ -1,0 +1,85 @@
+internal import EvalScenarios
+internal import GrapevineCommand
+internal import GrapevineCommandLine
+
+/// One page of HTML with plots of what the other scenarios measure.
+enum Report {
+  /// The sizes whose nodes have real sockets.
+  static let realSizes = [16, 64, 151, 256]
+  /// The size where that is not what differs.
+  static let usualSize = 64
+
+  /// How a scenario is measured on real sockets.
+  typealias Real = (Options, Progress) throws -> Outcome
+
+  static func run(_ measurement: Measurement, real: Real = onSockets) throws -> Outcome {
+    let (options, progress) = (measurement.options, measurement.progress)
+    let begin = MachineClock.now
+    let file = try OutputFile(path: options.pagePath)
+    let base = options.with { ($0.givenNodes, $0.givenRuns) = (min(usualSize, $0.nodes), $0.runs) }
+    // Where real sockets fail, the page goes without them and says so.
+    func measure(_ scenario: Scenario, _ change: (inout Options) -> Void) -> Findings.Real {
+      let own = base.part(scenario).with { $0.network = .loopback }.with(change)
+      progress.prefix = "real sockets, \(own.nodes) nodes, \(scenario): "
+      var outcome = Outcome()
+      do { outcome = try real(own, progress) } catch { outcome.failures = ["\(error)"] }
+      return (own, outcome)
+    }
+    // They come first, while nothing else of this process is kept in memory.
+    var findings = Findings(base: base)
+    findings.rest = realSizes.filter { $0 <= options.nodes }.map { size in
+      measure(.idle) { ($0.givenNodes, $0.duration) = (size, .seconds(3)) }
+    }
+    findings.spread = measure(.propagate) { $0.givenRuns = max(1, options.runs / 10) }
+    for set in [ComparisonSet.push, .losses, .intervals, .sizes] {
+      var trials = set.trials(base).filter { $0.options.nodes <= options.nodes }
+      for (index, trial) in trials.enumerated() {
+        // Another set may have measured it under another name.
+        let known = findings.sets.flatMap(\.trials).first { $0.options == trial.options }
+        trials[index].outcomes = try (known ?? trial.measured(in: measurement)).outcomes
+      }
+      findings.sets.append((set, trials))
+    }
+    let duration = ("duration", "\(MachineClock.now.passed(since: begin).seconds.fixed(0)) s")
+    let page = Page(findings: findings, options: options, about: MachineText.rows + [duration]).html
+    try file.write(page)
+    return outcome(findings, page)
+  }
+
+  /// Measures on real sockets; idle nodes get a process whose memory nothing else has touched.
+  private static func onSockets(_ options: Options, _ progress: Progress) throws -> Outcome {
+    guard options.scenario == .idle else { return try Program.measured(options, progress) }
+    progress.report("measuring in a separate process")
+    let folder = try TemporaryFolder()
+    let figures = "\(folder.path)/figures"
+    let child = try ChildProgram(["/proc/self/exe"] + options.arguments + ["--json", figures])
+    let status = child.wait()
+    var outcome = Outcome()
+    // What was found counts, though something of it may be a failure.
+    outcome.add((try? JSON(text: readFile(figures))) ?? .null)
+    if status != 0 {
+      let reason = child.lines.last?.drop { $0 == " " } ?? ""
+      outcome.failures = ["ended with status \(status): \(reason)"]
+    } else if outcome.figures.isEmpty {
+      throw CommandError("the process wrote no figures")
+    }
+    return outcome
+  }
+
+  private static func outcome(_ findings: Findings, _ page: String) -> Outcome {
+    var outcome = Outcome()
+    for (set, trials) in findings.sets {
+      outcome.lines += TextTable.lines(Trial.table(set.rawValue, trials)) + [""]
+      outcome.add([set.rawValue: trials])
+    }
+    let size = NumberText.bytes(page.utf8.count)
+    outcome.lines.append("\(findings.base.pagePath): \(size), open it in a browser")
+    let real = findings.rest.map { options, idle in
+      let costs = idle.only("bytes_per_node_per_s", "cpu_s_per_node_per_s", "rss_bytes_per_node")
+      return (["nodes": options.nodes] as JSON).adding(costs)
+    }
+    outcome.add(["real": real])
+    outcome.failures = findings.failures
+    return outcome
+  }
+}

@@ -1,0 +1,92 @@
+internal import EvalScenarios
+internal import GrapevineCommand
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+/// One cluster of ``Processes``, whose other nodes are of this process.
+final class ProcessTrial {
+  private let others: Experiment
+  private var cluster: any Cluster { others.cluster }
+  /// `eval node` in processes of their own; the first is the victim.
+  private(set) var processes: [(name: String, program: ChildProgram)] = []
+
+  /// Starts the nodes of this process, then those that are processes, and waits until all know all.
+  init(_ measurement: Measurement, program: String) throws {
+    let options = measurement.options
+    others = Experiment(measurement)
+    try others.start(options.nodes - Options.processCount, keepingDownReports: true)
+    _ = try others.bootstrap()
+    let address = cluster.read(others.nodes[0]) { engine, _ in "\(engine.localEndpoint)" }
+    let words = [program, "node", "--bind", "127.0.0.1:0", "--join", address, "--json"]
+    processes = try (1...Options.processCount).map { "process-\($0)" }.map { name in
+      (name, try ChildProgram(words + ["--name", name, "--interval", options.interval.text]))
+    }
+    others.title = "at \(options.interval.text)"
+    let known = try others.wait(for: others.nodes, since: cluster.now, "nodes know the processes") {
+      cluster.liveMemberCount(at: $0) == options.nodes
+    }
+    guard !known.contains(nil) else {
+      throw CommandError("not all nodes knew all others \(others.inTime)\(complaints)")
+    }
+  }
+
+  /// Watches the idle cluster, then kills a process; returns the figures.
+  func measure() throws -> JSON {
+    let (options, victim) = (others.options, processes[0])
+    defer { others.stopCluster() }
+    try others.warmUp()
+    // Enough heartbeats, that the few of a window's ends do not matter.
+    let traffic = try others.idleRate(over: max(options.duration, options.interval * 6))
+    let memory = processes.map { ProcessMemory.resident(of: $0.program.number) }
+    try checkLife(of: victim.name, memory)
+    // What the processes say of it until then is wrong as well.
+    var falseDown = reportedDown.joined().count { $0 == victim.name }
+    let killed = cluster.now
+    victim.program.kill()
+    let times = try others.detection(of: [victim.name], since: killed)
+    var isKnown: Bool { reportedDown.dropFirst().allSatisfy { $0.contains(victim.name) } }
+    while !isKnown, cluster.now < killed + others.patience { MachineClock.sleep(.milliseconds(10)) }
+    let last = isKnown && !times.contains(nil) ? cluster.now.passed(since: killed).seconds : nil
+    falseDown += cluster.downReports.count { $0.time < killed || $0.member.name != victim.name }
+    falseDown += reportedDown.joined().count { $0 != victim.name }
+    let size: JSON = ["process_rss_bytes": memory.max()]
+    return size.adding((traffic * (1 / Double(others.nodes.count))).figures).adding([
+      "detection_first_s": times.earliest.map { $0 / 1_000 }, "detection_all_s": last,
+      "false_down": falseDown,
+    ])
+  }
+
+  /// Makes sure that all processes live, and that all nodes of this one consider the victim live:
+  /// otherwise there would be nothing to detect.
+  private func checkLife(of victim: String, _ memory: [Int]) throws {
+    // What is left of a process that has ended has no memory.
+    for (process, size) in zip(processes, memory) where size <= 0 {
+      throw CommandError("\(process.name) ended before it was killed\(complaints)")
+    }
+    let unsure = others.nodes.count { cluster.member(victim, at: $0)?.isLive != true }
+    guard unsure == 0 else {
+      let nodes = "\(unsure) of \(others.nodes.count) nodes"
+      throw CommandError("\(nodes) don't list \(victim) as live before it is killed")
+    }
+  }
+
+  /// For each process, the names that it has reported as down.
+  private var reportedDown: [[String]] {
+    processes.map { process in
+      process.program.lines.compactMap { line in
+        guard let fields = try? JSON(text: line), fields.member("event") == .string("down"),
+          case .string(let name)? = fields.member("name")
+        else { return nil }
+        return name
+      }
+    }
+  }
+
+  /// The first error of each process, for the end of a sentence.
+  private var complaints: String {
+    let errors = processes.compactMap { name, program in
+      program.lines.first { $0.contains("error") }.map { "\(name): \($0)" }
+    }
+    return Measurement.list(errors)
+  }
+}

@@ -1,0 +1,86 @@
+internal import EvalScenarios
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+/// Some nodes in processes of their own, in a cluster whose other nodes share this process: what
+/// one of them takes, and how soon all know that one was killed.
+///
+/// All of it is measured twice: at an interval, and at a slow one.
+enum Processes {
+  /// What ckit claims for each of 151 nodes, and the seconds in which it was measured to see a
+  /// crash.
+  private static let claimedMemory = 20e6
+  private static let claimedBytes = 50.0
+  private static let rivalSeconds = 45.0...56.0
+
+  /// The rows of the table, each with ckit's figure.
+  private static let shown = [
+    (Column("memory of a process, MB", "process_rss_bytes", unit: 1e6, digits: 1), "20"),
+    (Column("bytes sent per node and second", "bytes_per_node_per_s", digits: 1), "50"),
+    (Column("packets sent per node and second", "packets_per_node_per_s", digits: 2), ""),
+    (Column("stream bytes per node and second", "stream_bytes_per_node_per_s", digits: 1), ""),
+    (Column("s until one node reports a kill", "detection_first_s", digits: 1), "45–55"),
+    (Column("s until all nodes do", "detection_all_s", digits: 1), "45–56"),
+    (Column("live members reported down", "false_down"), ""),
+  ]
+
+  /// Measures with `program` as the one that has the command `node`.
+  static func run(_ whole: Measurement, program: String = "/proc/self/exe") throws -> Outcome {
+    let (usual, slow) = (whole.options.interval, whole.options.slowInterval)
+    var outcome = Outcome()
+    let found = try [(usual, ""), (slow, "slow_")].map { interval, prefix in
+      let part = whole.part(whole.options.with { $0.interval = interval })
+      let figures = try ProcessTrial(part, program: program).measure()
+      outcome.figures += figures.members.map { (prefix + $0, $1) }
+      outcome.failures += failures(figures).map { "at \(interval.text) \($0)" }
+      return figures
+    }
+    outcome.add(["slow_interval_ms": slow.milliseconds])
+    outcome.failures += comparison(found[1], at: slow)
+    let rows = shown.map { [$0.title, $0.cell(in: found[0]), $0.cell(in: found[1]), $1] }
+    outcome.lines = TextTable.lines([["interval", usual.text, slow.text, "ckit"]] + rows) + [""]
+    outcome.lines += TextLayout.wrapped(
+      "Memory is the largest resident set of the \(Options.processCount) processes. ckit's memory "
+        + "and bytes are its own claims for 151 nodes; its times were measured with 64."
+    )
+    if !isComparable(slow) { outcome.lines += ["Bytes are not compared: ckit's interval is 10s."] }
+    return outcome
+  }
+
+  private static func failures(_ figures: JSON) -> [String] {
+    var failures: [String] = []
+    if let memory = figures["process_rss_bytes"], memory >= claimedMemory {
+      failures.append("a process takes \(memory.fixed(0)) bytes of memory")
+    }
+    if let count = figures["false_down"], count > 0 {
+      failures.append("live members reported down: \(count.fixed(0))")
+    }
+    guard let last = figures["detection_all_s"] else {
+      return failures + ["not all nodes reported the killed process"]
+    }
+    guard last > rivalSeconds.upperBound else { return failures }
+    return failures + ["all nodes reported the killed process only after \(last.fixed(1)) s"]
+  }
+
+  /// Says whether a cluster of that slow interval is one to compare with ckit's by its bytes.
+  private static func isComparable(_ interval: Duration) -> Bool {
+    interval == Options(scenario: .processes).slowInterval
+  }
+
+  /// What is wrong beside ckit's bytes, which are those of a cluster that sees a crash as late.
+  static func comparison(_ figures: JSON, at interval: Duration) -> [String] {
+    guard isComparable(interval), let last = figures["detection_all_s"] else { return [] }
+    var failures: [String] = []
+    // Between two heartbeats, a kill is seen up to half an interval sooner than in the mean.
+    if last < rivalSeconds.lowerBound - interval.seconds / 2 {
+      failures.append(
+        "the slow interval finds a crash in \(last.fixed(1)) s, too soon to compare bytes"
+      )
+    }
+    if let sent = figures["bytes_per_node_per_s"], sent > claimedBytes {
+      let bytes = sent.fixed(1)
+      failures.append("at the slow interval a node sends \(bytes) bytes/s, more than ckit's 50")
+    }
+    return failures
+  }
+}

@@ -1,0 +1,71 @@
+internal import EvalScenarios
+internal import Glibc
+internal import GrapevineCommand
+internal import GrapevineCommandLine
+
+/// The program `eval`.
+@main
+enum Program {
+  static let node = NodeProgram(name: "eval", command: "swift run -c release eval")
+
+  /// Exits with one of the statuses that the help lists.
+  static func main() {
+    ParentProcess.endWithIt()
+    do {
+      exit(try run(Command(arguments: Argument.ofProcess)))
+    } catch {
+      StandardError.write("eval: \(error)\n")
+      exit(error is UsageError ? 2 : 1)
+    }
+  }
+
+  private static func run(_ command: Command) throws -> CInt {
+    switch command {
+    case .help(let scenario): StandardOutput.write(Help.text(scenario) + "\n")
+    case .fullHelp: StandardOutput.write(Help.fullText + "\n")
+    case .version: StandardOutput.write(VersionText.text + "\n")
+    case .nodeHelp: StandardOutput.write(node.help + "\n")
+    case .node(let arguments): return try node.run(arguments)
+    case .run(let options): return try run(options)
+    }
+    return 0
+  }
+
+  private static func run(_ options: Options) throws -> CInt {
+    if options.scenario == .simulate { return try Simulate.run(options) }
+    if options.scenario == .simulateMessages { TrapReport.install() }
+    if options.scenario == .bench { try Bench.check(options) }
+    // A process that callgrind counts must have no second thread.
+    if [.processes, .report, .bench].contains(options.scenario), options.operations == nil {
+      try TemporaryFolder.removeAtSignals()
+    }
+    return try Evaluation.run(options, cluster, measure)
+  }
+
+  /// Runs the scenario that the options name.
+  static func measure(_ measurement: Measurement) throws -> Outcome {
+    switch measurement.options.scenario {
+    case .shard: try Shard.run(measurement)
+    case .locks: try LockTrials.run(measurement)
+    case .handover: try HandOver.run(measurement)
+    case .messages: try MessageLoad(measurement).run()
+    case .simulateMessages: MessageTrials.run(measurement)
+    case .bench: try Bench.run(measurement)
+    case .processes: try Processes.run(measurement)
+    case .report: try Report.run(measurement)
+    default: try Evaluation.measure(measurement)
+    }
+  }
+
+  /// Runs the scenario that the options name as a part of something greater.
+  static func measured(_ options: Options, _ progress: Progress) throws -> Outcome {
+    try measure(Measurement(options: options, progress: progress, clusters: cluster))
+  }
+
+  static func cluster(_ options: Options, seed: UInt64) throws -> any Cluster {
+    switch options.network {
+    case .simulated: SimulatedCluster(options, seed: seed)
+    case .loopback: try LoopbackCluster(options, seed: seed)
+    }
+  }
+}

@@ -1,0 +1,171 @@
+internal import EvalScenarios
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+internal import GrapevineTransport
+
+/// How long locks are waited for, and keys have no holder, while members come and go.
+///
+/// Each trial has a cluster of its own on loopback, and all run at once.
+enum HandOver {
+  /// Nodes that join one after the other, and what becomes of each; in seconds.
+  private struct Visitors {
+    enum Fate: String {
+      case stay, leave, crash, restart
+    }
+
+    let every: Double
+    let fate: Fate
+    var life = 0.0
+
+    var name: String {
+      "join every \(every) s, \(fate)" + (fate == .stay ? "" : " after \(life) s")
+    }
+  }
+
+  private static let visitors =
+    [0.5, 1.5, 3].map { Visitors(every: $0, fate: .stay) }
+    + [(0.5, 0), (0.5, 0.5), (0.5, 3), (1.5, 1.5), (3, 3)].map {
+      Visitors(every: $0, fate: .crash, life: $1)
+    }
+    + [
+      Visitors(every: 1.5, fate: .leave, life: 0.5),
+      Visitors(every: 1.5, fate: .restart, life: 0.5),
+    ]
+
+  static func run(_ measurement: Measurement) throws -> Outcome {
+    let result = Locked<Result<Outcome, any Error>?>(nil)
+    Task {
+      let outcome = await Task { try await trials() }.result
+      result.withLockNotifying { $0 = outcome }
+    }
+    measurement.progress.report("members come and go for about 25 s")
+    return try result.wait { $0 }.get()
+  }
+
+  private static func trials() async throws -> Outcome {
+    let waiting = visitors.map { visitors in Task { try await longestWait(among: visitors) } }
+    let moving =
+      [Task { try await resize() }]
+      + [false, true].map { crashes in
+        Task { try await replaceAll(crashes: crashes) }
+      }
+    var waits: Column.Rows = []
+    var moves: Column.Rows = []
+    for (visitors, task) in zip(visitors, waiting) {
+      waits.append((visitors.name, ["longest_wait_ms": try await task.value.milliseconds]))
+    }
+    for task in moving { moves += try await task.value }
+
+    var outcome = Outcome()
+    outcome.figures = [("waits", .object(waits)), ("moves", .object(moves))]
+    let counts = [
+      ("fewest", "share_min"), ("most", "share_max"), ("moves", "moves"),
+      ("gap ms", "longest_gap_ms"), ("down ms", "detection_ms"),
+    ]
+    outcome.lines = ["the longest wait for a lock that nobody else wants:", ""]
+    outcome.lines += TextTable.lines("other nodes", [Column("ms", "longest_wait_ms")], waits)
+    outcome.lines += ["", "keys per worker, and the longest time that one had no holder:", ""]
+    outcome.lines += TextTable.lines("", counts.map { Column($0, $1) }, moves)
+    for (name, figures) in moves {
+      if figures["held_twice"] != 0 { outcome.failures.append("\(name): a key was held twice") }
+      if figures["unheld"] != 0 { outcome.failures.append("\(name): a key has no holder") }
+    }
+    return outcome
+  }
+
+  private static func longestWait(among visitors: Visitors) async throws -> Duration {
+    let crew = Crew(label: visitors.name, keyCount: 0)
+    defer { crew.close() }
+    let node = try await crew.start("worker")
+    _ = try await crew.start("other")
+    try await Task.sleep(for: .seconds(3))
+    let end = ContinuousClock.now + .seconds(15)
+    async let visits: Void = visit(crew, visitors, until: end)
+    let longest = try await crew.inRing(node) { ring in
+      var longest = Duration.zero
+      for number in 0... {
+        let begin = ContinuousClock.now
+        guard begin < end else { break }
+        _ = try await ring.lock("job-\(number)", timeout: .seconds(60))
+        longest = max(longest, .now - begin)
+        ring.unlock("job-\(number)")
+        try await Task.sleep(for: .milliseconds(70))
+      }
+      return longest
+    }
+    try await visits
+    return longest
+  }
+
+  private static func visit(
+    _ crew: Crew,
+    _ visitors: Visitors,
+    until end: ContinuousClock.Instant
+  ) async throws {
+    // No other trial takes a port of this address while the process that restarts is away.
+    var address = "127.0.0.2:0"
+    for number in 0... {
+      guard .now < end else { return }
+      let node =
+        visitors.fate == .restart
+        ? try await crew.startWorker("pod", bind: address) : try await crew.start("pod-\(number)")
+      address = node.address.description
+      if visitors.fate != .stay {
+        Task {
+          defer { node.close() }
+          try await Task.sleep(for: .seconds(visitors.life))
+          if visitors.fate == .leave { try await node.leave() }
+        }
+      }
+      try await Task.sleep(for: .seconds(visitors.every))
+      if visitors.fate == .restart { node.close() }
+    }
+  }
+
+  private static func resize() async throws -> Column.Rows {
+    let crew = Crew(label: "resize", keyCount: 12)
+    defer { crew.close() }
+    var workers: [Node] = []
+    for number in 1...5 { workers.append(try await crew.startWorker("worker-\(number)")) }
+    var rows = [("12 keys, 5 workers start", try await figures(crew, on: 5))]
+    let sixth = try await crew.startWorker("worker-6")
+    rows.append(("a sixth joins", try await figures(crew, on: 6)))
+    try sixth.announceLeaving()
+    rows.append(("it leaves", try await figures(crew, on: 5)))
+    try await Task.sleep(for: .seconds(8))
+    workers.removeLast().close()
+    let begin = ContinuousClock.now
+    for await peers in workers[0].peerLists where peers.count <= workers.count { break }
+    return rows + [("one crashes", try await figures(crew, on: 4, detection: .now - begin))]
+  }
+
+  /// Replaces eight workers, one every 1.5 s.
+  private static func replaceAll(crashes: Bool) async throws -> Column.Rows {
+    let name = "16 keys, 8 \(crashes ? "crash" : "leave") in turn"
+    let crew = Crew(label: name, keyCount: 16)
+    defer { crew.close() }
+    _ = try await crew.start("seed")
+    var workers: [Node] = []
+    for number in 1...8 { workers.append(try await crew.startWorker("old-\(number)")) }
+    try await crew.settle(on: 8)
+    for (number, worker) in workers.enumerated() {
+      if crashes { worker.close() } else { try worker.announceLeaving() }
+      _ = try await crew.startWorker("new-\(number)")
+      try await Task.sleep(for: .seconds(1.5))
+    }
+    return [(name, try await figures(crew, on: 8))]
+  }
+
+  private static func figures(_ crew: Crew, on count: Int, detection: Duration? = nil) async throws
+    -> JSON
+  {
+    let record = try await crew.settle(on: count)
+    return [
+      "share_min": record.shares.last ?? 0, "share_max": record.shares.first ?? 0,
+      "moves": record.moves, "longest_gap_ms": record.longestGap.milliseconds,
+      "detection_ms": detection?.milliseconds, "held_twice": record.heldTwice,
+      "unheld": crew.keys.count - record.locks.count,
+    ]
+  }
+}

@@ -1,0 +1,114 @@
+internal import EvalScenarios
+internal import GrapevineCommandLine
+internal import GrapevineCore
+internal import GrapevineSimulation
+
+/// Runs in which everything is drawn from a seed.
+enum Simulate {
+  /// How many seeds must take every rare path among them, whichever they are.
+  static let smokeCount = 200
+
+  /// Runs what the options ask for.
+  ///
+  /// - Returns: the exit status: 0; 1 when a run did not converge; 3 when an invariant was
+  ///   violated; 4 when a rare path was never taken.
+  static func run(_ options: Options) throws -> CInt {
+    try check(options)
+    let options = withFirstSeed(options)
+    guard !options.listsFaults else {
+      StandardOutput.write(lines: faultLines)
+      return 0
+    }
+    #if PlantedFaults
+      PlantedFault.current = options.plantedFault
+    #endif
+    TrapReport.install()
+    let file = try Evaluation.jsonFile(options)
+    let begin = (MachineClock.now, MachineClock.processorTime)
+    StandardOutput.write(lines: heading(options) + [""])
+    let progress = Progress()
+    let tally = try Campaign(options).run(progress)
+    progress.finish()
+    if options.traces { StandardOutput.write("\n") }
+    let wall = MachineClock.now.passed(since: begin.0).seconds
+    let time = (wall, MachineClock.processorTime.passed(since: begin.1).seconds)
+    StandardOutput.write(lines: lines(tally, options, time))
+    try file?.write(json(tally, options).text + "\n")
+    return status(tally, options)
+  }
+
+  /// Refuses a fault that this build can't have.
+  static func check(_ options: Options) throws {
+    guard let fault = options.plantedFault, !canPlantFaults else { return }
+    throw UsageError(
+      "--fault \(fault.rawValue) needs a build in which faults can be injected: "
+        + command(ofBuildWithFaults: true)
+    )
+  }
+
+  /// The options with the seed to begin at: for many seeds a fresh one, unless one is given.
+  static func withFirstSeed(_ given: Options) -> Options {
+    guard given.givenSeeds != nil, given.givenSeed == nil else { return given }
+    return given.with { $0.givenSeed = UInt64(UInt32.random(in: 0 ... .max)) }
+  }
+
+  /// The exit status that a campaign ends with.
+  static func status(_ tally: Tally, _ options: Options) -> CInt {
+    switch tally.firstFailure?.failure.kind {
+    case .brokenInvariant: 3
+    case .noConvergence: 1
+    case nil: missesPaths(tally, options) ? 4 : 0
+    }
+  }
+
+  /// Says whether a rare path was not taken that should have been.
+  static func missesPaths(_ tally: Tally, _ options: Options) -> Bool {
+    let isNarrowed =
+      options.givenNodes != nil || options.givenDuration != nil || options.plantedFault != nil
+    return !isNarrowed && tally.seedCount >= smokeCount && !tally.neverHit.isEmpty
+  }
+}
+
+// Commands to paste.
+extension Simulate {
+  static func hex(_ seed: UInt64) -> String { "0x" + String(seed, radix: 16) }
+
+  /// The program's call, as it stands in a shell.
+  static func command(ofBuildWithFaults hasFaults: Bool) -> String {
+    hasFaults
+      ? "swift run -c release --traits PlantedFaults --scratch-path .build-faults eval"
+      : "swift run -c release eval"
+  }
+
+  /// What runs one seed again, with the options that were given.
+  static func replay(_ seed: UInt64, _ options: Options) -> String {
+    var words = [command(ofBuildWithFaults: options.plantedFault != nil), "simulate"]
+    words += ["--seed", hex(seed)]
+    if let nodes = options.givenNodes { words += ["--nodes", "\(nodes)"] }
+    if let duration = options.givenDuration { words += ["--duration", duration.text] }
+    if let fault = options.plantedFault { words += ["--fault", fault.rawValue] }
+    return words.joined(separator: " ")
+  }
+
+  /// What is said of a seed that traps.
+  static func trapLine(_ seed: UInt64, _ options: Options) -> String {
+    "\nfailed: seed \(hex(seed)) trapped; to replay it:\n  \(replay(seed, options))\n"
+  }
+}
+
+// Planted faults.
+extension Simulate {
+  #if PlantedFaults
+    static let canPlantFaults = true
+  #else
+    static let canPlantFaults = false
+  #endif
+
+  private static var faultLines: [String] {
+    let rows =
+      [["fault", "what goes wrong"]] + PlantedFault.allCases.map { [$0.rawValue, $0.reason] }
+    let hint = canPlantFaults ? [] : ["", "to inject one, use a build with faults:"]
+    let command = canPlantFaults ? [] : ["  \(command(ofBuildWithFaults: true)) simulate --fault …"]
+    return TextTable.lines(rows, areWords: true) + hint + command
+  }
+}

@@ -1,0 +1,147 @@
+internal import EvalScenarios
+internal import GrapevineCommandLine
+internal import GrapevineCore
+internal import GrapevineSimulation
+
+/// A cluster under the simulator: its clock is virtual, and its nodes are the production engines.
+///
+/// A node can change what it holds only when something is delivered to it, so it is looked at after
+/// each of its own steps and at no other time: the times are exact and cost nearly nothing.
+final class SimulatedCluster: Cluster {
+  let simulation: Simulation
+  private let configuration: GossipConfiguration
+  private var isKeepingDownReports = false
+  private(set) var downReports: [DownReport] = []
+  private(set) var complaints: [String] = []
+  let latenesses: [Double] = []
+
+  init(_ options: Options, seed: UInt64) {
+    var conditions = NetworkConditions()
+    conditions.loss = Ratio(options.loss)
+    conditions.latency = .uniform(options.latency)
+    simulation = Simulation(
+      seed: seed,
+      conditions: conditions,
+      checking: options.checks ? .everything : .limits
+    )
+    simulation.eventLogLimit = 0
+    configuration = GossipConfiguration(options)
+    simulation.eventHandler = { [unowned self] in note($0) }
+  }
+
+  private func note(_ observed: ObservedEvent) {
+    if case .member(.down(let member)) = observed.event, isKeepingDownReports {
+      downReports.append(DownReport(time: observed.time, node: observed.node, member: member))
+    }
+    guard case .joinFinished(_, let outcome) = observed.event else { return }
+    let name = name(of: observed.node)
+    // A node that is told to leave as soon as it is known gives up the rest of its join.
+    if case .failed(let reason) = outcome, reason != .closed {
+      complaints.append("\(name) could not join: \(reason)")
+    } else if case .full(let limit) = outcome {
+      complaints.append("\(name) could not join: the member limit is \(limit)")
+    }
+  }
+
+  var now: Instant { simulation.now }
+
+  func start(_ name: String) -> Int { simulation.add(name: name, configuration: configuration) }
+
+  func join(_ nodes: [Int], through member: Int) {
+    for node in nodes { simulation.join(node, to: member) }
+  }
+
+  func leave(_ node: Int) { simulation.leave(node) }
+
+  func update(_ node: Int, _ changes: [Change]) throws {
+    _ = try CommandError.explaining("\(name(of: node)) refused a change") {
+      try simulation.update(node, changes)
+    }
+  }
+
+  func id(of node: Int) -> MemberID { read(node) { engine, _ in engine.localID } }
+
+  func read<Result>(_ node: Int, _ body: (borrowing Engine, Instant) -> Result) -> Result {
+    simulation.read(node) { engine, now in body(engine, now) }
+  }
+
+  func exposition(of node: Int) -> String? { nil }
+
+  func keepDownReports() { isKeepingDownReports = true }
+}
+
+// Faults.
+extension SimulatedCluster {
+  func kill(_ node: Int, _ kind: Kill) {
+    guard simulation.state(of: node).isAlive else { return }
+    simulation.crash(node, kind == .silence ? .host : .process)
+  }
+
+  func restart(_ node: Int, atSameAddress: Bool) {
+    let endpoint = atSameAddress ? nil : simulation.freshEndpoint()
+    simulation.restart(node, generation: id(of: node).generation + 1, at: endpoint)
+  }
+
+  func split(_ sides: [[Int]]) {
+    for (index, side) in sides.enumerated() {
+      for other in sides[(index + 1)...] { simulation.partition(side, from: other) }
+    }
+  }
+
+  func cutOneWay(_ links: [(source: Int, target: Int)]) {
+    for link in links { simulation.partitionOneWay(from: [link.source], to: [link.target]) }
+  }
+
+  func heal() { simulation.healAll() }
+
+  func resetPacketPeaks() { simulation.resetPeaks() }
+
+  func packetPeak(of nodes: [Int]) -> Int? {
+    nodes.map { simulation.traffic(of: $0).packetsPerSecondPeak }.max()
+  }
+}
+
+extension SimulatedCluster {
+  /// Lets time pass until `end` or until `look`, called after each step of a node, returns false;
+  /// calls `watch` now and then.
+  private func run(until end: Instant, watch: () -> Void = {}, _ look: (Int) -> Bool) throws {
+    var steps = 0
+    _ = try CommandError.explaining("the simulator found a violated invariant") {
+      try simulation.run(deadline: end) { _, node in
+        steps += 1
+        if steps % 1_024 == 0 { watch() }
+        return look(node)
+      }
+    }
+  }
+
+  func sleep(_ duration: Duration, _ watch: () -> Void) throws {
+    try run(until: now + duration, watch: watch) { _ in true }
+  }
+
+  func times(
+    of nodes: [Int],
+    since begin: Instant,
+    limit: Duration,
+    _ watch: (_ reachedCount: Int) -> Void,
+    until isReached: (Int) -> Bool
+  ) throws -> [Duration?] {
+    var reached = [Int: Duration](minimumCapacity: nodes.count)
+    var pending = Set(nodes)
+    func look(_ node: Int) {
+      guard pending.contains(node), isReached(node) else { return }
+      pending.remove(node)
+      reached[node] = now.passed(since: begin)
+    }
+    for node in nodes { look(node) }
+    try run(until: begin + limit, watch: { watch(reached.count) }) { node in
+      look(node)
+      return !pending.isEmpty
+    }
+    return nodes.map { reached[$0] }
+  }
+
+  func observe(until end: Instant, _ look: (_ node: Int) -> Bool) throws {
+    try run(until: end) { simulation.state(of: $0) != .running || look($0) }
+  }
+}

@@ -1,0 +1,116 @@
+internal import GrapevineCommandLine
+
+// The help of `eval`.
+extension Help {
+  /// The help of `scenario`, or the first screen if that is nil.
+  package static func text(_ scenario: Scenario?) -> String {
+    (scenario.map(lines) ?? firstScreen).joined(separator: "\n")
+  }
+
+  private static let command = "swift run -c release eval"
+  private static let purpose =
+    "eval measures how a Grapevine cluster behaves, simulated or on real sockets."
+
+  /// What most people want, each as arguments that can be pasted behind `eval`.
+  static let examples = [
+    ("node --bind :7000 --name web-1", "run one real node and type commands to it"),
+    ("propagate --loss 0.1", "time an update until all nodes have it"),
+    ("detect --kill both", "time a crash until all nodes report it"),
+    ("partition --length 2min", "time convergence after a network partition"),
+    ("simulate --seeds 20", "check all invariants under random faults"),
+    ("compare intervals", "compare gossip intervals in one table"),
+  ]
+
+  private static var firstScreen: [String] {
+    let shown = examples.map { $0.0.prefix { $0 != " " } }
+    let others = Scenario.allCases.map(\.rawValue).filter { !shown.contains($0[...]) }
+    let listed = TextLayout.listed(others, columns - 2).map { "  \($0)" }
+    let more = [
+      ("SCENARIO --help", "what one scenario measures, and its options"),
+      ("help all", "all scenarios, options and exit statuses"),
+    ]
+    return [
+      purpose, "", "usage: \(command) [SCENARIO] [OPTIONS]",
+      "Without a scenario it runs propagate.",
+    ] + section("examples (type “\(command)” before each):", examples, 36)
+      + ["", "other scenarios:"] + listed
+      + section("more help, typed in the same way:", more, 36)
+  }
+
+  /// All scenarios, options and exit statuses.
+  package static var fullText: String {
+    let scenarios = Scenario.allCases.map {
+      ($0.rawValue, $0.outline.summary + ($0.alias.map { " (or \($0))" } ?? ""))
+    }
+    let options = Options.table.map {
+      ($0.usage, "\($0.explanation)\(only($0))\(note($0)) Default: \(standards(of: $0)).")
+    }
+    let lines =
+      [
+        purpose, "", "usage: \(command) [SCENARIO] [OPTIONS]", "       \(command) node [OPTIONS]",
+        "       \(command) help [SCENARIO|node|all]", "       \(command) --version",
+      ]
+      + section("a real node:", [("node", "\(nodeSummary) (options: eval node --help)")], 21)
+      + section("scenarios (default: propagate):", scenarios, 21)
+      + section("options (eval SCENARIO --help lists those of one scenario):", options, 22)
+      + section("exit status:", statuses, 21)
+    return lines.joined(separator: "\n")
+  }
+
+  /// What the program ends with; `node` has more to say of its own.
+  private static let statuses = [
+    ("0", "Success."),
+    (
+      "1",
+      "A run didn't converge, a live member was reported down, a figure is beyond what its "
+        + "scenario or --check allows, or a node didn't start or join. Or there was no "
+        + "measurement: something is missing on this machine, a cluster didn't start, or a file "
+        + "can't be read or written."
+    ),
+    ("2", "Wrong arguments. The message says what is right."),
+    ("3", "A simulation found a violated invariant."),
+    ("4", "A simulation never took a rare path."),
+    ("129, 130, 143", "SIGHUP, SIGINT or SIGTERM ended the program."),
+  ]
+
+  private static func lines(of scenario: Scenario) -> [String] {
+    let name = scenario.rawValue
+    let call = name + (scenario.alias.map { "|\($0)" } ?? "")
+    let options = Options.table.filter { $0.scenarios.contains(scenario) }.map {
+      let standard = $0.standard(Options(scenario: scenario))
+      return ($0.usage, "\($0.explanation)\(note($0)) Default: \(standard).")
+    }
+    let operand = scenario.operand.map { " [\($0)]" } ?? ""
+    return opening(name, scenario.outline.summary, call + operand)
+      + TextLayout.wrapped(Scenario.explanations[scenario] ?? "", columns)
+      + section("options:", options, 22)
+  }
+
+  /// The first lines of the help of one command.
+  private static func opening(_ name: String, _ summary: String, _ call: String) -> [String] {
+    ["eval \(name): \(summary)", "", "usage: \(command) \(call) [OPTIONS]", ""]
+  }
+
+  /// For which scenarios an option is, or for which ones it is not, whatever is shorter.
+  private static func only(_ option: Option<Options>) -> String {
+    let others = Scenario.allCases.filter { !option.scenarios.contains($0) }
+    guard !others.isEmpty else { return "" }
+    return others.count <= 2 ? " Not for \(others.names)." : " For \(option.scenarios.names)."
+  }
+
+  private static func note(_ option: Option<Options>) -> String {
+    option.network.map { " Only with --network \($0.rawValue)." } ?? ""
+  }
+
+  /// The defaults of all scenarios, the first one's first: `64; sync: 2`.
+  private static func standards(of option: Option<Options>) -> String {
+    let standards = option.scenarios.map { option.standard(Options(scenario: $0)) }
+    var text = standards[0]
+    for (index, standard) in standards.enumerated()
+    where standards.firstIndex(of: standard) == index && index > 0 {
+      let names = zip(option.scenarios, standards).filter { $0.1 == standard }.map(\.0.rawValue)
+      text += "; \(names.joined(separator: ", ")): \(standard)"
+    }
+    return text
+  }
+}

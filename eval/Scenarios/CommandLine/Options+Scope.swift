@@ -1,0 +1,19 @@
+internal import GrapevineCommandLine
+
+extension Options: OptionTarget {
+  /// The scenarios that an option applies to.
+  package struct Scope: Sendable {
+    let scenarios: [Scenario]
+    /// The only network on which the option means something; nil for both.
+    let network: Network?
+  }
+}
+
+extension Option<Options> {
+  var scenarios: [Scenario] { scope?.scenarios ?? Scenario.allCases }
+  var network: Network? { scope?.network }
+
+  func of(_ scenarios: [Scenario], on network: Network? = nil) -> Option {
+    limited(to: Options.Scope(scenarios: scenarios, network: network))
+  }
+}
