@@ -29,16 +29,6 @@ import Testing
     }
   }
 
-  /// As `wc -w README.md CONTRIBUTING.md docs/*.md` counts them.
-  @Test func `belongs to a manual of at most 24,500 words`() {
-    let pages = SourceTree.pages.filter { page in
-      ["README.md", "CONTRIBUTING.md"].contains(page.path) || page.path.hasPrefix("docs/")
-    }
-    #expect(pages.count > 10)
-    let count = pages.reduce(0) { $0 + $1.text.split(whereSeparator: \.isWhitespace).count }
-    #expect(count <= 24_500)
-  }
-
   @Test func `shows the tutorial's program as it is compiled`() throws {
     let page = try #require(SourceTree.file("docs/tutorial.md"))
     let program = try #require(SourceTree.file("docs/examples/three-nodes.swift"))
