@@ -73,6 +73,11 @@ extension AntiEntropy {
     if theirs.key == node.key { Self.noteReplica(theirs.progress, &answer, node) }
     let own = node.members.digestEntry(slot, key: theirs.key)
     guard own != theirs else { return }
+    if node.members.state(slot).highestKnown > max(own.progress.version, theirs.progress.version),
+      node.members.isLive(slot)
+    {
+      answer.incomplete.append(slot)
+    }
     let hasOtherStatus = own.statusHash != theirs.statusHash
     if hasOtherStatus || own.progress.isAhead(of: theirs.progress) {
       answer.owed.append(

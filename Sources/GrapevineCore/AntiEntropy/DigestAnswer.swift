@@ -16,6 +16,9 @@ package struct DigestAnswer: Sendable {
   /// Members that the peer speaks of, and that have a tombstone here with another status.
   package var tombstones: [MemberKey] = []
 
+  /// The slots of live members whose replica is incomplete here, and which the peer can't complete.
+  var incomplete: [Int] = []
+
   /// The version of the reader's own state that the peer said it holds, if it did.
   package var confirmed: Version?
 

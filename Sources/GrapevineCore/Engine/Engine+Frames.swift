@@ -62,6 +62,10 @@ extension Engine {
       if node.streams[index].direction == .outbound { inquiries.noteStreamAnswer(of: peer, &node) }
     }
     node.streams[index].sync.owed += answer.owed
+    // Replicas that make no progress always end in a stream. One member is asked per piece.
+    if !answer.incomplete.isEmpty {
+      node.verifyHighestVersion(answer.incomplete[node.random.index(answer.incomplete.count)])
+    }
     if !answer.tombstones.isEmpty { AntiEntropy.sayTombstones(answer.tombstones, index, &node) }
     node.streams[index].sync.expectedFrom =
       range.upper < .highest ? MemberKey(rawValue: range.upper.rawValue + 1) : nil

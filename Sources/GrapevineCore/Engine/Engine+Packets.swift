@@ -78,8 +78,11 @@ extension Engine {
   ) {
     if agrees {
       names.noteAccepted(.byPacket)
-      noteConfirmed(ownVersion, by: peer)
       antiEntropy.noteAgreement(with: peer)
+      guard let slot = node.members.slot(of: peer) else { return }
+      node.members.noteConfirmed(slot, ownVersion)
+      // The owner has no more than this replica, which still waits for more.
+      if !node.members.isWhole(slot) { node.verifyHighestVersion(slot) }
       return
     }
     // Where much is said at once, the next scheduled one is soon enough, unless many are missing.

@@ -30,6 +30,19 @@ extension LocalNode {
     ping(slot, takeSequence(), claim: claim)
   }
 
+  /// Tells a member the highest version that this node knows of it.
+  ///
+  /// If the member never wrote that version, another process with its identity did. No exchange
+  /// can complete such a replica, so the member takes a later generation.
+  mutating func verifyHighestVersion(_ slot: Int) {
+    let ping = Ping(sequence: takeSequence(), target: members.key(inSlot: slot))
+    let version = members.state(slot).highestKnown
+    let start = send(.ping, to: members.endpoint(inSlot: slot)) {
+      ping.write(version: version, to: &$0)
+    }
+    if start != nil { metrics.pingsOut += 1 }
+  }
+
   /// Sends a member its tombstone, so that it refutes that if it lives.
   ///
   /// It goes to the tombstone's address, or to `source` if the member itself sent from there. A
@@ -75,6 +88,22 @@ extension Ping {
     guard let claim else { return }
     let head = Section.begin(target, in: &bytes)
     Section.write(claim, to: &bytes)
+    Section.end(head, in: &bytes)
+  }
+
+  /// Writes a state field without entries that ends at `version`.
+  fileprivate func write(version: Version, to bytes: inout [UInt8]) {
+    writeHead(to: &bytes)
+    let head = Section.begin(target, in: &bytes)
+    let state = Section.beginState(
+      isSnapshot: false,
+      compacted: 0,
+      base: version,
+      end: version,
+      horizon: version,
+      in: &bytes
+    )
+    Section.end(state, in: &bytes)
     Section.end(head, in: &bytes)
   }
 }

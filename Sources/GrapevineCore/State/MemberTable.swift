@@ -65,6 +65,9 @@ extension MemberTable {
   func state(_ slot: Int) -> VersionedState { store.read(slot, otherwise: emptyState) { $0.state } }
 
   @inline(__always)
+  func isWhole(_ slot: Int) -> Bool { store.read(slot, otherwise: true) { $0.state.isWhole } }
+
+  @inline(__always)
   func status(_ slot: Int) -> MemberStatus {
     store.read(slot, otherwise: MemberStatus()) { $0.status }
   }

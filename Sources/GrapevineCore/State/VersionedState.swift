@@ -41,6 +41,9 @@ package struct VersionedState: Sendable {
   package var isWhole: Bool {
     version >= horizon || PlantedFault.offerPartialSnapshots.isPlanted
   }
+
+  /// The highest version that the owner is known to have written, whether or not it is held here.
+  var highestKnown: Version { max(version, horizon, compacted) }
 }
 
 // MARK: Reading
