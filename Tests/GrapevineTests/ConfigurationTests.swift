@@ -29,10 +29,10 @@ import Testing
       ":7000", ":0", "127.0.0.1:0", "[::]:7000", "[::1]:7000", "0.0.0.0:65535", " :7000\n",
       "127.0.0.1:7000 ",
     ])
-  func `A bind address is a port or an address with one`(_ bind: String) throws {
+  func `A bind address is a port or an address with one`(_ bind: String) {
     var configuration = Node.Configuration()
     configuration.bind = bind
-    try configuration.validate()
+    #expect(throws: Never.self) { try configuration.validate() }
   }
 
   @Test(

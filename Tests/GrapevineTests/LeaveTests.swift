@@ -77,10 +77,16 @@ import Testing
 }
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct CloseTests {
-  @Test func `Closing twice is harmless`() throws {
-    let node = try makeNode()
+  @Test func `Closing twice is harmless, also to a node that has the port by then`() async throws {
+    let node = try makeNode("a")
+    let address = node.address.description
     node.close()
+    let successor = try bindingAgain { try makeNode("b") { $0.bind = address } }
     node.close()
+    let error = #expect(throws: NodeError.self) { try node.set("key", "value") }
+    #expect(error?.code == .closed)
+    try await makeNode("c").join([address])
+    #expect(successor.members.map(\.name) == ["b", "c"])
   }
 
   @Test func `After it writes throw and reads give what was known`() async throws {

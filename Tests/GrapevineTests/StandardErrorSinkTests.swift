@@ -118,9 +118,17 @@ private final class LogPipe {
     #expect(StandardErrorSink(minimumLevel: .debug).minimumLevel == .debug)
   }
 
-  @Test func `What can't be written is lost`() {
-    StandardErrorSink(minimumLevel: .info, descriptor: .max)
-      .log(LogRecord(level: .info, node: "a", message: "closed"))
+  @Test func `A closed descriptor or pipe loses the line, and does not end the process`() async {
+    await #expect(processExitsWith: .success) {
+      signal(SIGPIPE, SIG_DFL)
+      var ends: [CInt] = [-1, -1]
+      try #require(pipe(&ends) == 0)
+      close(ends[0])
+      for descriptor in [.max, ends[1]] {
+        StandardErrorSink(minimumLevel: .info, descriptor: descriptor)
+          .log(LogRecord(level: .info, node: "a", message: "closed"))
+      }
+    }
   }
 
   @Test func `A pipe that nobody reads holds it up for a moment only`() async throws {
@@ -134,5 +142,8 @@ private final class LogPipe {
       isOver.withLock { $0 = true }
     }
     try await eventually("the line is lost") { isOver.withLock { $0 } }
+    while case let text = pipe.text(), !text.isEmpty { #expect(!text.contains("closed")) }
+    sink.log(LogRecord(level: .info, node: "a", message: "later"))
+    #expect(pipe.text().hasSuffix(" info a: later\n"))
   }
 }

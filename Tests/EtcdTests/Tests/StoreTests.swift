@@ -31,11 +31,13 @@ import Testing
   }
 
   @Test func `Similar keys and nested prefixes don't collide`() async throws {
+    var held: [(store: EtcdLockStore, key: String, epoch: UInt64)] = []
     for store in [try await connect(etcd.url) { $0.prefix = "locks/a" }, store] {
       for key in ["a/b", "a#", "a/", "a", "b", "a%2fb", "", "\0", "é", "e\u{301}"] {
-        _ = try await Caller(store, key).epoch
+        held.append((store, key, try await Caller(store, key).epoch))
       }
     }
+    for (store, key, epoch) in held { #expect(store.guarantees(key, epoch: epoch), "\(key)") }
   }
 
   @Test func `A key may have the limit's size, and no more`() async throws {

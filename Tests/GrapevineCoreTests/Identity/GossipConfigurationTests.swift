@@ -81,8 +81,8 @@ private let durations: [Limit<Duration>] = [
 ]
 
 @Suite struct `A gossip configuration` {
-  @Test func `of defaults is valid`() throws {
-    try GossipConfiguration().validate()
+  @Test func `of defaults is valid`() {
+    #expect(throws: Never.self) { try GossipConfiguration().validate() }
   }
 
   @Test func `has the defaults of the design`() {
