@@ -195,13 +195,13 @@ let package = Package(
     ),
     .testTarget(
       name: "GrapevineShardingTests",
-      dependencies: ["Allocations", "GrapevineSharding", "GrapevineHashing"],
+      dependencies: ["Allocations", "Pacing", "GrapevineSharding", "GrapevineHashing"],
       exclude: ["Vectors"],
       swiftSettings: strict
     ),
     .testTarget(
       name: "GrapevineTransportTests",
-      dependencies: ["GrapevineTesting", "GrapevineTransport", "GrapevineCore"],
+      dependencies: ["GrapevineTesting", "GrapevineTransport", "GrapevineCore", "Pacing"],
       swiftSettings: strict
     ),
     .testTarget(
@@ -215,7 +215,7 @@ let package = Package(
     .target(name: "Allocations", path: "Tests/Support/Allocations", swiftSettings: strict),
     .target(
       name: "Pacing",
-      dependencies: ["GrapevineTransport"],
+      dependencies: ["GrapevineCore", "GrapevineTransport"],
       path: "Tests/Support/Pacing",
       swiftSettings: strict
     ),
@@ -262,7 +262,7 @@ let package = Package(
     ),
     .testTarget(
       name: "FuzzTests",
-      dependencies: ["FuzzTargets"],
+      dependencies: ["FuzzTargets", "Pacing"],
       path: "Tests/FuzzTests",
       swiftSettings: strict
     ),

@@ -14,7 +14,7 @@ import Testing
     return try Program.measured(options, Progress(isTerminal: false, write: { _ in }))
   }
 
-  @Test func `every benchmark can be repeated`() throws {
+  @Test(.slow) func `every benchmark can be repeated`() throws {
     // A debug build takes long to make 100,000 members; `.ci/run bench` runs those.
     for benchmark in Benchmark.all where !benchmark.name.hasSuffix("-100000") {
       try benchmark.prepare()(1)

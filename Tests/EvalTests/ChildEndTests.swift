@@ -52,12 +52,15 @@ import Testing
     #expect(child.output == "")
   }
 
-  @Test(arguments: [SIGHUP, SIGINT, SIGTERM])
+  @Test(.slow, arguments: [SIGHUP, SIGINT, SIGTERM])
   func `a signal leaves neither folders nor processes`(signal: CInt) throws {
     let inside = try TemporaryFolder()
     let program = try NodeTerminal.program
+    // A test run in the background, or under nohup, ignores some of these signals.
     let child = try ChildProgram(
-      [program, "processes", "--nodes=5", "--interval=100ms", "--slow-interval=100ms"],
+      ["/usr/bin/env", "--default-signal", program] + [
+        "processes", "--nodes=5", "--interval=100ms", "--slow-interval=100ms",
+      ],
       environment: libraries + ["TMPDIR=\(inside.path)"]
     )
     let number = child.number

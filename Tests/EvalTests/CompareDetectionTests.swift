@@ -34,7 +34,7 @@ import Testing
     return median
   }
 
-  @Test func `it reproduces the documented medians and gives the curve`() throws {
+  @Test(.slow) func `it reproduces the documented medians and gives the curve`() throws {
     let options = options()
     let outcome = try outcome(options)
     #expect(outcome.failures.isEmpty)
@@ -50,13 +50,15 @@ import Testing
     #expect(Evaluation.heading(options).allSatisfy { $0.count <= 80 })
   }
 
-  @Test func `one seed gives one outcome, and another seed another`() throws {
+  @Test(.slow) func `one seed gives one outcome, and another seed another`() throws {
     let first = try outcome(options())
     #expect(try first.figures.map(\.value) == outcome(options()).figures.map(\.value))
     #expect(try first.figures.map(\.value) != outcome(options(seed: 2)).figures.map(\.value))
   }
 
-  @Test func `the curve is in proportion to the interval, the documented figures are not`() throws {
+  @Test(.slow) func `the curve is in proportion to the interval, the documented figures are not`()
+    throws
+  {
     var options = options()
     let usual = try outcome(options)
     options.interval = .milliseconds(100)

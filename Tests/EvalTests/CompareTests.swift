@@ -78,7 +78,7 @@ import Testing
     #expect(runs(2, 1_024) == 2)
   }
 
-  @Test func `the table has each configuration with what its scenarios find alone`() throws {
+  @Test(.slow) func `the table has each configuration with what its scenarios find alone`() throws {
     let options = try options("compare", "losses", "--nodes=6", "--runs=2", "--duration=5s")
     let outcome = try outcome(options)
     #expect(outcome.failures.isEmpty)

@@ -104,7 +104,7 @@ import Testing
     #expect(outcome.failures.isEmpty)
   }
 
-  @Test func `a split is seen, and is no false report of the own side`() throws {
+  @Test(.slow) func `a split is seen, and is no false report of the own side`() throws {
     var options = options(.partition)
     options.shape = .sides([5, 3])
     var reports = 0
@@ -117,7 +117,7 @@ import Testing
     #expect(try #require(median(outcome, "heal_ms")) > 0)
   }
 
-  @Test func `who dies as a split begins is called down once and forgotten by all`() throws {
+  @Test(.slow) func `who dies as a split begins is called down once and forgotten by all`() throws {
     var options = options(.partition)
     options.victims = 1
     options.shape = .sides([6, 2])
@@ -129,7 +129,7 @@ import Testing
     #expect(figure(outcome, "repeated_down") == .integer(0))
   }
 
-  @Test func `a split that does not heal is a run that did not converge`() throws {
+  @Test(.slow) func `a split that does not heal is a run that did not converge`() throws {
     var options = options(.partition)
     options.givenRuns = 1
     let outcome = try measure(options) { cluster in
@@ -141,7 +141,7 @@ import Testing
     #expect(outcome.failures.contains { $0.contains("did not") })
   }
 
-  @Test func `nodes come and go, and every write reaches who lives`() throws {
+  @Test(.slow) func `nodes come and go, and every write reaches who lives`() throws {
     var options = options(.churn)
     options.givenDuration = .seconds(60)
     let outcome = try measure(options)
@@ -151,7 +151,7 @@ import Testing
     #expect(try #require(median(outcome, "lag_ms")) > 0)
   }
 
-  @Test func `one seed gives one outcome of every scenario`() throws {
+  @Test(.slow) func `one seed gives one outcome of every scenario`() throws {
     for scenario in [Scenario.detect, .partition, .churn, .throughput] {
       var options = options(scenario)
       options.givenDuration = .seconds(10)

@@ -7,7 +7,7 @@ import Testing
 @testable import eval
 
 /// The scenarios on small clusters of real sockets.
-@Suite(.inTurn, .serialized, .timeLimit(.minutes(1))) struct LoopbackTests {
+@Suite(.slow, .inTurn, .serialized, .timeLimit(.minutes(1))) struct LoopbackTests {
   private func options(_ scenario: Scenario, nodes: Int) -> Options {
     var options = Options(scenario: scenario)
     options.network = .loopback

@@ -7,7 +7,7 @@ import Testing
 @testable import eval
 
 @Suite(.computing) struct MessageTrialsTests {
-  @Test func `the command that repeats a seed runs that seed's trial`() throws {
+  @Test(.slow) func `the command that repeats a seed runs that seed's trial`() throws {
     let words = MessageTrials.command(repeating: 3).split(separator: " ").map(String.init)
     let given = try options("simulate-messages", "--seed=3", "--runs=1")
     #expect(try Command(arguments: Array(words[5...])) == .run(given))

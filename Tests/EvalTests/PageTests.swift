@@ -55,7 +55,7 @@ import Testing
     page.split(separator: "\n").filter { !$0.hasPrefix("<dt>") }.joined(separator: "\n")
   }
 
-  @Test func `it is well-formed, refers to nothing outside, and has each plot`() throws {
+  @Test(.slow) func `it is well-formed, refers to nothing outside, and has each plot`() throws {
     let (page, outcome) = try Self.usual.get()
     #expect(outcome.failures.isEmpty, "\(outcome.failures)")
     #expect(Markup.complaint(page) == nil)
@@ -107,13 +107,15 @@ import Testing
     #expect(page.contains("kite (100 ms) · nodes: 64 · bytes/s per node: 29,583</title>"))
   }
 
-  @Test func `the same seed gives the same page but for its head, another seed another`() throws {
+  @Test(.slow) func `the same seed gives the same page but for its head, another seed another`()
+    throws
+  {
     let first = try Self.made(nodes: 4)
     #expect(body(try Self.made(nodes: 4).page) == body(first.page))
     #expect(body(try Self.made(seed: 2, nodes: 4).page) != body(first.page))
   }
 
-  @Test func `what can't be measured is told on the page, which has all else`() throws {
+  @Test(.slow) func `what can't be measured is told on the page, which has all else`() throws {
     let (page, outcome) = try Self.made(nodes: 16) { _, _ in
       throw CommandError("no sockets <here>")
     }
@@ -123,7 +125,7 @@ import Testing
     #expect(Markup.parts(page, between: "<figure", and: "</figure>").count == Self.names.count)
   }
 
-  @Test func `a cluster smaller than every size has a page all the same`() throws {
+  @Test(.slow) func `a cluster smaller than every size has a page all the same`() throws {
     let (page, outcome) = try Self.made(nodes: 4)
     #expect(outcome.failures.isEmpty)
     #expect(Markup.complaint(page) == nil)

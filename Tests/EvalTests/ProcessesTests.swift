@@ -6,7 +6,7 @@ import Testing
 @testable import eval
 
 /// Nodes in processes of their own, beside some in this one.
-@Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct ProcessesTests {
+@Suite(.slow, .inTurn, .serialized, .timeLimit(.minutes(2))) struct ProcessesTests {
   @Test func `memory, bytes and the death of a process are found at both intervals`() async throws {
     var options = Options(scenario: .processes)
     options.givenNodes = 6

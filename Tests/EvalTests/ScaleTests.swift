@@ -14,7 +14,7 @@ import Testing
     #expect(model.figures(of: nodes)["propagation_ms.p50"] == Double(hops))
   }
 
-  @Test func `sizes are measured beside what is reckoned, and agree with it`() throws {
+  @Test(.slow) func `sizes are measured beside what is reckoned, and agree with it`() throws {
     let options = try options("scale", "--nodes=100", "--runs=1")
     let progress = Progress(isTerminal: false, write: { _ in })
     let outcome = try Program.measured(options, progress)

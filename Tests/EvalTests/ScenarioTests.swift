@@ -39,60 +39,64 @@ import Testing
     return value
   }
 
-  @Test(arguments: [
-    (
-      Scenario.propagate,
-      [
-        "propagation_ms", "first_half_ms", "hops", "packets_per_update",
-        "repair_packets_per_update", "bytes_per_update", "converged",
-        "packets_per_update_per_node", "repair_packets_per_update_per_node", "pulls_per_update",
-        "share_without_push", "lateness_ms", "peak_packets_per_s", "idle_packets_per_s",
-        "peak_over_idle",
-      ]
-    ),
-    (.discover, ["discovery_ms"]),
-    (.bootstrap, ["bootstrap_ms"]),
-    (
-      .idle,
-      [
-        "bytes_per_node_per_s", "packets_per_node_per_s", "stream_bytes_per_node_per_s",
-        "cpu_s_per_node_per_s", "rss_bytes_per_node", "false_down", "scraped_bytes_per_node_per_s",
-        "peak_packets_per_s",
-      ]
-    ),
-    (.sync, ["sync_ms", "bytes", "rss_peak_bytes"]),
-    (
-      .detect,
-      [
-        "detection_first_ms", "detection_all_ms", "false_down", "converged", "victims",
-        "push_packets_per_node", "silence_detection_all_ms", "close_detection_all_ms",
-        "peak_packets_per_s", "idle_packets_per_s", "peak_over_idle",
-      ]
-    ),
-    (
-      .partition,
-      [
-        "heal_ms", "false_down", "ghosts", "converged", "late_down", "repeated_down", "length_ms",
-        "peak_packets_per_s", "idle_packets_per_s", "peak_over_idle",
-      ]
-    ),
-    (
-      .churn,
-      [
-        "false_down", "lag_ms", "ghosts", "writes", "writes_not_held", "agreement_ms",
-        "nodes_start", "nodes_restart", "nodes_silence", "nodes_close", "nodes_leave",
-        "peak_packets_per_s", "idle_packets_per_s", "peak_over_idle",
-      ]
-    ),
-    (
-      .throughput,
-      [
-        "equal_ms", "updates_per_s", "writer_pushes_per_s", "writer_push_packets_per_s",
-        "pulls_per_node", "streams_per_node", "push_packets_per_node", "bytes_per_node_per_s",
-        "converged",
-      ]
-    ),
-  ])
+  @Test(
+    .slow,
+    arguments: [
+      (
+        Scenario.propagate,
+        [
+          "propagation_ms", "first_half_ms", "hops", "packets_per_update",
+          "repair_packets_per_update", "bytes_per_update", "converged",
+          "packets_per_update_per_node", "repair_packets_per_update_per_node", "pulls_per_update",
+          "share_without_push", "lateness_ms", "peak_packets_per_s", "idle_packets_per_s",
+          "peak_over_idle",
+        ]
+      ),
+      (.discover, ["discovery_ms"]),
+      (.bootstrap, ["bootstrap_ms"]),
+      (
+        .idle,
+        [
+          "bytes_per_node_per_s", "packets_per_node_per_s", "stream_bytes_per_node_per_s",
+          "cpu_s_per_node_per_s", "rss_bytes_per_node", "false_down",
+          "scraped_bytes_per_node_per_s",
+          "peak_packets_per_s",
+        ]
+      ),
+      (.sync, ["sync_ms", "bytes", "rss_peak_bytes"]),
+      (
+        .detect,
+        [
+          "detection_first_ms", "detection_all_ms", "false_down", "converged", "victims",
+          "push_packets_per_node", "silence_detection_all_ms", "close_detection_all_ms",
+          "peak_packets_per_s", "idle_packets_per_s", "peak_over_idle",
+        ]
+      ),
+      (
+        .partition,
+        [
+          "heal_ms", "false_down", "ghosts", "converged", "late_down", "repeated_down", "length_ms",
+          "peak_packets_per_s", "idle_packets_per_s", "peak_over_idle",
+        ]
+      ),
+      (
+        .churn,
+        [
+          "false_down", "lag_ms", "ghosts", "writes", "writes_not_held", "agreement_ms",
+          "nodes_start", "nodes_restart", "nodes_silence", "nodes_close", "nodes_leave",
+          "peak_packets_per_s", "idle_packets_per_s", "peak_over_idle",
+        ]
+      ),
+      (
+        .throughput,
+        [
+          "equal_ms", "updates_per_s", "writer_pushes_per_s", "writer_push_packets_per_s",
+          "pulls_per_node", "streams_per_node", "push_packets_per_node", "bytes_per_node_per_s",
+          "converged",
+        ]
+      ),
+    ]
+  )
   func `each scenario converges and has exactly its figures`(
     scenario: Scenario,
     fields: [String]
@@ -148,7 +152,7 @@ import Testing
     #expect(time >= 80)
   }
 
-  @Test func `a live sync brings all keys, one of them large, to all nodes`() throws {
+  @Test(.slow) func `a live sync brings all keys, one of them large, to all nodes`() throws {
     var options = options(.sync)
     options.isLive = true
     options.givenNodes = 4

@@ -1,3 +1,4 @@
+import Pacing
 import Testing
 
 @testable import EvalScenarios
@@ -27,7 +28,7 @@ struct ShardTests {
     }
   }
 
-  @Test func `it gives balance, movement, speed and memory of each algorithm`() throws {
+  @Test(.slow) func `it gives balance, movement, speed and memory of each algorithm`() throws {
     let outcome = try outcome("--nodes=20", "--keys=5000", "--tokens=64,256")
     #expect(outcome.failures.isEmpty)
     #expect(outcome.lines.allSatisfy { $0.count <= 80 }, "\(outcome.lines)")
@@ -52,7 +53,7 @@ struct ShardTests {
     #expect(try figure(outcome, "ring 256", "memory_bytes") == 20 * 256 * 12 + 8_193 * 4)
   }
 
-  @Test func `weights are taken in turn, and shares are beside them`() throws {
+  @Test(.slow) func `weights are taken in turn, and shares are beside them`() throws {
     let outcome = try outcome("--nodes=9", "--keys=9000", "--weights=100,200,300")
     for name in ["ring 256", "rendezvous"] {
       #expect(try (0.7..<1.3).contains(figure(outcome, name, "share_min")))

@@ -110,7 +110,7 @@ import Testing
 
   // MARK: Campaigns
 
-  @Test func `what comes of seeds does not depend on the number of threads`() throws {
+  @Test(.slow) func `what comes of seeds does not depend on the number of threads`() throws {
     let one = try options("--seeds=8", "--nodes=4", "--duration=2s", "--jobs=1")
     let three = try options("--seeds=8", "--nodes=4", "--duration=2s", "--jobs=3")
     let later = try options("--seeds=8", "--nodes=4", "--duration=2s", "--seed=8")
@@ -121,7 +121,9 @@ import Testing
     #expect(try Campaign(later).run(silent()).fingerprint != first.fingerprint)
   }
 
-  @Test func `the failure that is told is the smallest seed's, and ends the campaign`() throws {
+  @Test(.slow) func `the failure that is told is the smallest seed's, and ends the campaign`()
+    throws
+  {
     let given = try options("--seeds=300", "--jobs=3")
     let tally = try Campaign(given, swarms: Self.hasty).run(silent())
     let first = try #require(tally.firstFailure)
@@ -198,7 +200,9 @@ extension SimulateTests {
     #expect(lines.all.contains { $0.contains("  heartbeat     → n") && $0.hasSuffix(" delivered") })
   }
 
-  @Test func `a trap ends the process by its signal, and the seed is told before`() async throws {
+  @Test(.slow) func `a trap ends the process by its signal, and the seed is told before`()
+    async throws
+  {
     #if arch(x86_64)
       let signal = SIGILL
     #else
@@ -213,10 +217,11 @@ extension SimulateTests {
       options.givenSeeds = 4
       options.givenJobs = 2
       options.givenDuration = .seconds(1)
-      let campaign = Campaign(options) { seed, options in
+      let trapping: Campaign.SwarmMaker = { seed, options in
         precondition(seed != 2, "planted")
         return Campaign.swarm(seed, options)
       }
+      let campaign = Campaign(options, swarms: trapping)
       _ = try campaign.run(EvalScenarios.Progress(isTerminal: false, write: { _ in }))
     }
     let text = String(decoding: result?.standardErrorContent ?? [], as: UTF8.self)

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import FuzzTargets
+import Pacing
 import Testing
 
 /// All inputs that a fuzzer found worth keeping, and all that ever broke something.
@@ -18,7 +19,7 @@ struct ReplayTests {
 
   /// All in a process of its own, which an input that breaks something ends; only then each in one,
   /// to tell which it is.
-  @Test(arguments: FuzzTarget.allCases)
+  @Test(.slow, arguments: FuzzTarget.allCases)
   func `no input that was kept breaks anything`(target: FuzzTarget) async {
     let paths = Self.inputs("Corpus", target) + Self.inputs("Crashes", target)
     guard await !Self.areHarmless(paths, target.rawValue) else { return }

@@ -1,9 +1,10 @@
 import GrapevineSharding
+import Pacing
 import Testing
 
 /// Owners none of which has more than its fill.
 struct BoundedLoadsTests {
-  @Test(arguments: Algorithm.allCases, [100, 101, 110, 125, 200, 1_000])
+  @Test(.slow, arguments: Algorithm.allCases, [100, 101, 110, 125, 200, 1_000])
   func `no peer has more keys than the bound`(algorithm: Algorithm, percent: Int) throws {
     for (peerCount, keyCount) in [(1, 10), (2, 1), (3, 100), (7, 7), (10, 999), (40, 2_000)] {
       let sharder = try algorithm.sharder(TestPeer.numbered(peerCount))

@@ -1,4 +1,5 @@
 import GrapevineSharding
+import Pacing
 import Testing
 
 /// What changes hands when peers come and go.
@@ -111,7 +112,7 @@ struct DifferenceTests {
   }
 
   /// A new token is nearer to some probes, and no other's distance is another.
-  @Test func `by probes no key moves between two that stay`() throws {
+  @Test(.slow) func `by probes no key moves between two that stay`() throws {
     for count in [1, 2, 10, 100] {
       var before = Multiprobe<TestPeer>()
       before.replacePeers(with: TestPeer.numbered(count))

@@ -1,5 +1,6 @@
 import GrapevineHashing
 import GrapevineSharding
+import Pacing
 import Testing
 
 @testable import func GrapevineSharding.negativeLog
@@ -11,7 +12,7 @@ struct ModelTests {
     first.name.utf8.lexicographicallyPrecedes(second.name.utf8)
   }
 
-  @Test(arguments: 1...60 as ClosedRange<UInt64>)
+  @Test(.slow, arguments: 1...60 as ClosedRange<UInt64>)
   func `a ring places as its model`(seed: UInt64) throws {
     let drawn = Drawn(seed: seed)
     let tokensPerNode = [1, 7, 256, 300][Int(seed % 4)]
@@ -35,7 +36,7 @@ struct ModelTests {
     }
   }
 
-  @Test(arguments: 1...200 as ClosedRange<UInt64>)
+  @Test(.slow, arguments: 1...200 as ClosedRange<UInt64>)
   func `rendezvous places as its model`(seed: UInt64) throws {
     let drawn = Drawn(seed: seed)
     try drawn.check(Rendezvous<TestPeer>()) { key in
@@ -50,7 +51,7 @@ struct ModelTests {
     }
   }
 
-  @Test(arguments: 1...200 as ClosedRange<UInt64>)
+  @Test(.slow, arguments: 1...200 as ClosedRange<UInt64>)
   func `multiprobe places as its model`(seed: UInt64) throws {
     let drawn = Drawn(seed: seed)
     let tokens = drawn.eligible.map { (token: XXH64.hash($0.name), peer: $0) }

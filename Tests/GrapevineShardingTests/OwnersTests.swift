@@ -1,10 +1,11 @@
 import Allocations
 import GrapevineSharding
+import Pacing
 import Testing
 
 /// What holds for each of the algorithms.
 struct OwnersTests {
-  @Test(arguments: [Algorithm.ring256, .ring512, .rendezvous])
+  @Test(.slow, arguments: [Algorithm.ring256, .ring512, .rendezvous])
   func `the second owner is promoted when the first one goes`(algorithm: Algorithm) throws {
     let peers = TestPeer.numbered(12)
     let all = try algorithm.sharder(peers)
@@ -28,7 +29,7 @@ struct OwnersTests {
     #expect(promotions > 0 && promotions < 500, "\(promotions)")
   }
 
-  @Test(arguments: Algorithm.allCases)
+  @Test(.slow, arguments: Algorithm.allCases)
   func `the third owner becomes second when the second one goes`(algorithm: Algorithm) throws {
     let peers = TestPeer.numbered(12)
     let all = try algorithm.sharder(peers)
@@ -59,7 +60,7 @@ struct OwnersTests {
     }
   }
 
-  @Test(arguments: Algorithm.allCases)
+  @Test(.slow, arguments: Algorithm.allCases)
   func `ten nodes have even shares of 100,000 keys, within a quarter`(
     algorithm: Algorithm
   ) throws {

@@ -1,4 +1,5 @@
 import GrapevineSharding
+import Pacing
 import Testing
 
 @testable import struct GrapevineSharding.MultiprobeTable
@@ -29,7 +30,7 @@ struct VectorTests {
     }
   }
 
-  @Test(arguments: Algorithm.allCases)
+  @Test(.slow, arguments: Algorithm.allCases)
   func `owners are those of the generator`(algorithm: Algorithm) throws {
     let places = try VectorFile().places.filter { $0.algorithm == algorithm }
     #expect(places.count >= 1_000)

@@ -1,4 +1,5 @@
 import GrapevineSharding
+import Pacing
 import Testing
 
 @testable import struct GrapevineSharding.RingTable
@@ -52,7 +53,7 @@ struct WeightTests {
     #expect(most.reduce(0, +) > 1 << 25)
   }
 
-  @Test(arguments: weighted, [(100, 250), (100, 99), (100, 1), (300, 100), (1, 10_000)])
+  @Test(.slow, arguments: weighted, [(100, 250), (100, 99), (100, 1), (300, 100), (1, 10_000)])
   func `another weight of one peer moves keys from it or to it alone`(
     algorithm: Algorithm,
     weights: (before: Int, after: Int)

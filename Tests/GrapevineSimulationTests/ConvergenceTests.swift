@@ -5,7 +5,7 @@ import Testing
 
 /// The clusters of the specification that other systems fail.
 @Suite(.computing) struct ConvergenceTests {
-  @Test func `sixty-four nodes that join through one come to know all`() throws {
+  @Test(.slow) func `sixty-four nodes that join through one come to know all`() throws {
     let simulation = Simulation.cluster(64, seed: 31)
     try simulation.requireConvergence(within: .seconds(30))
     #expect(simulation.engine(at: 63).memberCount == 64)
@@ -14,7 +14,7 @@ import Testing
     #expect(simulation.engine(at: 60).entry("key", of: "node-5")?.text == "value")
   }
 
-  @Test(arguments: [1_400, 5_000, 100_000, 1_048_576])
+  @Test(.slow, arguments: [1_400, 5_000, 100_000, 1_048_576])
   func `an entry larger than a packet arrives, and holds nothing else up`(size: Int) throws {
     let simulation = Simulation.cluster(4, seed: 32)
     try simulation.requireConvergence(within: .seconds(10))
@@ -30,7 +30,7 @@ import Testing
     }
   }
 
-  @Test func `a network that drops every packet over 600 bytes converges`() throws {
+  @Test(.slow) func `a network that drops every packet over 600 bytes converges`() throws {
     var conditions = NetworkConditions()
     conditions.datagramSizeLimit = 600
     let simulation = Simulation.cluster(6, seed: 33, conditions: conditions)
@@ -56,7 +56,9 @@ import Testing
     try simulation.requireConvergence(within: .seconds(60))
   }
 
-  @Test func `a fifth of the packets twice and out of order changes nothing in the end`() throws {
+  @Test(.slow) func `a fifth of the packets twice and out of order changes nothing in the end`()
+    throws
+  {
     var conditions = NetworkConditions()
     conditions.duplication = .percent(20)
     conditions.reordering = .percent(20)
@@ -114,7 +116,7 @@ import Testing
     try simulation.requireConvergence(within: .seconds(30))
   }
 
-  @Test func `a slow joiner catches up while the owner deletes and compacts`() throws {
+  @Test(.slow) func `a slow joiner catches up while the owner deletes and compacts`() throws {
     var configuration = GossipConfiguration()
     configuration.compactThreshold = 10
     configuration.tombstoneAge = .seconds(1)
@@ -146,7 +148,7 @@ import Testing
     #expect(entries.count == keyCount - deleted)
   }
   /// Whatever the order of the members' keys, in which streams tell of them.
-  @Test(arguments: Scale.pick(0..<1, usual: 0..<2, full: 0..<2))
+  @Test(.slow, arguments: Scale.pick(0..<1, usual: 0..<2, full: 0..<2))
   func `one with much state keeps nobody waiting for what others say`(turn: Int) throws {
     let simulation = Simulation(seed: 39 + UInt64(turn))
     for index in 0..<8 { simulation.add(name: "turn-\(turn)-\(index)") }

@@ -12,7 +12,7 @@ import Testing
     return nil
   }
 
-  @Test func `each leave is acknowledged while many come and go`() throws {
+  @Test(.slow) func `each leave is acknowledged while many come and go`() throws {
     let stayers = 0..<5
     let simulation = Simulation.cluster(stayers.count, seed: 93)
     simulation.judgesVerdicts = false

@@ -48,7 +48,9 @@ import Testing
     }
   }
 
-  @Test func `a hundred lives in a row are each seen once, with their own keys alone`() throws {
+  @Test(.slow) func `a hundred lives in a row are each seen once, with their own keys alone`()
+    throws
+  {
     let simulation = Simulation.cluster(5, seed: 92)
     try simulation.requireConvergence(within: .seconds(10))
     simulation.eventLogLimit = 100_000

@@ -20,7 +20,7 @@ private let seeds: Range<UInt64> = {
     #expect(report.sharedGrants == 0 && report.grants > 0)
   }
 
-  @Test(arguments: seeds)
+  @Test(.slow, arguments: seeds)
   func `of all that want a lock at once one holds it`(seed: UInt64) throws {
     var trial = LockTrial(.init(seed: seed, isContended: true))
     let report = try trial.run()

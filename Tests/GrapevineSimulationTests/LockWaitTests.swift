@@ -17,7 +17,7 @@ import Testing
     return simulation
   }
 
-  @Test(arguments: [1, 3], [false, true])
+  @Test(.slow, arguments: [1, 3], [false, true])
   func `members that join and crash delay no lock for a second`(size: Int, crash: Bool) throws {
     let simulation = try cluster(size)
     for _ in 0..<8 {

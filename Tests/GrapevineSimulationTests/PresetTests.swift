@@ -15,10 +15,13 @@ import Testing
 
   @Test func `lan is the default`() { #expect(GossipConfiguration.lan == GossipConfiguration()) }
 
-  @Test(arguments: [
-    ("local", 1, [612, 0.46, 0.4, 0.08]), ("lan", 1, [120, 2.2, 2.25, 0.08]),
-    ("lan", 100, [120, 2.8, 2.5, 1.7]), ("wan", 100, [60, 8.5, 7, 0.34]),
-  ])
+  @Test(
+    .slow,
+    arguments: [
+      ("local", 1, [612, 0.46, 0.4, 0.08]), ("lan", 1, [120, 2.2, 2.25, 0.08]),
+      ("lan", 100, [120, 2.8, 2.5, 1.7]), ("wan", 100, [60, 8.5, 7, 0.34]),
+    ]
+  )
   func `A preset has its figures, within a fifth`(name: String, latency: Int, told: [Double]) throws
   {
     let preset = try #require(["local": GossipConfiguration.local, "lan": .lan, "wan": .wan][name])

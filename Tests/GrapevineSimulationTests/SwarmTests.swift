@@ -18,12 +18,15 @@ private let seeds: Range<UInt64> = {
 
 /// Seeds that draw everything, in groups so that a failure names its seed soon.
 @Suite(.computing) struct SwarmTests {
-  @Test(arguments: seeds)
+  @Test(.slow, arguments: seeds)
   func `whatever a seed draws, peace brings accord`(seed: UInt64) throws {
-    _ = try Swarm(seed: seed).run()
+    let swarm = Swarm(seed: seed)
+    let report = try swarm.run()
+    #expect(report.processCount >= swarm.options.nodeCount)
+    #expect(report.duration > swarm.options.safetyDuration)
   }
 
-  @Test func `a seed draws the same run again, and a trace changes nothing`() throws {
+  @Test(.slow) func `a seed draws the same run again, and a trace changes nothing`() throws {
     let lines = LineCount()
     for seed in Scale.pick(100..<101, usual: 100..<104, full: 100..<104) as Range<UInt64> {
       var swarm = brief(seed)

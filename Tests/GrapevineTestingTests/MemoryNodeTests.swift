@@ -135,13 +135,14 @@ import Testing
     }
   }
 
-  @Test func `64 nodes on one loop come together`() async throws {
+  @Test(.slow) func `64 nodes on one loop come together`() async throws {
     let loop = try Node.Loop()
     let cluster = try await MemoryCluster(count: 64) {
       $0.loop = loop
       $0.gossip.interval = .milliseconds(200)
     }
-    cluster.close()
+    defer { cluster.close() }
+    for node in cluster.nodes { #expect(node.memberCount == 64) }
   }
 
   @Test func `a node has no socket of the machine`() throws {

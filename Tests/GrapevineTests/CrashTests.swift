@@ -35,7 +35,7 @@ import Testing
     try await eventually("it says so", within: .seconds(10)) { heard.withLock { $0 } == [id] }
   }
 
-  @Test func `One that is down expires, and its keys stay until then`() async throws {
+  @Test(.slow) func `One that is down expires, and its keys stay until then`() async throws {
     let nodes = try await makeCluster("a", "b") { $0.gossip.memberExpiry = .seconds(4) }
     let recorder = Recorder()
     nodes[0].watch(recorder)
@@ -103,7 +103,7 @@ import Testing
     #expect(nodes[..<2].allSatisfy { $0.memberCount == 3 && $0.liveMemberCount == 3 })
   }
 
-  @Test func `A hundred restarts show as a hundred lives`()
+  @Test(.slow) func `A hundred restarts show as a hundred lives`()
     async throws
   {
     let a = try makeNode("a")

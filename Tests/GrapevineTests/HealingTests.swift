@@ -43,7 +43,7 @@ import Testing
     try await eventually("they find each other") { asker.member(named: "a")?.isLive == true }
   }
 
-  @Test func `All addresses of a name are tried, of both families`() async throws {
+  @Test(.ipv6) func `All addresses of a name are tried, of both families`() async throws {
     let four = try makeNode("four")
     let six = try makeNode("six") { $0.bind = "[::1]:0" }
     let asker = try makeAsker("asker") { $0.bind = ":0" }

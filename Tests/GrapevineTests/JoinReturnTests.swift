@@ -119,7 +119,7 @@ import Testing
     }
   }
 
-  @Test(arguments: ["127.0.0.1", "127.0.0.43", "localhost", "[::1]"])
+  @Test(.ipv6, arguments: ["127.0.0.1", "127.0.0.43", "localhost", "[::1]"])
   func `Its own address is found however it is written`(host: String) async throws {
     let closed = StrangePeer(.closed)
     let node = try makeNode { $0.bind = ":0" }

@@ -46,14 +46,14 @@ import Testing
     try await eventually("b has the other") { nodes[1].text(of: "small", member: "a") == "too" }
   }
 
-  @Test func `Nodes on IPv6 find each other`() async throws {
+  @Test(.ipv6) func `Nodes on IPv6 find each other`() async throws {
     let nodes = try await makeCluster("a", "b") { $0.bind = "[::1]:0" }
     #expect(nodes[0].address.isIPv6)
     try nodes[0].set("key", "value")
     try await eventually("b has the key") { nodes[1].text(of: "key", member: "a") == "value" }
   }
 
-  @Test func `A node on all addresses takes IPv4 and IPv6`() async throws {
+  @Test(.ipv6) func `A node on all addresses takes IPv4 and IPv6`() async throws {
     let all = try makeNode("all") { $0.bind = ":0" }
     let four = try makeNode("four")
     let six = try makeNode("six") { $0.bind = "[::1]:0" }
@@ -176,6 +176,7 @@ import Testing
   }
 
   @Test func `Nodes with one label merge`() async throws {
-    _ = try await makeCluster("a", "b") { $0.gossip.label = "one" }
+    let nodes = try await makeCluster("a", "b") { $0.gossip.label = "one" }
+    for node in nodes { #expect(node.members.map(\.name) == ["a", "b"]) }
   }
 }

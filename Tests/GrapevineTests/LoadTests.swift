@@ -1,16 +1,40 @@
 import Grapevine
+import GrapevineTransport
 import Pacing
 import Testing
 
 /// Very many of what a node usually has a few of.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LoadTests {
   /// Where each cancellation looked at all that are left, this would take longer than a test may.
-  @Test func `Fifty thousand watchers and observers are cancelled, the oldest first`() throws {
-    let node = try makeNode()
-    let watchers = (0..<50_000).map { _ in node.watch(.joined) { _ in } }
-    let observers = (0..<50_000).map { _ in node.observePeers { _ in true } }
+  @Test(.slow) func `Fifty thousand watchers and observers are cancelled, the oldest first`()
+    async throws
+  {
+    let node = try makeNode("a")
+    let calls = Locked((cancelled: 0, watcher: 0, observer: 0))
+    let watchers = (0..<50_000).map { _ in
+      node.watch(.joined) { _ in calls.withLock { $0.cancelled += 1 } }
+    }
+    let observers = (0..<50_000).map { _ in
+      node.observePeers { peers in
+        if peers.count == 2 { calls.withLock { $0.cancelled += 1 } }
+        return true
+      }
+    }
+    // These two are called last, so the others would have been called by then.
+    node.watch(.joined) { _ in calls.withLock { $0.watcher += 1 } }
+    let last = node.observePeers { peers in
+      if peers.count == 2 { calls.withLock { $0.observer += 1 } }
+      return true
+    }
+    defer { last.cancel() }
     for token in watchers { token.cancel() }
     for observation in observers { observation.cancel() }
+
+    try await makeNode("b").join([node.address.description])
+    try await eventually("the last two are called") {
+      calls.withLock { $0.watcher > 0 && $0.observer > 0 }
+    }
+    #expect(calls.withLock { $0.cancelled } == 0)
   }
 
   @Test func `A wait that is over leaves no timer behind`() async throws {

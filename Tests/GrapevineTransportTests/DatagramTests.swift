@@ -1,6 +1,7 @@
 import Glibc
 import GrapevineCore
 import GrapevineTransport
+import Pacing
 import Testing
 
 @Suite struct DatagramTests {
@@ -41,7 +42,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [loopback4, loopback6])
+  @Test(arguments: loopbacks)
   func `A batch larger than one call arrives whole and in order`(_ address: Endpoint) throws {
     let sender = try DatagramSocket(bind: address)
     let receiver = try DatagramSocket(bind: address)
@@ -53,7 +54,7 @@ import Testing
     #expect(received.allSatisfy { $0.source == sender.boundEndpoint })
   }
 
-  @Test(arguments: [loopback4, loopback6])
+  @Test(arguments: loopbacks)
   func `The largest datagram goes through and a larger one is counted`(
     _ address: Endpoint
   ) throws {
@@ -164,7 +165,7 @@ import Testing
     #expect(error?.description.contains("\(first.endpoint)") == true)
   }
 
-  @Test(arguments: [loopback4, loopback6, Endpoint(ipv6: 0, 0, port: 0)])
+  @Test(arguments: loopbacks + (testsIPv6 ? [Endpoint(ipv6: 0, 0, port: 0)] : []))
   func `UDP and TCP share the port that the system chose`(_ address: Endpoint) throws {
     let pairs = try (0..<32).map { _ in try PortPair(bind: address) }
     for pair in pairs {

@@ -2,6 +2,7 @@ import Glibc
 import GrapevineCore
 import GrapevineTesting
 import GrapevineTransport
+import Pacing
 import Testing
 
 /// How long a test waits for what should take a moment; reached only when something is broken.
@@ -9,16 +10,16 @@ let patience = Duration.seconds(20)
 
 let loopback4 = Endpoint(ipv4: 0x7F00_0001, port: 0)
 let loopback6 = Endpoint(ipv6: 0, 1, port: 0)
+let loopbacks = testsIPv6 ? [loopback4, loopback6] : [loopback4]
 
 /// What streams are made on, which behave alike: the machine's loopback, and a memory network.
 struct Ground: Sendable, CustomTestStringConvertible {
   let address: Endpoint
   let network: MemorySwitch?
 
-  static let all = [
-    Ground(address: loopback4, network: nil), Ground(address: loopback6, network: nil),
-    Ground(address: loopback4, network: MemorySwitch()),
-  ]
+  static let all =
+    loopbacks.map { Ground(address: $0, network: nil) }
+    + [Ground(address: loopback4, network: MemorySwitch())]
 
   var testDescription: String { network == nil ? "\(address)" : "memory" }
 

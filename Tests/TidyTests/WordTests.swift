@@ -10,7 +10,9 @@ private struct Exception: Sendable {
 @Suite(.computing) struct `No source` {
   @Test(arguments: ["FIX" + "ME", "TO" + "DO", "XX" + "X", "HA" + "CK"])
   func `leaves work for later`(word: String) {
-    let scripts = [".ci/run", "Package.swift"].compactMap { SourceTree.file($0) }
+    let scripts =
+      [".ci/run", "Package.swift"].compactMap { SourceTree.file($0) }
+      + SourceTree.files(under: ".ci") { $0.hasSuffix(".sh") }
     for file in SourceTree.swiftFiles + SourceTree.pages + scripts {
       expectNone(file.places(in: file.lines) { $0.hasWord(word) })
     }

@@ -72,8 +72,8 @@ import Testing
   @Test func `a killed node is told as down, and its next life as restarted`() async throws {
     let (one, address) = try await first()
     // No other test takes the port of this address while it is free.
-    let two = try await second(joining: address, bind: "127.0.0.22:7000")
-    try await one.line("joined web-2 at 127.0.0.22:7000")
+    let two = try await second(joining: address, bind: "127.0.0.22:17946")
+    try await one.line("joined web-2 at 127.0.0.22:17946")
     two.type("set life first")
     try await one.line("set web-2 life = first")
     two.signal(SIGKILL)
@@ -82,9 +82,9 @@ import Testing
     #expect(down.hasSuffix(" s ago"))
     one.type("members")
     try await one.line("members 2 known, 1 live")
-    try await one.line("web-2 127.0.0.22:7000 down viewer 1 1 ")
-    let next = try await second(joining: address, bind: "127.0.0.22:7000")
-    try await one.line("restarted web-2 at 127.0.0.22:7000, a new instance")
+    try await one.line("web-2 127.0.0.22:17946 down viewer 1 1 ")
+    let next = try await second(joining: address, bind: "127.0.0.22:17946")
+    try await one.line("restarted web-2 at 127.0.0.22:17946, a new instance")
     try await next.line("set web-1 role = web")
     // Without a word to the seed it is found again by those that it left.
     one.signal(SIGKILL)
@@ -218,45 +218,46 @@ extension NodeLoopbackTests {
 
   @Test func `nobody to join ends it with the reasons`() async throws {
     let node = try NodeTerminal(
-      "--bind=127.0.0.23:7000",
+      "--bind=127.0.0.23:17946",
       "--join=127.0.0.24",
-      "--join=127.0.0.24:7001",
+      "--join=127.0.0.24:17947",
       "--join-timeout=700ms"
     )
     try await node.line("waiting 127.0.0.24")
     #expect(try await node.status() == 1)
     #expect(node.errors.contains("eval: no node could be joined within 700ms:"), "\(node.errors)")
-    #expect(node.errors.contains("\n  127.0.0.24 (127.0.0.24:7000): \(JoinFailure.refused)"))
-    #expect(node.errors.contains("\n  127.0.0.24:7001: \(JoinFailure.refused)"))
+    #expect(node.errors.contains("\n  127.0.0.24 (127.0.0.24:17946): \(JoinFailure.refused)"))
+    #expect(node.errors.contains("\n  127.0.0.24:17947: \(JoinFailure.refused)"))
   }
 
   @Test func `one that comes before those it is to join waits for them`() async throws {
     let two = try NodeTerminal(
-      "--bind=127.0.0.25:7001",
-      "--join=127.0.0.25:7000",
+      "--bind=127.0.0.25:17947",
+      "--join=127.0.0.25:17946",
       "--interval=50ms"
     )
-    try await two.line("waiting 127.0.0.25:7000: \(JoinFailure.refused); retrying for 10s")
-    let one = try NodeTerminal("--bind=127.0.0.25:7000", "--name=late", "--interval=50ms")
+    try await two.line("waiting 127.0.0.25:17946: \(JoinFailure.refused); retrying for 10s")
+    let one = try NodeTerminal("--bind=127.0.0.25:17946", "--name=late", "--interval=50ms")
     try await two.line("connected through late")
     two.type("leave")
-    try await one.line("left \(ProcessIdentity.hostName)-7001")
+    try await one.line("left \(ProcessIdentity.hostName)-17947")
   }
 
   @Test func `the first node starts with the same addresses as the others`() async throws {
-    let addresses = ["--join=127.0.0.27:7000", "--join=127.0.0.27:7001"]
+    let addresses = ["--join=127.0.0.27:17946", "--join=127.0.0.27:17947"]
     let one = try NodeTerminal(
-      ["--bind=127.0.0.27:7000", "--interval=50ms", "--join-timeout=700ms"] + addresses
+      ["--bind=127.0.0.27:17946", "--interval=50ms", "--join-timeout=700ms"] + addresses
     )
     try await one.line(
-      "alone no other node answers at the --join addresses; 127.0.0.27:7001: \(JoinFailure.refused)"
+      "alone no other node answers at the --join addresses; "
+        + "127.0.0.27:17947: \(JoinFailure.refused)"
     )
-    let two = try NodeTerminal(["--bind=127.0.0.27:7001", "--interval=50ms"] + addresses)
-    try await two.line("connected through \(ProcessIdentity.hostName)-7000")
+    let two = try NodeTerminal(["--bind=127.0.0.27:17947", "--interval=50ms"] + addresses)
+    try await two.line("connected through \(ProcessIdentity.hostName)-17946")
   }
 
   @Test func `it can be told to leave while it waits`() async throws {
-    let two = try NodeTerminal("--bind=127.0.0.26:7001", "--join=127.0.0.26:7000")
+    let two = try NodeTerminal("--bind=127.0.0.26:17947", "--join=127.0.0.26:17946")
     try await two.line("waiting")
     two.signal(SIGTERM)
     #expect(try await two.status() == 0)
@@ -280,7 +281,7 @@ extension NodeLoopbackTests {
     try await two.line("set web-1 still = here")
   }
 
-  @Test func `a participant says so from the start`() async throws {
+  @Test(.ipv6) func `a participant says so from the start`() async throws {
     let node = try NodeTerminal("--bind=[::1]:0", "--name=own er", "--state=participant")
     try await node.line("started \"own er\" at [::1]:")
     node.type("show \"own er\"")

@@ -68,7 +68,9 @@ final class NodeTerminal: Sendable {
     var environment = [option]
     while let variable = environ[environment.count - 1] { environment.append(variable) }
     environment.append(nil)
-    let code = posix_spawn(&id, program, &actions, nil, &words, &environment)
+    let code = Self.withDefaultSignals {
+      posix_spawn(&id, program, &actions, &$0, &words, &environment)
+    }
     for end in [typed.read, printed.write, told.write] { close(end) }
     guard code == 0 else { throw Failure("eval can't be started: \(code)") }
     let process = id
@@ -249,6 +251,18 @@ extension NodeTerminal {
       for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
       (read, write) = (ends[0], ends[1])
     }
+  }
+
+  /// A test run in the background, or under nohup, ignores signals that the node must not ignore.
+  private static func withDefaultSignals(_ spawn: (inout posix_spawnattr_t) -> CInt) -> CInt {
+    var attributes = posix_spawnattr_t()
+    posix_spawnattr_init(&attributes)
+    defer { posix_spawnattr_destroy(&attributes) }
+    var signals = sigset_t()
+    sigfillset(&signals)
+    posix_spawnattr_setsigdefault(&attributes, &signals)
+    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGDEF))
+    return spawn(&attributes)
   }
 
   /// The program is built into the folder that the test runner is in.

@@ -4,7 +4,7 @@ import Testing
 
 /// Replicas under random histories; `CASES` sets how many, `SEED` where they begin.
 @Suite(.computing) struct HistoryTests {
-  @Test func `random histories never lose a deletion, go back or end unequal`() {
+  @Test(.slow) func `random histories never lose a deletion, go back or end unequal`() {
     Environment.plantFault()
     var coverage = HistoryCoverage()
     let count = Environment.caseCount(usual: 2_000)

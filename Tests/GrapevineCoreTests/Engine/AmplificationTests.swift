@@ -18,7 +18,7 @@ import Testing
     var description: String { rawValue }
   }
 
-  @Test(arguments: PacketKind.allCases, [(512, 8), (1_400, 8), (1_400, 64)])
+  @Test(.slow, arguments: PacketKind.allCases, [(512, 8), (1_400, 8), (1_400, 64)])
   func `a stranger gets back eight times what it sent, or a packet`(
     kind: PacketKind,
     limits: (packetSize: Int, burst: Int)

@@ -1,4 +1,5 @@
 import GrapevineCore
+import Pacing
 import Testing
 
 /// What others say costs no more than it takes them to say it, however it is put.
@@ -6,7 +7,7 @@ import Testing
   private let member = MemberID(name: "member", generation: 1)
   private let stranger = Stranger()
 
-  @Test func `a bound that creeps up to a far tombstone passes each entry once`() {
+  @Test(.slow) func `a bound that creeps up to a far tombstone passes each entry once`() {
     // With each step a walk from the beginning this takes minutes.
     let count: Version = 100_000
     var state = VersionedState(hash: Samples.hash)

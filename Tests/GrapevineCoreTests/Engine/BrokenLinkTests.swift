@@ -1,4 +1,5 @@
 import GrapevineCore
+import Pacing
 import Testing
 
 /// What needs an answer of every member, where some can't exchange packets, or streams.
@@ -87,7 +88,7 @@ struct BrokenLinkTests {
     #expect(time >= .milliseconds(250) && time <= .milliseconds(800))
   }
 
-  @Test(arguments: cuts.indices)
+  @Test(.slow, arguments: cuts.indices)
   func `a version and a lock go round a broken link`(index: Int) throws {
     let (name, count, cuts, streams) = Self.cuts[index]
     var pump = Self.cluster(count)

@@ -95,7 +95,7 @@ import Testing
     #expect(answer(to: 1_000) == ([.digest], 0))
   }
 
-  @Test func `a small and a large cluster merge by packets where no stream gets through`() {
+  @Test(.slow) func `a small and a large cluster merge by packets where no stream gets through`() {
     var pump = Pump()
     for index in 0..<crowd + 6 { _ = pump.add("node-\(index)") }
     _ = pump.join(1, to: 0)

@@ -1,4 +1,5 @@
 import GrapevineCore
+import Pacing
 import Testing
 
 struct EngineTests {
@@ -31,7 +32,7 @@ struct EngineTests {
     #expect(pump.largestDatagram <= 1_232)
   }
 
-  @Test func `a cluster that is in sync sends heartbeats, and a ping now and then`() {
+  @Test(.slow) func `a cluster that is in sync sends heartbeats, and a ping now and then`() {
     var pump = Pump()
     let nodes = (0..<8).map { pump.add("node-\($0)") }
     for node in nodes.dropFirst() { _ = pump.join(node, to: 0) }

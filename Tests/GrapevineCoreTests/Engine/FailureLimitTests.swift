@@ -112,7 +112,7 @@ import Testing
     #expect(stage.count(of: .member(.up(stage.members[0].id))) == 1)
   }
 
-  @Test func `the buried are contacted ever less often`() {
+  @Test(.slow) func `the buried are contacted ever less often`() {
     var configuration = Stage.wide
     configuration.memberExpiry = .seconds(2)
     var stage = Stage(3, configuration)

@@ -1,4 +1,5 @@
 import GrapevineCore
+import Pacing
 import Testing
 
 /// How much a node does for questions that are not its own, and for its own that nobody answers.
@@ -64,7 +65,7 @@ struct InquiryLimitTests {
     #expect(stage.packets(.request).isEmpty && stage.engine.metrics.requestsOut == 0)
   }
 
-  @Test func `where nobody answers, others get a limited number of questions`() {
+  @Test(.slow) func `where nobody answers, others get a limited number of questions`() {
     var stage = Stage(100, Self.narrow, warmUp: .seconds(1))
     _ = stage.engine.spread(upTo: 1, deadline: .never, now: stage.now)
     stage.run(for: .milliseconds(500))

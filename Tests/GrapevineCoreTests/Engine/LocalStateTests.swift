@@ -69,7 +69,7 @@ import Testing
     }
   }
 
-  @Test func `deleted keys leave room for others, and the members take those`() throws {
+  @Test(.slow) func `deleted keys leave room for others, and the members take those`() throws {
     var pump = Self.cluster()
     for index in 0..<400 {
       let key = "key-\(index)"
@@ -82,7 +82,8 @@ import Testing
     #expect(pump.engines[2].member(named: "node-0", now: pump.now)?.entries.count == 400)
   }
 
-  @Test func `keys that come and go faster than they are heard of need no more room`() throws {
+  @Test(.slow) func `keys that come and go faster than they are heard of need no more room`() throws
+  {
     var pump = Self.cluster()
     for index in 0..<399 { try pump.set(0, "stays-\(index)", "v") }
     for index in 0..<5_000 {
@@ -97,7 +98,7 @@ import Testing
     #expect(pump.engines[0].localMember(now: pump.now).allEntries.count < 420)
   }
 
-  @Test func `keys whose time is over leave room for others`() throws {
+  @Test(.slow) func `keys whose time is over leave room for others`() throws {
     var pump = Self.cluster()
     for round in 0..<3 {
       let changes = (0..<400).map {

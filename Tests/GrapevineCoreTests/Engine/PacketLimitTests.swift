@@ -1,9 +1,11 @@
 import GrapevineCore
+import Pacing
 import Testing
 
 /// How large packets are and how many of them one may cause.
 struct PacketLimitTests {
-  @Test func `packets of 512 bytes carry a cluster that does not fit in one of them`() throws {
+  @Test(.slow) func `packets of 512 bytes carry a cluster that does not fit in one of them`() throws
+  {
     var configuration = GossipConfiguration()
     configuration.maximumPacketSize = 512
     var pump = Pump()

@@ -127,7 +127,7 @@ import Testing
     #expect(Self.outcomes(pump).count == 1)
   }
 
-  @Test func `many members are asked some at a time`() {
+  @Test(.slow) func `many members are asked some at a time`() {
     var stage = Stage(100, .init(), warmUp: .seconds(1))
     _ = stage.engine.spread(upTo: 1, deadline: .never, now: stage.now)
     stage.run(for: .milliseconds(200))
@@ -138,7 +138,7 @@ import Testing
     #expect(Set(requests.filter { firstTwo.contains($0.at) }.map(\.member)).count == 100)
   }
 
-  @Test func `one that dies amid a round is neither asked nor missing`() throws {
+  @Test(.slow) func `one that dies amid a round is neither asked nor missing`() throws {
     var stage = Stage(100, .init(), warmUp: .seconds(1))
     let ticket = stage.engine.spread(
       upTo: 1,

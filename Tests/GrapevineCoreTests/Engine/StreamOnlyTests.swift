@@ -1,4 +1,5 @@
 import GrapevineCore
+import Pacing
 import Testing
 
 /// A member that datagrams reach and streams do not.
@@ -74,7 +75,7 @@ struct StreamOnlyTests {
     engine.entry(key, of: name)?.text
   }
 
-  @Test func `changes reach it and leave it by stream`() throws {
+  @Test(.slow) func `changes reach it and leave it by stream`() throws {
     var pump = pump()
     for round in 1...3 {
       try pump.set(3, "key", "\(round)")
@@ -90,7 +91,7 @@ struct StreamOnlyTests {
     for engine in pump.engines { #expect(engine.liveMemberCount == 4) }
   }
 
-  @Test func `a cluster without any datagram goes on by streams`() throws {
+  @Test(.slow) func `a cluster without any datagram goes on by streams`() throws {
     var pump = pump()
     pump.isLost = { _ in true }
     for round in 1...3 {
@@ -105,7 +106,7 @@ struct StreamOnlyTests {
     }
   }
 
-  @Test func `while nothing changes it costs few streams`() {
+  @Test(.slow) func `while nothing changes it costs few streams`() {
     var pump = pump()
     pump.run(for: .seconds(60))
     let before = pump.engines.map(\.metrics.streamFallbacks)
@@ -118,7 +119,7 @@ struct StreamOnlyTests {
     #expect(pump.engines[0].metrics.streamFallbacks - before[0] >= 5 * minutes)
   }
 
-  @Test func `no stream is opened for it any more when its datagrams are back`() {
+  @Test(.slow) func `no stream is opened for it any more when its datagrams are back`() {
     var pump = pump()
     pump.run(for: .seconds(60))
     pump.isLost = { _ in false }

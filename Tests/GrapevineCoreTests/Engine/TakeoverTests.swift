@@ -58,7 +58,7 @@ import Testing
   }
 
   /// One that has had the holder's generation itself has a tombstone of it, and never asks for it.
-  @Test(arguments: [false, true])
+  @Test(.slow, arguments: [false, true])
   func `a newcomer that only sends packets finds out that its name is taken`(wasTwin: Bool) throws {
     var (pump, holder) = cluster()
     let newcomer = pump.add("name", generation: wasTwin ? 5 : 6)
@@ -157,7 +157,7 @@ import Testing
     #expect(!pump.events[later].contains { if case .member = $0 { true } else { false } })
   }
 
-  @Test func `a leave ends though the node is told meanwhile that its name is taken`() {
+  @Test(.slow) func `a leave ends though the node is told meanwhile that its name is taken`() {
     var (pump, _) = cluster()
     let twin = pump.add("name", generation: 5)
     // It knows one member, which does not answer, and fetches the others from a peer.

@@ -30,8 +30,8 @@ import Testing
     return observers
   }
 
-  @Test func `observers are each ring's successors, and whom one observes is the other way round`()
-  {
+  @Test(.slow)
+  func `observers are each ring's successors, and whom one observes is the other way round`() {
     for index in 0..<Environment.caseCount(usual: 150) {
       var random = Xoshiro256(seed: Environment.firstSeed &+ UInt64(index))
       let table = Samples.table(1 + random.index(50), &random)
@@ -56,7 +56,7 @@ import Testing
     }
   }
 
-  @Test func `whom one observes is the same where nearly all are accused`() {
+  @Test(.slow) func `whom one observes is the same where nearly all are accused`() {
     var manyCount = 0
     let seedCount = Environment.isBrief ? 3 : 10
     for seed in 0..<UInt64(seedCount) {
@@ -127,7 +127,8 @@ import Testing
     }
   }
 
-  @Test func `a newcomer out of reach changes nothing, and of many hardly one is within it`() {
+  @Test(.slow) func `a newcomer out of reach changes nothing, and of many hardly one is within it`()
+  {
     var withinCount = 0
     for seed in 0..<200 as Range<UInt64> {
       var random = Xoshiro256(seed: seed)
@@ -179,7 +180,7 @@ import Testing
     #expect(withinCount > 0 && withinCount < count / 2, "\(withinCount) of \(count)")
   }
 
-  @Test func `every node works out the same observers`() {
+  @Test(.slow) func `every node works out the same observers`() {
     for seed in 0..<60 as Range<UInt64> {
       var random = Xoshiro256(seed: seed)
       let table = Samples.table(5 + random.index(40), &random)

@@ -1,4 +1,5 @@
 import GrapevineCore
+import Pacing
 import Testing
 
 /// Suspicion and verdict, sentence by sentence (design, section 6).
@@ -161,7 +162,7 @@ struct AccusationRuleTests {
     #expect(stage.claims(to: target).isEmpty)
   }
 
-  @Test(arguments: [1, 2], [false, true])
+  @Test(.slow, arguments: [1, 2], [false, true])
   func `a node that has left judges nobody`(accuserCount: Int, hasLeft: Bool) {
     var (stage, target, others) = Self.stageOfUnobserved()
     let status = Self.accused(by: stage, Array(others.prefix(accuserCount)))
@@ -272,7 +273,8 @@ struct AccusationRuleTests {
   }
 
   /// “a refuted accuser doubles its own threshold for that member for a while”.
-  @Test func `after a refutation the accuser waits longer, up to eight times the threshold`() throws
+  @Test(.slow) func `after a refutation the accuser waits longer, up to eight times the threshold`()
+    throws
   {
     var configuration = Stage.wide
     configuration.suspicionThreshold = 2

@@ -28,7 +28,7 @@ import Testing
 
   /// “64 nodes are reached in 2 hops … with N − 1 packets … It is done `redundancy` (2) times with
   /// other random choices”.
-  @Test(arguments: [1, 2, 4])
+  @Test(.slow, arguments: [1, 2, 4])
   func `a change reaches all at once, in two hops at most`(redundancy: Int) throws {
     var configuration = GossipConfiguration()
     configuration.pushRedundancy = redundancy
@@ -46,7 +46,7 @@ import Testing
   }
 
   /// “so that a lost packet rarely costs a node”.
-  @Test func `one lost packet of the first hop costs no node`() throws {
+  @Test(.slow) func `one lost packet of the first hop costs no node`() throws {
     var pump = Self.cluster(20)
     try pump.set(7, "probe", "value")
     let first = pump.packets(.push).filter { $0.from == 7 }.count

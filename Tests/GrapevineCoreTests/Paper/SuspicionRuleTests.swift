@@ -1,4 +1,5 @@
 import GrapevineCore
+import Pacing
 import Testing
 
 /// How silence is looked into, sentence by sentence (design, section 6).
@@ -65,7 +66,8 @@ struct SuspicionRuleTests {
   }
 
   /// “both directions proven by the relayed ack; a relay that worked before is asked again first”.
-  @Test func `an answer by way of another saves a member, and that one is asked first again`() {
+  @Test(.slow)
+  func `an answer by way of another saves a member, and that one is asked first again`() {
     var configuration = Stage.wide
     configuration.relayCount = 1
     var stage = Stage(8, configuration)

@@ -1,4 +1,5 @@
 import GrapevineCore
+import Pacing
 import Testing
 
 /// Observers hear a member in turn, and alert each other: docs/failure-detection.md.
@@ -44,7 +45,8 @@ struct TurnRuleTests {
     #expect(!stage.rounds.isEmpty && stage.rounds.allSatisfy { $0.count >= 3 })
   }
 
-  @Test func `while pushes are rationed others get heartbeats, and observers keep their turns`() {
+  @Test(.slow)
+  func `while pushes are rationed others get heartbeats, and observers keep their turns`() {
     var stage = Stage(30, GossipConfiguration(), warmUp: .seconds(4))
     let observers = Set(stage.rings(3).observers(of: 0).map { $0 - 1 })
     for incarnation in 1...20 as ClosedRange<UInt64> {

@@ -26,7 +26,7 @@ import Testing
     return entries
   }
 
-  @Test func `random changes give what an array gives, in copies too`() {
+  @Test(.slow) func `random changes give what an array gives, in copies too`() {
     for index in 0..<Environment.caseCount(usual: 40) {
       let seed = Environment.firstSeed &+ UInt64(index)
       var random = Xoshiro256(seed: seed)

@@ -1,5 +1,6 @@
 import Allocations
 import GrapevineCore
+import Pacing
 import Testing
 
 /// What a snapshot of the members holds, and what it costs.
@@ -15,7 +16,7 @@ struct MemberEntriesTests {
     return engine
   }
 
-  @Test func `a snapshot costs the same however many keys were deleted`() throws {
+  @Test(.slow) func `a snapshot costs the same however many keys were deleted`() throws {
     let few = try Self.engine(deleted: 1)
     let many = try Self.engine(deleted: 20_000)
     // What is made once in a process counts for neither.

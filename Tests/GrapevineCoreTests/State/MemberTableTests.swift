@@ -3,7 +3,7 @@ import Pacing
 import Testing
 
 @Suite(.computing) struct MemberTableTests {
-  @Test func `random inserts, removals and updates give what a sorted list gives`() {
+  @Test(.slow) func `random inserts, removals and updates give what a sorted list gives`() {
     for index in 0..<Environment.caseCount(usual: 40) {
       let seed = Environment.firstSeed &+ UInt64(index)
       if let failure = Self.compare(seed: seed) {

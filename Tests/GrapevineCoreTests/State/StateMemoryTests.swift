@@ -1,5 +1,6 @@
 import Allocations
 import GrapevineCore
+import Pacing
 import Testing
 
 /// What a state takes, and what working with it allocates.
@@ -21,7 +22,7 @@ struct StateMemoryTests {
     return size
   }
 
-  @Test(arguments: [1_000, 10_000, 30_000])
+  @Test(.slow, arguments: [1_000, 10_000, 30_000])
   func `entries of 100 bytes take at most a third more`(count: Int) {
     let state = Self.filled(count)
     let size = Self.contentSize(of: state)
@@ -42,7 +43,7 @@ struct StateMemoryTests {
     state.checkInvariants()
   }
 
-  @Test func `what one key leaves behind among many is given back`() {
+  @Test(.slow) func `what one key leaves behind among many is given back`() {
     var state = Self.filled(3_000)
     let before = state.footprint
     for index in 0..<30_000 { _ = state.set(key: "load", value: Array("value \(index)".utf8)) }

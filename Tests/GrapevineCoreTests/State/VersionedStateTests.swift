@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineHashing
+import Pacing
 import Testing
 
 /// A state as a sorted list, which every reading goes through from its beginning.
@@ -169,7 +170,7 @@ struct VersionedStateTests {
     #expect(state.liveCount == 10_000)
   }
 
-  @Test func `keys that come and go for long leave nothing behind`() {
+  @Test(.slow) func `keys that come and go for long leave nothing behind`() {
     var state = Samples.state()
     for index in 0..<20_000 {
       _ = state.set(key: "key \(index)", value: [1, 2, 3])

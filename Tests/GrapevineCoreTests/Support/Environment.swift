@@ -31,7 +31,7 @@ enum Environment {
   /// The line that runs case `index` of the tests that `filter` finds again, alone.
   static func replay(case index: Int, filter: String) -> String {
     let seed = String(firstSeed &+ UInt64(index), radix: 16)
-    return "SEED=0x\(seed) CASES=1 swift test --filter \(filter)"
+    return "SLOW=1 SEED=0x\(seed) CASES=1 swift test --filter \(filter)"
   }
 
   /// Lets the engine err as `FAULT` says, in a build that can do so.

@@ -1,4 +1,5 @@
 import GrapevineCore
+import Pacing
 import Testing
 
 /// The check of names and keys against the standard library's.
@@ -26,7 +27,7 @@ struct UTF8Tests {
     }
   }
 
-  @Test func `all sequences of three and four bytes at the borders`() {
+  @Test(.slow) func `all sequences of three and four bytes at the borders`() {
     for first in Self.edges {
       for second in Self.edges {
         for third in Self.edges {

@@ -82,9 +82,10 @@ struct VectorTests {
     return stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] * 16 + digits[$0 + 1]) }
   }
 
+  /// Reads today's page, or that of an earlier release if `WIRE_FORMAT` names it.
   private static func readPage(path: String = #filePath) throws -> String {
-    let parts = path.split(separator: "/").dropLast(4)
-    let file = "/" + parts.joined(separator: "/") + "/docs/wire-format.md"
+    let root = "/" + path.split(separator: "/").dropLast(4).joined(separator: "/")
+    let file = getenv("WIRE_FORMAT").map { String(cString: $0) } ?? "\(root)/docs/wire-format.md"
     let stream = try #require(fopen(file, "r"), "\(file) can't be read")
     defer { fclose(stream) }
     var bytes: [UInt8] = []

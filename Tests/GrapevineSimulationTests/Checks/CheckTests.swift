@@ -5,7 +5,7 @@ import Testing
 
 /// What the checks find, and what they don't.
 @Suite(.computing) struct CheckTests {
-  @Test(arguments: Lie.all)
+  @Test(.slow, arguments: Lie.all)
   func `a lie is found by the check whose promise it breaks`(lie: Lie) throws {
     let violation = try #require(try lie.violation())
     #expect(violation.check == lie.check, "\(violation)")
@@ -25,7 +25,7 @@ import Testing
     try simulation.requireAccord(among: Array(simulation.nodeIndices))
   }
 
-  @Test func `no check speaks where all that may go wrong does, within reason`() throws {
+  @Test(.slow) func `no check speaks where all that may go wrong does, within reason`() throws {
     var conditions = NetworkConditions()
     conditions.loss = .percent(10)
     conditions.duplication = .percent(10)

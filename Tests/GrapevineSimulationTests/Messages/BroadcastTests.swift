@@ -15,7 +15,7 @@ import Testing
     #expect(metrics.allSatisfy { $0.sendBufferSize + $0.receiveBufferSize == 0 })
   }
 
-  @Test(arguments: 1...3 as ClosedRange<UInt64>)
+  @Test(.slow, arguments: 1...3 as ClosedRange<UInt64>)
   func `Lost, repeated and reordered packets change nothing`(seed: UInt64) throws {
     let post = try Post(12, seed: seed)
     post.simulation.conditions.loss = .percent(25)
@@ -27,7 +27,10 @@ import Testing
     #expect((0..<12).allSatisfy { post[$0] == texts })
   }
 
-  @Test(arguments: [(20, ["0", "1", "2", "3"]), (40, ["0", "-2", "3"]), (700, ["0", "-2", "3"])])
+  @Test(
+    .slow,
+    arguments: [(20, ["0", "1", "2", "3"]), (40, ["0", "-2", "3"]), (700, ["0", "-2", "3"])]
+  )
   func `A member that was cut off gets or counts everything`(seconds: Int, got: [String]) throws {
     let post = try Post(3)
     try post.broadcast(["0"])
@@ -79,7 +82,9 @@ import Testing
     #expect((1..<14).allSatisfy { post[$0] == ["last words"] })
   }
 
-  @Test func `A member that wakes up late doesn't bring a gone sender's broadcasts back`() throws {
+  @Test(.slow) func `A member that wakes up late doesn't bring a gone sender's broadcasts back`()
+    throws
+  {
     let post = try Post(3)
     try post.broadcast(["once"])
     try post.run(for: .seconds(1))
@@ -146,7 +151,8 @@ import Testing
     #expect(post.simulation.engine(at: 0).holdings.streams == 0)
   }
 
-  @Test func `A call ends for a member that crashes, and its channels are forgotten`() throws {
+  @Test(.slow) func `A call ends for a member that crashes, and its channels are forgotten`() throws
+  {
     let post = try Post(3)
     post.simulation.crash(2)
     try post.ask("?", of: [0, 1, 2])

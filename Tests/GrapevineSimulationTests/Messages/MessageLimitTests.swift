@@ -32,7 +32,7 @@ import Testing
     #expect(post.metrics(0).sendBufferSize < 1 << 21)
   }
 
-  @Test func `Senders of large messages take turns at a receiver with little room`() throws {
+  @Test(.slow) func `Senders of large messages take turns at a receiver with little room`() throws {
     let post = try Post(7) { $0.messages.receiveByteLimit = 1 << 21 }
     for node in 1..<7 { try post.ask(Post.text(size: 600_000), of: [0], by: node) }
     var peak = 0

@@ -4,13 +4,13 @@ import Pacing
 import Testing
 
 @Suite(.computing) struct MessageTrialTests {
-  @Test(arguments: 1...Scale.pick(UInt64(2), usual: 6, full: 6))
+  @Test(.slow, arguments: 1...Scale.pick(UInt64(2), usual: 6, full: 6))
   func `Messages keep their promises under faults`(seed: UInt64) throws {
     let report = try MessageTrial(seed: seed, sizeLimit: 4_000).run()
     #expect(report.deliveries > report.broadcasts && report.answers > 0)
   }
 
-  @Test func `A seed gives the same trial again`() throws {
+  @Test(.slow) func `A seed gives the same trial again`() throws {
     let reports = try (0..<2).map { _ in try MessageTrial(seed: 7, sizeLimit: 100).run() }
     #expect(reports[0] == reports[1])
   }

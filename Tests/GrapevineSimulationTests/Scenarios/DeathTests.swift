@@ -5,7 +5,7 @@ import Testing
 
 /// Members that die, one or many, and that they stay dead.
 @Suite(.computing) struct DeathTests {
-  @Test func `a crash is told once, and forgotten once, and nobody brings the member back`()
+  @Test(.slow) func `a crash is told once, and forgotten once, and nobody brings the member back`()
     throws
   {
     let count = Scale.nodeCount
@@ -29,7 +29,7 @@ import Testing
     try simulation.requireNoGhosts()
   }
 
-  @Test(arguments: [1, 2, 8])
+  @Test(.slow, arguments: [1, 2, 8])
   func `with any number of observers an idle node sends little, and a crash is found`(count: Int)
     throws
   {
@@ -45,7 +45,7 @@ import Testing
     #expect(watch.downs.map(\.node).sorted() == Array(0..<9))
   }
 
-  @Test func `newcomers do not keep a dead member listed`() throws {
+  @Test(.slow) func `newcomers do not keep a dead member listed`() throws {
     let (simulation, watch) = try Simulation.settled(Scale.pick(12, full: 64), seed: 1_02)
     let id = simulation.engine(at: 5).localID
     simulation.crash(5)
@@ -129,7 +129,7 @@ import Testing
       Loss(count: 2, killed: 1, limit: .seconds(10)),
     ]
 
-  @Test(arguments: losses)
+  @Test(.slow, arguments: losses)
   func `the loss of many is found out in time, and not by a storm`(loss: Loss) throws {
     for seed in 0..<Scale.pick(1 as UInt64, usual: 3, full: 10) {
       let (simulation, watch) = try Simulation.settled(loss.count, seed: 1_100 + seed)

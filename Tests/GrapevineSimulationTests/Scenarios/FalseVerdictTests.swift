@@ -5,7 +5,7 @@ import Testing
 
 /// What must not get a live member called down, and what may but must not last.
 @Suite(.computing) struct FalseVerdictTests {
-  @Test func `links that are cut in one direction cost nobody a verdict`() throws {
+  @Test(.slow) func `links that are cut in one direction cost nobody a verdict`() throws {
     let count = Scale.nodeCount
     let (simulation, watch) = try Simulation.settled(count, seed: 1_31)
     // By turns: one that a member's observers need is among them.
@@ -17,7 +17,7 @@ import Testing
     report("one-way cuts: \(simulation.sum(\.accusationsOut)) accusations, peak", simulation)
   }
 
-  @Test func `each link of a member cut in one direction costs it no verdict`() throws {
+  @Test(.slow) func `each link of a member cut in one direction costs it no verdict`() throws {
     let count = 8
     let (simulation, watch) = try Simulation.settled(count, seed: 1_32)
     for other in 1..<count {
@@ -30,7 +30,9 @@ import Testing
     #expect(watch.downs.isEmpty)
   }
 
-  @Test func `a member that answers streams only is told of once, and not called down`() throws {
+  @Test(.slow) func `a member that answers streams only is told of once, and not called down`()
+    throws
+  {
     let (simulation, watch) = try Simulation.settled(8, seed: 1_33)
     simulation.judgesVerdicts = false
     let id = simulation.engine(at: 7).localID
@@ -44,7 +46,7 @@ import Testing
     #expect(Set(tellers).count == tellers.count, "told by \(tellers)")
   }
 
-  @Test func `who is heard but hears nobody convinces nobody`() throws {
+  @Test(.slow) func `who is heard but hears nobody convinces nobody`() throws {
     for seed in 0..<Scale.pick(2 as UInt64, usual: 10, full: 100) {
       let count = 8
       let (simulation, watch) = try Simulation.settled(count, seed: 1_370 + seed)
@@ -62,7 +64,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [1, 2])
+  @Test(.slow, arguments: [1, 2])
   func `who was cut off for a moment convinces nobody that others are down`(count: Int) throws {
     let stepCount = Scale.pick(20 as UInt64, full: 200)
     for step in stride(from: 0, to: stepCount, by: Scale.pick(5, usual: 1, full: 1)) {
@@ -82,7 +84,7 @@ import Testing
     }
   }
 
-  @Test func `a node that has left believes no verdict that nobody else holds`() throws {
+  @Test(.slow) func `a node that has left believes no verdict that nobody else holds`() throws {
     for seed in 0..<Scale.pick(2 as UInt64, usual: 10, full: 100) {
       let (simulation, watch) = try Simulation.settled(8, seed: 1_380 + seed)
       let id = simulation.engine(at: 3).localID
@@ -97,7 +99,7 @@ import Testing
     }
   }
 
-  @Test func `a pause of a second gets nobody called down`() throws {
+  @Test(.slow) func `a pause of a second gets nobody called down`() throws {
     for seed in 0..<Scale.pick(1 as UInt64, usual: 3, full: 20) {
       let (simulation, watch) = try Simulation.settled(Scale.nodeCount, seed: 1_340 + seed)
       for node in 0..<8 {
@@ -110,7 +112,8 @@ import Testing
     }
   }
 
-  @Test func `a process that slept is called down, accuses nobody, and is up in two seconds`()
+  @Test(.slow)
+  func `a process that slept is called down, accuses nobody, and is up in two seconds`()
     throws
   {
     for seed in 0..<Scale.pick(1 as UInt64, usual: 3, full: 20) {
@@ -138,7 +141,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [0, 10, 25] as [UInt64])
+  @Test(.slow, arguments: [0, 10, 25] as [UInt64])
   func `loss gets nobody called down`(percent: UInt64) throws {
     var conditions = NetworkConditions()
     conditions.loss = .percent(percent)

@@ -28,7 +28,10 @@ import Testing
     #expect(others.isEmpty, "\(others.prefix(3))")
   }
 
-  @Test(arguments: Scale.pick([(1, 11)], full: [(1, 23), (2, 23), (3, 23), (1, 5), (1, 60)]))
+  @Test(
+    .slow,
+    arguments: Scale.pick([(1, 11)], full: [(1, 23), (2, 23), (3, 23), (1, 5), (1, 60)])
+  )
   func `a host that few can reach goes down and stays so`(reaching: Int, count: Int) throws {
     let (simulation, watch) = try Self.cluster(count, seed: 1_401)
     let cut = simulation.partition([count], from: Array(reaching..<count))
@@ -40,7 +43,7 @@ import Testing
     #expect(time != nil)
   }
 
-  @Test func `a host that can't send to most goes down and stays so`() throws {
+  @Test(.slow) func `a host that can't send to most goes down and stays so`() throws {
     let (simulation, watch) = try Self.cluster(Self.count, seed: 1_402)
     _ = simulation.partitionOneWay(from: [Self.count], to: Array(1..<Self.count))
     try simulation.run(for: .seconds(60 * Self.minutes))
@@ -48,7 +51,7 @@ import Testing
   }
 
   /// As a rule: with one seed in twenty it is damped, suspected, and not heard in time.
-  @Test func `a host that most can't send to stays live, as they hear it`() throws {
+  @Test(.slow) func `a host that most can't send to stays live, as they hear it`() throws {
     let (simulation, watch) = try Self.cluster(Self.count, seed: 1_403)
     _ = simulation.partitionOneWay(from: Array(1..<Self.count), to: [Self.count])
     try simulation.run(for: .seconds(60 * Self.minutes))
@@ -56,7 +59,7 @@ import Testing
     for node in 0..<Self.count { #expect(watch.count(.down(id), at: node) == 0, "at \(node)") }
   }
 
-  @Test func `who was cut off once comes back at once`() throws {
+  @Test(.slow) func `who was cut off once comes back at once`() throws {
     for length in Scale.pick([50], full: [5, 50, 200]) {
       let (simulation, _) = try Self.cluster(Self.count, seed: 1_404)
       simulation.isolate([Self.count])
@@ -67,7 +70,7 @@ import Testing
     }
   }
 
-  @Test func `halves of a cluster that part again and again come back each time`() throws {
+  @Test(.slow) func `halves of a cluster that part again and again come back each time`() throws {
     let (simulation, _) = try Self.cluster(9, seed: 1_405)
     for _ in 0..<6 {
       let cut = simulation.partition(Array(0..<5), from: Array(5..<10))
@@ -78,7 +81,7 @@ import Testing
     }
   }
 
-  @Test func `a network that fails for all again and again keeps nobody down`() throws {
+  @Test(.slow) func `a network that fails for all again and again keeps nobody down`() throws {
     for count in [2, 8] {
       let (simulation, _) = try Self.cluster(count - 1, seed: 1_406)
       for _ in 0..<6 {
@@ -91,7 +94,7 @@ import Testing
     }
   }
 
-  @Test func `a host that stays down costs about as much as the idle cluster`() throws {
+  @Test(.slow) func `a host that stays down costs about as much as the idle cluster`() throws {
     let (simulation, _) = try Self.cluster(Self.count, seed: 1_407)
     func packetCount(of duration: Duration) throws -> Int {
       let before = simulation.sum(\.packetsOut)

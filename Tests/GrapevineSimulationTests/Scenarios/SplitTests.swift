@@ -12,7 +12,7 @@ import Testing
     full: [30, 120, 1_000, 86_400]
   )
 
-  @Test(arguments: lengths)
+  @Test(.slow, arguments: lengths)
   func `two halves that both write agree after the split`(seconds: Int) throws {
     let length = Duration.seconds(seconds)
     let count = Scale.nodeCount
@@ -77,7 +77,9 @@ import Testing
     #expect(time != nil)
   }
 
-  @Test func `a member that all have forgotten, graves and all, comes back by its seeds`() throws {
+  @Test(.slow) func `a member that all have forgotten, graves and all, comes back by its seeds`()
+    throws
+  {
     var configuration = GossipConfiguration()
     configuration.memberExpiry = .seconds(10)
     // A day of the default is cut short, as it takes that long to pass.

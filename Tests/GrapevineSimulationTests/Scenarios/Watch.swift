@@ -4,7 +4,7 @@ import GrapevineSimulation
 
 /// The size of scenarios: small ones in every run, those of the specification with `FULL=1`.
 ///
-/// A debug build takes its time, so it cuts the long ones short; `.ci/run` has an optimised one.
+/// A debug build takes its time, so it cuts the long ones short; `.ci/run optimized` does not.
 enum Scale {
   static let isFull = getenv("FULL") != nil
 

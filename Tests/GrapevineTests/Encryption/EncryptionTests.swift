@@ -5,4 +5,4 @@ import Testing
 ///
 /// With the trait `Encryption` the keys are those of `Keyring`; without it, of a toy that hides and
 /// authenticates well enough to show that the node around it does its part.
-@Suite(.serialized, .amongFew, .nodesStay, .timeLimit(.minutes(5))) enum EncryptionTests {}
+@Suite(.slow, .serialized, .amongFew, .nodesStay, .timeLimit(.minutes(5))) enum EncryptionTests {}

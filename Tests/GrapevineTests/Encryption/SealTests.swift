@@ -2,6 +2,7 @@ import Grapevine
 import GrapevineCore
 import GrapevineEncryption
 import GrapevineTransport
+import Pacing
 import Testing
 
 /// The parts of the seal, without sockets.
@@ -197,7 +198,7 @@ private struct Line {
 }
 
 @Suite struct SealedStreamTests {
-  @Test(arguments: [1, 2, 31, 32, 33, 1_000, 65_536])
+  @Test(.slow, arguments: [1, 2, 31, 32, 33, 1_000, 65_536])
   func `A stream says what was said, in whatever pieces it comes`(size: Int) throws {
     var line = try Line()
     let opening = try line.open(Line.hello)

@@ -9,7 +9,7 @@ import Testing
   .inTurn,
   .serialized,
   .timeLimit(.minutes(3)),
-  .enabled(if: NetworkLab.isWanted, "NAMESPACES=off")
+  .slow
 )
 struct AdvertiseTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)

@@ -7,7 +7,7 @@ import Testing
 @Suite(
   .amongFew,
   .timeLimit(.minutes(3)),
-  .enabled(if: NetworkLab.isWanted, "NAMESPACES=off")
+  .slow
 )
 struct BrokenLinkTests {
   /// What no longer goes from the first host to the last one, or back.

@@ -8,7 +8,7 @@ import Testing
 ///
 /// The processes have a wall clock of their own: in them the C library's functions that read it are
 /// replaced, and nothing of the library is.
-@Suite(.inTurn, .serialized, .timeLimit(.minutes(3))) struct ClockTests {
+@Suite(.slow, .inTurn, .serialized, .timeLimit(.minutes(3))) struct ClockTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)
   private static let year = 365 * 86_400 * 1_000
 
@@ -67,8 +67,7 @@ import Testing
 
   /// No machine may compare its clock with another's: one has run for ten years, and one has just
   /// started, with less time behind it than the verdict that it is told is old.
-  @Test(.enabled(if: NetworkLab.isWanted, "NAMESPACES=off"))
-  func `Machines that started years apart agree when a member is forgotten`() async throws {
+  @Test func `Machines that started years apart agree when a member is forgotten`() async throws {
     let expiry = Duration.seconds(8)
     let old = Duration.seconds(10 * 365 * 86_400)
     let a = try start("a", uptimeOffset: old, expiry: expiry)

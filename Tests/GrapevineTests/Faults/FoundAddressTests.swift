@@ -8,7 +8,7 @@ import Testing
 @Suite(
   .inTurn,
   .timeLimit(.minutes(3)),
-  .enabled(if: NetworkLab.isWanted, "NAMESPACES=off")
+  .slow
 )
 struct FoundAddressTests {
   /// The default one: the times below are what people wait with it.

@@ -9,7 +9,7 @@ import Testing
   .inTurn,
   .serialized,
   .timeLimit(.minutes(2)),
-  .enabled(if: NetworkLab.isWanted, "NAMESPACES=off")
+  .slow
 )
 struct HardenedServiceTests {
   private let interval = Duration.milliseconds(100)

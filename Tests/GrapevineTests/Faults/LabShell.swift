@@ -23,6 +23,8 @@ final class LabShell: Sendable {
     } catch {
       throw NoLab(reason: "\(error)")
     }
+    // Debian keeps tc and dnsmasq outside of an ordinary user's PATH.
+    try run("PATH=$PATH:/usr/sbin:/sbin")
     // What others keep under this folder is hidden, so that no name collides and none is left.
     try run("mount -t tmpfs lab /run && mkdir /run/netns && ip link set lo up")
   }
@@ -41,8 +43,7 @@ struct NoLab: Error, CustomStringConvertible {
     \(reason)
     Tests of the network make network namespaces of their own. They need Linux with veth, bridge, \
     tbf and BPF classifiers, the right to make namespaces (root, or a system that lets its users), \
-    and the commands ip and tc (iproute2), unshare, nsenter and mount (util-linux). On a machine \
-    without these, NAMESPACES=off leaves the tests out.
+    and the commands ip and tc (iproute2), unshare, nsenter and mount (util-linux).
     """
   }
 }

@@ -8,7 +8,7 @@ import Testing
   .serialized,
   .amongFew,
   .timeLimit(.minutes(3)),
-  .enabled(if: NetworkLab.isWanted, "NAMESPACES=off")
+  .slow
 )
 struct LinkTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)

@@ -9,8 +9,7 @@ import Testing
   .inTurn,
   .serialized,
   .timeLimit(.minutes(3)),
-  .enabled(if: NetworkLab.isWanted, "NAMESPACES=off"),
-  .enabled(if: NetworkLab.hasNameServer, "dnsmasq is not installed")
+  .slow
 )
 struct NameServiceTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)
@@ -145,13 +144,5 @@ struct NameServiceTests {
   private func answer(_ addresses: [String], in lab: NetworkLab) throws(NoLab) {
     let lines = addresses.map { "\($0) \(Self.name)" }.joined(separator: "\\n")
     try lab.run("printf '\(lines)\\n' >/run/names && kill -HUP $(cat /run/dnsmasq.pid)")
-  }
-}
-
-extension NetworkLab {
-  /// Says whether there is a name server to be started.
-  static var hasNameServer: Bool {
-    let places: [String] = ["/usr/sbin/dnsmasq", "/usr/bin/dnsmasq"]
-    return places.contains { place in access(place, X_OK) == 0 }
   }
 }

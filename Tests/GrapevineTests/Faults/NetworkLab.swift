@@ -66,9 +66,6 @@ final class NetworkLab: Sendable {
       try run("ip -n host\(host) address add \(Self.longAddress(of: host))/64 dev eth0 nodad")
     }
   }
-
-  /// Says whether tests are to make networks; `NAMESPACES=off` says no.
-  static var isWanted: Bool { Environment.value(of: "NAMESPACES") != "off" }
 }
 
 enum AddressFamily: CaseIterable, Sendable {

@@ -5,7 +5,7 @@ import Pacing
 import Testing
 
 /// Sockets that somebody else shuts down, and calls that the system refuses.
-@Suite(.inTurn, .serialized, .nodesStay, .timeLimit(.minutes(3)))
+@Suite(.slow, .inTurn, .serialized, .nodesStay, .timeLimit(.minutes(3)))
 struct SocketOutageTests {
   @Test func `A node whose sockets are shut down has them back before anybody notices`()
     async throws
@@ -63,8 +63,7 @@ struct SocketOutageTests {
   }
 
   /// An administrator does that, or a program that ends the connections of a host that is gone.
-  @Test(.enabled(if: NetworkLab.isWanted, "NAMESPACES=off"))
-  func `A node whose sockets are destroyed is a member as before`() async throws {
+  @Test func `A node whose sockets are destroyed is a member as before`() async throws {
     let lab = try NetworkLab(hosts: 2)
     let nodes = try await lab.startAll(interval: .milliseconds(500))
     func destroy(_ sockets: String) throws -> String {
@@ -72,10 +71,7 @@ struct SocketOutageTests {
       return try lab.run(command, on: 1)
     }
     let answer = try destroy("--tcp --listening")
-    guard answer.contains("LISTEN") else {
-      print("the kernel destroys no sockets here, so nothing is tested: \(answer)")
-      return
-    }
+    try #require(answer.contains("LISTEN"), "the kernel needs CONFIG_INET_DIAG_DESTROY")
     try await eventually("the listener fails") {
       nodes[0].first("log error a: a socket failed", after: .zero) != nil
     }

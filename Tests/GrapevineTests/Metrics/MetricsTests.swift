@@ -227,7 +227,7 @@ import Testing
     #expect(versions.map(String.init) == names.map { "{node=\"\($0)\"}" })
   }
 
-  @Test(.enabled(if: Promtool.isInstalled, "promtool is not installed"))
+  @Test(.slow)
   func `promtool has nothing to say about the page of three nodes`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
     let page = NodeMetrics.prometheusText(of: nodes.map(\.metrics))

@@ -3,11 +3,6 @@ import Glibc
 /// What Prometheus itself brings to check pages of metrics; Debian has it in the package
 /// `prometheus`.
 enum Promtool {
-  static var isInstalled: Bool {
-    let folders = getenv("PATH").map { String(cString: $0) } ?? ""
-    return folders.split(separator: ":").contains { access("\($0)/promtool", X_OK) == 0 }
-  }
-
   /// All that it says about the page, and then its status: `status 0` alone if that is nothing.
   static func check(_ page: String) throws -> String {
     let words = ["sh", "-c", "promtool check metrics 2>&1; echo \"status $?\""]

@@ -146,7 +146,9 @@ import Testing
     }
   }
 
-  @Test func `Three workers share nine keys, and take over from one that is killed`() async throws {
+  @Test(.slow) func `Three workers share nine keys, and take over from one that is killed`()
+    async throws
+  {
     let nodes = try await makeCluster("0", "100", "200", adjust: quick)
     let workers = nodes.map { Worker(node: $0, keys: (0..<3).flatMap { keys($0) }) }
     for worker in workers { worker.start() }
@@ -203,7 +205,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [true, false])
+  @Test(.slow, arguments: [true, false])
   func `Who leaves or is closed waits for nothing any more, and holds nothing`(
     leaves: Bool
   ) async throws {

@@ -23,7 +23,7 @@ private struct Scale {
 
 /// Processes that are stopped by a signal, as a debugger, a container's freezer or a swapping
 /// machine stops them.
-@Suite(.serialized, .amongFew, .timeLimit(.minutes(3))) struct PauseTests {
+@Suite(.slow, .serialized, .amongFew, .timeLimit(.minutes(3))) struct PauseTests {
   private let scale = Scale.current
 
   @Test func `A process that stops briefly is not called down`() async throws {
@@ -126,7 +126,7 @@ private struct Scale {
 }
 
 /// Processes that end without a word.
-@Suite(.serialized, .amongFew, .timeLimit(.minutes(2))) struct KillTests {
+@Suite(.slow, .serialized, .amongFew, .timeLimit(.minutes(2))) struct KillTests {
   private let interval = Duration.milliseconds(100)
 
   @Test func `A process that is killed is down`() async throws {

@@ -2,6 +2,7 @@ import Glibc
 import Grapevine
 import GrapevineCore
 import GrapevineTransport
+import Pacing
 import Testing
 
 @Suite struct NodeRuntimeTests {
@@ -95,7 +96,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [loopback4, loopback6])
+  @Test(arguments: testsIPv6 ? [loopback4, loopback6] : [loopback4])
   func `Two runtimes on one loop join by stream and gossip by packet`(
     _ address: Endpoint
   ) async throws {

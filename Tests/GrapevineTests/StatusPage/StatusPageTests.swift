@@ -163,7 +163,7 @@ import Testing
     #expect(try await node.hear("GET / HT").text.isEmpty)
   }
 
-  @Test func `Responses that nobody reads are bounded`() async throws {
+  @Test(.slow) func `Responses that nobody reads are bounded`() async throws {
     let node = try makePage { $0.statusPage.responseByteLimit = 1_300_000 }
     try node.set("k", String(repeating: "x", count: 600_000))
     let streams = (0..<3).map { _ in RawStream(to: node.address, receiving: 4_096) }

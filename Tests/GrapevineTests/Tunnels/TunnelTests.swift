@@ -82,7 +82,7 @@ import Testing
     }
   }
 
-  @Test func `Nodes at IPv6 addresses and on one loop are a cluster, too`() async throws {
+  @Test(.ipv6) func `Nodes at IPv6 addresses and on one loop are a cluster, too`() async throws {
     let loop = try Node.Loop()
     let nodes = try await makeNodes("a", "b", "c") {
       $0.bind = "[::1]:0"

@@ -11,6 +11,7 @@ internal import Synchronization
 final class Campaign: Sendable {
   let options: Options
   private let makeSwarm: SwarmMaker
+  private let onFailure: FailureHandler
   private let state = Mutex(State())
 
   private struct State {
@@ -22,9 +23,16 @@ final class Campaign: Sendable {
   /// Says what the run of a seed is made of.
   typealias SwarmMaker = @Sendable (_ seed: UInt64, _ options: Options) -> Swarm
 
-  init(_ options: Options, swarms makeSwarm: @escaping SwarmMaker = Campaign.swarm) {
+  typealias FailureHandler = @Sendable (_ seed: UInt64, Swarm.Failure) -> Void
+
+  init(
+    _ options: Options,
+    swarms makeSwarm: @escaping SwarmMaker = Campaign.swarm,
+    onFailure: @escaping FailureHandler = { _, _ in }
+  ) {
     self.options = options
     self.makeSwarm = makeSwarm
+    self.onFailure = onFailure
   }
 
   /// The run that the seed gives, as far as the options leave it to that.
@@ -76,9 +84,7 @@ final class Campaign: Sendable {
       state.withLock { $0.tally.add(report, seed: seed) }
     } catch {
       state.withLock { $0.tally.failures.append((index, seed, error)) }
-      // Of a long campaign one wants to know at once.
-      guard options.keepsGoing, options.givenSeeds != nil else { return }
-      StandardError.write("failed: \(Simulate.hex(seed)): \(error)\n")
+      onFailure(seed, error)
     }
   }
 }

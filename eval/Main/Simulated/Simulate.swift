@@ -27,7 +27,12 @@ enum Simulate {
     let begin = (MachineClock.now, MachineClock.processorTime)
     StandardOutput.write(lines: heading(options) + [""])
     let progress = Progress()
-    let tally = try Campaign(options).run(progress)
+    // A long campaign reports each failure at once.
+    let isLong = options.keepsGoing && options.givenSeeds != nil
+    let campaign = Campaign(options, swarms: Campaign.swarm) { seed, failure in
+      if isLong { StandardError.write("failed: \(hex(seed)): \(failure)\n") }
+    }
+    let tally = try campaign.run(progress)
     progress.finish()
     if options.traces { StandardOutput.write("\n") }
     let wall = MachineClock.now.passed(since: begin.0).seconds

@@ -6,7 +6,7 @@ import Testing
 ///
 /// `RUNS` is the number of random runs, and `SEED` the first one's seed. A seed decides the faults
 /// and their times, but not how the kernel schedules the processes.
-@Suite(.serialized, .enabled(if: environment["NAMESPACES"] != "off")) struct ChaosTests {
+@Suite(.serialized) struct ChaosTests {
   private static let concurrentRunLimit = 10
   private static let activeRunCount = Atomic(0)
 

@@ -54,7 +54,7 @@ struct Network {
   private static func makeNamespace(_ command: [String]) async throws -> Child {
     let child = try await Child(command + ["sh", "-c", "echo ready; exec sleep infinity"])
     try await eventually("the namespace exists") {
-      guard child.isRunning else { throw Failure("\(child.output)NAMESPACES=off skips this test") }
+      guard child.isRunning else { throw Failure("no network namespace: \(child.output)") }
       return child.output == "ready\n"
     }
     return child
