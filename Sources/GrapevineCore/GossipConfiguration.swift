@@ -120,8 +120,6 @@ public struct GossipConfiguration: Sendable, Hashable {
   public var silenceLimit = 20
 
   /// How many members are asked for an indirect probe of a silent one, up to 16.
-  ///
-  /// With fewer than three, less packet loss is enough to have a live member declared down.
   public var relayCount = 3
 
   /// The most silent members that a node probes at a time, 1 to 1,024.

@@ -6,7 +6,6 @@ extension Simulation {
   func noteFaults() {
     let running = nodes.indices.filter { nodes[$0].state == .running }
     faults.setWild(isWild(running), at: time)
-    faults.setLoss(conditions.loss.share, at: time)
     for node in nodes.indices {
       faults.setCutOff(node, isCutOff(node, among: running), at: time)
     }
@@ -25,7 +24,7 @@ extension Simulation {
     if quirkSites.contains(.prunedPush) {
       loss = 1 - (1 - loss) * (1 - 1 / Double(Quirks.Site.prunedPush.rarity))
     }
-    return running.contains { loss > VerdictCheck.lossLimit(nodes[$0].configuration) }
+    return loss > VerdictCheck.lossLimit
       || conditions.latency.mean > shortest / VerdictCheck.latencyDivisor
       || conditions.datagramSizeLimit < VerdictCheck.datagramSizeMinimum
       || conditions.linkBandwidth ?? .max < VerdictCheck.bandwidthMinimum
@@ -51,7 +50,7 @@ extension Simulation {
     if isCut(source, from: target) { return true }
     guard let rule = rules[Link(source: source, target: target)] else { return false }
     let interval = nodes[source].configuration.interval.wholeNanoseconds
-    return rule.loss?.share ?? 0 > VerdictCheck.lossLimit(nodes[source].configuration)
+    return rule.loss?.share ?? 0 > VerdictCheck.lossLimit
       || rule.latency?.mean ?? 0 > interval / VerdictCheck.latencyDivisor
       || rule.datagramSizeLimit ?? .max < VerdictCheck.datagramSizeMinimum
       || rule.bandwidth ?? .max < VerdictCheck.bandwidthMinimum

@@ -29,9 +29,6 @@ struct FaultLog {
   private var troubles: [Trouble] = []
   private var isWild = false
   private var wildEnd: UInt64?
-  /// The share of packets that is lost everywhere.
-  private var loss = 0.0
-  private var formerLosses: [(share: Double, end: UInt64)] = []
   /// When two processes of one name ran last.
   private var rivalries: [NameKey: UInt64] = [:]
 
@@ -83,11 +80,6 @@ extension FaultLog {
     self.isWild = isWild
   }
 
-  mutating func setLoss(_ share: Double, at time: UInt64) {
-    if share != loss { formerLosses.append((loss, time)) }
-    loss = share
-  }
-
   mutating func paused(_ node: Int, at time: UInt64) {
     troubles[node].pausedSince = time
   }
@@ -113,11 +105,6 @@ extension FaultLog {
   func lengthOfPause(_ node: Int, endedSince moment: UInt64) -> UInt64 {
     guard let end = troubles[node].pauseEnd, end >= moment else { return 0 }
     return troubles[node].pauseLength
-  }
-
-  /// The greatest share of packets that is lost everywhere, or was at `moment` or later.
-  func worstLoss(since moment: UInt64) -> Double {
-    formerLosses.reduce(loss) { $1.end >= moment ? max($0, $1.share) : $0 }
   }
 
   /// When the whole network was last worse than members can stand.

@@ -2,17 +2,16 @@ import GrapevineCore
 
 /// Holds each verdict that is told on a member that lives against what was done to it.
 ///
-/// What excuses a verdict is as narrow as can be argued: what holds everywhere and is worse than
-/// members can stand; a pause of the member, a cut that takes it, or the one who tells, from a
-/// quarter of the others; a second process of its name, or an earlier one of its very identity. An
-/// excuse lasts for ``window``. That those who accuse were in trouble excuses nothing, unless
-/// packets are lost besides: they must not accuse then, or a moment after. What a newcomer takes
-/// over, with its first word of a member, was judged where it was told before. In peace, once all
-/// have agreed and no packet of before is on its way, only latencies excuse one, where they are
-/// longer than members can stand.
+/// Only these faults explain it, and only for ``window``:
 ///
-/// It trusts the engine on the accusers of a member that it declares down, where they may excuse
-/// that.
+/// - conditions in the whole network that are worse than members must tolerate;
+/// - a pause of the member;
+/// - a cut between a quarter of the nodes and the member, or the node that reports it;
+/// - a second process with the member's name, or an earlier one with its identity.
+///
+/// Faults of the suspecting observers explain nothing: each node must ask the member itself. A
+/// newcomer may adopt a status from the member that it joins, which was checked when it reported
+/// it. In the fault-free phase only a latency above the limit explains it.
 package final class VerdictCheck: Check {
   package override class var name: String { "verdicts" }
   package override class var reason: String {
@@ -31,11 +30,8 @@ package final class VerdictCheck: Check {
   static let pauseIntervals: UInt64 = 2
   /// Within so many intervals a node that wakes reads what waited for it.
   static let backlogIntervals: UInt64 = 2
-  /// Up to this share of pushes that are lost, or end with the deaf, a refutation outruns the
-  /// verdict.
-  static let lossRefuted = 0.1
-  /// Within so many intervals after loss has ended, exchanges bring a refutation that was lost.
-  static let repairIntervals: UInt64 = 6
+  /// The share of lost packets that members must tolerate.
+  static let lossLimit = 0.25
   /// Latencies up to this part of an interval are within the deviation that members allow for.
   static let latencyDivisor: UInt64 = 4
   /// Paths that take less carry no verdicts and refutations with certainty.
@@ -81,9 +77,7 @@ package final class VerdictCheck: Check {
     // Who wakes reads first what was sent to it while it slept, or before.
     let interval = simulation.nodes[observer].configuration.interval.wholeNanoseconds
     let wokeSince = time - min(time, Self.backlogIntervals * interval)
-    let slept = faults.lengthOfPause(observer, endedSince: wokeSince)
-    let memory = memory + slept
-    let unrepairedSince = time - min(time, Self.repairIntervals * interval + slept)
+    let memory = memory + faults.lengthOfPause(observer, endedSince: wokeSince)
     func isRecent(_ moment: UInt64?) -> Bool {
       moment.map { time - $0 <= memory } ?? false
     }
@@ -93,36 +87,6 @@ package final class VerdictCheck: Check {
       || (life.isReused && isRecent(life.began))
       || isRecent(faults.lastRivalry(id.name)) || simulation.hasRival(life.node)
       || isHearsay(id, observer, isRecent)
-      || isOutrun(id, observer, loss: faults.worstLoss(since: unrepairedSince), isRecent)
-  }
-
-  /// Says whether two that are deaf accuse the member, or one has called it down, and its
-  /// refutation may have been lost.
-  ///
-  /// Who hears only a few others can't tell that from the loss of all the rest. What it says is
-  /// refuted, but where packets are lost not at once everywhere; what a deaf one is to pass on is
-  /// lost as well.
-  private func isOutrun(
-    _ id: MemberID,
-    _ observer: Int,
-    loss: Double,
-    _ isRecent: (UInt64?) -> Bool
-  ) -> Bool {
-    let running = simulation.nodes.indices.filter { simulation.nodes[$0].state == .running }
-    let deaf = running.filter { isRecent(simulation.faults.lastCutOff($0, at: simulation.time)) }
-    let passedOn = 1 - Double(deaf.count) / Double(max(running.count, 1))
-    let lost = 1 - (1 - loss) * passedOn
-    guard lost > Self.lossRefuted else { return false }
-    let suspectedBy = simulation.nodes[observer].engine.status(of: MemberKey(id))?.suspectedBy ?? []
-    return deaf.count { suspectedBy.contains(simulation.nodes[$0].engine.ownKey) } > 1
-      || deaf.contains { hasTold(id, $0, isRecent) }
-  }
-
-  /// Says whether a node has called the member down lately.
-  private func hasTold(_ id: MemberID, _ node: Int, _ isRecent: (UInt64?) -> Bool) -> Bool {
-    simulation.nodes[node].events.all.contains { told in
-      told.event == .member(.down(id)) && isRecent(told.time.nanoseconds)
-    }
   }
 
   /// Says whether a newcomer tells a verdict with its first word of the member.
@@ -141,12 +105,6 @@ package final class VerdictCheck: Check {
   private func memory(of node: Int) -> UInt64 {
     let interval = simulation.nodes[node].configuration.interval.wholeNanoseconds
     return max(Self.window.wholeNanoseconds, Self.windowIntervals * interval)
-  }
-
-  /// The share of lost packets up to which members must stand it: then two rounds of pings fail
-  /// once in fifty times with three relays, and once in eleven at most with one or none.
-  static func lossLimit(_ configuration: GossipConfiguration) -> Double {
-    configuration.relayCount == 0 ? 0.15 : 0.25
   }
 
   /// The longest pause of a node that explains no verdict.

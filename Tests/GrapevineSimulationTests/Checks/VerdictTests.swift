@@ -79,7 +79,7 @@ import Testing
     #expect(!isViolation(simulation))
   }
 
-  @Test func `a pause explains it while it lasts and for a while`() throws {
+  @Test(.slow) func `a pause explains it while it lasts and for a while`() throws {
     for (rest, isBroken) in [(Duration.seconds(29), false), (.seconds(31), true)] {
       let simulation = try settled()
       simulation.pause(7)
@@ -93,35 +93,14 @@ import Testing
     #expect(!isViolation(simulation))
   }
 
-  @Test(arguments: [(0, 2, true), (18, 2, false), (18, 4, true)] as [(UInt64, Int, Bool)])
-  func `the word of one that is cut off explains it only if packets were lost lately`(
-    percent: UInt64,
-    rest: Int,
-    isBroken: Bool
-  ) throws {
+  @Test func `the word of a node that is cut off explains nothing, even under loss`() throws {
     let simulation = Simulation.cluster(12, seed: 71)
     try simulation.requireConvergence(within: .seconds(20))
     simulation.isolate([11])
     try simulation.run(for: .seconds(20))
-    simulation.conditions.loss = .percent(percent)
-    try simulation.run(for: .seconds(1))
-    simulation.conditions.loss = .never
-    try simulation.run(for: .seconds(rest))
-    #expect(isViolation(simulation) == isBroken)
-  }
-
-  @Test func `who slept through the loss may act on that word when it wakes`() throws {
-    let simulation = Simulation.cluster(12, seed: 71)
-    try simulation.requireConvergence(within: .seconds(20))
-    simulation.isolate([11])
-    try simulation.run(for: .seconds(20))
-    simulation.pause(0)
     simulation.conditions.loss = .percent(18)
     try simulation.run(for: .seconds(1))
-    simulation.conditions.loss = .never
-    try simulation.run(for: .seconds(4))
-    simulation.resume(0)
-    #expect(!isViolation(simulation))
+    #expect(isViolation(simulation))
   }
 
   @Test func `a pause of a second explains nothing`() throws {
@@ -132,7 +111,8 @@ import Testing
     #expect(isViolation(simulation))
   }
 
-  @Test func `a partition that cut the member or the observer off explains it for a while`() throws
+  @Test(.slow) func `a partition that cut the member or the observer off explains it for a while`()
+    throws
   {
     for isolated in [0, 7] {
       for (rest, isBroken) in [(Duration.seconds(29), false), (.seconds(31), true)] {
@@ -176,7 +156,7 @@ import Testing
     #expect(isViolation(simulation) == (percent == 14))
   }
 
-  @Test func `conditions explain it for a while when they are better again`() throws {
+  @Test(.slow) func `conditions explain it for a while when they are better again`() throws {
     for (rest, isBroken) in [(Duration.seconds(29), false), (.seconds(31), true)] {
       let simulation = try settled()
       simulation.conditions.loss = .percent(90)
@@ -187,7 +167,7 @@ import Testing
     }
   }
 
-  @Test func `slow paths, narrow ones and clocks far off explain it`() throws {
+  @Test(.slow) func `slow paths, narrow ones and clocks far off explain it`() throws {
     let faults: [(String, (Simulation) -> Void)] = [
       ("latency", { $0.conditions.latency = .fixed(.milliseconds(126)) }),
       ("size", { $0.conditions.datagramSizeLimit = 511 }),
@@ -215,10 +195,10 @@ import Testing
   }
 
   @Test(
-    arguments: [(0, 15, true), (0, 16, false), (1, 25, true), (3, 26, false)]
+    arguments: [(0, 25, true), (0, 26, false), (3, 25, true), (3, 26, false)]
       as [(Int, UInt64, Bool)]
   )
-  func `without relays less loss explains it`(relays: Int, percent: UInt64, isBroken: Bool)
+  func `only loss above a quarter explains it`(relays: Int, percent: UInt64, isBroken: Bool)
     throws
   {
     var configuration = GossipConfiguration()
