@@ -8,8 +8,8 @@ import Testing
     let root = #filePath.split(separator: "/").dropLast(3).reduce("") { "\($0)/\($1)" }
     let changes = try readFile("\(root)/CHANGELOG.md").split(separator: "\n")
     let latest = try #require(changes.first { $0.hasPrefix("## ") }).dropFirst(3)
-    #expect(latest.lowercased().hasPrefix(VersionText.version))
-    #expect(VersionText.text == "Grapevine (\(VersionText.version)), wire format 1")
+    #expect(latest == VersionText.version)
+    #expect(VersionText.text == "Grapevine \(VersionText.version), wire format 1")
   }
 
   @Test(arguments: [["--version"], ["idle", "--version"], ["node", "--version"]])

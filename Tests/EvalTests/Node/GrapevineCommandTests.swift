@@ -31,7 +31,7 @@ import Testing
 
   @Test(arguments: [
     ("", "grapevine runs"), ("get -h", "grapevine runs"), ("help node", "grapevine node: "),
-    ("node --help", "grapevine node: "), ("--version", "Grapevine ("),
+    ("node --help", "grapevine node: "), ("--version", "Grapevine 0."),
   ])
   func `help names the program`(line: String, start: String) throws {
     guard case .text(let text) = try command(line) else { throw UsageError("it is no text") }
