@@ -5,7 +5,7 @@ import GrapevineServiceLifecycle
 import GrapevineSwiftLog
 import GrapevineSwiftMetrics
 
-// What the compiler says where a trait is off. `.ci/run consumer` has it check that it finds the
+// What the compiler says where a trait is off. `.ci/run examples` has it check that it finds the
 // errors that are noted here, and no others.
 
 struct Logger {}

@@ -55,10 +55,10 @@ import Testing
   }
 
   @Test func `tests in CI by the command that the README names`() throws {
-    let command = "swift test --quiet"
+    let command = "swift test --quiet --disable-xctest"
     let readme = try #require(SourceTree.file("README.md"), "there is no README.md")
     #expect(readme.text.contains(command))
-    let script = try #require(SourceTree.file(".ci/run"), "there is no .ci/run")
+    let script = try #require(SourceTree.file(".ci/stages/test.sh"))
     #expect(!script.places(in: script.lines) { $0.hasSuffix(" " + command) }.isEmpty)
   }
 

@@ -1,6 +1,6 @@
-// Some nodes of mixed-cluster.sh; it compiles against the first release, too.
+// Some nodes of mixed-cluster.sh.
 //
-//   Worker NAME COUNT [seed]
+//   Members NAME COUNT [seed]
 //
 // With `seed`, its first node is the one that all others join.
 import Glibc

@@ -1,4 +1,4 @@
-// Twelve nodes of the first release, among which messengers.swift sends. It prints an address to
+// Twelve nodes of version 0.1.0, among which messengers.swift sends. It prints an address to
 // join, and when the four messengers have left, what the nodes saw.
 import Glibc
 import Grapevine

@@ -1,4 +1,4 @@
-// Four of today's nodes join first-release-bystanders.swift, whose output is this program's input,
+// Four of today's nodes join bystanders.swift, whose output is this program's input,
 // and send through it.
 import Glibc
 import Grapevine

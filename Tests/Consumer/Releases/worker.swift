@@ -1,5 +1,5 @@
-// ShardWorker as it could be written for the first release; it is compiled against that one and
-// against this one. With LOCKS=FOLDER it uses a lock store of its own.
+// ShardWorker as it could be written for version 0.1.0.
+// With LOCKS=FOLDER it uses a lock store of its own.
 import Dispatch
 import Glibc
 import Grapevine

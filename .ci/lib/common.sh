@@ -1,0 +1,75 @@
+# What every stage uses. A stage runs in the root of the repository, and ends at its first error.
+set -Eeuo pipefail
+
+# Debian keeps tc and dnsmasq outside of an ordinary user's PATH.
+PATH=$PATH:/usr/sbin:/sbin
+# A stage chooses its tests and their sizes itself.
+unset SLOW FULL
+
+results=.build/ci
+mkdir -p "$results"
+
+# Where random runs begin, outside of the gate. `FRESH=N .ci/run STAGE` repeats them.
+draw_fresh_seed() {
+  fresh=${FRESH:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
+  echo "FRESH=$fresh"
+}
+
+fail() {
+  echo "$*" >&2
+  exit 1
+}
+
+# Runs a command, which counts as hung after `patience` seconds.
+bounded() {
+  timeout --kill-after=10 "${patience:-1800}" "$@"
+}
+
+# Runs a command that must exit with the status $1; its output is in $results/refused.
+exits_with() {
+  local wanted=$1 status=0
+  shift
+  "$@" >"$results/refused" 2>&1 || status=$?
+  [[ $status == "$wanted" ]] || fail "$* exits with $status, not $wanted"
+}
+
+# Installs the Debian package $2 unless the command or file $1 is there.
+needs() {
+  if command -v "$1" >/dev/null || [[ $1 == /* && -e $1 ]]; then return; fi
+  { apt-get update && apt-get install -y --no-install-recommends "$2"; } \
+    >"$results/installed" 2>&1 || {
+    tail -n 3 "$results/installed"
+    fail "$1 is missing, and can't be installed: as root, run apt-get install $2"
+  }
+  echo "installed $2"
+}
+
+# What tests and scripts need to make networks of their own.
+needs_namespaces() {
+  needs ip iproute2
+  needs unshare util-linux
+}
+
+# Runs `swift build` with these arguments. Only warnings and errors are printed.
+built() {
+  bounded swift build "$@" 2>&1 | without_progress | tee "$results/built"
+}
+
+# Runs a command that starts `swift test`; it also fails if it finds no test.
+tested() {
+  bounded "$@" 2>&1 | tee "$results/tests" | without_progress
+  grep -aqE 'Test run with [1-9][0-9]* tests? .*passed' "$results/tests" || fail "no test was run"
+}
+
+# Runs `swift test` with the slow tests, on what has been built. A skipped test is an error.
+tested_slowly() {
+  SLOW=1 tested swift test --skip-build --disable-xctest "$@"
+  ! grep -aE '^➜ (Test|Suite) .* skipped' "$results/tests" || fail "these tests were skipped"
+}
+
+# Drops the lines on what began or passed, and the linker's on each symbol of a sanitizer.
+without_progress() {
+  grep -avE --line-buffered -e '^(◇ |\[[0-9]+/[0-9]+\] |✔ (Suite|Test [^r]))' \
+    -e '" started\.$' -e '^Build(ing for| of .* complete| complete)' \
+    -e 'ld\.gold: warning: Cannot export local symbol' || true
+}

@@ -1,0 +1,46 @@
+# Compiles what the documentation shows, and builds the API reference.
+source .ci/lib/builds.sh
+
+consumer=(--package-path .build-consumer/package "${another_package[@]}")
+
+# Runs `swift build` on code that may warn, and says that $1 does not compile if it fails.
+compiled() {
+  built "${@:2}" >/dev/null || {
+    grep -A 4 'error: ' "$results/built" || tail -n 20 "$results/built"
+    fail "$1 does not compile"
+  }
+}
+
+# Compiles the documentation's Swift for the trait $1. The other arguments name the trait's build.
+snippets_of_trait() {
+  .ci/snippets .build-consumer/package "$1"
+  compiled "the documentation" "${consumer[@]}" --traits "$1" --target SnippetTests "${@:2}"
+}
+
+c_modules=()
+
+# Makes an archive in .build/ci/archives of the documentation of each of the modules that follow,
+# from what was compiled to the folder $1. A link that leads nowhere is an error, and so is a
+# public type that is not among the topics of its module's page, where that has any. Links to other
+# modules lead to those before. A caller can set `c_modules` to the search paths of more C modules.
+documented() {
+  local folder=$1 module page known=()
+  shift
+  rm -rf "$results/archives" "$results/symbols"
+  mkdir -p "$results/archives"
+  for module; do
+    mkdir -p "$results/symbols/$module"
+    swift symbolgraph-extract -module-name "$module" -I "$folder/Modules" \
+      -I "$folder/CGrapevineLinux.build" "${c_modules[@]}" -target "$(uname -m)-unknown-linux-gnu" \
+      -minimum-access-level public -skip-synthesized-members -output-dir "$results/symbols/$module"
+    docc convert "Sources/$module/$module.docc" --warnings-as-errors \
+      --additional-symbol-graph-dir "$results/symbols/$module" \
+      --fallback-display-name "$module" --fallback-bundle-identifier "$module" \
+      --enable-experimental-external-link-support "${known[@]}" \
+      --output-path "$results/archives/$module.doccarchive" | sed '/^$/d'
+    page=$results/archives/$module.doccarchive/data/documentation/${module,,}.json
+    ! grep -q '^## Topics' "Sources/$module/$module.docc/$module.md" ||
+      ! grep -q '"generated":true' "$page" || fail "the topics of $module.md are not all"
+    known+=(--dependency "$results/archives/$module.doccarchive")
+  done
+}

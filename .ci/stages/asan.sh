@@ -1,0 +1,10 @@
+# Catches invalid memory accesses and leaks, in the transport and under attack. The core and the
+# sharding have no unsafe expression, so the saved inputs of the fuzzers are enough for them.
+source .ci/lib/builds.sh
+
+build_sanitized address
+tested_slowly "${sanitized[@]}" \
+  --filter '^(FuzzTests|GrapevineHashingTests|GrapevineTestingTests)\.'
+# Only the core reads lies and known weaknesses. Tests with time limits run one by one.
+tested_slowly "${sanitized[@]}" --no-parallel --filter '^GrapevineTransportTests\.|HostileTests' \
+  --skip "$unsanitized|HostileTests/(Lies|KnownWeaknesses)"

@@ -1,0 +1,6 @@
+# Catches commands in the documentation that fail.
+source .ci/lib/builds.sh
+
+needs_namespaces
+build_release
+.ci/commands "$eval_program"

@@ -1,0 +1,14 @@
+# Catches broken links in the API reference, and public types that it doesn't list. It leaves the
+# site in .build/ci/docs. The parts that need a trait are checked in the stage of that trait.
+source .ci/lib/pages.sh
+
+for module in Grapevine{Testing,Encryption,SwiftLog,SwiftMetrics,ServiceLifecycle,Etcd}; do
+  built --target "$module"
+done
+documented .build/debug \
+  GrapevineCore GrapevineSharding Grapevine GrapevineTesting GrapevineEncryption \
+  GrapevineSwiftLog GrapevineSwiftMetrics GrapevineServiceLifecycle GrapevineEtcd
+rm -rf "$results/docs"
+docc merge "$results"/archives/*.doccarchive --output-path "$results/docs" \
+  --synthesized-landing-page-name Grapevine
+echo "$(find "$results/docs/documentation" -name index.html | wc -l) pages in $results/docs"

@@ -1,0 +1,17 @@
+# Catches faults of the trait Encryption, in its ciphers and its documentation, and packages that it
+# should not bring.
+source .ci/lib/pages.sh
+
+flags=(--traits Encryption --scratch-path .build-encryption)
+
+[[ ! -e Package.resolved ]] || fail "Package.resolved is in the way"
+trap 'rm -f Package.resolved' EXIT
+brought=$(bounded swift package "${flags[@]}" show-dependencies --format flatlist | sort | xargs)
+[[ $brought == 'swift-asn1 swift-crypto' ]] || fail "the trait brings $brought"
+
+built --build-tests --disable-xctest "${flags[@]}"
+! grep -a "^$PWD/[^.].* warning: " "$results/built" || fail "the trait has warnings"
+tested_slowly "${flags[@]}" \
+  --filter 'EncryptionTests|SealTests|SealedStreamTests|[.]MessageTests|StatusPageTests'
+documented .build-encryption/debug GrapevineCore GrapevineSharding Grapevine GrapevineEncryption
+snippets_of_trait Encryption --scratch-path .build-encryption

@@ -1,0 +1,27 @@
+# Catches faults of the trait Etcd against real etcd servers, which the tests start.
+#
+#   RUNS=200 .ci/run etcd    makes so many runs with random faults
+source .ci/lib/pages.sh
+
+flags=(--package-path Tests/EtcdTests "${with_grpc[@]}")
+
+needs_namespaces
+needs etcd etcd-server
+needs etcdctl etcd-client
+needs openssl openssl
+needs /usr/include/zlib.h zlib1g-dev
+rm -f Tests/EtcdTests/Package.resolved
+TEST_INDEX=$PWD/.build-etcd/$(uname -m)-unknown-linux-gnu/debug/index/store \
+  built --build-tests "${flags[@]}"
+! grep -aE '/(GrapevineEtcd|EtcdTests)/.* warning: ' "$results/built" ||
+  fail "the trait has warnings"
+
+tested_slowly "${flags[@]}" --skip ChaosTests
+draw_fresh_seed
+SEED=$fresh patience=$((1800 + 30 * ${RUNS:-0})) tested_slowly "${flags[@]}" --filter ChaosTests
+
+for folder in .build-etcd/{debug/*.build,checkouts/*/Sources/*/include}; do
+  [[ ! -e $folder/module.modulemap ]] || c_modules+=(-I "$folder")
+done
+documented .build-etcd/debug GrapevineCore GrapevineSharding Grapevine GrapevineEtcd
+snippets_of_trait Etcd "${with_grpc[@]}"

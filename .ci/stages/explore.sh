@@ -1,0 +1,13 @@
+# Catches faults that no seed has found yet, and rare paths that the simulator no longer reaches.
+# Fix what it finds, and add the seed to .ci/seeds.
+#
+#   SEEDS=10000 .ci/run explore
+source .ci/lib/eval.sh
+
+build_release
+draw_fresh_seed
+scenarios_repeat "$fresh"
+same_twice simulate --seed "$fresh"
+seeds=${SEEDS:-500}
+patience=$((1800 + 2 * seeds)) bounded "$eval_program" simulate --seed "$fresh" --seeds "$seeds" \
+  --keep-going

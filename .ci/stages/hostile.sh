@@ -1,0 +1,6 @@
+# Catches a node that hostile peers can stop, mislead or fill up, at the sizes and intervals that
+# the default limits are made for.
+source .ci/lib/builds.sh
+
+build_debug
+FULL=1 tested_slowly --filter HostileTests

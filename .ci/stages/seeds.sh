@@ -1,0 +1,19 @@
+# Catches simulations that break a promise, with seeds that never change, and a seed that gives
+# another run in another process: Dictionary and Set are seeded anew in each.
+source .ci/lib/eval.sh
+
+build_release
+scenarios_repeat 1
+same_twice simulate --seed 0 --seeds 56
+for seed in $(sed 's/#.*//' .ci/seeds); do evaluated simulate --seed "$seed"; done
+exits_with 2 "$eval_program" simulate --fault never-judge
+
+evaluated idle --duration 1h --loss 0.25
+grep -E '"false_down": 0,?$' "$results/evaluated.json" || fail "a live member was declared down"
+evaluated compare-detection --runs 2
+same_twice locks --runs 20
+same_twice simulate-messages --runs 50
+# A node that didn't know a sender yet believed a stand-in that a broadcast was gone.
+evaluated simulate-messages --runs 1 --seed 918909
+same_twice compare losses --nodes 16 --runs 10
+evaluated shard

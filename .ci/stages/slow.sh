@@ -1,0 +1,9 @@
+# Catches what the tests find that the quick run leaves out: broken links in real networks, paused
+# and killed processes, time limits, and the long scenarios of eval.
+source .ci/lib/builds.sh
+
+needs_namespaces
+needs dnsmasq dnsmasq-base
+needs promtool prometheus
+build_debug
+tested_slowly --skip "$engine_tests"
