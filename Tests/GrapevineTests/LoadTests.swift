@@ -38,7 +38,7 @@ import Testing
   }
 
   @Test func `A wait that is over leaves no timer behind`() async throws {
-    let node = try makeNode("a")
+    let node = try makeNode("a") { $0.gossip.lockGrace = .milliseconds(50) }
     let sleepers = node.loop.sleepers
     for _ in 0..<1_000 { try await node.waitForSize(1) }
     try await node.waitForKeys([], of: "a")

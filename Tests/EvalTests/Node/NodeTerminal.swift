@@ -145,7 +145,12 @@ extension NodeTerminal {
   }
 
   func type(_ bytes: [UInt8]) {
-    _ = bytes.withUnsafeBytes { send(input, $0.baseAddress, $0.count, CInt(MSG_NOSIGNAL)) }
+    var rest = bytes[...]
+    while !rest.isEmpty {
+      let count = rest.withUnsafeBytes { send(input, $0.baseAddress, $0.count, CInt(MSG_NOSIGNAL)) }
+      guard count > 0 || errno == EINTR else { return }
+      rest = rest.dropFirst(max(count, 0))
+    }
   }
 
   /// Waits for a line that begins so, behind its time, and was printed after `count` others.

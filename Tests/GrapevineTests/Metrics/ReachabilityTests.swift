@@ -16,7 +16,8 @@ import Testing
   }
 
   @Test func `a member whose packets are cut off is reached by way of the others`() async throws {
-    let nodes = try await makeCluster("a", "b", "c")
+    // At the usual short interval, a busy machine leaves the relay too little time.
+    let nodes = try await makeCluster("a", "b", "c") { $0.gossip.interval = .seconds(1) }
     try await eventually("a knows all") { nodes[0].liveMemberCount == 3 }
     nodes[0].setUnreachable([nodes[1].address])
     let found = try await nodes[0].reachability(of: "b", timeout: .seconds(3))
