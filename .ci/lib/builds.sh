@@ -5,20 +5,28 @@ source .ci/lib/common.sh
 # Lets another package use a folder of this one, so that it compiles only its own targets.
 another_package=(--disable-build-manifest-caching)
 
-# What `swift test` builds, in .build.
+# Builds the tests to the folder $1, with the flags that follow. A warning in our code is an error.
 #
-# A flag for warnings as errors would make `swift test` compile everything again. So the output is
-# searched, and a file that warns is touched: it then warns in the next build, too.
-build_debug() {
-  built --build-tests --disable-xctest
-  grep -aoP '^/[^:]+(?=:.* warning: )' "$results/built" | sort -u >"$results/warned" || true
-  [[ -s $results/warned ]] || return 0
-  xargs -d '\n' touch <"$results/warned"
-  fail "the build has warnings"
+# The compiler's flag for that would make `swift test` compile everything again, so the output is
+# searched. Files that warned in an earlier build are touched first, so that they warn again.
+build_tests() {
+  local ours="$PWD/(Sources|Tests|eval)/[^:[:cntrl:]]+\.swift" diagnostics
+  mkdir -p "$1"
+  while read -r diagnostics; do
+    LC_ALL=C grep -aoE "$ours" "$diagnostics" | xargs -d '\n' touch -c
+    : >"$diagnostics"
+  done < <(LC_ALL=C grep -rlE --include='*.dia' "$ours" "$1")
+  built --build-tests --disable-xctest --scratch-path "$@"
+  ! grep -aqE "^$ours:.* warning: " "$results/built" || fail "the build has warnings"
 }
+
+# What `swift test` builds.
+build_debug() { build_tests .build; }
 
 # The tests that need no socket, thread or real time.
 engine_tests='^(GrapevineCore|GrapevineSharding|GrapevineSimulation|Fuzz)Tests\.'
+# Those of them whose check is a time limit.
+timed_tests='CostTests/'
 
 eval_program=.build-static/release/eval
 grapevine_program=.build-static/release/grapevine
@@ -77,7 +85,5 @@ unsanitized='^GrapevineTests\.(Link|TunnelLink|BrokenLink|NameService|Advertise|
 unsanitized+='|Size|AddressChange|Exhaustion|Clock|SocketOutage|HardenedService|Load'
 unsanitized+='|Kill|Pause)Tests|EncryptionTests/Rotation'
 
-# The folder in which gRPC is compiled. To save minutes, it has no index or debug information.
-with_grpc=(
-  --scratch-path .build-etcd -debug-info-format none --disable-index-store "${another_package[@]}"
-)
+# The build with gRPC, in .build-etcd, saves minutes without an index and debug information.
+lean=(-debug-info-format none --disable-index-store "${another_package[@]}")

@@ -4,7 +4,7 @@ set -Eeuo pipefail
 # Debian keeps tc and dnsmasq outside of an ordinary user's PATH.
 PATH=$PATH:/usr/sbin:/sbin
 # A stage chooses its tests and their sizes itself.
-unset SLOW FULL
+unset SLOW FULL SEED CASES FAULT WIRE_FORMAT
 
 results=.build/ci
 mkdir -p "$results"
@@ -48,6 +48,13 @@ needs() {
 needs_namespaces() {
   needs ip iproute2
   needs unshare util-linux
+}
+
+# Runs a command with a loopback of its own, so that fixed ports are free.
+in_own_network() {
+  local users=()
+  ((EUID == 0)) || users=(--user --map-root-user)
+  unshare "${users[@]}" --net sh -c 'ip link set lo up && exec "$@"' sh "$@"
 }
 
 # Runs `swift build` with these arguments. Only warnings and errors are printed.

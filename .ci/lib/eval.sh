@@ -4,10 +4,7 @@ source .ci/lib/builds.sh
 # Runs a scenario, which must count no failure; its figures are in $results/evaluated.json.
 evaluated() {
   echo "+ eval $*"
-  bounded "$eval_program" "$@" --json "$results/evaluated.json" >"$results/evaluated" || {
-    cat "$results/evaluated"
-    fail "eval $* failed"
-  }
+  bounded "$eval_program" "$@" --json "$results/evaluated.json"
 }
 
 # Runs a simulated scenario in two processes, which must write the same figures.

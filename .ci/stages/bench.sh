@@ -18,6 +18,5 @@ exceeds_lowered() {
 needs valgrind valgrind
 build_release
 evaluated bench --check eval/thresholds.json
-cat "$results/evaluated"
 exceeds_lowered shard.key instructions
 exceeds_lowered engine.set allocations

@@ -4,7 +4,8 @@ source .ci/lib/pages.sh
 
 # Tests the trait $1 from a user's package. It must bring the packages that follow, and no other.
 bridged() {
-  local trait=$1 folder=.build-bridges/$1 brought
+  local trait=$1 folder=.build-bridges/$1 flags=(--traits "$1" --package-path Tests/BridgeTests)
+  local brought
   # SwiftPM writes what it resolved beside the manifest, so that is a copy.
   rm -rf .build-bridges/package
   copy_package .build-bridges/package
@@ -15,9 +16,8 @@ bridged() {
   [[ $brought == "${*:2}" ]] || fail "$trait brings $brought instead of ${*:2}"
 
   rm -f Tests/BridgeTests/Package.resolved
-  tested swift test --traits "$trait" --disable-xctest --package-path Tests/BridgeTests \
-    --scratch-path "$folder"
-  ! grep -a ' warning: ' "$results/tests" || fail "the trait $trait has warnings"
+  build_tests "$folder" "${flags[@]}"
+  tested swift test --skip-build --disable-xctest --scratch-path "$folder" "${flags[@]}"
   documented "$folder/debug" GrapevineCore GrapevineSharding Grapevine "Grapevine$trait"
   snippets_of_trait "$trait" --scratch-path "$folder"
 }

@@ -51,7 +51,7 @@ its_nodes_work_with_ours() {
 }
 
 needs_namespaces
-mapfile -t releases < <(sed -nE 's/^\| ([0-9.]+) \| `([0-9a-f]+)` \|.*/\1 \2/p' CHANGELOG.md)
+mapfile -t releases < <(sed -nE 's/^\| ([0-9][^ ]*) \| `?([^ `]*).*/\1 \2/p' CHANGELOG.md)
 ((${#releases[@]} >= 2)) || fail "the table of releases in CHANGELOG.md is not understood"
 build_programs "$PWD" .build Worker Members Messengers Correspondent
 built --package-path Tests/Consumer --scratch-path .build "${another_package[@]}" \

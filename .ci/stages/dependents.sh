@@ -15,5 +15,5 @@ make_dependent url
 built "${dependent[@]}" --scratch-path .build-dependent/url --product eval
 timeout 120 Tests/Consumer/first-program.sh .build-dependent/url/debug/eval
 make_dependent url "${traits[@]}"
-built "${dependent[@]}" "${with_grpc[@]}" --product eval
+built "${dependent[@]}" --scratch-path .build-etcd "${lean[@]}" --product eval
 timeout 120 Tests/Consumer/first-program.sh .build-etcd/debug/eval

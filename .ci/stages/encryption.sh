@@ -9,8 +9,7 @@ trap 'rm -f Package.resolved' EXIT
 brought=$(bounded swift package "${flags[@]}" show-dependencies --format flatlist | sort | xargs)
 [[ $brought == 'swift-asn1 swift-crypto' ]] || fail "the trait brings $brought"
 
-built --build-tests --disable-xctest "${flags[@]}"
-! grep -a "^$PWD/[^.].* warning: " "$results/built" || fail "the trait has warnings"
+build_tests .build-encryption --traits Encryption
 tested_slowly "${flags[@]}" \
   --filter 'EncryptionTests|SealTests|SealedStreamTests|[.]MessageTests|StatusPageTests'
 documented .build-encryption/debug GrapevineCore GrapevineSharding Grapevine GrapevineEncryption

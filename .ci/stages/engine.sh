@@ -3,4 +3,4 @@
 source .ci/lib/builds.sh
 
 build_debug
-tested_slowly --filter "$engine_tests"
+tested_slowly --filter "$engine_tests" --skip "$timed_tests"

@@ -3,7 +3,8 @@
 #   RUNS=200 .ci/run etcd    makes so many runs with random faults
 source .ci/lib/pages.sh
 
-flags=(--package-path Tests/EtcdTests "${with_grpc[@]}")
+package=(--package-path Tests/EtcdTests "${lean[@]}")
+flags=("${package[@]}" --scratch-path .build-etcd)
 
 needs_namespaces
 needs etcd etcd-server
@@ -12,9 +13,7 @@ needs openssl openssl
 needs /usr/include/zlib.h zlib1g-dev
 rm -f Tests/EtcdTests/Package.resolved
 TEST_INDEX=$PWD/.build-etcd/$(uname -m)-unknown-linux-gnu/debug/index/store \
-  built --build-tests "${flags[@]}"
-! grep -aE '/(GrapevineEtcd|EtcdTests)/.* warning: ' "$results/built" ||
-  fail "the trait has warnings"
+  build_tests .build-etcd "${package[@]}"
 
 tested_slowly "${flags[@]}" --skip ChaosTests
 draw_fresh_seed
@@ -24,4 +23,4 @@ for folder in .build-etcd/{debug/*.build,checkouts/*/Sources/*/include}; do
   [[ ! -e $folder/module.modulemap ]] || c_modules+=(-I "$folder")
 done
 documented .build-etcd/debug GrapevineCore GrapevineSharding Grapevine GrapevineEtcd
-snippets_of_trait Etcd "${with_grpc[@]}"
+snippets_of_trait Etcd --scratch-path .build-etcd "${lean[@]}"

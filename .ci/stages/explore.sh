@@ -7,7 +7,7 @@ source .ci/lib/eval.sh
 build_release
 draw_fresh_seed
 scenarios_repeat "$fresh"
-same_twice simulate --seed "$fresh"
+same_twice simulate --seed "$(git rev-parse HEAD)"
 seeds=${SEEDS:-500}
 patience=$((1800 + 2 * seeds)) bounded "$eval_program" simulate --seed "$fresh" --seeds "$seeds" \
   --keep-going

@@ -20,6 +20,7 @@ prometheus_reads() {
   echo "promtool accepts $(grep -vc '^#' "$text") samples"
 }
 
+needs_namespaces
 needs promtool prometheus
 build_release
 evaluated propagate --network loopback --nodes 64 --runs 5
@@ -36,4 +37,5 @@ evaluated handover
 evaluated report "$results/report.html" --nodes 16 --runs 10
 [[ $(grep -c '<figure' "$results/report.html") == 10 ]] || fail "plots are missing"
 ! grep -qi -e 'http' -e '<script' "$results/report.html" || fail "the page needs a network"
+in_own_network timeout 120 docs/examples/three-terminals.sh "$PWD/$grapevine_program"
 prometheus_reads

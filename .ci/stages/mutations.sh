@@ -22,7 +22,9 @@ seeds_notice() {
   echo "$1: $(grep -aA 1 -m 1 '^failed: seed' "$log" | cut -c 1-120 | paste -sd ' ')"
 }
 
+needs readelf binutils
 build_mutable
+! readelf --dynamic "$program" | grep -i foundation || fail "eval needs Foundation"
 for mutation in skip-compaction-check forget-section-end skip-snapshot-check \
   offer-partial-snapshots keep-deleted-key forget-base; do
   histories_notice "$mutation"

@@ -5,7 +5,11 @@ source .ci/lib/eval.sh
 build_release
 scenarios_repeat 1
 same_twice simulate --seed 0 --seeds 56
-for seed in $(sed 's/#.*//' .ci/seeds); do evaluated simulate --seed "$seed"; done
+pinned=$(sed 's/#.*//' .ci/seeds | grep 0x)
+for seed in $pinned; do
+  evaluated simulate --seed "$seed" >"$results/seed" || fail "$(<"$results/seed")"
+done
+echo "$(wc -w <<<"$pinned") pinned seeds passed"
 exits_with 2 "$eval_program" simulate --fault never-judge
 
 evaluated idle --duration 1h --loss 0.25

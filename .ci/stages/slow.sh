@@ -7,3 +7,4 @@ needs dnsmasq dnsmasq-base
 needs promtool prometheus
 build_debug
 tested_slowly --skip "$engine_tests"
+tested_slowly --filter "$timed_tests" --no-parallel

@@ -3,11 +3,11 @@ import Pacing
 import Testing
 
 /// What others say costs no more than it takes them to say it, however it is put.
-@Suite(.timeLimit(.minutes(1))) struct AttackCostTests {
+@Suite(.slow, .timeLimit(.minutes(1))) struct AttackCostTests {
   private let member = MemberID(name: "member", generation: 1)
   private let stranger = Stranger()
 
-  @Test(.slow) func `a bound that creeps up to a far tombstone passes each entry once`() {
+  @Test func `a bound that creeps up to a far tombstone passes each entry once`() {
     // With each step a walk from the beginning this takes minutes.
     let count: Version = 100_000
     var state = VersionedState(hash: Samples.hash)

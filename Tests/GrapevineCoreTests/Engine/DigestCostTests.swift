@@ -4,7 +4,7 @@ import Pacing
 import Testing
 
 /// What the answer to a digest costs, and what it says, where far more is owed than it can hold.
-@Suite(.timeLimit(.minutes(1))) struct DigestCostTests {
+@Suite(.slow, .timeLimit(.minutes(1))) struct DigestCostTests {
   private let stranger = Stranger()
 
   /// A node that knows the stranger, and `count` members more with entries of so many bytes.
@@ -45,7 +45,7 @@ import Testing
     packets.map { Delta.Flags(rawValue: $0[PacketHeader.size]) }
   }
 
-  @Test(.slow)
+  @Test
   func `who knows nobody is told as much by a large table as by one that fills the answer`()
     throws
   {
@@ -62,7 +62,7 @@ import Testing
     #expect(second.size < 3 * first.size, "\(second.size), \(first.size)")
   }
 
-  @Test(.slow) func `members that are not listed count by the size of those that are`() throws {
+  @Test func `members that are not listed count by the size of those that are`() throws {
     // At most 339 are listed; streams begin at 32,768 bytes of state.
     var few = engine(knowing: 400, valueSize: 30)
     #expect(try flags(answer(&few).deltas).last == [.final, .more])

@@ -44,7 +44,7 @@ enum Environment {
       }
       PlantedFault.current = fault
     #else
-      preconditionFailure("this build has no faults; \(name) needs -Xswiftc -DPlantedFaults")
+      preconditionFailure("this build has no faults; \(name) needs --traits PlantedFaults")
     #endif
   }
 

@@ -18,5 +18,5 @@ extension Trait where Self == ConditionTrait {
 
 /// Printed once, however many tests are left out.
 private let notice: Void = print(
-  "Left out the tests that need namespaces, other programs or minutes: SLOW=1 swift test runs them."
+  "Left out the tests that are slow or need more than Swift. To run them: SLOW=1 swift test"
 )
