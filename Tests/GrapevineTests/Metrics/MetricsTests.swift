@@ -182,16 +182,21 @@ import Testing
 
   /// The figures of `docs/metrics.md` and of ``NodeMetrics/withoutPeers``.
   @Test func `of 1,000 members there are 8,100 samples, or 118 without peers`() async throws {
-    let node = try await makeCluster("web-1", "web-2", "web-3", "web-4", "web-5", "web-6")[0]
-    // As in a cluster of any size it observes three others, and hears of the rest now and then.
-    func observed() -> PeerReport? { node.metrics.peers.first { $0.phi != nil } }
-    func heard() -> PeerReport? {
-      node.metrics.peers.first { $0.phi == nil && $0.silence != nil }
+    let nodes = try await makeCluster("web-1", "web-2", "web-3", "web-4", "web-5", "web-6")
+    // A node observes about three others, and hears of the rest now and then. The rings are random,
+    // so one node may observe all five, or none.
+    var found: (metrics: NodeMetrics, near: PeerReport, far: PeerReport)?
+    try await eventually("a node knows both kinds") {
+      for metrics in nodes.map(\.metrics) where found == nil {
+        guard let near = metrics.peers.first(where: { $0.phi != nil }),
+          let far = metrics.peers.first(where: { $0.phi == nil && $0.silence != nil })
+        else { continue }
+        found = (metrics, near, far)
+      }
+      return found != nil
     }
-    try await eventually("it knows both kinds") { observed() != nil && heard() != nil }
-    let near = try #require(observed())
-    let far = try #require(heard())
-    var metrics = node.metrics
+    let (reported, near, far) = try #require(found)
+    var metrics = reported
     metrics.peers = try (2...1_000).map { try ($0 > 4 ? far : near).renamed("web-\($0)") }
     let all = metrics.prometheusText()
     let few = metrics.withoutPeers.prometheusText()
