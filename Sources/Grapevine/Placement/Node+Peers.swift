@@ -30,7 +30,7 @@ extension Node {
   ///
   /// A viewer can become a participant, which owns keys. A participant can become terminating, to
   /// hand its keys over before it leaves; that is the same as ``announceLeaving()``. There is no
-  /// way back, but a restarted node is a viewer again.
+  /// way back, but a restarted node is a viewer again. A participant can change its weight.
   ///
   /// The change takes effect on this node at once. It stays even if waiting for the others fails or
   /// is cancelled.
@@ -54,7 +54,11 @@ extension Node {
     do {
       version = try runtime.withEngine { (engine, now) throws(NodeError) -> Version in
         do throws(StateTransitionError) {
-          try engine.localSummary(now: now).shardState.checkTransition(to: state)
+          let own = engine.localSummary(now: now)
+          let changesWeight = own.shardState == state && own.weight != weight
+          if state != .participant || !changesWeight {
+            try own.shardState.checkTransition(to: state)
+          }
         } catch {
           throw NodeError(error)
         }
