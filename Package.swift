@@ -65,6 +65,11 @@ let package = Package(
       dependencies: ["GrapevineHashing"],
       swiftSettings: strictAndSafe
     ),
+    .target(
+      name: "GrapevineHandOver",
+      dependencies: ["GrapevineCore", "GrapevineSharding"],
+      swiftSettings: strictAndSafe
+    ),
     .target(name: "CGrapevineLinux"),
     .target(
       name: "GrapevineTransport",
@@ -73,7 +78,9 @@ let package = Package(
     ),
     .target(
       name: "Grapevine",
-      dependencies: ["GrapevineCore", "GrapevineSharding", "GrapevineTransport"],
+      dependencies: [
+        "GrapevineCore", "GrapevineHandOver", "GrapevineSharding", "GrapevineTransport",
+      ],
       swiftSettings: strict
     ),
     .target(
@@ -135,7 +142,9 @@ let package = Package(
     ),
     .target(
       name: "GrapevineSimulation",
-      dependencies: ["GrapevineCore", "GrapevineHashing"],
+      dependencies: [
+        "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding",
+      ],
       swiftSettings: strict
     ),
     .target(
@@ -197,6 +206,11 @@ let package = Package(
       name: "GrapevineShardingTests",
       dependencies: ["Allocations", "Pacing", "GrapevineSharding", "GrapevineHashing"],
       exclude: ["Vectors"],
+      swiftSettings: strict
+    ),
+    .testTarget(
+      name: "GrapevineHandOverTests",
+      dependencies: ["GrapevineCore", "GrapevineHandOver", "GrapevineSharding"],
       swiftSettings: strict
     ),
     .testTarget(

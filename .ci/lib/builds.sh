@@ -24,7 +24,7 @@ build_tests() {
 build_debug() { build_tests .build; }
 
 # The tests that need no socket, thread or real time.
-engine_tests='^(GrapevineCore|GrapevineSharding|GrapevineSimulation|Fuzz)Tests\.'
+engine_tests='^(GrapevineCore|GrapevineHandOver|GrapevineSharding|GrapevineSimulation|Fuzz)Tests\.'
 # Those of them whose check is a time limit.
 timed_tests='CostTests/'
 
@@ -72,8 +72,8 @@ build_sanitized() {
   copy_package ".build-$1/package" '
     let unused = [
       "eval", "EvalScenarios", "EvalTests", "grapevine", "GrapevineCommand", "GrapevineCommandLine",
-      "GrapevineCoreTests", "GrapevineShardingTests", "GrapevineSimulationTests", "sealing",
-      "TidyTests",
+      "GrapevineCoreTests", "GrapevineHandOverTests", "GrapevineShardingTests",
+      "GrapevineSimulationTests", "sealing", "TidyTests",
     ]
     package.targets.removeAll { unused.contains($0.name) }'
   built --build-tests --disable-xctest "${sanitized[@]}"

@@ -31,6 +31,7 @@ public final class Node: Sendable {
   package let runtime: NodeRuntime
   let hub: NodeHub
   let board = PeerBoard()
+  let ringCache = RingDirectoryCache()
   package let loop: Loop
   let log: NodeLog
   let seedKeeper: SeedKeeper

@@ -31,6 +31,7 @@ final class NodeHub: Sendable {
 
   private let state = Locked(State())
   private let hasNews = Atomic(false)
+  private let drainOverruns = Atomic(0)
   private let peerWasLost: @Sendable () -> Void
   let log: NodeLog
   let requests: RequestTable
@@ -90,6 +91,23 @@ final class NodeHub: Sendable {
     case .nameTaken(let rival): throw NodeError(StateError.nameTaken(by: rival), name: name)
     case .closed: throw .closed(name)
     }
+  }
+}
+
+extension NodeHub {
+  var drainOverrunCount: Int { drainOverruns.load(ordering: .relaxed) }
+
+  /// Counts and logs work that still runs after the drain period of its lock ring.
+  func recordDrainOverrun(ring: String, key: String, drain: Duration) {
+    drainOverruns.add(1, ordering: .relaxed)
+    log.write(
+      .warning,
+      "work outlasts the drain period, so it may run beside that of the next holder",
+      [
+        "ring": ring, "key": key, "drain": "\(drain)",
+        "fix": "end the work sooner when it is cancelled, or pass a longer `drain`",
+      ]
+    )
   }
 }
 

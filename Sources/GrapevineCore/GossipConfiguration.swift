@@ -136,7 +136,7 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// declared down, 1 to 100.
   ///
   /// In this time a live member refutes the suspicion. It is never shorter than two intervals or
-  /// eight round trips.
+  /// eight round trips. If all nodes have a longer one, locks survive longer pauses.
   public var suspicionGrace = 2
 
   /// How many intervals the suspicion of a single observer must last to declare a member down, 1 to
@@ -158,8 +158,8 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// fails with `busy`.
   public var spreadLimit = 1_024
 
-  /// How long a node takes no locks after it starts, meets its first peer, was paused or was
-  /// declared down, 1 ms to 10 min.
+  /// How long a node takes no locks after it starts, meets its first peer, or loses its locks to a
+  /// pause, 1 ms to 10 min.
   ///
   /// In this time the node and the other members learn of each other.
   public var lockGrace: Duration = .seconds(2)

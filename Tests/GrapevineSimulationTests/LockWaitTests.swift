@@ -7,8 +7,9 @@ import Testing
 @Suite(.computing) struct LockWaitTests {
   private let lock = LockID(prefix: "test", key: "key")
 
-  private func cluster(_ count: Int, memory: Int = 100) throws -> Simulation {
+  private func cluster(_ count: Int, memory: Int = 100, grace: Int = 2) throws -> Simulation {
     var configuration = GossipConfiguration()
+    configuration.suspicionGrace = grace
     configuration.lockMemoryLimit = memory
     let simulation = Simulation(seed: 1)
     simulation.judgesVerdicts = false
@@ -37,6 +38,18 @@ import Testing
       try simulation.run(for: .milliseconds(10))
       simulation.crash(newcomer)
       try simulation.claim(lock, at: 0, for: .milliseconds(320))
+    }
+    #expect(simulation.holders(of: lock) == [0])
+  }
+
+  @Test func `members that agree and then crash don't starve a claim`() throws {
+    let simulation = try cluster(2)
+    for round in 0..<12 {
+      let newcomer = simulation.addMember()
+      try simulation.run(for: .milliseconds(50))
+      simulation.crash(newcomer)
+      if round == 7 { try simulation.claim(lock, at: 0, for: .zero) }
+      try simulation.run(for: .milliseconds(450))
     }
     #expect(simulation.holders(of: lock) == [0])
   }
@@ -117,6 +130,69 @@ import Testing
     let epoch = try #require(engine.lockEpoch(of: lock))
     #expect(engine.holds(lock, epoch: epoch, now: now + .milliseconds(900)))
     #expect(!engine.holds(lock, epoch: epoch, now: now + .milliseconds(1_600)))
+  }
+
+  @Test(arguments: [true, false])
+  func `a long grace protects a lock through a pause if every member has it`(allHaveIt: Bool) throws
+  {
+    let simulation = try cluster(2, grace: 10)
+    if !allHaveIt { simulation.addMember() }
+    try simulation.claim(lock, at: 0, for: .seconds(1))
+    simulation.pause(0)
+    try simulation.run(for: .milliseconds(3_900))
+    #expect(simulation.holders(of: lock) == (allHaveIt ? [0] : []))
+    try simulation.run(for: .milliseconds(700))
+    #expect(simulation.holders(of: lock) == [])
+  }
+
+  @Test func `a newcomer with a short grace waits for a paused holder with a long one`() throws {
+    let simulation = try cluster(3, grace: 20)
+    try simulation.claim(lock, at: 1)
+    simulation.pause(1)
+    let newcomer = simulation.addMember()
+    try simulation.claim(lock, at: newcomer, for: .seconds(7))
+    #expect(simulation.holders(of: lock) == [1])
+    try simulation.run(for: .seconds(8))
+    #expect(simulation.holders(of: lock) == [newcomer])
+  }
+
+  @Test func `a lone node that was paused gets its lock again at once`() throws {
+    let simulation = try cluster(1)
+    simulation.pause(0)
+    try simulation.run(for: .seconds(2))
+    simulation.resume(0)
+    try simulation.claim(lock, at: 0)
+    #expect(simulation.holders(of: lock) == [0])
+  }
+
+  @Test(arguments: [true, false])
+  func `a holder keeps its lock when a member returns, unless that one held it`(wasTaken: Bool)
+    throws
+  {
+    let simulation = try cluster(3)
+    try simulation.claim(lock, at: 0)
+    simulation.judgesLocks = false
+    _ = simulation.isolate([2])
+    try simulation.run(for: .seconds(8))
+    if wasTaken {
+      try simulation.claim(lock, at: 2)
+      simulation.release(lock, at: 2)
+    }
+    simulation.healAll()
+    try simulation.run(for: .seconds(3))
+    #expect(simulation.holders(of: lock) == (wasTaken ? [] : [0]))
+  }
+
+  @Test func `a claim that never reached the holder costs it nothing later`() throws {
+    let simulation = try cluster(3)
+    try simulation.claim(lock, at: 0)
+    _ = simulation.isolate([0])
+    try simulation.claim(lock, at: 1)
+    simulation.release(lock, at: 1)
+    try simulation.run(for: .seconds(8))
+    simulation.healAll()
+    try simulation.run(for: .seconds(4))
+    #expect(simulation.holders(of: lock) == [0])
   }
 }
 

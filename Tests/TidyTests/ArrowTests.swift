@@ -18,7 +18,11 @@ private let arrows = [
   Arrow("Sources/GrapevineHashing", []),
   Arrow("Sources/GrapevineCore", ["GrapevineHashing"]),
   Arrow("Sources/GrapevineSharding", ["GrapevineHashing"]),
-  Arrow("Sources/GrapevineSimulation", ["GrapevineCore", "GrapevineHashing"]),
+  Arrow("Sources/GrapevineHandOver", ["GrapevineCore", "GrapevineSharding"]),
+  Arrow(
+    "Sources/GrapevineSimulation",
+    ["GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding"]
+  ),
   Arrow(
     "Sources/GrapevineTesting",
     [
@@ -32,7 +36,10 @@ private let arrows = [
   ),
   Arrow(
     "Sources/Grapevine",
-    ["GrapevineCore", "GrapevineTransport", "GrapevineSharding", "Glibc", "Synchronization"]
+    [
+      "GrapevineCore", "GrapevineHandOver", "GrapevineTransport", "GrapevineSharding", "Glibc",
+      "Synchronization",
+    ]
   ),
   Arrow("Sources/GrapevineEncryption", ["Grapevine", "GrapevineTransport", "Crypto"]),
   Arrow(

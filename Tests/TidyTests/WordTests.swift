@@ -59,6 +59,7 @@ private struct Exception: Sendable {
   private var files: [SourceFile] {
     SourceTree.swiftFiles(
       under: "Sources/GrapevineCore",
+      "Sources/GrapevineHandOver",
       "Sources/GrapevineSharding",
       "Sources/GrapevineSimulation"
     )

@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineHandOver
 import GrapevineTransport
 
 /// A group of nodes that divide locks among them, so that one node at a time works on each key.
@@ -15,25 +16,40 @@ public final class LockRing: Sendable {
   private let hub: NodeHub
   private let loop: Node.Loop
   private let board: PeerBoard
-  private let settings: GossipConfiguration
-  private let keeper: KeyKeeper
+  private let scope: LockScope
+  private let lockGrace: Duration
+  /// Whether the ring has a drain period, which limits how long it waits for cancelled work.
+  private let limitsWork: Bool
+  private let driver: RingDriver
 
-  init(node: Node, rules: RingRules, drain: Duration, store: (any LockStore)?) {
+  /// Creates a ring that the node has yet to enter; `drain` is nil for one without a drain period.
+  init(node: Node, rules: RingRules, drain: Duration?, store: (any LockStore)?) {
     prefix = rules.prefix
     name = node.name
     runtime = node.runtime
     hub = node.hub
     loop = node.loop
     board = node.board
-    settings = runtime.inspectEngine { engine, _ in engine.configuration }
-    keeper = KeyKeeper(
+    scope = LockScope(prefix: prefix)
+    limitsWork = drain != nil
+    let settings = runtime.inspectEngine { engine, _ in engine.configuration }
+    lockGrace = settings.lockGrace
+    let handOver = HandOver(
       rules: rules,
-      store: store ?? GossipLockStore(prefix: prefix, node: node),
-      loop: loop,
-      drainPeriod: drain,
-      // The next owner may be new, or may have crashed unnoticed.
-      patience: settings.lockGrace + settings.interval * 6
+      timing: HandOverTiming(drain: drain, settings),
+      valueSizeLimit: settings.valueSizeLimit,
+      readyAt: .never,
+      now: MonotonicClock.now()
     )
+    driver = RingDriver(handOver, store: store ?? GossipLockStore(prefix: prefix, node: node)) {
+      [runtime, board, scope] value in
+      Self.publish(runtime, board) { engine, now in
+        // After the ring has ended, this would make the node a member again.
+        if !Task.isCancelled { engine.announce(value, in: scope, now: now) }
+      }
+    } reportOverrun: { [hub, prefix] key in
+      hub.recordDrainOverrun(ring: prefix, key: key, drain: drain ?? .zero)
+    }
   }
 }
 
@@ -41,15 +57,18 @@ public final class LockRing: Sendable {
 
 extension LockRing {
   /// The members of the ring, this node included, sorted by name.
-  public var memberIDs: [MemberID] { currentView().members.map(\.peer.id) }
+  public var memberIDs: [MemberID] { read { $0.view.members.map(\.id) } }
 
   /// Whether keys are placed by the `placement` given to `withLocks`.
   ///
   /// It is false while a member has none or another one, as during a rolling upgrade.
-  public var usesPlacement: Bool { currentView().usesPlacement }
+  public var usesPlacement: Bool { read { $0.view.usesPlacement } }
 
   /// The member that owns `key`; nil if all are about to leave.
-  public func owner(of key: String) -> Peer? { currentView().owner(of: key)?.peer }
+  public func owner(of key: String) -> Peer? {
+    let key = RingKey(key, prefix: prefix)
+    return read { ring in ring.view.owner(of: key).map { ring.view.members[$0].peer() } }
+  }
 
   /// Whether this node owns `key`, by the members that it knows.
   public func owns(_ key: String) -> Bool { owner(of: key)?.isSelf == true }
@@ -59,29 +78,38 @@ extension LockRing {
   /// Route requests there, and let the receiver serve them in ``OwnershipLock/perform(_:)`` of
   /// ``heldLock(of:)``: the key may have moved on, and a hand-over waits for that work. A member
   /// that doesn't list its locks counts as the holder of all keys that it owns. That is one of a
-  /// release without this method, or one that holds more than ``listedKeyLimit`` keys.
+  /// release without this method, or one that holds more keys than it can list.
   public func holder(of key: String) -> Peer? {
-    let view = currentView()
-    guard heldLock(of: key) != nil else { return view.otherHolder(of: key) }
-    return view.members.first(where: \.peer.isSelf)?.peer
+    let isHeld = heldLock(of: key) != nil
+    let key = RingKey(key, prefix: prefix)
+    return read { (isHeld ? $0.view.members.first(where: \.isSelf) : $0.otherHolder(of: key)) }?
+      .peer()
   }
 
   /// The lock of `key`, if this node holds it.
   public func heldLock(of key: String) -> OwnershipLock? {
-    keeper.lock(of: key).flatMap { $0.isHeld ? $0 : nil }
+    driver.lock(of: RingKey(key, prefix: prefix)).flatMap { $0.isHeld ? $0 : nil }
   }
 
   /// The keys whose locks this node holds, in no particular order.
-  public var heldKeys: [String] { keeper.locks.filter(\.isHeld).map(\.key) }
+  public var heldKeys: [String] { driver.locks.filter(\.isHeld).map(\.key) }
 
-  /// The most held keys that a member lists for the others, and the most that are shared evenly.
+  /// The most keys that are shared evenly.
   ///
-  /// Each needs 16 bytes of ``/GrapevineCore/GossipConfiguration/valueSizeLimit``.
+  /// Each needs 16 bytes of ``/GrapevineCore/GossipConfiguration/valueSizeLimit``. A member lists
+  /// further held keys for the others as long as they fit in that limit, at 8 bytes each.
   public static var listedKeyLimit: Int { RingAnnouncement.lockLimit }
 
-  @discardableResult
-  private func currentView() -> RingView {
-    keeper.view(at: board.changeCount) { RingMember.all(in: prefix, of: runtime) }
+  /// Reads the hand-over once it has seen the latest members.
+  private func read<Result>(_ body: (inout HandOver) -> Result) -> Result {
+    catchUp()
+    return driver.read(body)
+  }
+
+  private func catchUp() { driver.update(to: board.changeCount, snapshot: snapshot) }
+
+  private func snapshot() -> RingSnapshot {
+    runtime.inspectEngine { engine, now in engine.snapshot(of: scope, now: now) }
   }
 }
 
@@ -101,23 +129,23 @@ extension LockRing {
   public func lock(_ key: String, timeout: Duration? = nil) async throws -> OwnershipLock {
     guard !Task.isCancelled else { throw NodeError.cancelled(name) }
     try hub.checkTakesPart(name)
-    currentView()
+    catchUp()
     if let lock = heldLock(of: key), !lock.isDraining { return lock }
-    let waiter = KeyKeeper.Waiter()
-    keeper.want(key, for: waiter)
+    let (key, waiter) = (RingKey(key, prefix: prefix), RingDriver.Waiter())
+    driver.want(key, for: waiter)
     let timer = timeout.map { timeout in
       Task {
         await loop.sleep(for: timeout)
-        keeper.giveUp(key, for: waiter, .lockNotHeld(key))
+        driver.giveUp(key, for: waiter, .lockNotHeld(key.name))
       }
     }
     defer { timer?.cancel() }
-    return try await waiter.value { keeper.giveUp(key, for: waiter, .cancelled(name)) }.get()
+    return try await waiter.value { driver.giveUp(key, for: waiter, .cancelled(name)) }.get()
   }
 
   /// Releases the lock of `key` at once, if this node holds it.
   public func unlock(_ key: String) {
-    keeper.lock(of: key)?.release()
+    driver.lock(of: RingKey(key, prefix: prefix))?.release()
   }
 
   /// Runs `body` for each of `keys` whenever this node gets its lock, until the node leaves.
@@ -126,131 +154,93 @@ extension LockRing {
   /// If it returns earlier, the node keeps the lock. After ``Node/announceLeaving()`` this call
   /// returns as soon as the node has handed over all its keys.
   ///
+  /// If the call is cancelled or `body` throws, all other work is cancelled, and each key moves to
+  /// another member as soon as its own work has ended. The call doesn't wait for work that outlasts
+  /// the ring's drain period. The node also takes a key whose owner doesn't ask for it.
+  ///
   /// - Throws: The first other error of `body` or of ``lock(_:timeout:)``, or `CancellationError`.
-  ///   All work has ended then, and its locks are released.
   public func serve(
     _ keys: [String],
     _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
   ) async throws {
-    let result = await withThrowingTaskGroup { group in
-      for key in Set(keys.map(NameKey.init)) {
-        group.addTask { while true { try await self.serveOnce(key.name, body) } }
-      }
-      group.addTask { try await self.waitForHandOver() }
-      defer { group.cancelAll() }
-      return await group.nextResult()
-    }
     try Task.checkCancellation()
-    do { try result?.get() } catch let error as NodeError where error.code == .left {}
-  }
-
-  private func serveOnce(
-    _ key: String,
-    _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
-  ) async throws {
-    let lock = try await lock(key)
     do {
-      try await lock.perform {
-        try await body(lock)
-        await lock.waitUntilLost()
-      }
-    } catch {
-      guard lock.isDraining || !lock.isHeld else {
-        lock.release()
-        throw error
-      }
-    }
-    // A lock that drains waits for other tasks of `perform`, too.
-    if !lock.isDraining { lock.release() }
-  }
-
-  private func waitForHandOver() async throws(NodeError) {
-    while !Task.isCancelled {
-      let revision = keeper.revision
       try hub.checkTakesPart(name)
-      if keeper.hasHandedOver { return }
-      await keeper.waitForChange(since: revision)
-    }
+      catchUp()
+      let server = try KeyServer(keys, prefix: prefix, waitsForOverruns: !limitsWork)
+      try await server.run(body, with: driver)
+    } catch let error as NodeError where error.code == .left {}
   }
 }
 
 // MARK: Membership
 
 extension LockRing {
-  private var scope: LockScope { LockScope(prefix: prefix) }
-  private var announcement: [UInt8] {
-    keeper.announcement.value(sizeLimit: settings.valueSizeLimit)
-  }
-
-  /// The least time between two announcements, and what each byte of the first adds to it.
-  private static let announcementPause = Duration.milliseconds(25)
-  private static let pausePerByte = Duration.microseconds(20)
-  /// How often the store is asked whether it can grant locks.
+  /// How often a store is asked whether it can grant locks; the default one says when it can.
   private static let storePause = Duration.milliseconds(200)
 
   /// Makes the node a member of the ring while `body` runs.
   func run<Result>(_ body: (LockRing) async throws -> Result) async throws -> Result {
     await waitWhileEntryLeavesGap()
     guard !hub.isClosed else { throw NodeError.closed(name) }
-    let first = announcement
+    let usesDefaultStore = driver.store is GossipLockStore
+    askStore()
+    let first = driver.read { $0.firstAnnouncement() }
     do {
-      try publish { (engine, now) throws(StateError) in
+      try Self.publish(runtime, board) { (engine, now) throws(StateError) in
         try engine.open(scope, announcing: first, now: now)
       }
     } catch {
       throw NodeError(error, ring: prefix, node: name)
     }
-    let tasks = [Task { await followMembers() }, Task { await announceChanges(after: first) }]
+    var tasks = [Task { await followMembers() }, Task { await driver.runTimer(on: loop) }]
+    if !usesDefaultStore { tasks.append(Task { await followStore() }) }
     defer {
       for task in tasks { task.cancel() }
-      keeper.end(.closed(name))
-      publish { engine, now in engine.close(scope, now: now) }
+      driver.end(.closed(name))
+      Self.publish(runtime, board) { engine, now in engine.close(scope, now: now) }
     }
-    return try await body(self)
+    return try await withTaskCancellationHandler {
+      try await body(self)
+    } onCancel: {
+      // This handler runs with the task's own lock held, and the input calls the store.
+      Task { driver.input { $0.beginClosing(now: $1) } }
+    }
   }
 
   /// Members without hand-overs drop a newcomer's keys at once, even in its grace period.
   private func waitWhileEntryLeavesGap() async {
-    guard RingMember.all(in: prefix, of: runtime).contains(where: { $0.announcement == nil }) else {
-      return
-    }
-    await loop.run(atMost: settings.lockGrace) { [keeper, loop] in
-      while !Task.isCancelled, !keeper.announcement.isReady {
-        await loop.sleep(for: Self.storePause)
-      }
+    guard snapshot().members.contains(where: { $0.announcement.value.isEmpty }) else { return }
+    await loop.run(atMost: lockGrace) { [driver, loop] in
+      while !Task.isCancelled, !driver.store.canGrant { await loop.sleep(for: Self.storePause) }
     }
   }
 
   private func followMembers() async {
     while !Task.isCancelled {
       let count = board.changeCount
-      do { try hub.checkTakesPart(name) } catch { return keeper.end(error) }
-      currentView()
+      do { try hub.checkTakesPart(name) } catch { return driver.end(error) }
+      catchUp()
       await board.waitForChange(since: count)
     }
   }
 
-  private func announceChanges(after first: [UInt8]) async {
-    var announced = first
+  private func followStore() async {
     while !Task.isCancelled, !hub.isClosed {
-      let revision = keeper.revision
-      let value = announcement
-      if value != announced {
-        // After the ring has ended, this would make the node a member again.
-        publish { engine, now in
-          if !Task.isCancelled { engine.announce(value, in: scope, now: now) }
-        }
-        announced = value
-      }
-      await loop.sleep(for: Self.announcementPause + Self.pausePerByte * value.count)
-      await loop.run(atMost: Self.storePause) { [keeper] in
-        await keeper.waitForChange(since: revision)
-      }
+      await loop.sleep(for: Self.storePause)
+      askStore()
     }
   }
 
-  /// Changes the node's entry for the ring, and lets the node itself see that.
-  private func publish<Failure>(
+  private func askStore() {
+    let readyAt: Instant = driver.store.canGrant ? .zero : .never
+    driver.input { $0.setReady(at: readyAt, now: $1) }
+  }
+
+  /// Changes the node's entries for the ring, and lets the node itself see that.
+  private static func publish<Failure>(
+    _ runtime: NodeRuntime,
+    _ board: PeerBoard,
     _ body: (inout Engine, Instant) throws(Failure) -> Void
   ) throws(Failure) {
     try runtime.withEngine { (engine, now) throws(Failure) in

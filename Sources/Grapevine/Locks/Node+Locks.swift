@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineHandOver
 public import GrapevineSharding
 
 extension Node {
@@ -21,7 +22,7 @@ extension Node {
   /// with the lower epoch loses the lock.
   ///
   /// A node gets no locks for ``/GrapevineCore/GossipConfiguration/lockGrace`` after it started,
-  /// met its first peer, was paused for two intervals or was declared down.
+  /// met its first peer, or lost its locks to a pause.
   ///
   /// ```swift
   /// try await node.withLocks(prefix: "shards") { ring in
@@ -48,7 +49,7 @@ extension Node {
     _ body: (LockRing) async throws -> Result
   ) async throws -> Result {
     let rules = try RingRules(prefix: prefix, fallback: sharder)
-    return try await LockRing(node: self, rules: rules, drain: .zero, store: store).run(body)
+    return try await LockRing(node: self, rules: rules, drain: nil, store: store).run(body)
   }
 
   /// Makes this node a member of the lock ring `prefix`, whose keys `placement` places, while
@@ -56,10 +57,10 @@ extension Node {
   ///
   /// If all participants are in the ring, the owner of a key is the one that `placement` names for
   /// `ShardKey(key)` and `.readWrite`. Viewers own nothing, unless no member of the ring is a
-  /// participant. While an owner can't get locks, as in its first seconds, others stand in for it.
-  /// A holder keeps a key until the next one waits for it; one that is about to leave gives up
-  /// after five seconds with default settings. ``withLocks(prefix:sharder:store:_:)`` has the
-  /// guarantees.
+  /// participant. A holder keeps a key until its owner waits for it; one that is about to leave
+  /// gives up after five seconds with default settings. While an owner can't get locks, others
+  /// stand in for those of its keys that have no holder. ``withLocks(prefix:sharder:store:_:)`` has
+  /// the guarantees.
   ///
   /// ```swift
   /// let shards = (0..<12).map { "shard-\($0)" }
@@ -103,10 +104,10 @@ extension Node {
     )
     let size = runtime.inspectEngine { engine, _ in engine.configuration.valueSizeLimit }
     let capacity = RingAnnouncement.capacity(in: size)
-    guard max(1, rules.evenKeys.count) <= capacity else {
+    guard max(1, rules.evenKeyCount) <= capacity else {
       throw NodeError(
         .invalidChange,
-        value: "\(rules.evenKeys.count) keys",
+        value: "\(rules.evenKeyCount) keys",
         reason: "a member can list \(capacity) keys: at most \(LockRing.listedKeyLimit), and one "
           + "for every 16 bytes of gossip.valueSizeLimit (\(size))"
       )
@@ -116,13 +117,11 @@ extension Node {
 
   /// The member that lists `key` as held in the lock ring `prefix`; nil if none does.
   ///
-  /// This node need not be in the ring. If it is, ``LockRing/holder(of:)`` is faster.
+  /// This node need not be in the ring.
   ///
-  /// - Complexity: O(number of members and of held keys).
+  /// - Complexity: O(1), except for the first call after the ring has changed.
   public func holder(of key: String, inRing prefix: String) -> Peer? {
-    let lock = LockID(prefix: prefix, key: key)
-    return RingMember.all(in: prefix, of: runtime)
-      .first { $0.announcement?.held.contains(lock) == true }?.peer
+    ringCache.holder(of: key, inRing: prefix, at: board.changeCount, runtime)
   }
 
   /// The most lock rings of which a node can be a member at a time.

@@ -1,3 +1,4 @@
+import GrapevineHandOver
 import GrapevineTransport
 
 /// The lock of a key, which this node holds until it releases it, hands it over or loses it.
@@ -27,24 +28,28 @@ public final class OwnershipLock: Sendable {
     case ended
   }
 
+  private struct Work {
+    let cancel: @Sendable () -> Void
+    /// Called when the work has outlasted the drain period.
+    let abandon: @Sendable () -> Void
+  }
+
   private struct State {
     var phase = Phase.held
     var lastNumber = 0
-    /// What cancels each task of `perform`.
-    var tasks: [Int: @Sendable () -> Void] = [:]
+    var work: [Int: Work] = [:]
   }
 
+  let ticket: LockTicket
+  private let driver: RingDriver
   private let state = Locked(State())
   private let waiters = Waiters()
-  private let store: any LockStore
-  /// Has the ring release this lock.
-  let release: @Sendable () -> Void
 
-  init(key: String, epoch: UInt64, store: any LockStore, release: @escaping @Sendable () -> Void) {
+  init(key: String, epoch: UInt64, ticket: LockTicket, driver: RingDriver) {
     self.key = key
     self.epoch = epoch
-    self.store = store
-    self.release = release
+    self.ticket = ticket
+    self.driver = driver
   }
 
   /// Whether the node still holds the lock, the drain period included.
@@ -53,14 +58,17 @@ public final class OwnershipLock: Sendable {
   /// from too long a pause.
   public var isHeld: Bool {
     guard phase != .ended else { return false }
-    if store.guarantees(key, epoch: epoch) { return true }
-    endWithoutWaiting()
+    if driver.store.guarantees(key, epoch: epoch) { return true }
+    end(mayBlock: false)()
     release()
     return false
   }
 
   /// Whether the next holder waits for this node's work on the key to end.
   public var isDraining: Bool { phase == .draining }
+
+  /// Whether the lock has neither begun to drain nor ended.
+  var isInUse: Bool { phase == .held }
 
   private var phase: Phase { state.withLock { $0.phase } }
 
@@ -81,23 +89,7 @@ public final class OwnershipLock: Sendable {
   public func perform<Result: Sendable>(
     _ body: @escaping @Sendable () async throws -> Result
   ) async throws -> Result {
-    let (task, number) = try state.withLock { state in
-      guard state.phase == .held else { throw CancellationError() }
-      let task = Task {
-        try check()
-        return try await body()
-      }
-      state.lastNumber += 1
-      state.tasks[state.lastNumber] = { task.cancel() }
-      return (task, state.lastNumber)
-    }
-    defer {
-      let isDrained = state.withLock { state in
-        state.tasks[number] = nil
-        return state.phase == .draining && state.tasks.isEmpty
-      }
-      if isDrained { release() }
-    }
+    guard let task = start(body) else { throw CancellationError() }
     return try await withTaskCancellationHandler {
       try await task.value
     } onCancel: {
@@ -111,32 +103,70 @@ public final class OwnershipLock: Sendable {
   }
 }
 
-// What the ring calls. A user's cancellation handler can block, so only `end` runs any itself.
+// MARK: Work
+
 extension OwnershipLock {
-  /// Cancels all work, and releases the lock when that has ended.
-  func drain() {
-    let tasks = enter(.draining)
-    for cancel in tasks { Task.detached(priority: .high) { cancel() } }
-    if tasks.isEmpty { release() }
+  /// Starts work under the lock; nil if the lock is draining or has ended.
+  ///
+  /// - Parameters:
+  ///   - body: The work.
+  ///   - onOverrun: Called if the work outlasts the drain period.
+  ///   - onEnd: Called when the work has ended, after a release that waited for it.
+  /// - Returns: The task of the work.
+  func start<Result: Sendable>(
+    _ body: @escaping @Sendable () async throws -> Result,
+    onOverrun: @escaping @Sendable () -> Void = {},
+    onEnd: @escaping @Sendable () -> Void = {}
+  ) -> Task<Result, any Error>? {
+    var task: Task<Result, any Error>?
+    // The phase changes under the driver's mutex, so this work can't miss its cancellation.
+    driver.read { handOver in
+      guard handOver.beginWork(ticket) else { return }
+      state.withLock { state in
+        state.lastNumber += 1
+        let started = Task { [number = state.lastNumber] in
+          defer {
+            self.state.withLock { $0.work[number] = nil }
+            driver.endWork(ticket)
+            onEnd()
+          }
+          try check()
+          return try await body()
+        }
+        state.work[state.lastNumber] = Work(cancel: started.cancel, abandon: onOverrun)
+        task = started
+      }
+    }
+    return task
   }
 
-  /// Marks the lock as lost or released, and cancels all work.
-  func end() {
-    for cancel in enter(.ended) { cancel() }
+  func release() {
+    driver.input { $0.release(ticket, now: $1) }
   }
 
-  /// Like ``end()``, for a thread that must not block.
-  func endWithoutWaiting() {
-    for cancel in enter(.ended) { Task.detached(priority: .high) { cancel() } }
+  func abandonWork() {
+    for work in state.withLock({ Array($0.work.values) }) { work.abandon() }
   }
 
-  /// Returns what cancels the tasks that are yet to be cancelled.
-  private func enter(_ phase: Phase) -> [@Sendable () -> Void] {
-    defer { if phase == .ended { waiters.wake() } }
-    return state.withLock { state in
+  /// Marks the lock as draining; returns what cancels its work.
+  func beginDraining() -> @Sendable () -> Void { enter(.draining, mayBlock: false) }
+
+  /// Marks the lock as lost or released; returns what cancels its work.
+  ///
+  /// A user's cancellation handler can block, so it runs in another task unless `mayBlock`.
+  func end(mayBlock: Bool) -> @Sendable () -> Void { enter(.ended, mayBlock: mayBlock) }
+
+  private func enter(_ phase: Phase, mayBlock: Bool) -> @Sendable () -> Void {
+    let cancellations: [@Sendable () -> Void] = state.withLock { state in
       guard state.phase != .ended else { return [] }
       defer { state.phase = phase }
-      return state.phase == .held ? Array(state.tasks.values) : []
+      return state.phase == .held ? state.work.values.map(\.cancel) : []
+    }
+    return { [waiters] in
+      for cancel in cancellations {
+        if mayBlock { cancel() } else { Task.detached(priority: .high) { cancel() } }
+      }
+      if phase == .ended { waiters.wake() }
     }
   }
 }

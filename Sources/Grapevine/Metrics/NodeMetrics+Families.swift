@@ -302,6 +302,11 @@ extension NodeMetrics {
       "Locks given up because another member held them too.",
       counters.locksContested
     )
+    list.counter(
+      "grapevine_lock_drain_overruns_total",
+      "Times that work on a key outlasted its drain period.",
+      drainOverrunCount ?? 0
+    )
   }
 
   private func listState(in list: inout FamilyList) {

@@ -30,6 +30,9 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   public let entries: StateCounts
   /// The number of locks that the node holds.
   public let heldLockCount: Int
+  /// How often the work on a lock's key outlasted its drain period; nil only in metrics decoded
+  /// from a release without this counter.
+  public let drainOverrunCount: Int?
   /// The number of watchers and event streams.
   public let subscriberCount: Int
   /// The number of observers of the node's shard members.
@@ -99,6 +102,7 @@ extension Node {
       members: report.members,
       entries: report.state,
       heldLockCount: report.heldLockCount,
+      drainOverrunCount: hub.drainOverrunCount,
       subscriberCount: hub.subscriberCount,
       peerObserverCount: board.observerCount,
       counters: report.metrics,

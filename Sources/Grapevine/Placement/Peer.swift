@@ -1,4 +1,5 @@
 public import GrapevineCore
+import GrapevineHandOver
 public import GrapevineSharding
 
 /// A live member as placement sees it.
@@ -32,6 +33,8 @@ public struct Peer: ShardPeer, Hashable, Sendable {
   /// The member's name, from which its keys are computed.
   public var name: String { id.name }
 }
+
+extension Peer: RingPeer {}
 
 extension Peer: CustomStringConvertible {
   /// The member's name.

@@ -11,7 +11,7 @@ extension Engine {
     push(detector.checkReachability(&node))
     var pass = detector.beginPass()
     while let finding = detector.next(&pass, &node) {
-      locks.narrow(&node)
+      locks.handleDeparture(&node)
       messaging.noteMembersChanged(at: node.clock)
       switch finding {
       case .update(let key): pushStatus(of: key)

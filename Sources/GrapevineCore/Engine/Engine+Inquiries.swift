@@ -5,8 +5,8 @@ extension Engine {
   }
 
   /// Has one more member asked where all live ones are: it joined, or lives again.
-  mutating func widen(to key: MemberKey) {
-    locks.widen(to: key, isJoining: !joins.pending.isEmpty, &node)
+  mutating func widen(to key: MemberKey, isReturning: Bool) {
+    locks.add(key, isReturning: isReturning, isJoining: !joins.pending.isEmpty, &node)
     queries.spreads.widen(to: key)
   }
 
@@ -27,6 +27,7 @@ extension Engine {
     switch request {
     case .version: .version(version(of: peer) ?? 0)
     case .lock(let lock): .lock(locks.answer(lock, to: peer, &node))
+    case .locks(let batch): .locks(locks.answer(batch, to: peer, &node))
     case .relayed(let question, _): answer(question, to: peer)
     }
   }
@@ -50,7 +51,9 @@ extension Engine {
     switch reply {
     case .version(let version):
       queries.spreads.end(for: peer, holding: version, to: sequence, &node)
-    case .lock(let lock): locks.take(lock, sequence, from: peer, &node)
+      locks.recordSingleReply(from: peer)
+    case .lock(let lock): locks.handle(lock, sequence, from: peer, &node)
+    case .locks(let batch): locks.handle(batch, sequence, from: peer, &node)
     }
   }
 

@@ -31,8 +31,11 @@ extension Engine {
   package var spreadCount: Int { queries.spreads.waits.count }
   /// Names of live members that newcomers want.
   package var takeoverCount: Int { names.takeovers.count }
-  /// Locks that are held or claimed.
-  package var claimCount: Int { locks.table.claims.count }
+  /// The most packets about locks that may leave at a deadline, without those to relays.
+  package var lockPacketLimit: Int { locks.sessions.isEmpty ? 0 : Locks.packetLimit + 1 }
+
+  /// The highest epoch that the node knows for a lock.
+  package func knownEpoch(of id: LockID) -> LockEpoch { locks.memory.epoch(of: id) }
 
   /// When the first of all that waits for its time is due, looked up one by one.
   package var earliestDue: Instant {
@@ -54,7 +57,7 @@ extension Engine {
     for spread in queries.spreads.waits { earliest = min(earliest, spread.dueAt) }
     for reach in queries.reaches.attempts { earliest = min(earliest, reach.deadline) }
     for takeover in names.takeovers { earliest = min(earliest, takeover.dueAt) }
-    for claim in locks.table.claims { earliest = min(earliest, claim.dueAt) }
+    earliest = min(earliest, locks.earliestTimer)
     return node.phase == .active ? min(earliest, state.nextDue) : earliest
   }
 

@@ -27,7 +27,7 @@ extension Engine: SelfVerifying {
     try verifySuspicions()
     try verifyQuestions(of: configuration)
     try verifyDissemination(of: configuration)
-    try locks.table.verifyInvariants()
+    try locks.verifyInvariants()
   }
 
   /// How much of an instance's state is held; nil if it is unknown.
@@ -96,8 +96,8 @@ extension Engine: SelfVerifying {
       "\(push.pending.statuses.count) and \(push.pending.newcomers.count) pending updates"
     )
     try require(
-      max(locks.table.promiseCount, locks.rivals.lockCount) <= configuration.lockMemoryLimit,
-      "\(locks.table.promiseCount) lock promises"
+      max(locks.memory.count, locks.rivals.lockCount) <= configuration.lockMemoryLimit,
+      "\(locks.memory.count) lock promises"
     )
     try messaging.verifyLimits(configuration.messages)
     try verifyStreams(of: configuration)

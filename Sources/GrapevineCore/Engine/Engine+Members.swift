@@ -156,9 +156,9 @@ extension Engine {
     detector.note(slot, before: before, &node)
     messaging.noteMembersChanged(at: node.clock)
     if node.members.isLive(slot), before?.verdict != .alive {
-      widen(to: key)
+      widen(to: key, isReturning: before != nil)
     } else if !node.members.isLive(slot) {
-      locks.narrow(&node)
+      locks.handleDeparture(&node)
     }
   }
 
@@ -166,7 +166,7 @@ extension Engine {
   mutating func forgetMember(_ key: MemberKey) {
     detector.forget(key)
     inquiries.forget(key)
-    locks.forget(key)
+    locks.forget(key, &node)
     names.forget(key)
     messaging.forget(key)
   }

@@ -19,7 +19,7 @@ extension Engine {
         return
       }
       if claim.status.verdict == .down {
-        locks.noteVerdict(at: claim.status.incarnation, &node)
+        locks.handleDownReport(at: claim.status.incarnation, &node)
       }
       push(detector.refute(claim.status, &node))
     }

@@ -139,7 +139,7 @@ extension Engine {
     return MemberSealing(text: entry.entry.text)
   }
 
-  private func view(_ slot: Int, now: Instant, withEntries: Bool) -> Member {
+  func view(_ slot: Int, now: Instant, withEntries: Bool) -> Member {
     let record = node.members[slot]
     let elapsed = Int64(clamping: max(now, node.clock).since(record.verdictSince))
     let rest = node.configuration.memberExpiry - .nanoseconds(elapsed)

@@ -21,7 +21,7 @@ extension Engine {
       members: memberCounts,
       state: stateCounts,
       peers: peers.sorted { $0.id < $1.id },
-      heldLockCount: locks.table.claims.count { $0.isHeld },
+      heldLockCount: locks.claims.count { $0.value.isHeld },
       metrics: node.metrics
     )
   }

@@ -117,14 +117,14 @@ extension Engine {
 
   /// Whether the node holds a lock at `now`, even if no input has told it of a pause yet.
   package func holds(_ id: LockID, epoch: LockEpoch, now: Instant) -> Bool {
-    lockEpoch(of: id) == epoch && now.since(heartbeats.roundAt) < lockPauseLimit
+    lockEpoch(of: id) == epoch && locks.survives(now.since(heartbeats.roundAt), node)
   }
 
   /// Whether the node's grace period is over.
   package func mayTakeLocks(now: Instant) -> Bool { now >= locks.allowedAt }
 
   /// Says whether the node holds a lock or is about to take it.
-  package func isClaiming(_ id: LockID) -> Bool { locks.table.index(of: id) != nil }
+  package func isClaiming(_ id: LockID) -> Bool { locks.claims[id] != nil }
 
   /// Finds out when every live member holds `version` of the own state, or gives up at `deadline`;
   /// `spreadFinished` follows.

@@ -57,11 +57,8 @@ package struct Engine: Sendable {
     guard !node.isSilent, lateness > node.interval / 2 else { return }
     heartbeats.makeUp(at: node.clock)
     detector.notePause(lateness: lateness, since: before, &node)
-    if lateness >= lockPauseLimit { locks.lose(&node) }
+    locks.handlePause(lateness: lateness, &node)
   }
-
-  /// Others take longer than this to declare a paused node down and take over its locks.
-  var lockPauseLimit: UInt64 { 2 * node.interval }
 }
 
 // What time brings.
@@ -108,7 +105,7 @@ extension Engine {
     deadline = min(deadline, heartbeats.nextDue)
     deadline = min(deadline, min(names.nextDue, messaging.nextDue))
     deadline = min(deadline, min(detector.nextDue, push.pending.dueAt))
-    deadline = min(deadline, queries.nextDue, locks.table.nextDue)
+    deadline = min(deadline, queries.nextDue, locks.nextDue)
     if let leaving = joins.leaving { deadline = min(deadline, leaving.nextDue(after: node.clock)) }
     return node.phase == .active ? min(deadline, state.nextDue) : deadline
   }

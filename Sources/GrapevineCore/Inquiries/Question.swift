@@ -32,7 +32,7 @@ extension LocalNode {
     to target: Endpoint
   ) {
     metrics.requestsOut += 1
-    send(.request, to: target, as: asker) { Inquiry.write(request, sequence, to: &$0) }
+    sendIfItFits(.request, to: target, as: asker) { Inquiry.write(request, sequence, to: &$0) }
   }
 
   /// Answers a question, in the name of another member if `member` says so.
@@ -42,6 +42,21 @@ extension LocalNode {
     as member: MemberKey? = nil,
     to target: Endpoint
   ) {
-    send(.reply, to: target, as: member) { Inquiry.write(reply, sequence, to: &$0) }
+    sendIfItFits(.reply, to: target, as: member) { Inquiry.write(reply, sequence, to: &$0) }
+  }
+
+  /// A relayed batch may come from a member that allows larger packets than this node.
+  private mutating func sendIfItFits(
+    _ kind: PacketKind,
+    to target: Endpoint,
+    as sender: MemberKey?,
+    _ write: (inout [UInt8]) -> Void
+  ) {
+    var end = 0
+    let start = send(kind, to: target, as: sender) { bytes in
+      write(&bytes)
+      end = bytes.count
+    }
+    if let start, end - start > configuration.maximumPacketSize { outbox.packets.removeLast() }
   }
 }

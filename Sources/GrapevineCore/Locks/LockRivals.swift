@@ -38,9 +38,17 @@ struct LockRivals: Sendable {
     lockCount -= rivals.removeValue(forKey: member)?.locks?.count ?? 0
   }
 
-  /// Whether a member can't hold the lock, and has had its time to answer.
+  func mayHold(_ member: MemberKey, _ id: LockID) -> Bool {
+    rivals[member].map { $0.locks?.contains(id) ?? true } ?? false
+  }
+
+  /// Whether a member has had its time to answer.
+  func isSilent(_ member: MemberKey, now: Instant) -> Bool {
+    now >= rivals[member]?.awaitedUntil ?? .zero
+  }
+
+  /// Whether a member is silent and can't hold the lock.
   func isBystander(_ member: MemberKey, of id: LockID, now: Instant) -> Bool {
-    guard let rival = rivals[member] else { return true }
-    return rival.locks?.contains(id) == false && now >= rival.awaitedUntil
+    isSilent(member, now: now) && !mayHold(member, id)
   }
 }

@@ -2,18 +2,47 @@ import GrapevineHashing
 
 /// A ring of members that share locks, by the XXH64 of its prefix.
 ///
-/// A member says so by a reserved entry, whose value is a ``RingAnnouncement``.
+/// Each member has a reserved entry with its ``RingAnnouncement``. A second entry may list what has
+/// changed since.
 package struct LockScope: Hashable, Sendable {
   /// The most scopes that a member has open.
   package static let limit = 8
 
   let key: String
+  let changesKey: String
 
   package init(prefix: String) {
     let digits = String(XXH64.hash(prefix.utf8), radix: 16)
-    let zeros = String(repeating: "0", count: 16 - digits.count)
-    key = ReservedKeys.lockScope + zeros + digits
+    let hash = String(repeating: "0", count: 16 - digits.count) + digits
+    key = ReservedKeys.lockScope + hash
+    changesKey = ReservedKeys.lockChanges + hash
   }
+}
+
+/// The value of one of a member's two entries for a ring.
+package enum RingValue: Hashable, Sendable {
+  case announcement([UInt8])
+  /// All changes since the last announcement.
+  case changes([UInt8])
+}
+
+/// What a node knows of a ring at one moment.
+package struct RingSnapshot: Sendable {
+  package struct Entries: Sendable {
+    package let member: Member
+    package let announcement: StoredEntry
+    /// Nil unless it is newer than the announcement.
+    package let changes: StoredEntry?
+  }
+
+  /// The live members of the ring, sorted by name.
+  package let members: [Entries]
+  /// Whether this node may announce changes alone: all members read them, and it has room.
+  package let acceptsChanges: Bool
+  /// The number of live members of the cluster.
+  package let clusterSize: Int
+  /// When this node's grace period ends.
+  package let locksAllowedAt: Instant
 }
 
 extension Engine {
@@ -37,31 +66,65 @@ extension Engine {
     }
     guard count < LockScope.limit else { throw .tooManyEntries(limit: LockScope.limit) }
     _ = try setReserved(scope.key, value, now: now)
+    locks.enterRing(&node)
   }
 
-  /// Changes what this node announces in a scope; nothing happens if it has left.
-  package mutating func announce(_ value: [UInt8], in scope: LockScope, now: Instant) {
-    _ = try? setReserved(scope.key, value, now: now)
+  /// Changes what this node announces in a scope.
+  ///
+  /// Nothing happens if it has left, or has no room for changes.
+  package mutating func announce(_ value: RingValue, in scope: LockScope, now: Instant) {
+    switch value {
+    case .announcement(let bytes):
+      tick(now)
+      let before = ownVersion
+      guard (try? state.set(reserved: scope.key, bytes, &node)) != nil else { return }
+      // An announcement that equals the last one keeps its version, and wouldn't outdate them.
+      state.delete(scope.changesKey, &node)
+      pushOwnState(since: before)
+    case .changes(let bytes):
+      if hasRoomForChanges(in: scope) { _ = try? setReserved(scope.changesKey, bytes, now: now) }
+    }
   }
 
-  /// Is no member of a scope any more; nothing happens if it was none, or has left.
+  /// Ends the node's membership of a scope; nothing happens if it was no member, or has left.
   package mutating func close(_ scope: LockScope, now: Instant) {
     tick(now)
     guard node.phase == .active else { return }
     let before = node.members.state(node.slot).version
     state.delete(scope.key, &node)
+    state.delete(scope.changesKey, &node)
     pushOwnState(since: before)
   }
 
-  /// The live members of a scope, sorted by name, each with its entry for that scope.
+  /// The members of a scope and their entries.
   ///
   /// - Complexity: O(number of members).
-  package func members(of scope: LockScope, now: Instant) -> [(Member, StoredEntry)] {
-    memberSummaries(now: now).compactMap { member in
-      guard member.isLive, let slot = node.members.slot(of: MemberKey(member.id)),
-        let entry = node.members.state(slot).find(scope.key), !entry.isDeleted
-      else { return nil }
-      return (member, entry)
+  package func snapshot(of scope: LockScope, now: Instant) -> RingSnapshot {
+    var members: [RingSnapshot.Entries] = []
+    for slot in 0..<node.members.count where node.members.isLive(slot) {
+      let state = node.members.state(slot)
+      guard let entry = state.find(scope.key), !entry.isDeleted else { continue }
+      let changes = state.find(scope.changesKey)
+      members.append(
+        RingSnapshot.Entries(
+          member: view(slot, now: now, withEntries: false),
+          announcement: entry,
+          changes: changes.flatMap { !$0.isDeleted && $0.version > entry.version ? $0 : nil }
+        )
+      )
     }
+    return RingSnapshot(
+      members: members.sorted { $0.member.id < $1.member.id },
+      acceptsChanges: hasRoomForChanges(in: scope) && !locks.knowsEarlierRelease(node),
+      clusterSize: node.members.liveCount,
+      locksAllowedAt: locks.allowedAt
+    )
+  }
+
+  /// Replicas allow only ``ReservedKeys/count`` entries beyond the limit, and this isn't one.
+  private func hasRoomForChanges(in scope: LockScope) -> Bool {
+    let state = node.members.state(node.slot)
+    return state.liveCount < node.configuration.entryLimit
+      || state.find(scope.changesKey)?.isDeleted == false
   }
 }

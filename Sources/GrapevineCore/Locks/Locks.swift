@@ -1,26 +1,79 @@
 /// The locks of a node: it takes one when every live member that may hold it has agreed.
+///
+/// A member that agrees promises to let nobody have the lock with a lower epoch, and gives up its
+/// own claim. So of two nodes that know each other, only one gets it. `+Asking` sends the
+/// questions, and `+Answers` answers those of others and handles the replies.
 struct Locks: Sendable {
-  private(set) var table: LockTable
-  private(set) var rivals: LockRivals
+  var claims: [LockID: LockClaim] = [:]
+  var memory: LockMemory
+  var rivals: LockRivals
+  var sessions = LockSessions()
+  /// When resting claims try again.
+  var resting = Heap<LockTimer>()
+  var confirmation = Confirmation()
+  var nextDue = Instant.never
+  /// The sequence number of the latest question.
+  var lastSequence: SequenceNumber = 0
+  /// The total time by which this process was late for ``nextDue``.
+  var lostTime: UInt64 = 0
+
   /// When the grace period ends, and locks may be taken.
   private(set) var allowedAt: Instant
   /// Since when holders have had the chance to ask this node.
   private var listeningSince: Instant
   /// Whether the node has neither had a peer nor held a lock.
   private var isNew = true
-  /// The incarnation from which on a verdict on this node costs it its locks.
-  private var incarnation: UInt64 = 0
+  /// Whether the node has been in a lock ring, and so needs to know each member's dialect.
+  private(set) var hasRings = false
+
+  /// The members with which the node is about to confirm its locks.
+  ///
+  /// That touches every lock, so requests for it are collected for a round.
+  struct Confirmation: Sendable {
+    var members: Set<MemberKey> = []
+    var dueAt = Instant.never
+    /// Reports that this node is down count from this incarnation on.
+    var incarnation: UInt64 = 0
+  }
 
   init(_ configuration: GossipConfiguration, now: Instant) {
-    table = LockTable(limit: configuration.lockMemoryLimit)
+    memory = LockMemory(limit: configuration.lockMemoryLimit)
     rivals = LockRivals(limit: configuration.lockMemoryLimit)
     listeningSince = now
     allowedAt = now.advanced(by: configuration.lockGrace.wholeNanoseconds)
   }
 
   /// The epoch of a lock that the node holds; nil if it does not.
-  func epoch(of id: LockID) -> LockEpoch? {
-    table.index(of: id).flatMap { table.claims[$0].isHeld ? table.claims[$0].epoch : nil }
+  func epoch(of id: LockID) -> LockEpoch? { claims[id].flatMap { $0.isHeld ? $0.epoch : nil } }
+
+  /// The locks that are held or claimed, in an order that is the same in every process.
+  var sortedLocks: [LockID] { claims.map(\.key).sorted() }
+
+  /// A clock that stands still while this process is late with its questions.
+  func askingTime(_ now: Instant) -> UInt64 {
+    min(now, nextDue).since(Instant(nanoseconds: lostTime))
+  }
+}
+
+extension LocalNode {
+  /// How long a lock request waits for its answer at first.
+  var lockRoundLength: UInt64 {
+    max(1, min(max(interval / 8, 2 * roundTrip), interval, questionPatience / 4))
+  }
+
+  /// How long a claim waits for a bystander: until packets, relays, a stream and chains of relays
+  /// have all been tried.
+  var lockSilenceLimit: UInt64 { questionPatience / 4 * 13 }
+
+  /// How late any node may run without losing its locks.
+  var shortestPauseLimit: UInt64 { 2 * interval }
+
+  /// How late a member may run before this node could declare it down, with an interval to spare.
+  ///
+  /// A node adopts another's report after three quarters of its own grace.
+  var pauseLimit: UInt64 {
+    let grace = interval.multipliedClamping(configuration.suspicionGrace)
+    return max(shortestPauseLimit, grace / 4 * 3 + interval / 2)
   }
 }
 
@@ -29,25 +82,31 @@ struct Locks: Sendable {
 extension Locks {
   /// Begins to take a lock, unless it is held or being taken.
   mutating func claim(_ id: LockID, _ node: inout LocalNode) {
-    if table.index(of: id) == nil { claim(id, above: 0, &node) }
+    guard claims[id] == nil else { return }
+    claims[id] = LockClaim()
+    start(id, &node)
   }
 
-  private mutating func claim(_ id: LockID, above known: LockEpoch, _ node: inout LocalNode) {
-    table.claim(
-      id,
-      by: node.key,
-      among: node.livePeers,
-      atLeast: max(Self.leastEpoch(node), known < .max ? known + 1 : .max),
-      sequence: node.takeSequence(),
-      dueAt: max(node.clock, allowedAt),
-      pause: Self.pause(node)
-    )
+  /// Asks all live members for a new epoch of a lock, as soon as the grace period allows.
+  mutating func start(_ id: LockID, _ node: inout LocalNode) {
+    guard let former = claims[id] else { return }
+    guard node.clock >= allowedAt else { return wake(id, at: allowedAt) }
+    let known = max(memory.epoch(of: id), former.outbidBy)
+    var claim = LockClaim()
+    claim.epoch = max(Self.leastEpoch(node), known < .max ? known + 1 : .max)
+    claim.sequence = takeSequence(&node)
+    claim.askingSince = former.epoch > 0 ? former.askingSince : askingTime(node.clock)
+    claim.waiting = node.livePeers.map { LockClaim.Wait(member: $0) }
+    claims[id] = claim
+    memory.promise(id, claim.epoch, to: node.key, node.members)
+    for wait in claim.waiting { enqueue(id, for: wait.member, &node) }
+    conclude(id, &node)
   }
 
-  /// The time in milliseconds, as far as the generation was one, and something of this node.
+  /// The time in milliseconds, as far as the generation was one, and some bits of this node's key.
   ///
-  /// So an epoch is above one that was given out before and that nobody who lives remembers, and
-  /// not the same as one of the other side of a split.
+  /// So an epoch is above earlier ones that no live member remembers, and differs from those on the
+  /// other side of a split.
   private static func leastEpoch(_ node: LocalNode) -> LockEpoch {
     let elapsed = node.clock.since(node.startedAt) / 1_000_000
     let (time, overflow) = node.id.generation.addingReportingOverflow(elapsed)
@@ -55,277 +114,205 @@ extension Locks {
     return time << 12 | node.key.rawValue & 0xFFF
   }
 
-  private static func pause(_ node: LocalNode) -> UInt64 {
-    min(max(node.interval / 8, 2 * node.roundTrip), node.interval, node.questionPatience / 4)
+  /// Stops asking for a lock that isn't held, so that another member's claim comes through.
+  mutating func rest(_ id: LockID, until time: Instant) {
+    guard let claim = claims[id], claim.epoch > 0, !claim.isHeld else { return }
+    claims[id] = LockClaim()
+    claims[id]?.outbidBy = claim.outbidBy
+    wake(id, at: time)
   }
 
-  /// How long a claim waits for a bystander: until packets, relays, a stream and chains of relays
-  /// have all been tried.
-  private static func silenceLimit(_ node: LocalNode) -> UInt64 { node.questionPatience / 4 * 13 }
-
-  private mutating func beginGrace(_ node: inout LocalNode) {
-    listeningSince = node.clock
-    allowedAt = max(allowedAt, node.clock + node.configuration.lockGrace)
-  }
-
-  /// Lets those that agree to a claim include one more member: it joined, or lives again.
-  ///
-  /// What is held is claimed of it, too: so whoever is a member knows the epochs of all locks that
-  /// are held.
-  mutating func widen(to key: MemberKey, isJoining: Bool, _ node: inout LocalNode) {
-    // It may have come to a cluster with locks.
-    if isNew { beginGrace(&node) }
-    if isJoining, node.livePeerCount <= 1 { listeningSince = node.clock }
-    isNew = false
-    guard !table.claims.isEmpty else { return }
-    let pause = Self.pause(node)
-    // It is in its grace period, as a rule. To wait longer would let a crash loop starve claims.
-    rivals.wait(for: key, until: node.clock.advanced(by: 2 * pause))
-    for index in table.claims.indices where !table.claims[index].waiting.contains(key) {
-      table.update(index) {
-        $0.waiting.append(key)
-        $0.dueAt = min($0.dueAt, node.clock.advanced(by: pause))
-        $0.pause = pause
-      }
-    }
-  }
-
-  /// Goes on with the claims that wait for a member that is no longer live.
-  mutating func narrow(_ node: inout LocalNode) {
-    for index in table.claims.indices {
-      guard table.claims[index].waiting.contains(where: { !node.members.isLive($0) }) else {
-        continue
-      }
-      table.update(index) { $0.dueAt = min($0.dueAt, node.clock) }
-    }
-  }
-
-  mutating func forget(_ key: MemberKey) { rivals.forget(key) }
-
-  /// The questions that go out at a time, and a few more: where a member joins it is asked about
-  /// all that is held.
-  private static var questionLimit: Int { 256 }
-
-  /// Goes on with the claims that are due; returns what members are to be asked for that.
-  mutating func advance(_ node: inout LocalNode) -> [Question] {
-    guard table.nextDue <= node.clock else { return [] }
-    let allowedAt = allowedAt
-    var questions: [Question] = []
-    var room = Self.questionLimit
-    for index in table.claims.indices where table.claims[index].dueAt <= node.clock {
-      guard node.clock >= allowedAt || table.claims[index].isHeld else {
-        table.update(index) { $0.dueAt = allowedAt }
-        continue
-      }
-      if table.claims[index].epoch == 0 {
-        claim(table.claims[index].id, above: table.claims[index].outbidBy, &node)
-      }
-      // Within a round those that are no longer live are passed over when their turn comes.
-      if !table.claims[index].isAmidRound {
-        table.update(index) { claim in claim.waiting.removeAll { !node.members.isLive($0) } }
-      }
-      conclude(index, &node)
-      guard !table.claims[index].waiting.isEmpty else { continue }
-      if room > 0 {
-        let question = nextQuestion(index, &node)
-        room -= question.members.count
-        questions.append(question)
-      } else {
-        table.update(index) { $0.dueAt = node.clock.advanced(by: Question.pause) }
-      }
-    }
-    table.findNextDue()
-    return questions
+  private mutating func wake(_ id: LockID, at time: Instant) {
+    resting.insert(LockTimer(dueAt: time, lock: id))
+    nextDue = min(nextDue, time)
   }
 
   /// Takes the lock if nobody is in the way, or tells the user that only its holder is.
-  private mutating func conclude(_ index: Int, _ node: inout LocalNode) {
-    let (claim, allowedAt) = (table.claims[index], allowedAt)
-    guard node.clock >= allowedAt || claim.isHeld else {
-      return table.update(index) { $0.dueAt = allowedAt }
+  mutating func conclude(_ id: LockID, _ node: inout LocalNode) {
+    guard let claim = claims[id], claim.epoch > 0, !claim.isHeld else { return }
+    for wait in claim.waiting where wait.member != claim.holder {
+      guard mayPass(wait.member, id, since: claim.askingSince, &node) else { return }
+    }
+    if let holder = claim.holder, claim.stage(of: holder) != nil {
+      if !claim.isQueued { node.tell(.lockQueued(id)) }
+      claims[id]?.isQueued = true
+      return
     }
     // Bystanders are asked until they answer: that is how they learn who holds the lock.
-    if claim.waiting.isEmpty { table.update(index) { $0.dueAt = .never } }
-    guard !claim.isHeld else { return }
-    for member in claim.waiting where member != claim.holder {
-      guard mayPass(member, claim, &node) else { return }
-    }
-    if let holder = claim.holder, claim.waiting.contains(holder) {
-      if !claim.isQueued { node.tell(.lockQueued(claim.id)) }
-      return table.update(index) { $0.isQueued = true }
-    }
-    table.update(index) { $0.isHeld = true }
+    claims[id]?.isHeld = true
+    memory.recordGrant(id, claim.epoch)
     isNew = false
     node.metrics.locksGranted += 1
-    node.tell(.lockGranted(claim.id, epoch: claim.epoch))
+    node.tell(.lockGranted(id, epoch: claim.epoch))
   }
 
   /// Whether a claim can do without the answer of a member.
   private func mayPass(
     _ member: MemberKey,
-    _ claim: LockTable.Claim,
+    _ id: LockID,
+    since askingSince: UInt64,
     _ node: inout LocalNode
   ) -> Bool {
-    // Within four intervals a holder has asked a new node, or has lost its locks to a pause.
-    claim.waited >= Self.silenceLimit(node) && node.clock.since(listeningSince) >= 4 * node.interval
-      && rivals.isBystander(member, of: claim.id, now: node.clock)
-  }
-
-  /// The question for the next of those that have not agreed.
-  private mutating func nextQuestion(_ index: Int, _ node: inout LocalNode) -> Question {
-    let claim = table.claims[index]
-    let request = LockRequest(id: claim.id, epoch: claim.epoch, isHeld: claim.isHeld)
-    let rest = max(1, claim.waiting.count - claim.askedCount)
-    let asked = min(Question.chunk, rest, claim.waiting.count)
-    table.update(index) {
-      // Those that are asked now come last the next time.
-      $0.waiting = Array($0.waiting[asked...] + $0.waiting[..<asked])
-      $0.askedCount += asked
-      guard $0.askedCount >= $0.waiting.count else {
-        $0.dueAt = node.clock.advanced(by: Question.pause)
-        return
-      }
-      $0.askedCount = 0
-      $0.waited += $0.pause
-      $0.dueAt = node.clock.advanced(by: $0.pause)
-      if $0.waited >= Self.silenceLimit(node) { $0.pause = min(2 * $0.pause, node.interval) }
-    }
-    return Question(.lock(request), claim.sequence, Array(claim.waiting.prefix(asked)))
+    // By then a holder has asked a new node, or has lost its locks to a pause.
+    askingTime(node.clock) >= askingSince + node.lockSilenceLimit
+      && node.clock.since(listeningSince) >= node.pauseLimit + 2 * node.interval
+      && rivals.isBystander(member, of: id, now: node.clock)
   }
 }
 
-// MARK: Questions and answers
+// MARK: Members
 
 extension Locks {
-  /// What this node answers a member that wants a lock, or holds it.
-  mutating func answer(
-    _ request: LockRequest,
-    to peer: MemberKey,
-    _ node: inout LocalNode
-  ) -> LockReply {
-    let isKnown = node.members.isLive(peer)
-    hear(peer, about: request.id, mayHold: true, &node)
-    if isKnown, request.isHeld, let own = epoch(of: request.id), own < request.epoch {
-      // Of two that hold a lock, as after a split, the later one does.
-      contest(request.id, &node)
-    }
-    guard node.phase == .active, isKnown else {
-      return LockReply(id: request.id, epoch: request.epoch, answer: .wait)
-    }
-    let (answer, epoch) = table.answer(request, from: peer, own: node.key)
-    if answer == .free, let index = table.index(of: request.id) {
-      // Its own claim has been outbid.
-      let pause = node.interval / 8 + node.random.below(max(1, node.interval / 2))
-      table.rest(index, until: node.clock.advanced(by: pause))
-    }
-    return LockReply(id: request.id, epoch: epoch, answer: answer)
-  }
-
-  /// A member that speaks of any lock isn't silent, however many other packets are lost.
-  private mutating func hear(
-    _ peer: MemberKey,
-    about id: LockID,
-    mayHold: Bool,
+  /// Includes a member that joined or came back in all claims.
+  ///
+  /// It is asked about held locks too, so every member knows their epochs.
+  mutating func add(
+    _ member: MemberKey,
+    isReturning: Bool,
+    isJoining: Bool,
     _ node: inout LocalNode
   ) {
-    guard node.members.contains(peer) else { return }
-    rivals.note(peer, id, mayHold: mayHold)
-    rivals.wait(for: peer, until: node.clock.advanced(by: Self.silenceLimit(node)))
+    // This node may have come to a cluster with locks.
+    if isNew { beginGrace(&node) }
+    if isJoining, node.livePeerCount <= 1 { listeningSince = node.clock }
+    isNew = false
+    if hasRings { greet(member, &node) }
+    if isReturning, memory.count > 0 {
+      // Its locks may have been granted again without it, and it may never hear that it was down.
+      sessions[member].dialect.requestsConfirmation = true
+      greet(member, &node)
+    }
+    guard !claims.isEmpty else { return }
+    // It is in its grace period, as a rule. To wait longer would let a crash loop starve claims.
+    rivals.wait(for: member, until: node.clock.advanced(by: 2 * node.lockRoundLength))
+    askAgain([member], &node)
   }
 
-  mutating func take(
-    _ reply: LockReply,
-    _ sequence: SequenceNumber,
-    from peer: MemberKey,
-    _ node: inout LocalNode
-  ) {
-    guard let index = table.index(of: reply.id) else { return }
-    let claim = table.claims[index]
-    guard claim.epoch > 0, claim.waiting.contains(peer) else { return }
-    guard sequence == claim.sequence || reply.answer == .released else { return }
-    // A claim that the holder has refused was never granted, whatever others promised it.
-    let agrees =
-      (reply.answer == .free && reply.epoch == claim.epoch)
-      || (reply.answer == .outbid && claim.isHeld && reply.epoch == claim.refused)
-    hear(peer, about: reply.id, mayHold: !agrees, &node)
-    switch reply.answer {
-    case _ where agrees:
-      table.update(index) { $0.waiting.removeAll { $0 == peer } }
-      conclude(index, &node)
-    case .outbid where reply.epoch >= claim.epoch, .held where claim.isHeld:
-      // What is held was taken by another meanwhile, as on the other side of a split.
-      guard !claim.isHeld else { return contest(reply.id, &node) }
-      table.update(index) { $0.outbidBy = max($0.outbidBy, reply.epoch) }
-      let pause = node.random.below(max(1, node.interval / 4))
-      table.rest(index, until: node.clock.advanced(by: pause))
-    case .held:
-      table.update(index) { $0.holder = peer }
-      conclude(index, &node)
-    case .released:
-      guard !claim.isHeld else { return }
-      table.update(index) {
-        $0.dueAt = min($0.dueAt, node.clock.advanced(by: Question.pause))
-        $0.pause = min($0.pause, node.interval / 8)
-      }
-    case .free, .outbid, .wait: break
+  /// Goes on with the claims that wait for members that are no longer live.
+  mutating func handleDeparture(_ node: inout LocalNode) {
+    if !sessions.active.isEmpty { nextDue = min(nextDue, node.clock) }
+  }
+
+  mutating func forget(_ member: MemberKey, _ node: inout LocalNode) {
+    if !sessions.isEmpty { stopWaiting(for: member, &node) }
+    sessions.forget(member)
+    rivals.forget(member)
+  }
+
+  /// Begins to find out which members run an earlier release.
+  mutating func enterRing(_ node: inout LocalNode) {
+    guard !hasRings else { return }
+    hasRings = true
+    for member in node.livePeers { greet(member, &node) }
+  }
+
+  /// Whether a live member is known to run a release without batches.
+  func knowsEarlierRelease(_ node: LocalNode) -> Bool {
+    node.livePeers.contains { sessions[$0].dialect.isEarlierRelease }
+  }
+
+  /// Handles a report that this node is down: its author may have taken this node's locks.
+  ///
+  /// That holds even if the node has refuted the suspicion that led to the report.
+  mutating func handleDownReport(at incarnation: UInt64, _ node: inout LocalNode) {
+    guard incarnation >= confirmation.incarnation else { return }
+    confirmation.incarnation = incarnation + 1
+    guard !PlantedFault.lockDropsOnReport.isPlanted else { return lose(&node) }
+    listeningSince = node.clock
+    if !claims.isEmpty { confirm(with: node.livePeers, &node) }
+  }
+
+  /// Asks `members` again about all locks, a round from now at the latest.
+  mutating func confirm(with members: [MemberKey], _ node: inout LocalNode) {
+    confirmation.members.formUnion(members)
+    confirmation.dueAt = min(confirmation.dueAt, node.clock.advanced(by: node.lockRoundLength))
+    nextDue = min(nextDue, confirmation.dueAt)
+  }
+}
+
+// MARK: Pauses
+
+extension Locks {
+  /// Whether no member can have declared this node down while it ran late by `lateness`.
+  func survives(_ lateness: UInt64, _ node: LocalNode) -> Bool {
+    if lateness < node.shortestPauseLimit || PlantedFault.lockOutlastsPause.isPlanted {
+      return true
     }
+    guard lateness < node.pauseLimit, !PlantedFault.lockIgnoresGrace.isPlanted else { return false }
+    return node.livePeers.allSatisfy { lateness < sessions[$0].dialect.pauseLimit ?? 0 }
+  }
+
+  mutating func handlePause(lateness: UInt64, _ node: inout LocalNode) {
+    guard lateness >= node.shortestPauseLimit else { return }
+    // The system may have dropped requests meanwhile.
+    listeningSince = node.clock
+    guard !survives(lateness, node) else { return }
+    // A node that knows no member has nobody to catch up with.
+    if node.members.count > 1 { beginGrace(&node) }
+    dropHeldLocks(&node)
+  }
+
+  private mutating func beginGrace(_ node: inout LocalNode) {
+    listeningSince = node.clock
+    allowedAt = max(allowedAt, node.clock + node.configuration.lockGrace)
+    for id in sortedLocks { rest(id, until: allowedAt) }
+    if hasRings { node.tell(.peerChanged(node.id)) }
   }
 }
 
 // MARK: The end of a lock
 
 extension Locks {
-  /// Lets go of a lock, or of the claim to it.
+  /// Releases a lock, or gives up the claim to it.
   mutating func release(_ id: LockID, _ node: inout LocalNode) {
-    guard let (epoch, askers) = table.remove(id) else { return }
-    Self.tellReleased(id, epoch, to: askers, &node)
+    guard let claim = claims.removeValue(forKey: id) else { return }
+    let reply = LockReply(id: id, epoch: claim.epoch, answer: .released)
+    for member in claim.askers where node.members.isLive(member) {
+      sessions.activate(member) { $0.released.append(reply) }
+      nextDue = min(nextDue, node.clock)
+    }
   }
 
-  /// Loses a lock that another holds, too, or held after this node.
-  private mutating func contest(_ id: LockID, _ node: inout LocalNode) {
+  /// Loses a lock that another node holds too, or has held since.
+  mutating func concede(_ id: LockID, _ node: inout LocalNode) {
     node.metrics.locksContested += 1
-    node.tell(.lockLost(id))
-    release(id, &node)
+    drop(id, &node)
   }
 
-  /// Others say that this node is down: some took it for dead, be it that it has refuted what led
-  /// to that.
-  mutating func noteVerdict(at incarnation: UInt64, _ node: inout LocalNode) {
-    guard incarnation >= self.incarnation else { return }
-    self.incarnation = incarnation + 1
-    lose(&node)
-  }
-
-  /// Loses all that is held, as others may have taken this node for dead, and waits before it takes
-  /// anything again.
+  /// Loses all locks and begins a grace period, because the others treat this node as dead.
   mutating func lose(_ node: inout LocalNode) {
     beginGrace(&node)
-    for claim in table.removeAll(where: \.isHeld) { Self.tellLost(claim, &node) }
-    for index in table.claims.indices { table.rest(index, until: allowedAt) }
+    dropHeldLocks(&node)
   }
 
   /// Gives up all locks and claims for good.
   mutating func giveUp(_ node: inout LocalNode) {
     allowedAt = .never
-    for claim in table.removeAll(where: { _ in true }) { Self.tellLost(claim, &node) }
+    for id in sortedLocks { drop(id, &node) }
   }
 
-  private static func tellLost(_ claim: LockTable.Claim, _ node: inout LocalNode) {
-    node.tell(.lockLost(claim.id))
-    tellReleased(claim.id, claim.epoch, to: claim.askers, &node)
+  private mutating func dropHeldLocks(_ node: inout LocalNode) {
+    for id in sortedLocks where epoch(of: id) != nil { drop(id, &node) }
   }
 
-  private static func tellReleased(
-    _ id: LockID,
-    _ epoch: LockEpoch,
-    to askers: [MemberKey],
-    _ node: inout LocalNode
-  ) {
-    guard !node.isSilent else { return }
-    for key in askers {
-      guard let slot = node.members.slot(of: key), node.members.isLive(slot) else { continue }
-      let reply = LockReply(id: id, epoch: epoch, answer: .released)
-      node.send(.lock(reply), 0, to: node.members.endpoint(inSlot: slot))
+  private mutating func drop(_ id: LockID, _ node: inout LocalNode) {
+    node.tell(.lockLost(id))
+    release(id, &node)
+  }
+}
+
+extension Locks: SelfVerifying {
+  /// Throws if a claim has no promise, or waits for a member that nobody asks; O(claims).
+  func verifyInvariants() throws(BrokenInvariant) {
+    let active = Set(sessions.active)
+    for id in sortedLocks {
+      guard let claim = claims[id] else { continue }
+      try require(claim.epoch <= memory.epoch(of: id), "a claim is above what was promised")
+      try require(claim.epoch > 0 || !claim.isHeld, "a claim that rests is held")
+      try require(
+        claim.waiting.allSatisfy { active.contains($0.member) },
+        "a claim waits for a member without a session"
+      )
     }
   }
 }

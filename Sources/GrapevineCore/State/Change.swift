@@ -85,7 +85,9 @@ public enum ReservedKeys {
   package static let sealing = "grapevine:sealing"
   /// What 16 hexadecimal digits follow, held by a member of a ``LockScope``.
   package static let lockScope = "grapevine:locks:"
-  /// How many a member can have.
+  /// The same for the changes since that entry.
+  package static let lockChanges = "grapevine:moves:"
+  /// How many a member can have beyond its limit of entries.
   package static let count = 3 + LockScope.limit
   /// The bytes of the longest.
   package static let sizeLimit = lockScope.utf8.count + 16

@@ -142,6 +142,8 @@ package enum EngineEvent: Sendable, Hashable {
   /// for `memberLimit` once until there is room.
   case stateRefused(MemberID, limit: String)
   /// A member has begun to own keys, shares locks or does no more, or moved to another address.
+  ///
+  /// For the node itself it means that its ``RingSnapshot`` has changed.
   case peerChanged(MemberID)
   /// Others are told another address of this node from now on.
   case moved(Endpoint)

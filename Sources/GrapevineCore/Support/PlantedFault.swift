@@ -24,6 +24,12 @@ package enum PlantedFault: String, CaseIterable, Sendable {
   case spreadUnasked = "spread-unasked"
   case sleepLate = "sleep-late"
   case keepOldTimeToLive = "keep-old-time-to-live"
+  case lockOutlastsPause = "lock-outlasts-pause"
+  case lockForgetsGrants = "lock-forgets-grants"
+  case lockDropsOnReport = "lock-drops-on-report"
+  case lockIgnoresGrace = "lock-ignores-grace"
+  case lockWaitsForOwner = "lock-waits-for-owner"
+  case lockStandsInAtOnce = "lock-stands-in-at-once"
 
   /// What goes wrong.
   package var reason: String {
@@ -49,6 +55,12 @@ package enum PlantedFault: String, CaseIterable, Sendable {
     case .spreadUnasked: "a wait for replication counts a member that was only asked"
     case .sleepLate: "the next deadline ignores what is due for members"
     case .keepOldTimeToLive: "a key set without a time to live keeps its old one"
+    case .lockOutlastsPause: "a node keeps its locks through a pause of any length"
+    case .lockForgetsGrants: "a node doesn't tell a holder that it held the lock later"
+    case .lockDropsOnReport: "a node drops its locks at any report that it is down"
+    case .lockIgnoresGrace: "a longer suspicionGrace doesn't protect locks through pauses"
+    case .lockWaitsForOwner: "nobody stands in for a ready owner that doesn't take its key"
+    case .lockStandsInAtOnce: "stand-ins take held keys while their owner is starting"
     }
   }
 
@@ -59,7 +71,7 @@ package enum PlantedFault: String, CaseIterable, Sendable {
 
   /// Says that this process has the fault.
   @inline(__always)
-  var isPlanted: Bool {
+  package var isPlanted: Bool {
     #if PlantedFaults
       unsafe Self.current == self
     #else

@@ -64,33 +64,6 @@ package struct PingRequest: Hashable, Sendable {
   }
 }
 
-/// A question whether anyone minds that the sender takes a lock.
-package struct LockRequest: Hashable, Sendable {
-  package var id: LockID
-  package var epoch: LockEpoch
-  /// The sender holds it already: it asks one who became a member since.
-  package var isHeld: Bool
-
-  package init(id: LockID, epoch: LockEpoch, isHeld: Bool) {
-    self.id = id
-    self.epoch = epoch
-    self.isHeld = isHeld
-  }
-}
-
-/// The answer to a ``LockRequest``, with its epoch or the one that stands against it.
-package struct LockReply: Hashable, Sendable {
-  package var id: LockID
-  package var epoch: LockEpoch
-  package var answer: LockAnswer
-
-  package init(id: LockID, epoch: LockEpoch, answer: LockAnswer) {
-    self.id = id
-    self.epoch = epoch
-    self.answer = answer
-  }
-}
-
 /// The body of a question from node to node, or of its answer: who holds which version of whom, or
 /// whether a lock is free.
 package enum Inquiry {
@@ -100,10 +73,13 @@ package enum Inquiry {
   package static let lockTopic: UInt8 = 2
   /// A question for another member.
   package static let relayTopic: UInt8 = 3
+  /// Whether several locks are free.
+  package static let batchTopic: UInt8 = 4
 
   package enum Request: Hashable, Sendable {
     case version
     case lock(LockRequest)
+    case locks(LockBatch<LockRequest>)
     /// A question that the receiver passes on to the member that it is for.
     indirect case relayed(Request, Route)
   }
@@ -126,6 +102,7 @@ package enum Inquiry {
   package enum Reply: Hashable, Sendable {
     case version(Version)
     case lock(LockReply)
+    case locks(LockBatch<LockReply>)
   }
 
   package static func write(
@@ -141,20 +118,18 @@ package enum Inquiry {
     switch request {
     case .version: bytes.append(versionTopic)
     case .lock(let lock):
-      writeLock(lock.id, lock.epoch, to: &bytes)
-      bytes.append(lock.isHeld ? 1 : 0)
+      bytes.append(lockTopic)
+      LockFormat.write(lock, to: &bytes)
+    case .locks(let batch):
+      bytes.append(batchTopic)
+      LockFormat.writeHead(of: batch, to: &bytes)
+      for lock in batch.items { LockFormat.write(lock, to: &bytes) }
     case .relayed(let question, let route):
       bytes.append(relayTopic)
       bytes.appendFixed(route.target.rawValue, size: 8)
       bytes.append(route.hops)
       write(question, to: &bytes)
     }
-  }
-
-  private static func writeLock(_ id: LockID, _ epoch: LockEpoch, to bytes: inout [UInt8]) {
-    bytes.append(lockTopic)
-    bytes.appendFixed(id.rawValue, size: 8)
-    bytes.appendVarint(epoch)
   }
 
   package static func write(
@@ -168,8 +143,12 @@ package enum Inquiry {
       bytes.append(versionTopic)
       bytes.appendVarint(version)
     case .lock(let lock):
-      writeLock(lock.id, lock.epoch, to: &bytes)
-      bytes.append(lock.answer.rawValue)
+      bytes.append(lockTopic)
+      LockFormat.write(lock, to: &bytes)
+    case .locks(let batch):
+      bytes.append(batchTopic)
+      LockFormat.writeHead(of: batch, to: &bytes)
+      for lock in batch.items { LockFormat.write(lock, to: &bytes) }
     }
   }
 
@@ -190,23 +169,14 @@ package enum Inquiry {
     var request: Request
     switch topic {
     case versionTopic: request = .version
-    case lockTopic:
-      let (id, epoch) = try readLock(bytes, &reader)
-      let flag = try reader.byte(bytes)
-      guard flag <= 1 else { throw .malformed }
-      request = .lock(LockRequest(id: id, epoch: epoch, isHeld: flag == 1))
+    case lockTopic: request = .lock(try LockFormat.readRequest(bytes, &reader))
+    case batchTopic:
+      request = .locks(try LockFormat.readBatch(bytes, &reader, item: LockFormat.readRequest))
     default: throw .unknownKind
     }
     guard reader.isAtEnd else { throw .malformed }
     if let route { request = .relayed(request, route) }
     return (sequence, request)
-  }
-
-  private static func readLock(
-    _ bytes: Span<UInt8>,
-    _ reader: inout WireReader
-  ) throws(MalformedDatagram) -> (LockID, LockEpoch) {
-    (LockID(rawValue: try reader.fixed(bytes, size: 8)), try reader.varint(bytes))
   }
 
   package static func readReply(
@@ -218,9 +188,11 @@ package enum Inquiry {
     switch try reader.byte(bytes) {
     case versionTopic: reply = .version(try reader.varint(bytes))
     case lockTopic:
-      let (id, epoch) = try readLock(bytes, &reader)
-      guard let answer = LockAnswer(rawValue: try reader.byte(bytes)) else { throw .malformed }
-      reply = .lock(LockReply(id: id, epoch: epoch, answer: answer))
+      let lock = try LockFormat.readReply(bytes, &reader)
+      guard lock.promise == nil else { throw .malformed }
+      reply = .lock(lock)
+    case batchTopic:
+      reply = .locks(try LockFormat.readBatch(bytes, &reader, item: LockFormat.readReply))
     default: throw .unknownKind
     }
     guard reader.isAtEnd else { throw .malformed }

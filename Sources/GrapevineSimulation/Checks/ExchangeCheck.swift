@@ -26,7 +26,6 @@ package final class ExchangeCheck: Check {
     var pushCountAtRound = 0
     var round: UInt64 = 0
     var observedCount = 0
-    var claimCount = 0
     var takeoverCount = 0
 
     /// Notes what an engine is busy with now; returns the pushes of the interval if they are too
@@ -34,7 +33,6 @@ package final class ExchangeCheck: Check {
     mutating func note(_ engine: Engine, _ begunCount: Int) -> Int? {
       pushCount += begunCount
       observedCount = engine.observedCount
-      claimCount = engine.claimCount
       takeoverCount = engine.takeoverCount
       if engine.roundNumber != round {
         round = engine.roundNumber
@@ -53,8 +51,7 @@ package final class ExchangeCheck: Check {
     /// Suspected members that it may have asked.
     var suspectedCount: Int
     var spreadCount: Int
-    /// Locks that it held or claimed, before the input or after it.
-    var claimCount: Int
+    var lockPacketLimit: Int
     /// Names whose holders are asked whether they live.
     var takeoverCount: Int
   }
@@ -86,7 +83,7 @@ package final class ExchangeCheck: Check {
         observedCount: max(states[node].observedCount, engine.observedCount),
         suspectedCount: min(engine.suspectedCount, SuspicionList.askLimit),
         spreadCount: engine.spreadCount,
-        claimCount: max(states[node].claimCount, engine.claimCount),
+        lockPacketLimit: engine.lockPacketLimit,
         takeoverCount: max(states[node].takeoverCount, engine.takeoverCount)
       )
       verify(input, states[node].bound, load, at: node)
@@ -108,9 +105,7 @@ package final class ExchangeCheck: Check {
     for kind in PacketKind.allCases {
       let count = counts[Int(kind.rawValue)]
       guard count > 0 else { continue }
-      // Whatever lets a node lose its locks, those who asked for them are told at once.
-      let told = kind == .reply ? load.claimCount * LockTable.askerLimit : 0
-      let limit = bound.limit(of: kind, after: input, load) + told
+      let limit = bound.limit(of: kind, after: input, load)
       if count > limit {
         fail(node, "sent \(count) packets of kind \(kind) after \(input): \(limit) are allowed")
       }
@@ -201,8 +196,10 @@ extension ExchangeCheck {
       case .ping: load.observedCount + load.suspectedCount + load.takeoverCount + 2 * challenges + 2
       case .pingRequest: relays + load.takeoverCount * relayCount
       // Each question may also go by way of others.
-      case .request: (load.spreadCount + load.claimCount) * Question.chunk * (1 + relayCount)
-      case .digest, .delta, .ack, .reply: 0
+      case .request: (load.spreadCount * Question.chunk + load.lockPacketLimit) * (1 + relayCount)
+      // Releases of locks.
+      case .reply: load.lockPacketLimit
+      case .digest, .delta, .ack: 0
       }
     }
 

@@ -118,6 +118,7 @@ struct Forger {
     let sequence = sequence()
     var request = Inquiry.Request.version
     if sequence & 1 != 0 { request = .lock(lockRequest()) }
+    if sequence & 9 == 9 { request = .locks(batch { $0.lockRequest() }) }
     if sequence & 6 == 6 {
       let hops = 1 + UInt8(choices.below(Int(Inquiry.Route.hopLimit)))
       request = .relayed(request, Inquiry.Route(target: key(), hops: hops))
@@ -130,10 +131,30 @@ struct Forger {
     guard sequence & 1 != 0 else {
       return Inquiry.write(.version(choices.number()), sequence, to: &bytes)
     }
+    guard sequence & 8 != 0 else { return Inquiry.write(.lock(lockReply()), sequence, to: &bytes) }
+    let replies = batch { forger in
+      var reply = forger.lockReply()
+      let owner = forger.choices.below(2) == 0 ? nil : forger.key()
+      if forger.choices.below(2) == 0 {
+        reply.promise = LockPromise(epoch: forger.choices.number(), owner: owner)
+      }
+      return reply
+    }
+    Inquiry.write(.locks(replies), sequence, to: &bytes)
+  }
+
+  private mutating func batch<Item>(_ item: (inout Self) -> Item) -> LockBatch<Item> {
+    LockBatch(
+      requestsConfirmation: choices.below(2) == 0,
+      pauseLimit: choices.number(),
+      items: (0..<choices.below(4)).map { _ in item(&self) }
+    )
+  }
+
+  private mutating func lockReply() -> LockReply {
     let request = lockRequest()
     let answer = LockAnswer.allCases[choices.below(LockAnswer.allCases.count)]
-    let reply = LockReply(id: request.id, epoch: request.epoch, answer: answer)
-    Inquiry.write(.lock(reply), sequence, to: &bytes)
+    return LockReply(id: request.id, epoch: request.epoch, answer: answer)
   }
 
   private mutating func lockRequest() -> LockRequest {

@@ -156,7 +156,7 @@ struct BrokenLinkTests {
     #expect(pump.engines[0].metrics.requestsOut == 5 * 2 * 5)
     #expect(pump.engines.allSatisfy { $0.metrics.requestsOut == 0 || $0.localID.name == "node-0" })
     let sizes = Set(pump.packets(.request).map(\.bytes.count))
-    #expect(sizes.allSatisfy { $0 < 40 }, "\(sizes)")
+    #expect(sizes.allSatisfy { $0 < 48 }, "\(sizes)")
   }
 
   @Test func `a relay of the last release drops what it does not know, and the next is asked`()

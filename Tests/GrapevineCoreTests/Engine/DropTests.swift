@@ -58,7 +58,7 @@ struct DropTests {
   }
 
   @Test func `a question of an unknown topic is dropped`() {
-    expectDrop(.unknownKind, stranger.packet(.request, [1, 0, 0, 0, 4]))
+    expectDrop(.unknownKind, stranger.packet(.request, [1, 0, 0, 0, 5]))
     expectDrop(.unknownKind, stranger.packet(.reply, [1, 0, 0, 0, 3, 9]))
   }
 

@@ -37,7 +37,9 @@ struct LockMemoryTests {
   }
 
   @Test func `a holder may ask twice`() throws {
-    var stage = Stage(3, Stage.wide)
+    var configuration = Stage.wide
+    configuration.lockGrace = .milliseconds(1)
+    var stage = Stage(3, configuration)
     stage.engine.claimLock(first, now: stage.now)
     // The node wants it with a higher epoch, which nobody has agreed to.
     for _ in 0..<2 {

@@ -214,6 +214,33 @@ struct ProbeRoundTripTests {
     }
   }
 
+  @Test(arguments: [0, 1, LockFormat.batchLimit, LockFormat.batchLimit + 1])
+  func `batches up to their limit are read as they were written`(count: Int) throws {
+    var random = Xoshiro256(seed: 8)
+    let replies = (0..<count).map { index in
+      let promise = LockPromise(epoch: 9, owner: index % 2 == 0 ? nil : Self.key(&random))
+      return LockReply(
+        id: LockID(rawValue: random.next()),
+        epoch: RoundTripTests.number(&random),
+        answer: LockAnswer.allCases[index % LockAnswer.allCases.count],
+        promise: index % 3 == 0 ? promise : nil
+      )
+    }
+    let requests = replies.map { LockRequest(id: $0.id, epoch: $0.epoch, isHeld: $0.epoch > 99) }
+    let request = Inquiry.Request.locks(LockBatch(pauseLimit: 1_000, items: requests))
+    let reply = Inquiry.Reply.locks(
+      .init(requestsConfirmation: true, pauseLimit: 0, items: replies)
+    )
+    var (asked, answered): ([UInt8], [UInt8]) = ([], [])
+    Inquiry.write(request, 9, to: &asked)
+    Inquiry.write(reply, 9, to: &answered)
+    var (first, second) = (WireReader(0..<asked.count), WireReader(0..<answered.count))
+    let readRequest = try? Inquiry.readRequest(asked.span, &first).request
+    let readReply = try? Inquiry.readReply(answered.span, &second).reply
+    #expect(readRequest == (count <= LockFormat.batchLimit ? request : nil))
+    #expect(readReply == (count <= LockFormat.batchLimit ? reply : nil))
+  }
+
   @Test func `a question or answer that is short, long, or of another topic is not read`() {
     var request: [UInt8] = []
     Inquiry.write(.version, 9, to: &request)
@@ -249,7 +276,7 @@ struct ProbeRoundTripTests {
       }
       guard index < 2 else { continue }
       var other = bytes
-      other[4] = 4
+      other[4] = 5
       #expect(Self.fault(in: other, read) == .unknownKind)
     }
   }

@@ -2,36 +2,58 @@ import GrapevineCore
 import Testing
 
 struct RingAnnouncementTests {
-  private func announcement(holding count: Int) -> RingAnnouncement {
-    var announcement = RingAnnouncement(rules: 7, isReady: true)
-    announcement.held = Set((0..<count).map { LockID(rawValue: UInt64($0 + 1)) })
-    announcement.queued = announcement.held
-    return announcement
+  private static let zeros = [UInt8](repeating: 0, count: 7)
+  /// The first part of an announcement that holds lock 1 and is queued for lock 2.
+  private static let firstPart = [[1, 7], zeros, [1, 1], zeros, [1, 2], zeros].flatMap { $0 }
+
+  private func announcement(_ states: [ListedLock.State]) -> RingAnnouncement {
+    RingAnnouncement(
+      .init(rules: 7, isReady: true),
+      locks: states.enumerated().map { ListedLock(LockID(rawValue: UInt64($0 + 1)), $1) }
+    )
   }
 
-  @Test func `it has the documented bytes, none may be missing, and more may follow`() {
-    let zeros = [UInt8](repeating: 0, count: 7)
-    let value = [[1, 7], zeros, [1, 1], zeros, [1, 1], zeros].flatMap { $0 }
-    #expect(announcement(holding: 1).value(sizeLimit: 100) == value)
-    #expect(RingAnnouncement(value + [9]) == announcement(holding: 1))
-    for size in value.indices { #expect(RingAnnouncement(Array(value[..<size])) == nil) }
+  @Test func `it has the documented bytes, and more may follow`() {
+    var announcement = announcement([.held, .queued, .declined])
+    announcement.header.isWithdrawn = true
+    let value = Self.firstPart + [1, 1, 3] + Self.zeros + [0, 0]
+    #expect(announcement.value(sizeLimit: 100) == value)
+    #expect(RingAnnouncement(value + [9]) == announcement)
   }
 
-  @Test(arguments: [29, 3_213, 1 << 20])
-  func `it says when not all locks fit`(size: Int) throws {
-    let capacity = RingAnnouncement.capacity(in: size)
-    for count in [capacity, capacity + 1] {
-      let value = announcement(holding: count).value(sizeLimit: size)
-      let read = try #require(RingAnnouncement(value))
-      #expect(value.count <= size && read.held.count == capacity)
-      #expect(read.holdsMore == (count > capacity))
+  @Test func `the first part alone is one of an earlier release, and none of it may be missing`() {
+    var earlier = announcement([.held, .queued])
+    earlier.header.isExtended = false
+    #expect(RingAnnouncement(Self.firstPart) == earlier)
+    #expect(RingAnnouncement(Self.firstPart + [9]) == earlier)
+    for size in Self.firstPart.indices {
+      #expect(RingAnnouncement(Array(Self.firstPart[..<size])) == nil)
     }
-    #expect(announcement(holding: 1).value(sizeLimit: 28) == [])
+  }
+
+  @Test(arguments: [29, 3_213, 100_000])
+  func `it says when not all locks fit`(size: Int) throws {
+    for count in [1, size / 8 - 3, size / 8].filter({ $0 > 0 }) {
+      let value = announcement(.init(repeating: .held, count: count)).value(sizeLimit: size)
+      let read = try #require(RingAnnouncement(value))
+      #expect(value.count <= size && read.header.holdsMore == (read.locks.count < count))
+      #expect(read.header.holdsMore == (count == size / 8))
+      // Earlier releases read this flag, and only the first part.
+      #expect((value[0] & 2 != 0) == (count > RingAnnouncement.capacity(in: size)))
+    }
+    #expect(announcement([.held]).value(sizeLimit: 28) == [])
   }
 
   @Test func `a list above the limit is refused`() {
     var value = [UInt8](repeating: 0, count: 9)
     value.appendVarint(UInt64(RingAnnouncement.lockLimit + 1))
     #expect(RingAnnouncement(value + [UInt8](repeating: 0, count: 40_000)) == nil)
+  }
+
+  @Test func `changes are read as they were written, and malformed ones as none`() {
+    let changes = announcement([.unlisted, .held, .declined, .queued, .held]).locks
+    let value = RingAnnouncement.value(changes: changes)
+    #expect(RingAnnouncement.changes(in: value) == changes)
+    #expect(RingAnnouncement.changes(in: value.dropLast()) == [])
   }
 }

@@ -15,6 +15,7 @@ enum Vectors {
       ("push", push), ("ping", ping), ("ping-accused", pingOfAccused),
       ("ping-request", pingRequest), ("ack", ack), ("ack-refuted", ackOfRefuted),
       ("request", request), ("request-relayed", relayedRequest), ("reply", reply),
+      ("request-locks", lockRequests), ("reply-locks", lockReplies),
       ("frame-hello", hello), ("frame-refusal", refusal), ("frame-done", done),
       ("frame-continued", continued), ("frame-inquiry", inquiry), ("snapshot", snapshot),
       ("push-segment", segment),
@@ -233,6 +234,21 @@ enum Vectors {
 
   private static var reply: [UInt8] {
     packet(.reply) { Inquiry.write(.version(300), sequence, to: &$0) }
+  }
+
+  private static var lockRequests: [UInt8] {
+    let lock = LockRequest(id: LockID(prefix: "shards", key: "7"), epoch: 300, isHeld: true)
+    return packet(.request) {
+      Inquiry.write(.locks(LockBatch(pauseLimit: 1_000, items: [lock])), sequence, to: &$0)
+    }
+  }
+
+  private static var lockReplies: [UInt8] {
+    var lock = LockReply(id: LockID(prefix: "shards", key: "7"), epoch: 300, answer: .free)
+    lock.promise = LockPromise(epoch: 301, owner: MemberKey(bob))
+    return packet(.reply) {
+      Inquiry.write(.locks(LockBatch(pauseLimit: 1_000, items: [lock])), sequence, to: &$0)
+    }
   }
 
   private static var hello: [UInt8] {

@@ -181,9 +181,10 @@ import Testing
       try await eventually("no former holder still lists a key") {
         nodes.allSatisfy { node in
           let members = node.runtime.inspectEngine { engine, now in
-            engine.members(of: LockScope(prefix: "ring"), now: now)
+            engine.snapshot(of: LockScope(prefix: "ring"), now: now).members
           }
-          return members.compactMap { RingAnnouncement($1.value)?.held.count }.sorted() == shares
+          return members.compactMap { RingAnnouncement($0.announcement.value)?.locks.count }
+            .sorted() == shares
         }
       }
       return work.withLock { $0.starts }

@@ -1,0 +1,99 @@
+import GrapevineCore
+import GrapevineHandOver
+import GrapevineTransport
+
+/// One call of ``LockRing/serve(_:_:)``: it starts the user's work for each lock that it gets.
+///
+/// Only held keys have a task. They start from the caller's task, so they inherit its priority and
+/// task-local values.
+final class KeyServer: Sendable {
+  private struct State {
+    var offers: [OwnershipLock] = []
+    /// The work that the call waits for.
+    var work: [LockTicket: Task<Void, any Error>] = [:]
+    var outcome: Result<Void, any Error>?
+  }
+
+  /// The keys, each once.
+  let keys: [RingKey]
+  private let waitsForOverruns: Bool
+  private let state = Locked(State())
+  private let changes = Waiters()
+
+  init(_ names: [String], prefix: String, waitsForOverruns: Bool) throws(NodeError) {
+    var seen: [LockID: String] = [:]
+    var keys: [RingKey] = []
+    for key in names.lazy.map({ RingKey($0, prefix: prefix) }) {
+      guard let other = seen.updateValue(key.name, forKey: key.lock) else {
+        keys.append(key)
+        continue
+      }
+      guard other.utf8.elementsEqual(key.name.utf8) else { throw .sameLock(key.name, other) }
+    }
+    self.keys = keys
+    self.waitsForOverruns = waitsForOverruns
+  }
+
+  func offer(_ lock: OwnershipLock) {
+    state.withLock { if $0.outcome == nil { $0.offers.append(lock) } }
+    changes.wake()
+  }
+
+  /// Ends the call; only the first outcome counts.
+  func finish(_ outcome: Result<Void, any Error>) {
+    state.withLock { $0.outcome = $0.outcome ?? outcome }
+    changes.wake()
+  }
+
+  func run(
+    _ body: @escaping @Sendable (OwnershipLock) async throws -> Void,
+    with driver: RingDriver
+  ) async throws {
+    driver.add(self)
+    while !Task.isCancelled, state.withLock({ $0.outcome == nil }) {
+      let offers = state.withLock { state in
+        defer { state.offers = [] }
+        return state.offers
+      }
+      for lock in offers { start(body, under: lock) }
+      await changes.wait { state.withLock { !$0.offers.isEmpty || $0.outcome != nil } }
+    }
+    driver.remove(self)
+    // Another call may keep some of the locks in use.
+    for task in state.withLock({ Array($0.work.values) }) { task.cancel() }
+    await Task { [self] in
+      while !isIdle { await changes.wait { isIdle } }
+    }.value
+    try Task.checkCancellation()
+    try state.withLock { $0.outcome }?.get()
+  }
+
+  private var isIdle: Bool { state.withLock { $0.work.isEmpty } }
+
+  private func start(
+    _ body: @escaping @Sendable (OwnershipLock) async throws -> Void,
+    under lock: OwnershipLock
+  ) {
+    let forget: @Sendable () -> Void = { [self, ticket = lock.ticket] in
+      let isLast = state.withLock { state in
+        state.work[ticket] = nil
+        return state.work.isEmpty
+      }
+      if isLast { changes.wake() }
+    }
+    let work: @Sendable () async throws -> Void = { [self] in
+      do {
+        try await body(lock)
+      } catch {
+        if !lock.isDraining, lock.isHeld { finish(.failure(error)) }
+      }
+    }
+    state.withLock { state in
+      state.work[lock.ticket] = lock.start(
+        work,
+        onOverrun: { [waitsForOverruns] in if !waitsForOverruns { forget() } },
+        onEnd: forget
+      )
+    }
+  }
+}

@@ -1,0 +1,304 @@
+import GrapevineCore
+import GrapevineHandOver
+import GrapevineTransport
+
+/// Runs a ring's ``HandOver``: gives it the inputs, and calls the store and the user's locks.
+///
+/// Inputs run under the mutex, and their effects after unlocking. Resuming or cancelling a task is
+/// an effect: its cancellation handler may be waiting for the mutex, with the task's own lock held.
+final class RingDriver: Sendable {
+  typealias Waiter = Promise<Result<OwnershipLock, any Error>>
+  private typealias Effect = @Sendable () -> Void
+
+  private struct State {
+    var handOver: HandOver
+    /// The count of peer changes that the hand-over has seen.
+    var changeCount: UInt64?
+    /// The latest call of the store for each key, until it returns.
+    var acquisitions: [LockID: (ticket: LockTicket, task: Task<Void, Never>)] = [:]
+    var locks: [LockID: OwnershipLock] = [:]
+    /// The locks that have ended while their work still runs.
+    var busyLocks: [LockTicket: OwnershipLock] = [:]
+    var waiters: [LockID: ObjectList<Waiter>] = [:]
+    var servers = ObjectList<KeyServer>()
+    var serversByLock: [LockID: [KeyServer]] = [:]
+    /// Why the ring has ended; nil while it goes on.
+    var end: NodeError?
+    /// The time until which the timer sleeps.
+    var wakesAt = Instant.zero
+    var effects: [Effect] = []
+  }
+
+  let store: any LockStore
+  private let announce: @Sendable (RingValue) -> Void
+  private let reportOverrun: @Sendable (_ key: String) -> Void
+  private let state: Locked<State>
+  private let timer = Waiters()
+
+  init(
+    _ handOver: HandOver,
+    store: any LockStore,
+    announce: @escaping @Sendable (RingValue) -> Void,
+    reportOverrun: @escaping @Sendable (_ key: String) -> Void
+  ) {
+    self.store = store
+    self.announce = announce
+    self.reportOverrun = reportOverrun
+    state = Locked(State(handOver: handOver))
+  }
+}
+
+// MARK: Inputs
+
+extension RingDriver {
+  /// Gives the hand-over an input that needs no other bookkeeping.
+  func input(_ body: (inout HandOver, Instant) -> Void) {
+    act { state, now in body(&state.handOver, now) }
+  }
+
+  /// Reads the hand-over, or changes it in a way that has no actions.
+  func read<Result>(_ body: (inout HandOver) -> Result) -> Result {
+    state.withLock { body(&$0.handOver) }
+  }
+
+  /// Catches up with `changeCount` changes of peers; reads the members only if it is behind.
+  func update(to changeCount: UInt64, snapshot: () -> RingSnapshot) {
+    func isStale(_ state: borrowing State) -> Bool {
+      state.changeCount.map { $0 < changeCount } ?? true
+    }
+    guard state.withLock({ isStale($0) }) else { return }
+    act { state, now in
+      guard isStale(state) else { return }
+      // Read under the mutex, so that an older snapshot never follows a newer one.
+      let snapshot = snapshot()
+      state.changeCount = changeCount
+      state.handOver.update(snapshot, now: now)
+      if store is GossipLockStore { state.handOver.setReady(at: snapshot.locksAllowedAt, now: now) }
+    }
+  }
+
+  /// Advances the hand-over at its deadlines, until the task is cancelled.
+  func runTimer(on loop: Node.Loop) async {
+    while !Task.isCancelled {
+      var deadline = Instant.never
+      act { state, now in
+        state.handOver.advance(to: now)
+        deadline = state.handOver.nextDeadline
+        state.wakesAt = deadline
+      }
+      let delay = Duration.nanoseconds(Int64(clamping: deadline.since(MonotonicClock.now())))
+      await loop.run(atMost: delay) { [self, deadline] in
+        await timer.wait { state.withLock { $0.wakesAt < deadline } }
+      }
+    }
+  }
+
+  func want(_ key: RingKey, for waiter: Waiter) {
+    act { state, now in
+      if let error = Self.refusal(of: [key], state) {
+        return state.effects.append { waiter.fulfil(.failure(error)) }
+      }
+      if let lock = state.locks[key.lock], lock.isInUse {
+        return state.effects.append { waiter.fulfil(.success(lock)) }
+      }
+      state.waiters[key.lock, default: ObjectList()].append(waiter)
+      state.handOver.setAwaited(true, for: key, now: now)
+    }
+  }
+
+  /// Ends a wait with an error, unless it has its lock.
+  func giveUp(_ key: RingKey, for waiter: Waiter, _ error: NodeError) {
+    act { state, now in
+      guard state.waiters[key.lock]?.contains(waiter) == true else { return }
+      state.waiters[key.lock]?.remove(waiter)
+      state.effects.append { waiter.fulfil(.failure(error)) }
+      guard state.waiters[key.lock]?.isEmpty == true else { return }
+      state.waiters[key.lock] = nil
+      state.handOver.setAwaited(false, for: key, now: now)
+    }
+  }
+
+  func add(_ server: KeyServer) {
+    act { state, now in
+      if let error = Self.refusal(of: server.keys, state) {
+        return state.effects.append { server.finish(.failure(error)) }
+      }
+      state.servers.append(server)
+      for key in server.keys {
+        state.serversByLock[key.lock, default: []].append(server)
+        guard let lock = state.locks[key.lock] else { continue }
+        state.effects.append { server.offer(lock) }
+      }
+      state.handOver.startServing(server.keys, now: now)
+    }
+  }
+
+  func endWork(_ ticket: LockTicket) {
+    act { state, now in
+      state.handOver.endWork(ticket, now: now)
+      if !state.handOver.isBusy(ticket) { state.busyLocks[ticket] = nil }
+    }
+  }
+
+  func remove(_ server: KeyServer) {
+    act { state, now in Self.finish(server, .success(()), &state, now) }
+  }
+
+  /// Releases all locks and fails all waits, from now on.
+  func end(_ error: NodeError) {
+    act { state, now in
+      let error = state.end ?? error
+      state.end = error
+      state.handOver.end(now: now)
+      for lock in Array(state.waiters.keys) { Self.answer(lock, .failure(error), &state) }
+      for server in state.servers { Self.finish(server, .failure(error), &state, now) }
+    }
+  }
+
+  func lock(of key: RingKey) -> OwnershipLock? {
+    let lock = state.withLock { $0.locks[key.lock] }
+    return lock?.key.utf8.elementsEqual(key.name.utf8) == true ? lock : nil
+  }
+
+  var locks: [OwnershipLock] { state.withLock { Array($0.locks.values) } }
+
+  private static func refusal(of keys: [RingKey], _ state: borrowing State) -> NodeError? {
+    if let error = state.end { return error }
+    for key in keys {
+      if let other = state.handOver.collision(with: key) { return .sameLock(key.name, other) }
+    }
+    return nil
+  }
+
+  private static func answer(
+    _ lock: LockID,
+    _ result: Result<OwnershipLock, any Error>,
+    _ state: inout State
+  ) {
+    guard let waiters = state.waiters.removeValue(forKey: lock) else { return }
+    for waiter in waiters { state.effects.append { waiter.fulfil(result) } }
+  }
+
+  private static func finish(
+    _ server: KeyServer,
+    _ result: Result<Void, any Error>,
+    _ state: inout State,
+    _ now: Instant
+  ) {
+    guard state.servers.contains(server) else { return }
+    state.servers.remove(server)
+    for key in server.keys {
+      state.serversByLock[key.lock]?.removeAll { $0 === server }
+      if state.serversByLock[key.lock]?.isEmpty == true { state.serversByLock[key.lock] = nil }
+    }
+    state.handOver.stopServing(server.keys, now: now)
+    state.effects.append { server.finish(result) }
+  }
+}
+
+// MARK: Actions
+
+extension RingDriver {
+  private func act(_ body: (inout State, Instant) -> Void) {
+    let effects = state.withLock { state in
+      let now = MonotonicClock.now()
+      body(&state, now)
+      if state.handOver.hasHandedOver {
+        for server in state.servers { Self.finish(server, .success(()), &state, now) }
+      }
+      // Locks are released before their users hear that a call has ended.
+      let answers = state.effects
+      state.effects = []
+      while let action = state.handOver.nextAction() { prepare(action, &state) }
+      if state.handOver.nextDeadline < state.wakesAt {
+        state.wakesAt = .zero
+        state.effects.append(timer.wake)
+      }
+      defer { state.effects = [] }
+      return state.effects + answers
+    }
+    for effect in effects { effect() }
+  }
+
+  private func prepare(_ action: HandOverAction, _ state: inout State) {
+    switch action {
+    case .acquire(let ticket, let key):
+      let previous = state.acquisitions[ticket.lock]?.task
+      let task = Task {
+        // The store must never see an earlier acquisition after this one.
+        previous?.cancel()
+        await acquire(key, ticket)
+      }
+      state.acquisitions[ticket.lock] = (ticket, task)
+    case .cancelAcquisition(let ticket):
+      if let task = state.acquisitions[ticket.lock]?.task { state.effects.append(task.cancel) }
+    case .grant(let ticket, let key, let epoch):
+      let lock = OwnershipLock(key: key, epoch: epoch, ticket: ticket, driver: self)
+      state.locks[ticket.lock] = lock
+      Self.answer(ticket.lock, .success(lock), &state)
+      for server in state.serversByLock[ticket.lock] ?? [] {
+        state.effects.append { server.offer(lock) }
+      }
+    case .drain(let ticket):
+      if let lock = state.locks[ticket.lock] { state.effects.append(lock.beginDraining()) }
+    case .release(let ticket, let key, let epoch):
+      if let lock = Self.removeLock(ticket, &state) {
+        state.effects.append(lock.end(mayBlock: true))
+      }
+      state.effects.append { [store] in store.release(key, epoch: epoch) }
+    case .revoke(let ticket):
+      // This can run on the loop's thread.
+      guard let lock = Self.removeLock(ticket, &state) else { break }
+      state.effects.append(lock.end(mayBlock: false))
+    case .reportOverrun(let ticket, let key):
+      state.effects.append { [reportOverrun] in reportOverrun(key) }
+      if let lock = state.busyLocks[ticket] { state.effects.append(lock.abandonWork) }
+    case .announce(let value): state.effects.append { [announce] in announce(value) }
+    }
+  }
+
+  private static func removeLock(_ ticket: LockTicket, _ state: inout State) -> OwnershipLock? {
+    guard let lock = state.locks[ticket.lock], lock.ticket == ticket else { return nil }
+    state.locks[ticket.lock] = nil
+    if state.handOver.isBusy(ticket) { state.busyLocks[ticket] = lock }
+    return lock
+  }
+
+  private func acquire(_ key: String, _ ticket: LockTicket) async {
+    let result: Result<UInt64, any Error>
+    do {
+      let epoch = try await store.acquire(key) {
+        // This can run on the loop's thread, which must not wait for a review of all keys.
+        Task { self.input { $0.queued(ticket, now: $1) } }
+      } onLoss: {
+        self.input { $0.lost(ticket, now: $1) }
+      }
+      result = .success(epoch)
+    } catch {
+      result = .failure(error)
+    }
+    act { state, now in
+      if state.acquisitions[ticket.lock]?.ticket == ticket { state.acquisitions[ticket.lock] = nil }
+      switch result {
+      case .success(let epoch): state.handOver.acquired(ticket, key: key, epoch: epoch, now: now)
+      case .failure(let error) where state.handOver.isCurrent(ticket):
+        Self.answer(ticket.lock, .failure(error), &state)
+        state.handOver.setAwaited(false, for: state.handOver.view.rules.key(key), now: now)
+        for server in state.serversByLock[ticket.lock] ?? [] {
+          Self.finish(server, .failure(error), &state, now)
+        }
+      case .failure: break
+      }
+    }
+  }
+}
+
+extension NodeError {
+  static func sameLock(_ key: String, _ other: String) -> NodeError {
+    NodeError(
+      .invalidChange,
+      value: key,
+      reason: "its lock has the same 64-bit hash as that of “\(other)”: rename one of the keys"
+    )
+  }
+}

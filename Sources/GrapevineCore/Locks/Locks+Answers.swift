@@ -1,0 +1,242 @@
+// How a node answers lock requests.
+extension Locks {
+  mutating func answer(
+    _ request: LockRequest,
+    to peer: MemberKey,
+    _ node: inout LocalNode
+  ) -> LockReply {
+    // The peer may take this node for an earlier release.
+    if node.members.isLive(peer) { greet(peer, &node) }
+    return answer(request, to: peer, sparing: pausedMembers(against: peer, &node), &node).single
+  }
+
+  /// Answers as many requests as fit in a packet; the peer repeats the rest.
+  mutating func answer(
+    _ batch: LockBatch<LockRequest>,
+    to peer: MemberKey,
+    _ node: inout LocalNode
+  ) -> LockBatch<LockReply> {
+    if node.members.contains(peer) {
+      updateDialect(of: peer, &node) { $0.record(batch) }
+      if batch.requestsConfirmation, !claims.isEmpty { confirm(with: [peer], &node) }
+    }
+    let spared = pausedMembers(against: peer, &node)
+    var room = node.configuration.maximumPacketSize - LockFormat.headSize
+    var replies: [LockReply] = []
+    for request in batch.items where room >= LockFormat.itemSize + LockFormat.promiseSize {
+      let reply = answer(request, to: peer, sparing: spared, &node)
+      room -= LockFormat.itemSize + (reply.promise == nil ? 0 : LockFormat.promiseSize)
+      replies.append(reply)
+    }
+    return node.lockBatch(replies, requestsConfirmation: batch.requestsConfirmation)
+  }
+
+  private mutating func answer(
+    _ request: LockRequest,
+    to peer: MemberKey,
+    sparing spared: [MemberKey],
+    _ node: inout LocalNode
+  ) -> LockReply {
+    let id = request.id
+    let wait = LockReply(id: id, epoch: request.epoch, answer: .wait)
+    recordContact(with: peer, about: id, mayHold: true, &node)
+    guard node.phase == .active, node.members.isLive(peer) else { return wait }
+    if let own = epoch(of: id) {
+      guard request.isHeld, own < request.epoch else {
+        claims[id]?.addAsker(peer)
+        if !request.isHeld { claims[id]?.addVoidEpoch(request.epoch) }
+        return LockReply(id: id, epoch: own, answer: .held)
+      }
+      // Of two holders, as after a split, the later one keeps the lock.
+      concede(id, &node)
+    }
+    guard request.isHeld || !spared.contains(where: { rivals.mayHold($0, id) }) else { return wait }
+    let reply =
+      request.isHeld
+      ? memory.answerHolder(request, peer, &node) : memory.answerClaim(request, of: peer, &node)
+    guard let claim = claims[id] else { return reply }
+    // A claim that still waits for the holder can't succeed without it.
+    let isOutbid =
+      request.isHeld
+      ? claim.stage(of: peer) == nil || claim.epoch <= request.epoch : reply.answer == .free
+    if isOutbid {
+      let pause = node.interval / 8 + node.random.below(max(1, node.interval / 2))
+      rest(id, until: node.clock.advanced(by: pause))
+    }
+    return reply
+  }
+
+  /// The suspected members that may keep their locks through a pause which `peer` won't wait for.
+  ///
+  /// Such a member has checked the settings of all that it knows, but `peer` may have joined since.
+  private func pausedMembers(against peer: MemberKey, _ node: inout LocalNode) -> [MemberKey] {
+    guard node.pauseLimit > node.shortestPauseLimit else { return [] }
+    // Limits travel in whole milliseconds.
+    let limit = max(node.shortestPauseLimit, sessions[peer].dialect.pauseLimit ?? 0)
+    guard node.pauseLimit / 1_000_000 > limit / 1_000_000 else { return [] }
+    return node.livePeers.filter { member in
+      member != peer && sessions[member].dialect.pauseLimit ?? 0 > limit
+        && node.members.slot(of: member).map { node.members.isSuspected($0) } == true
+    }
+  }
+
+  /// A member that speaks of any lock isn't silent, however many other packets are lost.
+  private mutating func recordContact(
+    with peer: MemberKey,
+    about id: LockID,
+    mayHold: Bool,
+    _ node: inout LocalNode
+  ) {
+    guard node.members.contains(peer) else { return }
+    rivals.note(peer, id, mayHold: mayHold)
+    rivals.wait(for: peer, until: node.clock.advanced(by: node.lockSilenceLimit))
+  }
+
+  private mutating func updateDialect(
+    of peer: MemberKey,
+    _ node: inout LocalNode,
+    _ body: (inout LockDialect) -> Void
+  ) {
+    let wasEarlierRelease = sessions[peer].dialect.isEarlierRelease
+    body(&sessions[peer].dialect)
+    guard wasEarlierRelease else { return }
+    if hasRings { node.tell(.peerChanged(node.id)) }
+    greet(peer, &node)
+  }
+}
+
+// How a node handles the replies to its own requests.
+extension Locks {
+  /// Records a reply that any release could have sent.
+  mutating func recordSingleReply(from peer: MemberKey) {
+    if sessions[peer].dialect.hasAsked { sessions[peer].dialect.recordSingleReply() }
+  }
+
+  mutating func handle(
+    _ reply: LockReply,
+    _ sequence: SequenceNumber,
+    from peer: MemberKey,
+    _ node: inout LocalNode
+  ) {
+    guard node.members.contains(peer) else { return }
+    recordSingleReply(from: peer)
+    var reply = reply
+    if reply.answer == .outbid, epoch(of: reply.id) != nil {
+      // It may stand for a mere promise, which the answer to a batch would tell from a grant.
+      let promise = LockPromise(epoch: reply.epoch, owner: nil)
+      let isFinal = sessions[peer].dialect.answersSinglyOnly
+      reply.answer = isFinal ? .free : .wait
+      (reply.epoch, reply.promise) = (epoch(of: reply.id) ?? 0, promise)
+    }
+    handle([reply], sequence, from: peer, &node)
+  }
+
+  mutating func handle(
+    _ batch: LockBatch<LockReply>,
+    _ sequence: SequenceNumber,
+    from peer: MemberKey,
+    _ node: inout LocalNode
+  ) {
+    guard node.members.contains(peer) else { return }
+    updateDialect(of: peer, &node) { $0.record(batch) }
+    handle(batch.items, sequence, from: peer, &node)
+  }
+
+  private mutating func handle(
+    _ replies: [LockReply],
+    _ sequence: SequenceNumber,
+    from peer: MemberKey,
+    _ node: inout LocalNode
+  ) {
+    if let first = replies.first, first.answer != .released { sessions[peer].recordAnswer() }
+    for reply in replies {
+      guard let (stage, isHeld, isRecent) = status(of: reply.id, with: peer, sequence) else {
+        continue
+      }
+      if reply.answer == .released {
+        guard !isHeld, stage != .unasked else { continue }
+        askAgain([peer], about: reply.id, &node)
+      } else if isRecent {
+        let agrees =
+          isHeld ? handleForHeld(reply, peer, &node) : handleForClaimed(reply, peer, &node)
+        recordContact(with: peer, about: reply.id, mayHold: !agrees, &node)
+        if agrees { claims[reply.id]?.setStage(nil, of: peer) }
+        conclude(reply.id, &node)
+      }
+    }
+    if sessions[peer].hasPacketsToSend { nextDue = min(nextDue, node.clock) }
+  }
+
+  /// The state of a claim that waits for `peer`, and whether `sequence` is one of its questions.
+  private func status(
+    of id: LockID,
+    with peer: MemberKey,
+    _ sequence: SequenceNumber
+  ) -> (stage: LockClaim.Stage, isHeld: Bool, isRecent: Bool)? {
+    guard let claim = claims[id], let stage = claim.stage(of: peer) else { return nil }
+    let distance = sequence &- claim.sequence
+    return (stage, claim.isHeld, distance > 0 && distance <= lastSequence &- claim.sequence)
+  }
+
+  /// Handles an answer about a lock that the node wants; returns whether `peer` agrees.
+  private mutating func handleForClaimed(
+    _ reply: LockReply,
+    _ peer: MemberKey,
+    _ node: inout LocalNode
+  ) -> Bool {
+    let (id, epoch) = (reply.id, claims[reply.id]?.epoch ?? 0)
+    switch reply.answer {
+    case .free: return reply.epoch == epoch
+    case .outbid where reply.epoch >= epoch:
+      claims[id]?.outbidBy = reply.epoch
+      rest(id, until: node.clock.advanced(by: 1 + node.random.below(max(1, node.interval / 4))))
+    case .held:
+      memory.recordGrant(id, reply.epoch)
+      claims[id]?.holder = peer
+      postpone(id, with: peer)
+    case .outbid, .wait, .released: break
+    }
+    return false
+  }
+
+  /// Handles an answer about a lock that the node holds; returns whether `peer` agrees.
+  private mutating func handleForHeld(
+    _ reply: LockReply,
+    _ peer: MemberKey,
+    _ node: inout LocalNode
+  ) -> Bool {
+    let id = reply.id
+    guard let epoch = epoch(of: id), reply.answer != .wait else { return false }
+    guard reply.answer == .free else {
+      // Another node took the lock meanwhile, as on the other side of a split.
+      if reply.epoch >= epoch { concede(id, &node) }
+      return false
+    }
+    guard reply.epoch == epoch else { return false }
+    if let doubt = claims[id]?.doubt, doubt.owner == peer {
+      claims[id]?.addVoidEpoch(doubt.epoch)
+      claims[id]?.doubt = nil
+    }
+    guard let promise = reply.promise, promise.epoch >= epoch,
+      claims[id]?.voidEpochs.contains(promise.epoch) == false
+    else { return true }
+    guard let owner = promise.owner else {
+      // Nobody can tell any more whether that claim succeeded.
+      concede(id, &node)
+      return false
+    }
+    let isAsking = claims[id]?.doubt?.owner.map { claims[id]?.stage(of: $0) != nil } == true
+    if !isAsking, owner != node.key, node.members.isLive(owner) {
+      claims[id]?.doubt = promise
+      askAgain([owner], about: id, &node)
+    }
+    postpone(id, with: peer)
+    return false
+  }
+
+  /// Asks a member that has answered without agreeing again later.
+  private mutating func postpone(_ id: LockID, with peer: MemberKey) {
+    guard claims[id]?.move(peer, from: .asked, to: .refused) == true else { return }
+    sessions[peer].refused.append(id)
+  }
+}

@@ -1,0 +1,85 @@
+import GrapevineCore
+
+/// Decides when a member tells the others of its locks, and whether its changes alone will do.
+struct Announcer: Sendable {
+  var header: RingAnnouncement.Header {
+    didSet { if header != oldValue { (isPending, needsWhole) = (true, true) } }
+  }
+
+  private let sizeLimit: Int
+  private var states: [LockID: ListedLock.State] = [:]
+  private(set) var declinedCount = 0
+  /// The locks that have changed since the last whole announcement.
+  private var changed: Set<LockID> = []
+  /// The bytes of all lists of changes since then.
+  private var spentSize = 0
+  private var isPending = false
+  private var needsWhole = false
+  private var acceptsChanges = false
+  private var clusterSize = 1
+  private var allowedAt = Instant.zero
+
+  /// An announcement of up to this size is always sent whole.
+  private static let smallSize = 512
+  /// The least time between two announcements.
+  private static let pause: UInt64 = 25_000_000
+  /// The nanoseconds that each byte adds to it for each member that gets a copy: 2 MB/s in all.
+  private static let pausePerCopiedByte = 500
+  /// In larger clusters the copies come from other members.
+  private static let copyLimit = 40
+
+  init(_ header: RingAnnouncement.Header, sizeLimit: Int) {
+    self.header = header
+    self.sizeLimit = sizeLimit
+  }
+
+  var nextDue: Instant { isPending ? allowedAt : .never }
+
+  mutating func list(_ lock: LockID, as state: ListedLock.State) {
+    let former = states[lock] ?? .unlisted
+    guard state != former else { return }
+    states[lock] = state == .unlisted ? nil : state
+    declinedCount += (state == .declined ? 1 : 0) - (former == .declined ? 1 : 0)
+    changed.insert(lock)
+    isPending = true
+  }
+
+  mutating func setAudience(clusterSize: Int, acceptsChanges: Bool) {
+    self.clusterSize = clusterSize
+    self.acceptsChanges = acceptsChanges
+    if !acceptsChanges, spentSize > 0 { isPending = true }
+  }
+
+  /// The value to publish now, if one is due.
+  mutating func next(now: Instant) -> RingValue? {
+    guard nextDue <= now else { return nil }
+    // Changes go alone until they have cost as much as the whole announcement.
+    let wholeSize = RingAnnouncement.size(listing: states.count)
+    let cost = spentSize + RingAnnouncement.size(listing: changed.count)
+    let sendsChanges =
+      acceptsChanges && !needsWhole && cost < wholeSize && wholeSize > Self.smallSize
+      && wholeSize <= sizeLimit
+    let bytes = sendsChanges ? changes() : whole()
+    let copies = min(clusterSize, Self.copyLimit)
+    allowedAt = now.advanced(
+      by: Self.pause + UInt64(bytes.count * copies * Self.pausePerCopiedByte)
+    )
+    return sendsChanges ? .changes(bytes) : .announcement(bytes)
+  }
+
+  mutating func whole() -> [UInt8] {
+    (changed, spentSize, isPending) = ([], 0, false)
+    // Changes can't complete a list that was cut off.
+    needsWhole = RingAnnouncement.size(listing: states.count) > sizeLimit
+    let locks = states.map { ListedLock($0.key, $0.value) }.sortedByID()
+    return RingAnnouncement(header, locks: locks).value(sizeLimit: sizeLimit)
+  }
+
+  private mutating func changes() -> [UInt8] {
+    let locks = changed.sorted().map { ListedLock($0, states[$0] ?? .unlisted) }
+    let bytes = RingAnnouncement.value(changes: locks)
+    spentSize += bytes.count
+    isPending = false
+    return bytes
+  }
+}

@@ -1,0 +1,73 @@
+import GrapevineCore
+import GrapevineSharding
+
+/// The owners of a ring's keys among some of its members, which it names by their indexes.
+struct Division: Sendable {
+  private var sharder: any RingSharder
+  private let evenKeys: EvenKeys
+  private var seats: [Seat]?
+  /// The weight of each member of the ring; zero if it owns nothing here.
+  private var weights: [Int] = []
+  private var evenOwners: [Int?] = []
+
+  init(sharder: any RingSharder, evenKeys: EvenKeys) {
+    self.sharder = sharder
+    self.evenKeys = evenKeys
+  }
+
+  /// Divides the keys among `seats`, which are members of `directory`.
+  mutating func replaceSeats(with seats: [Seat], in directory: RingDirectory) {
+    if self.seats != seats { sharder.replaceSeats(with: seats) }
+    self.seats = seats
+    weights = directory.members.map { _ in 0 }
+    for seat in seats where seat.state == .participant {
+      if let index = directory.index(of: seat.id) { weights[index] = max(1, seat.weight) }
+    }
+    evenOwners = shareEvenly(directory)
+  }
+
+  /// Follows changes of holders; returns the locks that have another owner now.
+  ///
+  /// - Complexity: O(changes) while keys only move to their owners, else O(even keys).
+  mutating func apply(_ changes: [RingDirectory.Change], _ directory: RingDirectory) -> [LockID] {
+    let altersShares = changes.contains { change in
+      guard let key = evenKeys.indexes[change.lock] else { return false }
+      let isOwner = directory.index(of: change.member) == evenOwners[key]
+      return isOwner ? change.before == .held : change.after == .held
+    }
+    guard altersShares else { return [] }
+    let former = evenOwners
+    evenOwners = shareEvenly(directory)
+    return former.indices.filter { former[$0] != evenOwners[$0] }.map { evenKeys.locks[$0] }
+  }
+
+  func includes(_ member: Int) -> Bool { weights[member] > 0 }
+
+  func owner(of lock: LockID, at place: () -> ShardKey, _ directory: RingDirectory) -> Int? {
+    if let key = evenKeys.indexes[lock], let owner = evenOwners[key] { return owner }
+    return sharder.owner(of: place()).flatMap { directory.index(of: $0) }
+  }
+
+  /// The first member in a key's order of preference that `isAccepted`.
+  func firstCandidate(
+    at place: ShardKey,
+    _ directory: RingDirectory,
+    where isAccepted: (Int) -> Bool
+  ) -> Int? {
+    var found: Int?
+    sharder.forEachOwner(of: place) { id in
+      if let member = directory.index(of: id), isAccepted(member) { found = member }
+      return found == nil
+    }
+    return found
+  }
+
+  private func shareEvenly(_ directory: RingDirectory) -> [Int?] {
+    let (locks, places) = (evenKeys.locks, evenKeys.places)
+    return EvenShares.owners(keyCount: locks.count, weights: weights) { key, isAccepted in
+      directory.firstHolder(of: locks[key], where: isAccepted)
+    } firstCandidate: { key, isAccepted in
+      firstCandidate(at: places[key], directory, where: isAccepted)
+    }
+  }
+}

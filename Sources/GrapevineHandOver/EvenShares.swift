@@ -1,0 +1,59 @@
+/// Gives each member its fair share of keys, rounded up or down, and takes as few keys as possible
+/// from their holders.
+///
+/// The result stays the same while keys move to the owners that it names. So nodes agree on it even
+/// if they have seen different parts of those moves. Keys and members are indexes, which must mean
+/// the same on all nodes.
+package struct EvenShares {
+  /// How many more keys each member may take.
+  private var shares: [(room: Int, mayRoundUp: Bool)] = []
+  /// The keys that are left when all shares are rounded down.
+  private var spareCount: Int
+
+  /// Computes the owner of each key; nil if all weights are zero.
+  ///
+  /// - Parameters:
+  ///   - keyCount: The number of keys.
+  ///   - weights: The weight of each member; zero if it owns nothing.
+  ///   - firstHolder: Returns the first holder of a key that the predicate accepts.
+  ///   - firstCandidate: The same for the members in the key's order of preference.
+  /// - Returns: The owner of each key.
+  package static func owners(
+    keyCount: Int,
+    weights: [Int],
+    firstHolder: (_ key: Int, (Int) -> Bool) -> Int?,
+    firstCandidate: (_ key: Int, (Int) -> Bool) -> Int?
+  ) -> [Int?] {
+    var shares = EvenShares(keyCount: keyCount, weights: weights)
+    var owners = (0..<keyCount).map { key in firstHolder(key) { shares.take(for: $0) } }
+    for key in owners.indices where owners[key] == nil {
+      // A sharder need not name all its peers.
+      owners[key] =
+        firstCandidate(key) { shares.take(for: $0) }
+        ?? weights.indices.first { shares.take(for: $0) }
+    }
+    return owners
+  }
+
+  private init(keyCount: Int, weights: [Int]) {
+    let total = max(1, weights.reduce(0, +))
+    spareCount = keyCount
+    for weight in weights {
+      let (share, remainder) = (keyCount * weight).quotientAndRemainder(dividingBy: total)
+      shares.append((share, remainder > 0))
+      spareCount -= share
+    }
+  }
+
+  /// Counts a key for a member; false if it is at capacity.
+  private mutating func take(for member: Int) -> Bool {
+    if shares[member].room > 0 {
+      shares[member].room -= 1
+    } else {
+      guard shares[member].mayRoundUp, spareCount > 0 else { return false }
+      shares[member].mayRoundUp = false
+      spareCount -= 1
+    }
+    return true
+  }
+}

@@ -1,0 +1,166 @@
+import GrapevineCore
+
+// The rules for one key. After each change of its entry, `review` decides what follows.
+extension HandOver {
+  /// The most members that get a turn of their own at an abandoned key; the rest wait much longer.
+  private static let turnLimit = 8
+  /// The most keys that a node asks for at a time.
+  ///
+  /// More would only wait for each other, without a holder. A slow one soon stops counting.
+  static let moveLimit = 1_024
+
+  mutating func change(_ lock: LockID, _ body: (inout KeyEntry, inout Self) -> Void) {
+    guard var entry = entries.removeValue(forKey: lock) else { return }
+    counts.add(entry, -1)
+    body(&entry, &self)
+    var alarm = Alarm(now: now)
+    let state = review(&entry, &alarm)
+    if let since = entry.movingSince,
+      entry.hasLock || entry.ticket == nil || alarm.hasPassed(since.advanced(by: timing.turn))
+    {
+      entry.movingSince = nil
+    }
+    announcer.list(lock, as: state)
+    guard !entry.isUnused else { return }
+    if alarm.dueAt < entry.timerAt {
+      entry.timerAt = alarm.dueAt
+      timers.insert(LockTimer(dueAt: alarm.dueAt, lock: lock))
+    }
+    counts.add(entry, 1)
+    entries[lock] = entry
+  }
+
+  /// Moves a key on as far as it can go; returns what the node says about it.
+  private mutating func review(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> ListedLock.State {
+    if entry.isInUse, mustHandOver(&entry, &alarm) { drain(&entry, atMost: timing.drain) }
+    if case .draining(_, _, _, let deadline) = entry.stage,
+      entry.workCount ?? 0 == 0 || alarm.hasPassed(deadline)
+    {
+      release(&entry)
+    }
+    let isStuck = reviewStragglers(&entry, &alarm)
+    guard !entry.hasLock else { return .held }
+
+    if entry.isStopped, hasWaited(timing.patience, &entry, &alarm) {
+      (entry.isStopped, entry.waitingSince) = (false, nil)
+    }
+    let mustTake = phase != .ended && entry.isWanted && mustTake(&entry, &alarm)
+    switch entry.stage {
+    case .idle where mustTake: acquire(&entry)
+    case .acquiring(let ticket, _) where !mustTake:
+      entry.stage = .idle
+      actions.append(.cancelAcquisition(ticket))
+    case .acquiring(_, isQueued: true): return .queued
+    case .idle, .acquiring, .held, .draining: break
+    }
+    let declines = (isStuck && !entry.isAwaited) || (entry.isStopped && !isWithdrawn)
+    return declines ? .declined : .unlisted
+  }
+
+  private mutating func acquire(_ entry: inout KeyEntry) {
+    guard counts.moving < Self.moveLimit else {
+      if !entry.isInBacklog { backlog.append(entry.key.lock) }
+      entry.isInBacklog = true
+      return
+    }
+    entry.movingSince = now
+    lastTicketNumber += 1
+    let ticket = LockTicket(lock: entry.key.lock, number: lastTicketNumber)
+    entry.stage = .acquiring(ticket, isQueued: false)
+    actions.append(.acquire(ticket, key: entry.key.name))
+  }
+
+  /// Whether a held key should go: another member waits for it, or this node can't wait longer.
+  private mutating func mustHandOver(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
+    let taker = view.taker(of: entry.key, isHeld: true, waitsForStart: false)
+    guard taker != view.own else {
+      entry.waitingSince = nil
+      return false
+    }
+    guard !view.isHandOverDue(entry.key, to: taker), let taker else { return true }
+    if view.directory.state(of: entry.key.lock, at: taker) == .held {
+      // Of two holders the store may yet let this node keep the lock, as after a split.
+      return hasWaited(timing.turn, &entry, &alarm)
+    }
+    // Without a placement, a lock that was taken singly goes to its owner even if that never asks.
+    let isOwed =
+      view.rules.placement == nil && entry.serverCount == 0
+      && view.members[taker].header?.isReady == true
+    guard isOwed || view.isLeaving else {
+      entry.waitingSince = nil
+      return false
+    }
+    return hasWaited(timing.patience, &entry, &alarm)
+  }
+
+  /// Whether the node should ask for a key: it is the taker, or the taker has abandoned the key.
+  private mutating func mustTake(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
+    entry.hasHadHolder = entry.hasHadHolder || view.directory.hasHolder(entry.key.lock)
+    let waitsForStart = !entry.hasHadHolder && !alarm.hasPassed(startEndsAt)
+    let taker = view.taker(of: entry.key, isHeld: false, waitsForStart: waitsForStart)
+    guard taker != view.own, entry.serverCount > 0, view.isAbandoned(entry.key, by: taker) else {
+      entry.waitingSince = nil
+      return taker == view.own && view.mayAsk
+    }
+    guard hasWaited(timing.patience, &entry, &alarm) else { return false }
+    // A taker that is short of time needs no competition for its keys.
+    if let since = taker.flatMap({ view.busySince(of: $0) }),
+      !alarm.hasPassed(since.advanced(by: timing.patience))
+    {
+      return false
+    }
+    let rank = view.rank(for: entry.key, limit: Self.turnLimit)
+    let delay = rank < Self.turnLimit ? UInt64(rank) * timing.turn : 5 * timing.patience
+    return hasWaited(timing.patience + delay, &entry, &alarm)
+  }
+
+  private func hasWaited(_ time: UInt64, _ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
+    let since = entry.waitingSince ?? now
+    entry.waitingSince = since
+    return alarm.hasPassed(since.advanced(by: time))
+  }
+
+  /// Reports work that has outlasted the drain period; returns whether some work is stuck.
+  private mutating func reviewStragglers(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
+    var isStuck = false
+    for (index, work) in entry.stragglers.enumerated() {
+      if alarm.hasPassed(work.cancelledAt.advanced(by: timing.stuck)) { isStuck = true }
+      guard !work.isReported, alarm.hasPassed(work.cancelledAt.advanced(by: timing.overrun)) else {
+        continue
+      }
+      entry.stragglers[index].isReported = true
+      actions.append(.reportOverrun(work.ticket, key: entry.key.name))
+    }
+    return isStuck
+  }
+}
+
+// MARK: The end of a lock
+
+extension HandOver {
+  /// Cancels the work of a lock in use, which the node keeps for `limit` nanoseconds at most.
+  mutating func drain(_ entry: inout KeyEntry, atMost limit: UInt64) {
+    guard case .held(let ticket, let epoch) = entry.stage else { return }
+    guard limit > 0, entry.workCount ?? 0 > 0 else { return release(&entry) }
+    entry.stage = .draining(ticket, epoch: epoch, since: now, deadline: now.advanced(by: limit))
+    actions.append(.drain(ticket))
+  }
+
+  mutating func release(_ entry: inout KeyEntry) {
+    switch entry.stage {
+    case .held(let ticket, let epoch), .draining(let ticket, let epoch, _, _):
+      actions.append(.release(ticket, key: entry.key.name, epoch: epoch))
+      endLock(&entry)
+    case .idle, .acquiring: break
+    }
+  }
+
+  func endLock(_ entry: inout KeyEntry) {
+    if let ticket = entry.ticket, let count = entry.workCount, count > 0 {
+      var cancelledAt = now
+      if case .draining(_, _, let since, _) = entry.stage { cancelledAt = since }
+      entry.stragglers.append(.init(ticket: ticket, count: count, cancelledAt: cancelledAt))
+    }
+    (entry.stage, entry.workCount, entry.waitingSince) = (.idle, nil, nil)
+  }
+}

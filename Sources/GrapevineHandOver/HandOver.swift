@@ -1,0 +1,324 @@
+package import GrapevineCore
+
+/// One member's part in a lock ring, as a value: when each key is wanted, held, drained, released.
+///
+/// It has no task, clock or mutex, and works with any store. After an input the caller takes
+/// ``nextAction()`` until there is none, and ``nextDeadline`` says when to call ``advance(to:)``.
+/// `+Keys` has the rules for one key, and ``RingView`` says which member should have it.
+package struct HandOver: Sendable {
+  package internal(set) var view: RingView
+  let timing: HandOverTiming
+  var entries: [LockID: KeyEntry] = [:]
+  var counts = KeyCounts()
+  var timers = Heap<LockTimer>()
+  /// The keys that wait for room among those that are moving to this node.
+  var backlog = Queue<LockID>()
+  var announcer: Announcer
+  var actions = Queue<HandOverAction>()
+  var lastTicketNumber: UInt64 = 0
+  var now: Instant
+  private(set) var phase = RingPhase.active
+  /// From when on the store can grant locks.
+  private var readyAt: Instant
+  /// Until this time, keys that never had a holder wait for owners that are starting.
+  private(set) var startEndsAt = Instant.never
+  /// Whether the node has stopped serving some keys, and has asked for none since.
+  private var hasStopped = false
+  /// Whether the node takes no further keys.
+  private(set) var isWithdrawn = false
+
+  package init(
+    rules: RingRules,
+    timing: HandOverTiming,
+    valueSizeLimit: Int,
+    readyAt: Instant,
+    now: Instant
+  ) {
+    view = RingView(rules)
+    self.timing = timing
+    self.readyAt = readyAt
+    self.now = now
+    let header = RingAnnouncement.Header(rules: rules.fingerprint, isReady: false)
+    announcer = Announcer(header, sizeLimit: valueSizeLimit)
+    finishInput()
+  }
+}
+
+enum RingPhase {
+  case active
+  /// The node's user has cancelled its membership, and its work is ending.
+  case closing
+  case ended
+}
+
+/// How many entries are in some states.
+struct KeyCounts: Sendable {
+  private(set) var locked = 0
+  private(set) var inDemand = 0
+  private(set) var stopped = 0
+  private(set) var moving = 0
+
+  mutating func add(_ entry: borrowing KeyEntry, _ factor: Int) {
+    if entry.hasLock { locked += factor }
+    if entry.isInDemand { inDemand += factor }
+    if entry.isStopped { stopped += factor }
+    if entry.movingSince != nil { moving += factor }
+  }
+}
+
+// MARK: Inputs from the cluster
+
+extension HandOver {
+  /// Follows the ring's members and their announcements.
+  ///
+  /// - Complexity: O(members + changed locks), or O(keys) if the members or their roles differ.
+  package mutating func update(_ snapshot: RingSnapshot, now: Instant) {
+    tick(now)
+    var (keys, locks) = view.update(snapshot, now: self.now)
+    switch keys {
+    case .all: locks = entries.map(\.key).sorted()
+    case .ownedBy(let members):
+      let owned = entries.compactMap { lock, entry in
+        view.owner(of: entry.key).map(members.contains) == true ? lock : nil
+      }
+      locks += owned.sorted()
+    case .none: break
+    }
+    for lock in locks { change(lock) { _, _ in } }
+    announcer.setAudience(
+      clusterSize: snapshot.clusterSize,
+      acceptsChanges: snapshot.acceptsChanges && view.allAreExtended
+    )
+    finishInput()
+  }
+
+  /// Does what is due at ``nextDeadline``; only this call announces.
+  package mutating func advance(to now: Instant) {
+    tick(now)
+    while let timer = timers.least, timer.dueAt <= self.now {
+      _ = timers.removeLeast()
+      guard entries[timer.lock]?.timerAt == timer.dueAt else { continue }
+      change(timer.lock) { entry, _ in entry.timerAt = .never }
+    }
+    finishInput()
+    guard phase != .ended, let value = announcer.next(now: self.now) else { return }
+    actions.append(.announce(value))
+  }
+}
+
+// MARK: Inputs from the user
+
+extension HandOver {
+  /// The name of another key in use whose lock has the same hash as that of `key`.
+  package func collision(with key: RingKey) -> String? {
+    guard let name = entries[key.lock]?.key.name else { return nil }
+    return name.utf8.elementsEqual(key.name.utf8) ? nil : name
+  }
+
+  /// Says whether callers wait for a key; a grant ends their wait.
+  package mutating func setAwaited(_ isAwaited: Bool, for key: RingKey, now: Instant) {
+    input(now) { ring in
+      if isAwaited { ring.hasStopped = false }
+      ring.insert(key)
+      ring.change(key.lock) { entry, _ in
+        entry.isAwaited = isAwaited
+        if isAwaited { entry.isStopped = false }
+      }
+    }
+  }
+
+  /// Wants `keys` from now on, each time that they are this node's.
+  package mutating func startServing(_ keys: [RingKey], now: Instant) {
+    input(now) { ring in
+      ring.hasStopped = false
+      for key in keys {
+        ring.insert(key)
+        ring.change(key.lock) { entry, _ in
+          entry.serverCount += 1
+          (entry.isStopped, entry.waitingSince) = (false, nil)
+        }
+      }
+    }
+  }
+
+  /// Undoes ``startServing(_:now:)``: each key goes to another member once its work has ended.
+  package mutating func stopServing(_ keys: [RingKey], now: Instant) {
+    input(now) { ring in
+      ring.hasStopped = true
+      for key in keys {
+        ring.change(key.lock) { entry, ring in
+          entry.serverCount -= 1
+          guard entry.serverCount == 0 else { return }
+          entry.isStopped = !entry.isAwaited
+          if !entry.hasLock { entry.waitingSince = nil }
+          ring.drain(&entry, atMost: ring.timing.stop)
+        }
+      }
+    }
+  }
+
+  /// Takes no further keys, and gives up each lock whose work has ended.
+  ///
+  /// A lock that never had work stays until the end, because its user may rely on it otherwise.
+  package mutating func beginClosing(now: Instant) {
+    guard phase == .active else { return }
+    phase = .closing
+    input(now) { ring in
+      ring.changeAll { entry, ring in
+        if entry.workCount != nil { ring.drain(&entry, atMost: ring.timing.stop) }
+      }
+    }
+  }
+
+  /// Releases all locks and takes none any more.
+  package mutating func end(now: Instant) {
+    phase = .ended
+    input(now) { $0.changeAll { entry, ring in ring.release(&entry) } }
+  }
+
+  /// Releases a lock at once.
+  package mutating func release(_ ticket: LockTicket, now: Instant) {
+    change(ticket, now: now) { entry, ring in ring.release(&entry) }
+  }
+
+  /// Counts a task that runs under a lock; false if the lock is draining or has ended.
+  package mutating func beginWork(_ ticket: LockTicket) -> Bool {
+    guard let entry = entries[ticket.lock], entry.isInUse, entry.ticket == ticket else {
+      return false
+    }
+    entries[ticket.lock]?.workCount = (entry.workCount ?? 0) + 1
+    return true
+  }
+
+  package mutating func endWork(_ ticket: LockTicket, now: Instant) {
+    input(now) { ring in
+      ring.change(ticket.lock) { entry, _ in
+        if entry.ticket == ticket {
+          entry.workCount? -= 1
+        } else if let index = entry.stragglers.firstIndex(where: { $0.ticket == ticket }) {
+          entry.stragglers[index].count -= 1
+          if entry.stragglers[index].count == 0 { entry.stragglers.remove(at: index) }
+        }
+      }
+    }
+  }
+}
+
+// MARK: Inputs from the store
+
+extension HandOver {
+  /// Says from when on the store can grant locks.
+  package mutating func setReady(at time: Instant, now: Instant) {
+    input(now) { $0.readyAt = time }
+  }
+
+  /// Only other nodes' locks are in the way of an acquisition.
+  package mutating func queued(_ ticket: LockTicket, now: Instant) {
+    change(ticket, now: now) { entry, _ in
+      if !entry.hasLock { entry.stage = .acquiring(ticket, isQueued: true) }
+    }
+  }
+
+  package mutating func acquired(_ ticket: LockTicket, key: String, epoch: UInt64, now: Instant) {
+    guard entries[ticket.lock]?.ticket == ticket else {
+      return actions.append(.release(ticket, key: key, epoch: epoch))
+    }
+    change(ticket, now: now) { entry, ring in
+      entry.stage = .held(ticket, epoch: epoch)
+      (entry.isAwaited, entry.hasHadHolder, entry.waitingSince) = (false, true, nil)
+      ring.actions.append(.grant(ticket, key: key, epoch: epoch))
+    }
+  }
+
+  /// The store no longer guarantees a lock, or has given up an acquisition.
+  package mutating func lost(_ ticket: LockTicket, now: Instant) {
+    change(ticket, now: now) { entry, ring in
+      ring.actions.append(entry.hasLock ? .revoke(ticket) : .cancelAcquisition(ticket))
+      ring.endLock(&entry)
+    }
+  }
+}
+
+// MARK: Outputs
+
+extension HandOver {
+  package mutating func nextAction() -> HandOverAction? { actions.next() }
+
+  package var nextDeadline: Instant {
+    let deadline = min(timers.least?.dueAt ?? .never, readyAt > now ? readyAt : .never)
+    return phase == .ended ? timers.least?.dueAt ?? .never : min(deadline, announcer.nextDue)
+  }
+
+  /// The value with which the node enters the ring.
+  package mutating func firstAnnouncement() -> [UInt8] { announcer.whole() }
+
+  /// Whether an acquisition or its lock is still under way.
+  package func isCurrent(_ ticket: LockTicket) -> Bool { entries[ticket.lock]?.ticket == ticket }
+
+  /// Whether the work of a lock that has ended still runs.
+  package func isBusy(_ ticket: LockTicket) -> Bool {
+    entries[ticket.lock]?.stragglers.contains { $0.ticket == ticket } == true
+  }
+
+  /// Whether the node is about to leave and holds nothing any more.
+  package var hasHandedOver: Bool { counts.locked == 0 && view.isLeaving }
+
+  /// Another member that holds `key`, as far as this node has heard.
+  package mutating func otherHolder(of key: RingKey) -> RingMember? {
+    view.otherHolder(of: key).map { view.members[$0] }
+  }
+}
+
+// MARK: Bookkeeping
+
+extension HandOver {
+  private mutating func tick(_ time: Instant) { now = max(now, time) }
+
+  private mutating func input(_ time: Instant, _ body: (inout Self) -> Void) {
+    tick(time)
+    body(&self)
+    finishInput()
+  }
+
+  private mutating func insert(_ key: RingKey) {
+    if entries[key.lock] == nil { entries[key.lock] = KeyEntry(key) }
+  }
+
+  /// Changes an entry, unless the ticket is outdated.
+  private mutating func change(
+    _ ticket: LockTicket,
+    now: Instant,
+    _ body: (inout KeyEntry, inout Self) -> Void
+  ) {
+    input(now) { if $0.isCurrent(ticket) { $0.change(ticket.lock, body) } }
+  }
+
+  private mutating func changeAll(_ body: (inout KeyEntry, inout Self) -> Void) {
+    for lock in entries.map(\.key).sorted() { change(lock, body) }
+  }
+
+  private mutating func reviewAll() { changeAll { _, _ in } }
+
+  /// Does what follows from the changes of single keys.
+  private mutating func finishInput() {
+    while counts.moving < Self.moveLimit, let lock = backlog.next() {
+      change(lock) { entry, _ in entry.isInBacklog = false }
+    }
+    // A node that has stopped serving altogether says so once, instead of declining each key.
+    if isWithdrawn != (phase != .active || (hasStopped && counts.inDemand == 0)) {
+      isWithdrawn.toggle()
+      if counts.stopped > 0 { reviewAll() }
+    }
+    let canGrant = readyAt <= now
+    if canGrant, startEndsAt == .never {
+      startEndsAt = now.advanced(by: timing.start)
+      reviewAll()
+    }
+    var header = announcer.header
+    header.isWithdrawn = isWithdrawn
+    // Earlier releases stand in only for a member that isn't ready.
+    header.isReady =
+      canGrant && !isWithdrawn && (view.allAreExtended || announcer.declinedCount == 0)
+    announcer.header = header
+  }
+}

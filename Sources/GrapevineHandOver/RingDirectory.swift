@@ -1,0 +1,166 @@
+package import GrapevineCore
+
+/// The members of a lock ring and the locks that each lists.
+///
+/// An update reads only the entries that have changed, and says which locks differ.
+package struct RingDirectory: Sendable {
+  /// A member has changed what it says about a lock.
+  struct Change {
+    let lock: LockID
+    let member: MemberID
+    let before: ListedLock.State
+    let after: ListedLock.State
+  }
+
+  /// The live members, sorted by name.
+  package private(set) var members: [RingMember] = []
+  /// What each of `members` lists.
+  private var lists: [LockList] = []
+  private var memberKeys: [MemberKey] = []
+  private var indexes: [MemberKey: Int] = [:]
+  private var holders = HolderIndex()
+
+  package init() {}
+
+  /// Replaces the members and their entries.
+  ///
+  /// - Complexity: O(members + size of the entries that have changed).
+  package mutating func update(_ snapshot: RingSnapshot) { _ = changes(applying: snapshot) }
+
+  /// The same; returns the changes of the members that were there before and still are.
+  mutating func changes(applying snapshot: RingSnapshot) -> [Change] {
+    var changes: [Change] = []
+    let former = (lists: lists, memberKeys: memberKeys, indexes: indexes)
+    (members, lists, memberKeys, indexes) = ([], [], [], [:])
+    for entries in snapshot.members {
+      let key = MemberKey(entries.member.id)
+      let before = former.indexes[key].map { former.lists[$0] }
+      let after = (before ?? LockList()).updated(entries)
+      indexes[key] = members.count
+      members.append(RingMember(entries.member, header: after.header))
+      lists.append(after)
+      memberKeys.append(key)
+      if let before {
+        record(from: before, to: after, of: entries.member.id, in: &changes)
+      } else {
+        holders.add(key, to: after.heldLocks)
+      }
+    }
+    for (index, key) in former.memberKeys.enumerated() where indexes[key] == nil {
+      for lock in former.lists[index].heldLocks { holders.remove(key, from: lock) }
+    }
+    return changes
+  }
+
+  private mutating func record(
+    from old: LockList,
+    to new: LockList,
+    of member: MemberID,
+    in changes: inout [Change]
+  ) {
+    let key = MemberKey(member)
+    for lock in new.locks(thatMayDifferFrom: old) {
+      let (before, after) = (old.state(of: lock), new.state(of: lock))
+      guard before != after else { continue }
+      if before == .held { holders.remove(key, from: lock) }
+      if after == .held { holders.add(key, to: lock) }
+      changes.append(Change(lock: lock, member: member, before: before, after: after))
+    }
+  }
+}
+
+// Members are given by their index in `members`.
+extension RingDirectory {
+  func index(of id: MemberID) -> Int? { indexes[MemberKey(id)] }
+
+  func state(of lock: LockID, at member: Int) -> ListedLock.State { lists[member].state(of: lock) }
+
+  func hasHolder(_ lock: LockID) -> Bool { holders.first[lock] != nil }
+
+  /// The first member that lists a lock as held and that `isAccepted`.
+  package func firstHolder(of lock: LockID, where isAccepted: (Int) -> Bool) -> Int? {
+    guard let first = holders.first[lock].flatMap({ indexes[$0] }) else { return nil }
+    guard let others = holders.others[lock] else { return isAccepted(first) ? first : nil }
+    return ([first] + others.compactMap { indexes[$0] }).sorted().first(where: isAccepted)
+  }
+}
+
+/// What one member lists: its announcement, and the changes since.
+private struct LockList: Sendable {
+  private(set) var header: RingAnnouncement.Header?
+  private var announced: [ListedLock] = []
+  private var changes: [ListedLock] = []
+  private var announcedVersion: Version?
+  private var changesVersion: Version?
+
+  func state(of lock: LockID) -> ListedLock.State {
+    changes.state(of: lock) ?? announced.state(of: lock) ?? .unlisted
+  }
+
+  var heldLocks: [LockID] {
+    (announced.filter { changes.state(of: $0.id) == nil } + changes)
+      .compactMap { $0.state == .held ? $0.id : nil }
+  }
+
+  func updated(_ entries: RingSnapshot.Entries) -> LockList {
+    var list = self
+    if entries.announcement.version != announcedVersion {
+      let announcement = RingAnnouncement(entries.announcement.value)
+      (list.header, list.announced) = (announcement?.header, announcement?.locks ?? [])
+      list.announcedVersion = entries.announcement.version
+    }
+    if entries.changes?.version != changesVersion {
+      list.changes = entries.changes.map { RingAnnouncement.changes(in: $0.value) } ?? []
+      list.changesVersion = entries.changes?.version
+    }
+    return list
+  }
+
+  /// The locks whose state can differ between the two lists, each once.
+  func locks(thatMayDifferFrom old: LockList) -> [LockID] {
+    var locks: [ListedLock] = []
+    if changesVersion != old.changesVersion { Self.compare(changes, old.changes, into: &locks) }
+    if announcedVersion != old.announcedVersion {
+      Self.compare(announced, old.announced, into: &locks)
+    }
+    return locks.sortedByID().map(\.id)
+  }
+
+  /// Appends the items that only one of two sorted lists has.
+  private static func compare(
+    _ first: [ListedLock],
+    _ second: [ListedLock],
+    into difference: inout [ListedLock]
+  ) {
+    var rest = second[...]
+    for item in first {
+      while let next = rest.first, next.id < item.id { difference.append(rest.removeFirst()) }
+      if rest.first == item { rest.removeFirst() } else { difference.append(item) }
+    }
+    difference += rest
+  }
+}
+
+/// The members that list each lock as held; more than one is rare, so the first needs no array.
+private struct HolderIndex: Sendable {
+  private(set) var first: [LockID: MemberKey] = [:]
+  private(set) var others: [LockID: [MemberKey]] = [:]
+
+  mutating func add(_ member: MemberKey, to lock: LockID) {
+    if let former = first.updateValue(member, forKey: lock) {
+      others[lock, default: []].append(former)
+    }
+  }
+
+  mutating func add(_ member: MemberKey, to locks: [LockID]) {
+    first.reserveCapacity(first.count + locks.count)
+    for lock in locks { add(member, to: lock) }
+  }
+
+  mutating func remove(_ member: MemberKey, from lock: LockID) {
+    var rest = others.removeValue(forKey: lock) ?? []
+    if first[lock] == member { first[lock] = rest.popLast() }
+    rest.removeAll { $0 == member }
+    if !rest.isEmpty { others[lock] = rest }
+  }
+}

@@ -1,0 +1,66 @@
+package import GrapevineCore
+package import GrapevineSharding
+
+/// How a member of a lock ring was told to place keys.
+package struct RingRules: Sendable {
+  package let prefix: String
+  /// Places keys unless all members have the same placement.
+  let fallback: any RingSharder
+  let placement: (any RingSharder)?
+  let evenKeys: EvenKeys
+  /// Equal on members with the same placement and even keys; zero without a placement.
+  let fingerprint: UInt64
+
+  package init<Peer: RingPeer>(
+    prefix: String,
+    fallback: (any Sharder<Peer>)?,
+    placement: (any Sharder<Peer>)? = nil,
+    evenKeys keys: [String] = []
+  ) throws(ShardingError) {
+    self.prefix = prefix
+    let sharder: any Sharder<Peer> =
+      if let fallback { fallback } else { try HashRing<Peer>(tokensPerNode: 256) }
+    self.fallback = SharderAdapter(sharder: sharder)
+    self.placement = placement.map { SharderAdapter(sharder: $0) }
+    evenKeys = EvenKeys(keys, prefix: prefix)
+    guard var algorithm = self.placement else {
+      fingerprint = 0
+      return
+    }
+    algorithm.replaceSeats(with: [])
+    var bytes: [UInt8] = []
+    bytes.appendFixed(algorithm.fingerprint, size: 8)
+    for lock in evenKeys.locks { bytes.appendFixed(lock.rawValue, size: 8) }
+    fingerprint = ShardKey(bytes: bytes).rawValue | 1
+  }
+
+  package var evenKeyCount: Int { evenKeys.locks.count }
+
+  package func key(_ name: String) -> RingKey { RingKey(name, prefix: prefix) }
+}
+
+/// A key of a ring, with its lock.
+package struct RingKey: Sendable {
+  package let name: String
+  package let lock: LockID
+
+  package init(_ name: String, prefix: String) {
+    self.name = name
+    lock = LockID(prefix: prefix, key: name)
+  }
+}
+
+/// The keys that are shared evenly, each once, sorted by their locks.
+struct EvenKeys: Sendable {
+  let locks: [LockID]
+  let places: [ShardKey]
+  let indexes: [LockID: Int]
+
+  init(_ names: [String], prefix: String) {
+    let unique = Set(names.map(NameKey.init)).map { RingKey($0.name, prefix: prefix) }
+      .sorted { $0.lock < $1.lock }
+    locks = unique.map(\.lock)
+    places = unique.map { ShardKey($0.name) }
+    indexes = Dictionary(zip(locks, locks.indices)) { first, _ in first }
+  }
+}

@@ -1,0 +1,235 @@
+import GrapevineCore
+import GrapevineSharding
+
+/// Who owns, is to take, and holds each key of a lock ring.
+///
+/// It depends on the members and their announcements alone, so nodes that know the same agree.
+/// Members are given by their index in ``members``.
+package struct RingView: Sendable {
+  /// The keys that an update may have affected, besides single locks.
+  enum Affected {
+    case all
+    case ownedBy([Int])
+    case none
+  }
+
+  package let rules: RingRules
+  private(set) var directory = RingDirectory()
+  /// Whether all members have this node's placement.
+  package private(set) var usesPlacement = false
+  /// This node's index; nil until it sees itself in the ring.
+  private(set) var own: Int?
+  /// Whether all members know the extended announcement and its rules.
+  private(set) var allAreExtended = true
+  /// Whether all members list all their locks.
+  private var allListEverything = true
+  /// The members that may own keys, with the roles that count.
+  private var seats: [Seat] = []
+  /// Whether each member can take keys now.
+  private var isAvailable: [Bool] = []
+  /// Whether some participant can.
+  private var hasAvailable = false
+  /// When each member last announced many new keys at once.
+  private var gainedAt: [MemberID: Instant] = [:]
+  private var owners: Division
+  /// The division among the available members; nil until a key needs a stand-in.
+  private var standIns: Division?
+
+  package init(_ rules: RingRules) {
+    self.rules = rules
+    owners = Self.makeDivision(rules, usesPlacement: false)
+  }
+
+  /// The live members, sorted by name.
+  package var members: [RingMember] { directory.members }
+}
+
+// MARK: Updates
+
+extension RingView {
+  mutating func update(_ snapshot: RingSnapshot, now: Instant) -> (keys: Affected, locks: [LockID])
+  {
+    let former = members
+    let changes = directory.changes(applying: snapshot)
+    recordGains(changes, now: now)
+    guard members == former else {
+      let (formerState, hadStandIns) = (sharedState, standIns != nil)
+      let hasNewOwners = replaceMembers(former: former)
+      if hasNewOwners { return (.all, []) }
+      let moved = owners.apply(changes, directory)
+      let changed = members.indices.filter { members[$0] != former[$0] }
+      let isLocal = !hadStandIns && sharedState == formerState && !changed.contains { $0 == own }
+      return (isLocal ? .ownedBy(changed) : .all, changes.map(\.lock) + moved)
+    }
+    let moved = owners.apply(changes, directory) + (standIns?.apply(changes, directory) ?? [])
+    return (.none, changes.map(\.lock) + moved)
+  }
+
+  private mutating func recordGains(_ changes: [RingDirectory.Change], now: Instant) {
+    if gainedAt.count > members.count {
+      gainedAt = gainedAt.filter { directory.index(of: $0.key) != nil }
+    }
+    // The changes are in the order of their members.
+    let gains = changes.filter { $0.after == .held }.map(\.member)
+    for (first, last) in zip(gains, gains.dropFirst(Self.busyCount - 1)) where first == last {
+      gainedAt[first] = now
+    }
+  }
+
+  /// A member that announces this many new keys at once is working through a backlog.
+  private static let busyCount = 16
+
+  /// What matters to every key, whoever owns it.
+  private var sharedState: [Bool] {
+    [allAreExtended, allHavePlacements, allListEverything, hasAvailable] + members.map(\.isLeaving)
+  }
+
+  private var allHavePlacements: Bool { members.allSatisfy { $0.header?.rules ?? 0 != 0 } }
+
+  /// Follows a change of the members or their headers; returns whether owners were computed anew.
+  private mutating func replaceMembers(former: [RingMember]) -> Bool {
+    own = members.firstIndex(where: \.isSelf)
+    allAreExtended = members.allSatisfy { $0.header?.isExtended == true }
+    allListEverything = members.allSatisfy { $0.header?.holdsMore == false }
+    let fingerprints = Set(members.map { $0.header?.rules ?? 0 })
+    var isNewDivision = former.map(\.id) != members.map(\.id)
+    if usesPlacement != (rules.placement != nil && fingerprints == [rules.fingerprint]) {
+      usesPlacement.toggle()
+      owners = Self.makeDivision(rules, usesPlacement: usesPlacement)
+      isNewDivision = true
+    }
+
+    // A member without a placement ignores roles and readiness, so all others must, too.
+    let allHavePlacements = allHavePlacements
+    let hasRoles = allHavePlacements && members.contains { $0.weight != nil && !$0.isLeaving }
+    let all = members.map { $0.seat(hasRoles: hasRoles) }
+    isAvailable = members.map { member in
+      (member.header?.isReady == true || !allHavePlacements)
+        && !(allAreExtended && member.header?.isWithdrawn == true)
+    }
+    hasAvailable = all.indices.contains { isAvailable[$0] && all[$0].state == .participant }
+    standIns = nil
+    let owning = all.filter { $0.state != .viewer }
+    guard isNewDivision || owning != seats else { return false }
+    seats = owning
+    owners.replaceSeats(with: seats, in: directory)
+    return true
+  }
+
+  private static func makeDivision(
+    _ rules: RingRules,
+    usesPlacement: Bool
+  ) -> Division {
+    guard usesPlacement, let placement = rules.placement else {
+      return Division(sharder: rules.fallback, evenKeys: EvenKeys([], prefix: rules.prefix))
+    }
+    return Division(sharder: placement, evenKeys: rules.evenKeys)
+  }
+}
+
+// MARK: Owners and takers
+
+extension RingView {
+  /// The member that should hold a key; nil if all are about to leave.
+  package func owner(of key: RingKey) -> Int? {
+    guard !seats.isEmpty else { return nil }
+    return owners.owner(of: key.lock, at: { place(of: key) }, directory)
+  }
+
+  /// The member that is to hold a key now: its owner, or another one while the owner can't.
+  ///
+  /// A held key moves only to its owner, so that it moves once. Stand-ins take the keys that have
+  /// no holder, and those of a leaving holder whose owner isn't merely starting.
+  ///
+  /// - Parameters:
+  ///   - key: The key.
+  ///   - isHeld: Whether this node holds it, which its announcement may not say yet.
+  ///   - waitsForStart: Whether a key without a holder waits for an owner that is starting.
+  /// - Returns: Nil if all members are about to leave.
+  mutating func taker(of key: RingKey, isHeld: Bool, waitsForStart: Bool) -> Int? {
+    guard let owner = owner(of: key) else { return nil }
+    let declines = self.declines(key, owner)
+    guard declines || (hasAvailable && !isAvailable[owner]) else { return owner }
+    let isStarting = !declines && members[owner].header?.isWithdrawn != true
+    guard !PlantedFault.lockStandsInAtOnce.isPlanted else { return standIn(for: key) ?? owner }
+    if let holder = isHeld ? own : directory.firstHolder(of: key.lock, where: { _ in true }) {
+      guard members[holder].isLeaving else { return holder }
+      if isStarting { return owner }
+    } else if isStarting, waitsForStart {
+      return owner
+    }
+    return standIn(for: key) ?? owner
+  }
+
+  private mutating func standIn(for key: RingKey) -> Int? {
+    guard hasAvailable else { return nil }
+    if standIns == nil {
+      standIns = owners
+      let available = seats.filter { directory.index(of: $0.id).map { isAvailable[$0] } == true }
+      standIns?.replaceSeats(with: available, in: directory)
+    }
+    let place = place(of: key)
+    let first = standIns?.owner(of: key.lock, at: { place }, directory)
+    if let first, !declines(key, first) { return first }
+    return standIns?.firstCandidate(at: place, directory) { !declines(key, $0) }
+  }
+
+  private func declines(_ key: RingKey, _ member: Int) -> Bool {
+    directory.state(of: key.lock, at: member) == .declined
+      && !PlantedFault.lockWaitsForOwner.isPlanted
+  }
+
+  private func place(of key: RingKey) -> ShardKey {
+    ShardKey(usesPlacement ? key.name : rules.prefix + "/" + key.name)
+  }
+}
+
+// MARK: What the hand-over asks
+
+extension RingView {
+  var isLeaving: Bool { own.map { members[$0].isLeaving } ?? false }
+
+  /// Whether this node should ask its store for locks: it can get them, or no other member can.
+  var mayAsk: Bool { own.map { isAvailable[$0] || !hasAvailable } ?? false }
+
+  /// Whether keeping a key is of no use: its taker is queued, can't say so, or doesn't exist.
+  func isHandOverDue(_ key: RingKey, to taker: Int?) -> Bool {
+    guard let taker, members[taker].header != nil else { return true }
+    return directory.state(of: key.lock, at: taker) == .queued
+  }
+
+  /// Whether a key surely has no holder, its taker isn't queued, and this node could take it.
+  func isAbandoned(_ key: RingKey, by taker: Int?) -> Bool {
+    guard allListEverything, let own, owners.includes(own), members[own].header?.isReady == true,
+      !directory.hasHolder(key.lock), !PlantedFault.lockWaitsForOwner.isPlanted
+    else { return false }
+    return taker.map { directory.state(of: key.lock, at: $0) != .queued } ?? true
+  }
+
+  /// When a member was last seen to take keys in bulk.
+  func busySince(of member: Int) -> Instant? { gainedAt[members[member].id] }
+
+  /// How many members come before this node in a key's order of preference, up to `limit`.
+  func rank(for key: RingKey, limit: Int) -> Int {
+    var rank = 0
+    _ = owners.firstCandidate(at: place(of: key), directory) { member in
+      if member != own { rank += 1 }
+      return member == own || rank == limit
+    }
+    return rank
+  }
+
+  /// Another member that holds `key`, or is likely to if it doesn't list all that it holds.
+  mutating func otherHolder(of key: RingKey) -> Int? {
+    // The next holder's announcement can overtake that of the last one.
+    let owner = owner(of: key)
+    let listed =
+      directory.firstHolder(of: key.lock) { $0 != own && $0 == owner }
+      ?? directory.firstHolder(of: key.lock) { $0 != own }
+    guard listed == nil, !allListEverything else { return listed }
+    guard let taker = taker(of: key, isHeld: false, waitsForStart: false), taker != own,
+      members[taker].header?.holdsMore ?? true
+    else { return nil }
+    return taker
+  }
+}

@@ -1,0 +1,96 @@
+import GrapevineCore
+import Testing
+
+/// How a node asks a member that may or may not understand batches.
+struct LockDialectTests {
+  private let locks = (1...200).map { LockID(rawValue: $0) }
+  private let scope = LockScope(prefix: "ring")
+
+  private func makeStage() -> Stage {
+    var configuration = Stage.wide
+    configuration.lockGrace = .milliseconds(1)
+    return Stage(1, configuration)
+  }
+
+  @Test func `a member that knows batches is asked for many locks in a few packets`() throws {
+    var stage = makeStage()
+    for lock in locks { stage.engine.claimLock(lock, now: stage.now) }
+    let requests = try stage.agree(for: .seconds(2), knowsBatches: true)
+    #expect(locks.allSatisfy { stage.engine.lockEpoch(of: $0) != nil })
+    #expect(requests.count == 4)
+  }
+
+  @Test func `an earlier release is asked singly, and soon gets no more batches`() throws {
+    var stage = makeStage()
+    for lock in locks {
+      stage.engine.claimLock(lock, now: stage.now)
+      if lock.rawValue < 10 { try stage.agree(for: .milliseconds(150), knowsBatches: false) }
+    }
+    let requests = try stage.agree(for: .seconds(2), knowsBatches: false)
+    #expect(locks.allSatisfy { stage.engine.lockEpoch(of: $0) != nil })
+    #expect(requests.allSatisfy { if case .lock = $0 { true } else { false } })
+  }
+
+  @Test(arguments: [true, false])
+  func `a ring announces changes alone unless a member runs an earlier release`(isCurrent: Bool)
+    throws
+  {
+    var stage = makeStage()
+    try stage.engine.open(scope, announcing: [], now: stage.now)
+    try stage.agree(for: .seconds(2), knowsBatches: isCurrent)
+    #expect(stage.engine.snapshot(of: scope, now: stage.now).acceptsChanges == isCurrent)
+    #expect(try stage.agree(for: .seconds(10), knowsBatches: isCurrent) == [])
+  }
+
+  @Test func `a holder gives way to an earlier release that knows a higher epoch`() throws {
+    var stage = makeStage()
+    stage.engine.claimLock(locks[0], now: stage.now)
+    try stage.agree(for: .seconds(1), knowsBatches: false)
+    var body: [UInt8] = []
+    Ping(sequence: 1, target: stage.engine.ownKey).writeHead(to: &body)
+    let head = Section.begin(stage.engine.ownKey, in: &body)
+    let status = MemberStatus(verdict: .down)
+    Section.write(.init(status: status, age: 0, endpoint: stage.engine.localEndpoint), to: &body)
+    Section.end(head, in: &body)
+    stage.say(0, .ping, body)
+    #expect(stage.engine.lockEpoch(of: locks[0]) != nil)
+    try stage.agree(for: .seconds(2), knowsBatches: false) {
+      LockReply(id: $0.id, epoch: $0.epoch + 1, answer: .outbid)
+    }
+    #expect(stage.engine.lockEpoch(of: locks[0]) == nil)
+  }
+}
+
+extension Stage {
+  /// Lets the only member answer the node's requests; returns them.
+  @discardableResult
+  fileprivate mutating func agree(
+    for duration: Duration,
+    knowsBatches: Bool,
+    answer: (LockRequest) -> LockReply = { LockReply(id: $0.id, epoch: $0.epoch, answer: .free) }
+  ) throws -> [Inquiry.Request] {
+    var requests: [Inquiry.Request] = []
+    let end = now + duration
+    while now < end {
+      run(for: .milliseconds(5))
+      let sent = packets(.request, to: 0)
+      forget()
+      for packet in sent {
+        var reader = WireReader(PacketHeader.size..<packet.bytes.count)
+        let (sequence, request) = try Inquiry.readRequest(packet.bytes.span, &reader)
+        requests.append(request)
+        var body: [UInt8] = []
+        switch request {
+        case .lock(let lock): Inquiry.write(.lock(answer(lock)), sequence, to: &body)
+        case .version: Inquiry.write(.version(0), sequence, to: &body)
+        case .locks(let batch) where knowsBatches:
+          let replies = LockBatch(pauseLimit: 1_000, items: batch.items.map(answer))
+          Inquiry.write(.locks(replies), sequence, to: &body)
+        case .locks, .relayed: continue
+        }
+        say(0, .reply, body)
+      }
+    }
+    return requests
+  }
+}

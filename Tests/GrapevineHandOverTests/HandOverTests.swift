@@ -1,0 +1,147 @@
+import GrapevineCore
+import GrapevineHandOver
+import GrapevineSharding
+import Testing
+
+/// The hand-over of a node that is alone in its ring, with a store that grants every key at once.
+private struct LoneMember {
+  struct Peer: RingPeer {
+    let id: MemberID
+    let address: Endpoint
+    let state: PeerState
+    let weight: Int
+    let isSelf: Bool
+
+    var name: String { id.name }
+  }
+
+  private let scope = LockScope(prefix: "ring")
+  private var engine: Engine
+  var handOver: HandOver
+  var now = Instant(nanoseconds: 1)
+  /// What an outsider reads from the node's entries.
+  private var directory = RingDirectory()
+  private(set) var tickets: [String: LockTicket] = [:]
+  var announcedSizes: [Int] = []
+  private(set) var overruns: [String] = []
+
+  init(_ configuration: GossipConfiguration = .init()) throws {
+    engine = Engine(
+      id: MemberID(name: "a", generation: 1),
+      endpoint: Endpoint(ipv4: 1, port: 1),
+      configuration: configuration,
+      seed: 1,
+      now: now
+    )
+    handOver = HandOver(
+      rules: try RingRules(prefix: "ring", fallback: HashRing<Peer>(tokensPerNode: 8)),
+      timing: HandOverTiming(drain: .seconds(3), configuration),
+      valueSizeLimit: configuration.valueSizeLimit,
+      readyAt: .zero,
+      now: now
+    )
+    try engine.open(scope, announcing: handOver.firstAnnouncement(), now: now)
+    run()
+  }
+
+  static func key(_ name: String) -> RingKey { RingKey(name, prefix: "ring") }
+
+  mutating func lock(_ names: [String]) {
+    for name in names { handOver.setAwaited(true, for: Self.key(name), now: now) }
+    run()
+  }
+
+  mutating func unlock(_ names: [String]) {
+    for name in names { if let ticket = tickets[name] { handOver.release(ticket, now: now) } }
+    run()
+  }
+
+  mutating func run(for duration: Duration = .milliseconds(200)) {
+    let end = now + duration
+    while true {
+      handOver.update(engine.snapshot(of: scope, now: now), now: now)
+      while let action = handOver.nextAction() { perform(action) }
+      guard handOver.nextDeadline <= end else { break }
+      now = max(now, handOver.nextDeadline)
+      handOver.advance(to: now)
+      while let action = handOver.nextAction() { perform(action) }
+    }
+    now = end
+    directory.update(engine.snapshot(of: scope, now: now))
+  }
+
+  func lists(_ name: String) -> Bool {
+    directory.firstHolder(of: Self.key(name).lock) { _ in true } != nil
+  }
+
+  private mutating func perform(_ action: HandOverAction) {
+    switch action {
+    case .acquire(let ticket, let key): handOver.acquired(ticket, key: key, epoch: 1, now: now)
+    case .grant(let ticket, let key, _): tickets[key] = ticket
+    case .release(_, let key, _): tickets[key] = nil
+    case .reportOverrun(_, let key): overruns.append(key)
+    case .announce(let value):
+      engine.announce(value, in: scope, now: now)
+      switch value {
+      case .announcement(let bytes), .changes(let bytes): announcedSizes.append(bytes.count)
+      }
+    case .cancelAcquisition, .drain, .revoke: break
+    }
+  }
+}
+
+struct HandOverTests {
+  private let names = (0..<500).map { "key-\($0)" }
+
+  @Test func `one more key is announced without the others`() throws {
+    var member = try LoneMember()
+    member.lock(names)
+    member.announcedSizes = []
+    member.lock(["more"])
+    #expect(member.announcedSizes == [12] && member.lists("more") && member.lists(names[0]))
+  }
+
+  @Test(arguments: [3, 1_000_000], [600, 1 << 20])
+  func `the entries list the held keys after any changes`(entryLimit: Int, size: Int) throws {
+    var configuration = GossipConfiguration()
+    (configuration.entryLimit, configuration.valueSizeLimit) = (entryLimit - 2, size)
+    var member = try LoneMember(configuration)
+    var random = Xoshiro256(seed: 1)
+    let names = names.prefix(120)
+    member.lock(Array(names[..<66]))
+    for _ in 0..<100 {
+      // The same few keys come and go, so that announcements repeat.
+      let chosen = names.suffix(random.chance(1, outOf: 5) ? 60 : 2)
+        .filter { _ in random.chance(1, outOf: 2) }
+      if random.chance(1, outOf: 2) { member.lock(chosen) } else { member.unlock(chosen) }
+      let (held, listed) = (Set(member.tickets.keys), Set(names.filter(member.lists)))
+      let fits = RingAnnouncement.size(listing: held.count) <= size
+      #expect(fits ? listed == held : listed.isSubset(of: held) && listed.count > 60)
+    }
+  }
+
+  @Test func `work that outlasts the drain period is reported once, and blocks its key`() throws {
+    var member = try LoneMember()
+    let keys = [LoneMember.key("stuck")]
+    member.handOver.startServing(keys, now: member.now)
+    member.run()
+    let ticket = try #require(member.tickets["stuck"])
+    let hasBegun = member.handOver.beginWork(ticket)
+    member.handOver.stopServing(keys, now: member.now)
+    member.handOver.startServing(keys, now: member.now)
+    member.run(for: .milliseconds(2_999))
+    #expect(hasBegun && member.tickets["stuck"] == ticket && member.overruns.isEmpty)
+    member.run(for: .seconds(60))
+    #expect(member.tickets.isEmpty && member.overruns == ["stuck"])
+    member.handOver.endWork(ticket, now: member.now)
+    member.run()
+    #expect(member.tickets["stuck"].map { $0 != ticket } == true)
+  }
+
+  @Test func `an idle member has no deadline`() throws {
+    var member = try LoneMember()
+    member.handOver.startServing(names.map(LoneMember.key), now: member.now)
+    member.run(for: .seconds(10))
+    #expect(member.tickets.count == names.count && member.handOver.nextDeadline == .never)
+  }
+}
