@@ -11,3 +11,4 @@ same_twice simulate --seed "$(git rev-parse HEAD)"
 seeds=${SEEDS:-500}
 patience=$((1800 + 2 * seeds)) bounded "$eval_program" simulate --seed "$fresh" --seeds "$seeds" \
   --keep-going
+patience=$((1800 + seeds)) evaluated simulate-locks --seed "$fresh" --runs "$seeds"

@@ -34,6 +34,7 @@ evaluated detect --network loopback --nodes 64 --runs 2 --kill both
 evaluated throughput --network loopback --nodes 16 --duration 5s
 evaluated compare push --network loopback --nodes 8 --runs 1 --duration 1s --interval 100ms
 evaluated handover
+evaluated ring --nodes 5
 evaluated report "$results/report.html" --nodes 16 --runs 10
 [[ $(grep -c '<figure' "$results/report.html") == 10 ]] || fail "plots are missing"
 ! grep -qi -e 'http' -e '<script' "$results/report.html" || fail "the page needs a network"

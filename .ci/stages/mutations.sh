@@ -22,6 +22,13 @@ seeds_notice() {
   echo "$1: $(grep -aA 1 -m 1 '^failed: seed' "$log" | cut -c 1-120 | paste -sd ' ')"
 }
 
+# Some of 100 lock rings must break the promise $2 with the mutation $1.
+rings_notice() {
+  exits_with 1 bounded "$program" simulate-locks --fault "$1" --runs 100
+  echo "$1: $(grep -am 1 "$2: node" "$results/refused" | cut -c 1-120)"
+  grep -aq "$2: node" "$results/refused" || fail "the check of $2 did not catch $1"
+}
+
 needs readelf binutils
 build_mutable
 ! readelf --dynamic "$program" | grep -i foundation || fail "eval needs Foundation"
@@ -31,4 +38,14 @@ for mutation in skip-compaction-check forget-section-end skip-snapshot-check \
 done
 mapfile -t mutations < <("$program" simulate --list-faults | awk 'NR > 1 { print $1 }')
 ((${#mutations[@]} >= 10)) || fail "too few mutations are listed"
-for mutation in "${mutations[@]}"; do seeds_notice "$mutation"; done
+declare -A promises=(
+  [lock-outlasts-pause]=exclusion [lock-forgets-grants]=fencing [lock-drops-on-report]=stability
+  [lock-ignores-grace]=stability [lock-waits-for-owner]=progress [lock-stands-in-at-once]=economy
+)
+for mutation in "${mutations[@]}"; do
+  if [[ $mutation == lock-* ]]; then
+    rings_notice "$mutation" "${promises[$mutation]}"
+  else
+    seeds_notice "$mutation"
+  fi
+done

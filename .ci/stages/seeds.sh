@@ -16,6 +16,7 @@ evaluated idle --duration 1h --loss 0.25
 grep -E '"false_down": 0,?$' "$results/evaluated.json" || fail "a live member was declared down"
 evaluated compare-detection --runs 2
 same_twice locks --runs 20
+same_twice simulate-locks --runs 100
 same_twice simulate-messages --runs 50
 # A node that didn't know a sender yet believed a stand-in that a broadcast was gone.
 evaluated simulate-messages --runs 1 --seed 918909

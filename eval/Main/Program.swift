@@ -33,7 +33,7 @@ enum Program {
 
   private static func run(_ options: Options) throws -> CInt {
     if options.scenario == .simulate { return try Simulate.run(options) }
-    if options.scenario == .simulateMessages { TrapReport.install() }
+    if [.simulateMessages, .simulateLocks].contains(options.scenario) { TrapReport.install() }
     if options.scenario == .bench { try Bench.check(options) }
     // A process that callgrind counts must have no second thread.
     if [.processes, .report, .bench].contains(options.scenario), options.operations == nil {
@@ -48,8 +48,10 @@ enum Program {
     case .shard: try Shard.run(measurement)
     case .locks: try LockTrials.run(measurement)
     case .handover: try HandOver.run(measurement)
+    case .ring: try RingLoad.run(measurement)
     case .messages: try MessageLoad(measurement).run()
     case .simulateMessages: MessageTrials.run(measurement)
+    case .simulateLocks: try RingTrials.run(measurement)
     case .bench: try Bench.run(measurement)
     case .processes: try Processes.run(measurement)
     case .report: try Report.run(measurement)

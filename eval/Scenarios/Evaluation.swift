@@ -55,7 +55,8 @@ package enum Evaluation {
     case .compare: try Compare.run(measurement)
     case .scale: try ScaleSweep(measurement).run()
     case .messages: throw CommandError("messages needs real nodes")
-    case .simulate, .locks, .handover, .shard, .bench, .processes, .report, .simulateMessages:
+    case .simulate, .locks, .handover, .shard, .bench, .processes, .report, .simulateMessages,
+      .simulateLocks, .ring:
       throw CommandError("\(measurement.options.scenario.rawValue) has no cluster")
     }
   }

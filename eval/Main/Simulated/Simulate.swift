@@ -19,9 +19,7 @@ enum Simulate {
       StandardOutput.write(lines: faultLines)
       return 0
     }
-    #if PlantedFaults
-      PlantedFault.current = options.plantedFault
-    #endif
+    try injectFault(options)
     TrapReport.install()
     let file = try Evaluation.jsonFile(options)
     let begin = (MachineClock.now, MachineClock.processorTime)
@@ -109,11 +107,22 @@ extension Simulate {
     static let canPlantFaults = false
   #endif
 
+  /// Switches on the fault that the options name, if any.
+  static func injectFault(_ options: Options) throws {
+    try check(options)
+    #if PlantedFaults
+      PlantedFault.current = options.plantedFault
+    #endif
+  }
+
   private static var faultLines: [String] {
     let rows =
       [["fault", "what goes wrong"]] + PlantedFault.allCases.map { [$0.rawValue, $0.reason] }
     let hint = canPlantFaults ? [] : ["", "to inject one, use a build with faults:"]
-    let command = canPlantFaults ? [] : ["  \(command(ofBuildWithFaults: true)) simulate --fault …"]
+    let program = command(ofBuildWithFaults: true)
+    let command =
+      canPlantFaults
+      ? [] : ["  \(program) simulate --fault …", "  \(program) simulate-locks --fault lock-…"]
     return TextTable.lines(rows, areWords: true) + hint + command
   }
 }

@@ -126,6 +126,9 @@ extension Options {
     if traces, seeds > 1 {
       throw UsageError("--trace works for one seed only: leave out --seeds")
     }
+    if traces, scenario == .simulateLocks, runs > 1 {
+      throw UsageError("--trace works for one seed only: add --runs 1")
+    }
     guard scenario != .simulate else { return }
     guard victims < nodes else {
       throw UsageError("--victims is \(victims): it must be less than the \(nodes) nodes")

@@ -6,7 +6,8 @@ extension Options {
 
   /// Every option there is, in the order of the help.
   static let table: [Option<Options>] =
-    general + ofScenarios + ofFaults + ofMessages + ofSimulate + ofShard + ofBench + ofReport
+    general + ofScenarios + ofFaults + ofMessages + ofSimulate + ofDebugging + ofShard + ofBench
+    + ofReport
 
   private static let general = [
     Row(
@@ -32,7 +33,7 @@ extension Options {
       default: "\($0.nodes)"
       }
     }
-    .of(Scenario.allCases.filter { !(Scenario.fixed + [.locks, .simulateMessages]).contains($0) }),
+    .of(Scenario.allCases.filter { !(Scenario.fixed + Scenario.ofTrials).contains($0) }),
     Row("--runs N", "How many times to repeat the measurement.")
       .count(\.givenRuns, 1...100_000).otherwise { "\($0.runs)" }.of(Scenario.withRuns),
     Row("--seed N", "The seed of all random choices, those of the simulated network included.")
@@ -40,7 +41,7 @@ extension Options {
         $0.givenSeed = try ValueText.seed($1.text()).taken()
       }
       .otherwise { $0.scenario == .simulate ? "0, or random with --seeds" : "\($0.seed)" }
-      .of(Scenario.allCases.filter { !Scenario.fixed.contains($0) }),
+      .of(Scenario.allCases.filter { !(Scenario.fixed + [.ring]).contains($0) }),
     Row("--interval TIME", "The gossip interval of all nodes.")
       .duration(\.interval, "10ms..60min", "500ms or 2s").of(Scenario.ofOptions + [.processes]),
     Row(
@@ -91,7 +92,7 @@ extension Options {
     Row("--slow-interval TIME", "The gossip interval of the second measurement.")
       .duration(\.slowInterval, "10ms..60min", "10s").of([.processes]),
     Row("--keys N", "The number of keys.")
-      .count(\.keyCount, 1...1_000_000).of([.sync, .throughput, .shard]),
+      .count(\.keyCount, 1...1_000_000).of([.sync, .throughput, .shard, .ring]),
     Row("--value-size BYTES", "The size of each value.")
       .takes("a number of bytes up to 1MiB, such as 100 or 4KiB", or: "100") {
         $0.valueSize = try ValueText.size($1.text()).taken((0...1_048_576).contains)
@@ -180,18 +181,23 @@ extension Options {
     .count(\.givenSeeds, 1...1_000_000_000, or: "1"),
     Row("--jobs N", "The number of threads. It doesn't change the results.")
       .count(\.givenJobs, 1...1_024, or: "one per processor"),
-    Row("--trace", "Prints each event on its own line, for one seed.").sets(\.traces),
     Row("--keep-going", "Continues with the other seeds after a failure.").sets(\.keepsGoing),
+  ].map { $0.of([.simulate]) }
+
+  private static let ofDebugging = [
     Row(
       "--fault NAME",
       "Injects a fault into the engine, which the run should find. Needs a build with faults."
     )
     .takes("a name from --list-faults") {
       $0.plantedFault = try PlantedFault(rawValue: $1.text()).taken()
-    },
+    }
+    .of([.simulate, .simulateLocks]),
     Row("--list-faults", "Lists the faults that can be injected, and runs nothing.")
-      .sets(\.listsFaults),
-  ].map { $0.of([.simulate]) }
+      .sets(\.listsFaults).of([.simulate]),
+    Row("--trace", "Prints each event on its own line, for one seed.").sets(\.traces)
+      .of([.simulate, .simulateLocks]),
+  ]
 
   private static let ofShard = [
     Row(

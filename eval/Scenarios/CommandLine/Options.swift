@@ -49,8 +49,9 @@ package struct Options: Sendable, Equatable {
 
   package init(scenario: Scenario) {
     self.scenario = scenario
-    network = [.processes, .handover, .messages].contains(scenario) ? .loopback : .simulated
-    keyCount = [Scenario.throughput: 1_000, .shard: 100_000, .messages: 1][scenario] ?? 10_000
+    network = [.processes, .handover, .ring, .messages].contains(scenario) ? .loopback : .simulated
+    keyCount =
+      [Scenario.throughput: 1_000, .shard: 100_000, .ring: 4_096, .messages: 1][scenario] ?? 10_000
     rate = scenario == .messages ? 100 : 5_000
     victims = scenario == .partition ? 0 : 1
   }

@@ -102,6 +102,19 @@ extension Scenario {
     runs all faults end within the retention, and nothing may be missed. The figures are sums over \
     the runs that passed. Each failure prints the command that repeats it.
     """,
+    .simulateLocks: """
+    Runs the production engine and hand-over in a simulator, with one seed per run, starting at \
+    --seed. Workers serve the keys of a ring; their work is quick, slow, stuck or throws. They \
+    join, leave, crash, pause and are cut off, and so are nodes outside the ring. A run fails if \
+    it breaks one of five promises: exclusion, fencing, stability, progress or economy. \
+    docs/sharding.md states them. Each failure prints the command that repeats it.
+    """,
+    .ring: """
+    Runs real nodes in one process, which serve the keys of one lock ring; up to 4,096 keys are \
+    shared evenly. All start, then one joins, then one leaves. A step lasts until the last work \
+    has started, which for a new node includes its grace period of 2 s. Processor time, traffic \
+    and memory are those of all nodes together. A gap is the time that a key had no holder.
+    """,
     .handover: """
     Runs real nodes for about 25 s. One takes new locks while others join, leave, crash or \
     restart. Workers share keys evenly while they are added, replaced or crash. A gap is the time \

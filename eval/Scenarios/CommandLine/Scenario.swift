@@ -2,8 +2,9 @@
 package enum Scenario: String, Sendable, CaseIterable {
   case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput
   case compareDetection = "compare-detection"
-  case simulate, shard, locks, handover, bench, processes, compare, report, scale, messages
+  case simulate, shard, locks, handover, ring, bench, processes, compare, report, scale, messages
   case simulateMessages = "simulate-messages"
+  case simulateLocks = "simulate-locks"
 
   /// The scenario that `name` stands for, by its own name or an alias.
   package init?(name: String) {
@@ -37,6 +38,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .shard: ("placement algorithms: balance, moved keys, speed", 100, nil)
     case .locks: ("locks under crashes, restarts and partitions", 8, 100)
     case .handover: ("waits for locks, and gaps between holders, as members change", 8, nil)
+    case .ring: ("time, traffic and memory of a lock ring with many keys", 20, nil)
     case .bench: ("microbenchmarks: instructions, allocations and time", 2, nil)
     case .processes: ("nodes in separate processes: memory, traffic and a kill -9", 151, nil)
     case .compare: ("configurations side by side: updates, idle traffic, crashes", 64, 30)
@@ -44,11 +46,15 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .scale: ("clusters from 64 to many nodes, beside a model's predictions", 1_000, 10)
     case .messages: ("time until all real nodes have a broadcast", 64, nil)
     case .simulateMessages: ("messages under crashes, restarts, partitions and loss", 24, 100)
+    case .simulateLocks: ("lock rings under all faults, with five promises checked", 6, 100)
     }
   }
 
   /// The scenarios that take neither a number of nodes nor a seed.
   static let fixed = [Scenario.bench, .handover]
+
+  /// The scenarios whose seeds determine the number of nodes.
+  static let ofTrials = [Scenario.locks, .simulateMessages, .simulateLocks]
 
   /// The scenarios that repeat what they measure.
   static let withRuns = allCases.filter { $0.outline.runs != nil }
@@ -58,8 +64,7 @@ package enum Scenario: String, Sendable, CaseIterable {
 
   /// The scenarios of clusters that do what the options say; another one draws it.
   static let ofOptions = allCases.filter {
-    ![.simulate, .shard, .locks, .handover, .bench, .processes, .report, .simulateMessages]
-      .contains($0)
+    !(fixed + ofTrials + [.simulate, .shard, .ring, .processes, .report]).contains($0)
   }
 }
 

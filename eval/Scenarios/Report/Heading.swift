@@ -23,10 +23,13 @@ extension Evaluation {
     switch options.scenario {
     case .bench: return []
     case .handover: return ["loopback", interval]
+    case .ring: return [nodes, "\(options.keyCount) keys", "loopback", interval]
     case .report: return ["up to \(nodes)", "simulated", "and real sockets", extent, seed]
     case .locks:
       return ["2 to \(nodes)", "simulated", "\(duration) each", "loss up to 20 %", extent, seed]
     case .simulateMessages: return ["2 to \(nodes)", "simulated", "loss up to 25 %", extent, seed]
+    case .simulateLocks:
+      return ["2 to \(options.nodes) workers", "simulated", "loss up to 20 %", extent, seed]
     case .compareDetection:
       let sizes = options.givenNodes == nil ? "up to \(nodes)" : nodes
       return [sizes, "a model with rounds", interval, extent, seed]

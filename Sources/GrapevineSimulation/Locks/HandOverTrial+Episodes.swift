@@ -1,0 +1,190 @@
+import GrapevineCore
+
+// The kinds of trouble that a ring goes through.
+extension HandOverTrial {
+  func runEpisode() throws(Violation) {
+    switch random.index(8) {
+    case 0, 1: try runHarmlessFaults()
+    case 2, 3: try runPlannedChange()
+    case 4, 5: try runFaults(hasSplit: false)
+    default: try runFaults(hasSplit: true)
+    }
+  }
+
+  private func drawTime(_ milliseconds: ClosedRange<UInt64>) -> Duration {
+    .milliseconds(random.number(in: milliseconds))
+  }
+
+  private func draw<Item>(from items: [Item]) -> Item? {
+    items.isEmpty ? nil : items[random.index(items.count)]
+  }
+
+  private func isRunning(_ node: Int) -> Bool {
+    simulation.isMember(node) && simulation.state(of: node) == .running
+  }
+
+  private func pause(_ node: Int, for time: Duration) {
+    simulation.pause(node)
+    checks.paused(node, for: time)
+    simulation.plan(at: simulation.now + time) { [unowned self] simulation in
+      guard simulation.state(of: node) == .paused else { return }
+      simulation.resume(node)
+      worker(at: node)?.runSteps()
+    }
+  }
+
+  /// Cuts `nodes` off from the others, in one direction or both.
+  private func cut(_ nodes: [Int]) -> PartitionID {
+    let others = simulation.nodeIndices.filter { !nodes.contains($0) }
+    switch random.index(3) {
+    case 0: return simulation.partitionOneWay(from: nodes, to: others)
+    case 1: return simulation.partitionOneWay(from: others, to: nodes)
+    default: return simulation.partition(nodes, from: others)
+    }
+  }
+}
+
+// MARK: Faults that must cost no lock
+
+extension HandOverTrial {
+  /// Troubles outsiders, and pauses workers for less than all members allow.
+  private func runHarmlessFaults() throws(Violation) {
+    for _ in 0...random.index(3) {
+      if let node = draw(from: outsiders.filter(isRunning)), random.chance(2, outOf: 3) {
+        try trouble(outsider: node)
+      } else if let worker = draw(from: workers) {
+        let time = drawTime(1...checks.harmlessPause.wholeNanoseconds / 1_000_000)
+        pause(worker.node, for: time)
+        try run(for: time + Self.tick)
+      }
+      try settle()
+    }
+  }
+
+  private func trouble(outsider node: Int) throws(Violation) {
+    // Some absences outlast the outsider's expiry.
+    let time = random.chance(1, outOf: 12) ? .seconds(75) : drawTime(200...9_000)
+    switch random.index(4) {
+    case 0:
+      crash(node)
+      try run(for: time)
+      restart(node)
+    case 1:
+      pause(node, for: time)
+      try run(for: time + Self.tick)
+    default:
+      let partition = cut([node])
+      try run(for: time)
+      simulation.heal(partition)
+    }
+  }
+}
+
+// MARK: Planned changes
+
+extension HandOverTrial {
+  /// A join, a leave or a rolling update.
+  private func runPlannedChange() throws(Violation) {
+    let (count, kind) = (workers.count, random.index(4))
+    let leavers = kind >= 2 ? workers : kind == 1 && count > 2 ? [workers[random.index(count)]] : []
+    let joinCount = kind >= 2 ? count : leavers.isEmpty ? 1 : 0
+    checks.expect(.plan(members: count, joins: joinCount, leaves: leavers.count))
+    if leavers.isEmpty { addWorker() }
+    let lead = drawTime(300...3_000)
+    for worker in leavers {
+      if joinCount > 0 {
+        let successor = addWorker()
+        while !successor.isInRing { try run(for: Self.tick) }
+        try run(for: lead)
+      }
+      worker.changeRole { try $0.beginLeaving(now: $1) }
+      let deadline = simulation.now + RingChecks.settlingLimit
+      while !worker.isGone {
+        try run(for: Self.tick)
+        guard simulation.now < deadline else { throw checks.unsettled }
+      }
+    }
+    try settle()
+  }
+}
+
+// MARK: Faults that move keys
+
+extension HandOverTrial {
+  /// Several faults at random times, which overlap.
+  private func runFaults(hasSplit: Bool) throws(Violation) {
+    checks.expect(hasSplit ? .split : .faults)
+    hasStuckWork = random.chance(1, outOf: 2)
+    var crashed: [Int] = []
+    if hasSplit { split() }
+    for _ in 0..<(hasSplit ? 0 : 1) + random.index(4) {
+      try run(for: drawTime(0...4_000))
+      causeFault(&crashed)
+    }
+    try run(for: drawTime(500...8_000))
+    simulation.healAll()
+    if workers.count < 2 || random.chance(2, outOf: 3) { for node in crashed { restart(node) } }
+    try waitForCalm()
+
+    // Every key must be served even beside stuck work, and beside members that serve nothing.
+    hasStuckWork = false
+    for worker in workers where !worker.isGone && simulation.isMember(worker.node) {
+      worker.freeWork()
+      worker.startServing()
+    }
+    for node in outsiders where !simulation.state(of: node).isAlive { restart(node) }
+    for _ in workers.count..<max(2, workers.count) { addWorker() }
+    try resetWeights()
+  }
+
+  private func split() {
+    var nodes = members
+    random.shuffle(&nodes)
+    _ = cut(Array(nodes.prefix(1 + random.index(nodes.count - 1))))
+    report.splits += 1
+  }
+
+  private func causeFault(_ crashed: inout [Int]) {
+    let candidates = workers.filter { isRunning($0.node) && $0.isServing && !$0.isLeaving }
+    guard let worker = draw(from: candidates) else { return }
+    switch random.index(9) {
+    case 0 where candidates.count > 1, 1 where candidates.count > 1:
+      let node = random.chance(1, outOf: 4) ? draw(from: outsiders.filter(isRunning)) : nil
+      crashed.append(node ?? worker.node)
+      crash(node ?? worker.node)
+    case 2, 3: pause(worker.node, for: drawTime(100...8_000))
+    case 4 where workers.count < 2 * Self.workerLimit: addWorker()
+    case 5 where candidates.count > 1: worker.changeRole { try $0.beginLeaving(now: $1) }
+    case 6:
+      // Its work throws, and it stays in the ring without serving.
+      worker.stopServing {}
+    case 7:
+      let (absence, serves) = (drawTime(0...3_000), random.chance(1, outOf: 2))
+      worker.stopServing(cancelsRing: true) {
+        worker.leaveRing()
+        worker.later(absence) { worker.enterRing(serves: serves) }
+      }
+    default:
+      let weight = 1 + random.index(400)
+      worker.changeRole { try $0.participate(weight: weight, now: $1) }
+    }
+  }
+
+  private func waitForCalm() throws(Violation) {
+    // By then every pause and absence is over.
+    try run(for: .seconds(8))
+    let deadline = simulation.now + RingChecks.settlingLimit
+    while !checks.isSettled {
+      try run(for: .seconds(1))
+      guard simulation.now < deadline else { throw checks.unsettled }
+    }
+  }
+
+  private func resetWeights() throws(Violation) {
+    for worker in workers where worker.isInRing {
+      worker.changeRole { try $0.participate(weight: 100, now: $1) }
+    }
+    checks.recordChange()
+    try settle()
+  }
+}

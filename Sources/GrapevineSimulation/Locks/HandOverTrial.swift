@@ -1,0 +1,223 @@
+import GrapevineCore
+import GrapevineHandOver
+import GrapevineSharding
+
+/// Workers that serve the keys of a lock ring through a few episodes of trouble.
+///
+/// The seed determines the cluster, the network, the work and the episodes. After each episode the
+/// ring gets time to settle. ``RingChecks`` watches all of it.
+package final class HandOverTrial {
+  package struct Report: Sendable, Hashable {
+    package var episodes = 0
+    /// How often work began on a key.
+    package var starts = 0
+    package var losses = 0
+    package var overruns = 0
+    package var splits = 0
+    /// The longest time that a key had no holder while all nodes agreed on the members.
+    package var longestGap = Duration.zero
+    package var fingerprint: UInt64 = 0
+  }
+
+  /// The most workers at the start.
+  package static let workerLimit = 6
+  static let scope = LockScope(prefix: "trial")
+
+  let simulation: Simulation
+  let ringKeys: [RingKey]
+  let rules: RingRules
+  /// Nil for a ring without a placement.
+  let drain: Duration?
+  let sharesEvenly: Bool
+  var random: Xoshiro256
+  var report = Report()
+  /// The processes that serve keys, or will once they know the cluster.
+  private(set) var workers: [SimulatedWorker] = []
+  /// The nodes that are in no ring.
+  private(set) var outsiders: [Int] = []
+  private(set) lazy var checks = RingChecks(self)
+  /// Whether cancelled work may get stuck now.
+  var hasStuckWork = false
+
+  private let episodeCount: Int
+  private let suspicionGraces: [Int]
+  private let hasSlowWork: Bool
+  private var newcomers: [SimulatedWorker] = []
+
+  /// The time between two looks of the checks.
+  static let tick = Duration.milliseconds(100)
+
+  package init(seed: UInt64, episodeCount: Int = 5, trace: Trace? = nil) throws {
+    var random = Xoshiro256(seed: seed ^ 0x4861_6E64_4F76_6572)
+    var conditions = NetworkConditions()
+    conditions.latency = .exponential(
+      floor: .microseconds(100),
+      mean: .microseconds(Int64(200 + random.below(10_000)))
+    )
+    if random.chance(1, outOf: 2) { conditions.loss = .percent(random.below(21)) }
+    if random.chance(1, outOf: 2) { conditions.duplication = .percent(random.below(20)) }
+    if random.chance(1, outOf: 2) { conditions.reordering = .percent(random.below(20)) }
+    // Most of all checks cost more than they find out about locks.
+    let checking: Simulation.Checking = random.chance(1, outOf: 16) ? .everything : .limits
+    simulation = Simulation(seed: seed, conditions: conditions, checking: checking, trace: trace)
+    (simulation.judgesVerdicts, simulation.judgesLocks) = (false, false)
+    simulation.eventLogLimit = 0
+
+    // With hundreds of keys, members announce changes instead of whole lists.
+    let keyCount = random.chance(1, outOf: 20) ? 300 : 1 + random.index(30)
+    let names = (0..<keyCount).map { "key-\($0)" }
+    let hasPlacement = random.chance(5, outOf: 6)
+    ringKeys = names.map { RingKey($0, prefix: "trial") }
+    sharesEvenly = hasPlacement && random.chance(3, outOf: 4)
+    drain = hasPlacement ? .milliseconds(200 + random.below(4_000)) : nil
+    let sharder = try HashRing<SimulatedWorker.Peer>(tokensPerNode: 16)
+    rules = try RingRules(
+      prefix: "trial",
+      fallback: sharder,
+      placement: hasPlacement ? sharder : nil,
+      evenKeys: sharesEvenly ? names : []
+    )
+    suspicionGraces = [[2], [2], [2], [10], [6, 10], [2, 10, 10, 10]][random.index(6)]
+    hasSlowWork = random.chance(1, outOf: 2)
+    self.episodeCount = episodeCount
+    self.random = random
+  }
+
+  /// Runs the trial.
+  ///
+  /// - Throws: The first broken promise.
+  package func run() throws(Violation) -> Report {
+    simulation.eventHandler = { [unowned self] observed in
+      checks.handle(observed.event, at: observed.node)
+      worker(at: observed.node)?.handle(observed.event)
+    }
+    // Planned steps and the workers refer to each other.
+    defer { simulation.plans = [] }
+    for _ in 0..<random.index(3) { outsiders.append(addNode()) }
+    for _ in 0..<2 + random.index(Self.workerLimit - 1) { addWorker() }
+    try settle()
+    for _ in 0..<episodeCount {
+      try runEpisode()
+      report.episodes += 1
+    }
+    report.fingerprint = simulation.completeFingerprint()
+    return report
+  }
+
+  func run(for duration: Duration) throws(Violation) {
+    let end = simulation.now + duration
+    while simulation.now < end {
+      try simulation.run(until: min(end, simulation.now + Self.tick))
+      admitNewcomers()
+      checks.look()
+      if let violation = simulation.violation { throw violation }
+    }
+  }
+
+  /// Runs until all nodes agree on the members, each key has a holder, and no key moves any more.
+  func settle() throws(Violation) {
+    let deadline = simulation.now + RingChecks.settlingLimit
+    repeat {
+      try run(for: .seconds(1))
+      guard simulation.now < deadline else { throw checks.unsettled }
+    } while !newcomers.isEmpty || !checks.isSettled
+    checks.expect(.nothing)
+  }
+}
+
+// MARK: Processes
+
+extension HandOverTrial {
+  func worker(at node: Int) -> SimulatedWorker? { workers.first { $0.node == node } }
+
+  /// The nodes whose processes run or are paused, and that haven't left.
+  var members: [Int] { simulation.nodeIndices.filter(simulation.isMember) }
+
+  @discardableResult
+  func addWorker() -> SimulatedWorker { startWorker(at: addNode()) }
+
+  func crash(_ node: Int) {
+    checks.processEnds(at: node)
+    simulation.crash(node, random.chance(1, outOf: 2) ? .process : .host)
+    worker(at: node)?.isGone = true
+    workers.removeAll(where: \.isGone)
+    newcomers.removeAll(where: \.isGone)
+  }
+
+  func restart(_ node: Int) {
+    simulation.restart(node, generation: generation)
+    join(node)
+    if !outsiders.contains(node) { startWorker(at: node) }
+  }
+
+  /// Ends the process of a worker that has handed over its keys.
+  func retire(_ worker: SimulatedWorker) {
+    worker.leaveRing()
+    simulation.leave(worker.node)
+    worker.later(.milliseconds(500)) { [self] in crash(worker.node) }
+  }
+
+  private var generation: UInt64 { 1_000 + simulation.now.nanoseconds / 1_000_000 }
+
+  private func addNode() -> Int {
+    var configuration = GossipConfiguration()
+    configuration.suspicionGrace = suspicionGraces[random.index(suspicionGraces.count)]
+    let node = simulation.add(
+      name: "node-\(simulation.nodeIndices.count)",
+      generation: generation,
+      configuration: configuration
+    )
+    join(node)
+    return node
+  }
+
+  private func join(_ node: Int) {
+    let seeds = members.filter { $0 != node }
+    guard !seeds.isEmpty else { return }
+    simulation.join(node, to: seeds[random.index(seeds.count)])
+    simulation.addSeeds(node, seeds)
+  }
+
+  @discardableResult
+  private func startWorker(at node: Int) -> SimulatedWorker {
+    let worker = SimulatedWorker(node: node, in: self)
+    workers.append(worker)
+    newcomers.append(worker)
+    return worker
+  }
+
+  /// Two clusters that haven't met are a split, which only an episode may cause.
+  private func knowsCluster(_ node: Int) -> Bool {
+    let knownCount = members.count { member in
+      let key = simulation.read(member) { engine, _ in engine.ownKey }
+      return simulation.read(node) { engine, _ in engine.status(of: key) != nil }
+    }
+    return simulation.partitions.isEmpty ? knownCount == members.count : knownCount > 1
+  }
+
+  /// Lets new workers enter the ring once they know the cluster, as `waitForSize` does.
+  private func admitNewcomers() {
+    newcomers.removeAll { worker in
+      guard simulation.state(of: worker.node) == .running, knowsCluster(worker.node) else {
+        return false
+      }
+      worker.changeRole { try $0.participate(weight: 100, now: $1) }
+      worker.enterRing()
+      return true
+    }
+  }
+}
+
+// MARK: Work
+
+extension HandOverTrial {
+  func drawStepTime() -> Duration { .microseconds(20 + random.below(2_000)) }
+
+  /// How long cancelled work takes to end; nil if it is stuck.
+  func drawStopTime() -> Duration? {
+    // Without a drain period, a node that stops serving waits for its work without limit.
+    if hasStuckWork, drain != nil, random.chance(1, outOf: 3) { return nil }
+    guard hasSlowWork, random.chance(1, outOf: 4) else { return drawStepTime() }
+    return .milliseconds(random.below(4_500))
+  }
+}

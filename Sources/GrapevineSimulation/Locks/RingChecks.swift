@@ -1,0 +1,254 @@
+import GrapevineCore
+import GrapevineHandOver
+
+/// The five promises of a lock ring, checked from what its workers and engines do.
+///
+/// It trusts an engine to say which locks it holds and which members it takes for live.
+final class RingChecks {
+  /// The trouble that the ring is going through, which decides what it may do.
+  enum Expectation: Equatable {
+    /// Every holder runs and reaches its ring, and no key has a reason to move.
+    case nothing
+    /// Members join and leave in good order, one after the other.
+    case plan(members: Int, joins: Int, leaves: Int)
+    /// Any fault but a split.
+    case faults
+    case split
+  }
+
+  private struct Grant {
+    let epoch: LockEpoch
+    /// The processes that know of it: the holder, and the members that agreed.
+    var witnesses: [Int]
+  }
+
+  /// The longest time that a key lacks a holder while all nodes agree on the members.
+  static let gapLimit = Duration.seconds(3)
+  /// The same if a member is in its grace period, or is in the ring and never asks for keys.
+  static let longGapLimit = Duration.seconds(10)
+  /// How long after that agreement a holder may still have an outdated epoch.
+  static let fencingLimit = Duration.seconds(2)
+  /// The longest time from the end of all faults until no key moves any more.
+  static let settlingLimit = Duration.seconds(90)
+  /// A ring without a change for this long has no timer left.
+  private static let quietTime = Duration.seconds(8)
+
+  private unowned let trial: HandOverTrial
+  private var expectation = Expectation.faults
+  private var grants: [LockID: [Grant]] = [:]
+  private var gapBeganAt: [LockID: Instant] = [:]
+  /// The nodes that were paused for longer than all members allow.
+  private var overpaused: Set<Int> = []
+  /// Since when no fault is in force, and all nodes agree on the members; nil otherwise.
+  private var calmSince: Instant?
+  private var allowsLongGapsUntil = Instant.zero
+  private var changedAt = Instant.zero
+  private var moveCount = 0
+
+  init(_ trial: HandOverTrial) {
+    self.trial = trial
+  }
+
+  private var simulation: Simulation { trial.simulation }
+
+  /// The longest pause that every member's `suspicionGrace` allows.
+  var harmlessPause: Duration {
+    let graces = trial.members.map { simulation.configuration(of: $0).suspicionGrace }
+    return GossipConfiguration().interval * (3 * (graces.min() ?? 2) + 2) / 4 - .milliseconds(1)
+  }
+
+  var isSettled: Bool {
+    guard let calmSince, gapBeganAt.isEmpty else { return false }
+    return simulation.now >= max(calmSince, changedAt) + Self.quietTime
+  }
+
+  var unsettled: Violation {
+    violation(.progress, 0, calmSince == nil ? "the members never agree" : "keys never stop moving")
+  }
+
+  func expect(_ expectation: Expectation) {
+    self.expectation = expectation
+    simulation.trace?.fault(at: simulation.now, nil, "the ring expects \(expectation)")
+    (moveCount, overpaused) = (0, [])
+    recordChange()
+  }
+
+  func recordChange() { changedAt = simulation.now }
+
+  func paused(_ node: Int, for time: Duration) {
+    // Members that have just joined, or will, may not have told their setting.
+    let limit = expectation == .nothing ? harmlessPause : GossipConfiguration().interval * 2
+    if time >= limit + .milliseconds(1) { overpaused.insert(node) }
+  }
+
+  func processEnds(at node: Int) {
+    for key in trial.ringKeys {
+      for index in (grants[key.lock] ?? []).indices {
+        grants[key.lock]?[index].witnesses.removeAll { $0 == node }
+      }
+    }
+  }
+}
+
+// MARK: Exclusion, stability and economy: at each event
+
+extension RingChecks {
+  func handle(_ event: EngineEvent, at node: Int) {
+    switch event {
+    case .lockGranted(let id, let epoch): granted(id, epoch, to: node)
+    case .lockLost(let id) where simulation.isMember(node):
+      trial.report.losses += 1
+      let isTaken = grants[id]?.last?.witnesses.first != node
+      guard expectation != .split, !overpaused.contains(node), !isTaken else { return }
+      fail(.stability, node, "lost \(name(of: id)), which no other node took")
+    default: break
+    }
+  }
+
+  private func granted(_ id: LockID, _ epoch: LockEpoch, to node: Int) {
+    if expectation != .split {
+      if let rival = simulation.holders(of: id).first(where: { $0 != node }) {
+        fail(.exclusion, node, "got \(name(of: id)) while node \(rival) holds it")
+      }
+      if let last = grants[id]?.last, last.epoch >= epoch {
+        fail(.fencing, node, "got \(name(of: id)) with epoch \(epoch) after \(last.epoch)")
+      }
+    }
+    let others = trial.members.filter { member in
+      member != node && simulation.read(member) { engine, _ in engine.knownEpoch(of: id) == epoch }
+    }
+    grants[id, default: []].append(Grant(epoch: epoch, witnesses: [node] + others))
+  }
+
+  func workStarted(on lock: LockID, by worker: SimulatedWorker) {
+    trial.report.starts += 1
+    moveCount += 1
+    recordChange()
+    if worker.work.count(where: { $0.ticket.lock == lock }) > 1 {
+      fail(.exclusion, worker.node, "runs the work of \(name(of: lock)) twice")
+    }
+    guard case .plan(let members, let joins, let leaves) = expectation else { return }
+    for other in trial.workers where other !== worker {
+      guard let work = other.work.first(where: { $0.ticket.lock == lock }) else { continue }
+      if simulation.now < (work.cancelledAt ?? .never) + (trial.drain ?? .zero) {
+        fail(.exclusion, worker.node, "works on \(name(of: lock)) while node \(other.node) drains")
+      }
+    }
+    guard trial.sharesEvenly else { return }
+    func share(among count: Int) -> Int { (trial.ringKeys.count + count - 1) / count }
+    let moveLimit = joins * share(among: members + 1) + leaves * share(among: members)
+    // A change that overlaps the last one's drains can alter the plan while keys are on their way.
+    let shareLimit = share(among: min(members, members + joins - leaves)) * 11 / 10 + 1
+    if moveCount > moveLimit {
+      fail(.economy, worker.node, "\(moveCount) keys moved, where \(moveLimit) are enough")
+    } else if worker.lockCount > shareLimit {
+      fail(.economy, worker.node, "holds \(worker.lockCount) keys, and \(shareLimit) are allowed")
+    }
+  }
+
+  func workCancelled(on lock: LockID, by worker: SimulatedWorker) {
+    recordChange()
+    guard expectation == .nothing else { return }
+    fail(.stability, worker.node, "gave up \(name(of: lock)), which has no reason to move")
+  }
+}
+
+// MARK: Progress and fencing: at each tick
+
+extension RingChecks {
+  func look() {
+    let now = simulation.now
+    guard isCalm else { return (calmSince, gapBeganAt) = (nil, [:]) }
+    let calmSince = calmSince ?? now
+    self.calmSince = calmSince
+    let ring = trial.workers.filter(\.isInRing)
+    let mayBeSlow = ring.contains { worker in
+      worker.isIdle || !simulation.read(worker.node) { $0.mayTakeLocks(now: $1) }
+    }
+    if mayBeSlow { allowsLongGapsUntil = now + Self.longGapLimit }
+
+    let serving = ring.filter { $0.isServing && !$0.isLeaving }
+    var held: Set<LockID> = []
+    var busyCounts: [LockID: Int] = [:]
+    for worker in ring {
+      let isServing = serving.contains { $0 === worker }
+      for work in worker.work {
+        let lock = work.ticket.lock
+        if isServing { busyCounts[lock, default: 0] += 1 }
+        guard work.hasLock else { continue }
+        held.insert(lock)
+        if now >= calmSince + Self.fencingLimit { checkEpoch(work.epoch, of: lock, worker.node) }
+      }
+    }
+    for key in trial.ringKeys {
+      guard !held.contains(key.lock), busyCounts[key.lock, default: 0] < serving.count else {
+        gapBeganAt[key.lock] = nil
+        continue
+      }
+      checkGap(of: key)
+    }
+  }
+
+  private var isCalm: Bool {
+    let members = trial.members
+    guard simulation.partitions.isEmpty else { return false }
+    return members.allSatisfy { node in
+      simulation.state(of: node) == .running
+        && simulation.read(node) { engine, _ in
+          engine.liveMemberCount == members.count && !engine.isDamped
+            && members.allSatisfy { other in
+              let key = simulation.read(other) { engine, _ in engine.ownKey }
+              return engine.status(of: key)?.verdict == .alive
+            }
+        }
+    }
+  }
+
+  private func checkGap(of key: RingKey) {
+    let beganAt = gapBeganAt[key.lock] ?? simulation.now
+    gapBeganAt[key.lock] = beganAt
+    let gap = Duration.nanoseconds(Int64(simulation.now.since(beganAt)))
+    trial.report.longestGap = max(trial.report.longestGap, gap)
+    let limit = simulation.now < allowsLongGapsUntil ? Self.longGapLimit : Self.gapLimit
+    if gap > limit { fail(.progress, 0, "\(key.name) has had no holder for \(limit)") }
+  }
+
+  /// An epoch counts while a process that knows of it runs: otherwise nobody could tell the holder.
+  private func checkEpoch(_ epoch: LockEpoch, of lock: LockID, _ node: Int) {
+    guard simulation.read(node, { engine, _ in engine.lockEpoch(of: lock) }) == epoch,
+      let higher = grants[lock]?.last(where: { $0.epoch > epoch && !$0.witnesses.isEmpty })
+    else { return }
+    fail(.fencing, node, "holds \(name(of: lock)) with epoch \(epoch), below \(higher.epoch)")
+  }
+}
+
+// MARK: Failures
+
+extension RingChecks {
+  private enum Promise: String {
+    case exclusion = "without a split, a key has one holder at most"
+    case fencing = "soon after faults end, each holder has the highest epoch of its key"
+    case stability = "a healthy holder keeps its lock unless the key is to move or was taken"
+    case progress = "a key that a healthy member asks for soon has a holder"
+    case economy = "a planned change moves few keys, and piles none on one member"
+  }
+
+  private func name(of lock: LockID) -> String {
+    trial.ringKeys.first { $0.lock == lock }?.name ?? "lock \(lock.rawValue)"
+  }
+
+  private func fail(_ promise: Promise, _ node: Int, _ detail: String) {
+    if simulation.violation == nil { simulation.violation = violation(promise, node, detail) }
+  }
+
+  private func violation(_ promise: Promise, _ node: Int, _ detail: String) -> Violation {
+    Violation(
+      check: "\(promise)",
+      reason: promise.rawValue,
+      seed: simulation.seed,
+      time: simulation.now,
+      node: node,
+      detail: detail
+    )
+  }
+}

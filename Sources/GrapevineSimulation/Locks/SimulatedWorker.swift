@@ -1,0 +1,269 @@
+import GrapevineCore
+import GrapevineHandOver
+import GrapevineSharding
+
+/// A process that serves the keys of a lock ring: a `HandOver`, its engine as the store, and work.
+///
+/// It stands in for the tasks of a real ring, so every step takes a random, short time.
+final class SimulatedWorker {
+  struct Peer: RingPeer {
+    let id: MemberID
+    let address: Endpoint
+    let state: PeerState
+    let weight: Int
+    let isSelf: Bool
+
+    var name: String { id.name }
+  }
+
+  /// The work of one lock.
+  struct Work {
+    let ticket: LockTicket
+    let epoch: LockEpoch
+    var hasLock = true
+    var cancelledAt: Instant?
+    /// Whether it ignores its cancellation until it is freed.
+    var isStuck = false
+    var isReported = false
+  }
+
+  let node: Int
+  private unowned let trial: HandOverTrial
+  private var handOver: HandOver?
+  private var acquisitions: [LockID: LockTicket] = [:]
+  private(set) var work: [Work] = []
+  private(set) var isServing = false
+  /// Whether it is in the ring, and has never asked for a key.
+  private(set) var isIdle = false
+  /// How often it has entered the ring.
+  private var entryCount = 0
+  /// Called when the worker has stopped serving and its work has ended.
+  private var afterServing: (() -> Void)?
+
+  /// The steps that are due, in order.
+  private var inbox: [() -> Void] = []
+  private var wakesAt = Instant.never
+  private var hasNewPeers = false
+  /// Whether its process has ended.
+  var isGone = false
+
+  init(node: Int, in trial: HandOverTrial) {
+    self.node = node
+    self.trial = trial
+  }
+
+  private var simulation: Simulation { trial.simulation }
+  private var now: Instant { simulation.clockReading(of: node) }
+
+  var isInRing: Bool { handOver != nil }
+  var isLeaving: Bool { simulation.read(node) { $0.localSummary(now: $1).isLeaving } }
+  var lockCount: Int { work.count(where: \.hasLock) }
+}
+
+// MARK: What its user does
+
+extension SimulatedWorker {
+  func enterRing(serves: Bool = true) {
+    let configuration = simulation.configuration(of: node)
+    var handOver = HandOver(
+      rules: trial.rules,
+      timing: HandOverTiming(drain: trial.drain, configuration),
+      valueSizeLimit: configuration.valueSizeLimit,
+      readyAt: .never,
+      now: now
+    )
+    let first = handOver.firstAnnouncement()
+    simulation.mutate(node) { engine, now in
+      try? engine.open(HandOverTrial.scope, announcing: first, now: now)
+    }
+    self.handOver = handOver
+    (hasNewPeers, isIdle) = (true, true)
+    entryCount += 1
+    if serves { startServing() } else { flush() }
+  }
+
+  func startServing() {
+    guard isInRing, !isServing, afterServing == nil else { return }
+    (isServing, isIdle) = (true, false)
+    simulation.trace?.process(at: simulation.now, node, "serves")
+    handOver?.startServing(trial.ringKeys, now: now)
+    flush()
+  }
+
+  /// Stops serving, as after an error or a cancellation, and calls `next` when the work has ended.
+  func stopServing(cancelsRing: Bool = false, then next: @escaping () -> Void) {
+    guard isServing else { return }
+    (isServing, afterServing) = (false, next)
+    simulation.trace?.process(at: simulation.now, node, "stops serving")
+    if cancelsRing { handOver?.beginClosing(now: now) }
+    handOver?.stopServing(trial.ringKeys, now: now)
+    flush()
+  }
+
+  func leaveRing() {
+    handOver?.end(now: now)
+    flush()
+    (handOver, work, acquisitions, wakesAt) = (nil, [], [:], .never)
+    simulation.mutate(node) { engine, now in engine.close(HandOverTrial.scope, now: now) }
+  }
+
+  func changeRole(_ body: (inout Engine, Instant) throws -> Version) {
+    simulation.mutate(node) { engine, now in _ = try? body(&engine, now) }
+    hasNewPeers = true
+    flush()
+  }
+
+  /// Lets all stuck work end.
+  func freeWork() {
+    for item in work where item.isStuck { finish(item.ticket) }
+    flush()
+  }
+}
+
+// MARK: Steps
+
+extension SimulatedWorker {
+  /// Runs `step` after `delay`, or once the process runs again.
+  func later(_ delay: Duration, _ step: @escaping () -> Void) {
+    simulation.plan(at: simulation.now + delay) { [self] _ in
+      inbox.append(step)
+      runSteps()
+    }
+  }
+
+  func runSteps() {
+    while !isGone, simulation.state(of: node) == .running, !inbox.isEmpty {
+      inbox.removeFirst()()
+      flush()
+    }
+  }
+
+  /// Handles an event of the engine, which can't be called at this moment.
+  func handle(_ event: EngineEvent) {
+    guard isInRing else { return }
+    switch event {
+    case .member, .peerChanged: inbox.append { [self] in hasNewPeers = true }
+    case .lockQueued(let id):
+      guard let ticket = acquisitions[id] else { return }
+      inbox.append { [self] in handOver?.queued(ticket, now: now) }
+    case .lockLost(let id):
+      guard let ticket = acquisitions.removeValue(forKey: id) else { return }
+      inbox.append { [self] in handOver?.lost(ticket, now: now) }
+    case .lockGranted(let id, let epoch):
+      guard let ticket = acquisitions[id], let key = trial.ringKeys.first(where: { $0.lock == id })
+      else { return }
+      // A grant passes through a task, so other events can overtake it.
+      return later(trial.drawStepTime()) { [self, entryCount] in
+        guard self.entryCount == entryCount else { return }
+        handOver?.acquired(ticket, key: key.name, epoch: epoch, now: now)
+      }
+    default: return
+    }
+    later(trial.drawStepTime()) {}
+  }
+
+  private func flush() {
+    while isInRing {
+      if let action = handOver?.nextAction() {
+        perform(action)
+      } else if hasNewPeers {
+        hasNewPeers = false
+        let snapshot = simulation.read(node) { $0.snapshot(of: HandOverTrial.scope, now: $1) }
+        handOver?.update(snapshot, now: now)
+        handOver?.setReady(at: snapshot.locksAllowedAt, now: now)
+      } else if isServing, handOver?.hasHandedOver == true {
+        stopServing { [self] in trial.retire(self) }
+      } else if work.allSatisfy(\.isReported), let next = afterServing.take() {
+        next()
+      } else {
+        return planWake()
+      }
+    }
+  }
+
+  private func planWake() {
+    guard let deadline = handOver?.nextDeadline, deadline < wakesAt else { return }
+    wakesAt = deadline
+    later(.nanoseconds(Int64(deadline.since(now))) + trial.drawStepTime()) { [self] in
+      guard wakesAt == deadline else { return }
+      wakesAt = .never
+      handOver?.advance(to: now)
+    }
+  }
+}
+
+// MARK: Actions
+
+extension SimulatedWorker {
+  private func perform(_ action: HandOverAction) {
+    simulation.trace?.process(at: simulation.now, node, action.text)
+    switch action {
+    case .acquire(let ticket, _):
+      acquisitions[ticket.lock] = ticket
+      simulation.mutate(node) { engine, now in
+        engine.releaseLock(ticket.lock, now: now)
+        engine.claimLock(ticket.lock, now: now)
+      }
+    case .cancelAcquisition(let ticket): releaseInStore(ticket)
+    case .grant(let ticket, _, let epoch):
+      guard handOver?.beginWork(ticket) == true else { return }
+      work.append(Work(ticket: ticket, epoch: epoch))
+      trial.checks.workStarted(on: ticket.lock, by: self)
+    case .drain(let ticket): cancelWork(ticket)
+    case .release(let ticket, _, _):
+      endLock(ticket)
+      releaseInStore(ticket)
+    case .revoke(let ticket): endLock(ticket)
+    case .reportOverrun(let ticket, _):
+      for index in work.indices where work[index].ticket == ticket { work[index].isReported = true }
+      trial.report.overruns += 1
+    case .announce(let value):
+      simulation.mutate(node) { $0.announce(value, in: HandOverTrial.scope, now: $1) }
+      hasNewPeers = true
+    }
+  }
+
+  private func releaseInStore(_ ticket: LockTicket) {
+    guard acquisitions[ticket.lock] == ticket else { return }
+    acquisitions[ticket.lock] = nil
+    simulation.mutate(node) { engine, now in engine.releaseLock(ticket.lock, now: now) }
+  }
+
+  private func endLock(_ ticket: LockTicket) {
+    cancelWork(ticket)
+    for index in work.indices where work[index].ticket == ticket { work[index].hasLock = false }
+  }
+
+  private func cancelWork(_ ticket: LockTicket) {
+    guard let index = work.firstIndex(where: { $0.ticket == ticket }),
+      work[index].cancelledAt == nil
+    else { return }
+    work[index].cancelledAt = simulation.now
+    trial.checks.workCancelled(on: ticket.lock, by: self)
+    guard let time = trial.drawStopTime() else { return work[index].isStuck = true }
+    // The tickets of a later membership begin anew.
+    later(time) { [self, entryCount] in if self.entryCount == entryCount { finish(ticket) } }
+  }
+
+  private func finish(_ ticket: LockTicket) {
+    guard let index = work.firstIndex(where: { $0.ticket == ticket }) else { return }
+    work.remove(at: index)
+    handOver?.endWork(ticket, now: now)
+  }
+}
+
+extension HandOverAction {
+  fileprivate var text: String {
+    switch self {
+    case .acquire(let ticket, let key): "asks for \(key), lock \(ticket.lock.rawValue)"
+    case .cancelAcquisition(let ticket): "no longer asks for lock \(ticket.lock.rawValue)"
+    case .grant(let ticket, let key, _): "works on \(key), lock \(ticket.lock.rawValue)"
+    case .drain(let ticket): "drains lock \(ticket.lock.rawValue)"
+    case .release(let ticket, let key, _): "releases \(key), lock \(ticket.lock.rawValue)"
+    case .revoke(let ticket): "stops work on lock \(ticket.lock.rawValue)"
+    case .reportOverrun(_, let key): "still works on \(key) after the drain period"
+    case .announce(.announcement(let value)): "announces \(value.count) bytes"
+    case .announce(.changes(let value)): "announces \(value.count) bytes of changes"
+    }
+  }
+}

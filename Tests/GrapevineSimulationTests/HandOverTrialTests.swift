@@ -1,0 +1,10 @@
+import GrapevineSimulation
+import Pacing
+import Testing
+
+@Suite(.computing) struct HandOverTrialTests {
+  @Test func `a ring keeps its promises, and a seed gives the same run twice`() throws {
+    let reports = try (0..<2).map { _ in try HandOverTrial(seed: 3, episodeCount: 1).run() }
+    #expect(reports[0] == reports[1] && reports[0].episodes == 1 && reports[0].starts > 0)
+  }
+}

@@ -1,0 +1,123 @@
+internal import EvalScenarios
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+internal import GrapevineTransport
+
+/// What a lock ring with many keys costs: until all are served, and when a member joins or leaves.
+final class RingLoad: Sendable {
+  private struct Record {
+    /// When each key lost its last holder; nil while it has one.
+    var freedAt: [String: ContinuousClock.Instant] = [:]
+    var servedCount = 0
+    var startCount = 0
+    var lastStartAt = ContinuousClock.now
+    var longestGap = Duration.zero
+  }
+
+  private let keys: [String]
+  private let record = Locked(Record())
+  private let nodes = Locked<[Node]>([])
+
+  /// A ring has settled when no work has started for this long, which outlasts a grace period.
+  private static let quietTime = Duration.seconds(3)
+  private static let patience = Duration.seconds(300)
+
+  private init(keyCount: Int) {
+    keys = (0..<keyCount).map { "key-\($0)" }
+  }
+
+  static func run(_ measurement: Measurement) throws -> Outcome {
+    let options = measurement.options
+    let load = RingLoad(keyCount: options.keyCount)
+    let result = Locked<Result<Column.Rows, any Error>?>(nil)
+    Task { [count = options.nodes] in
+      let rows = await Task { try await load.steps(workerCount: count) }.result
+      for node in load.nodes.withLock({ $0 }) { node.close() }
+      result.withLockNotifying { $0 = rows }
+    }
+    measurement.progress.report("workers start, one joins, and one leaves")
+    let rows = try result.wait { $0 }.get()
+    let columns = [
+      Column("s", "time_s", digits: 1), Column("processor s", "processor_s", digits: 1),
+      Column("traffic MiB", "traffic_mib", digits: 1), Column("starts", "starts"),
+      Column("gap ms", "longest_gap_ms"), Column("peak MiB", "peak_mib"),
+    ]
+    var outcome = Outcome()
+    outcome.figures = [("steps", .object(rows))]
+    outcome.lines = TextTable.lines("", columns, rows)
+    return outcome
+  }
+
+  private func steps(workerCount: Int) async throws -> Column.Rows {
+    let start = try await measure {
+      for _ in 0..<workerCount { try await startNode() }
+      for node in nodes.withLock({ $0 }) { try await serve(on: node) }
+    }
+    let join = try await measure { try await serve(on: startNode()) }
+    let leave = try await measure { try nodes.withLock { $0.first }?.announceLeaving() }
+    return [("all start", start), ("one joins", join), ("one leaves", leave)]
+  }
+
+  @discardableResult
+  private func startNode() async throws -> Node {
+    var configuration = Node.Configuration()
+    configuration.name = "worker-\(nodes.withLock { $0.count })"
+    configuration.bind = "127.0.0.1:0"
+    configuration.logSink = nil
+    let node = try Node(configuration)
+    if let first = nodes.withLock({ $0.first }) { try await node.join([first.address.description]) }
+    nodes.withLock { $0.append(node) }
+    return node
+  }
+
+  private func serve(on node: Node) async throws {
+    let placement = node.attach(try HashRing<Peer>(tokensPerNode: 256))
+    let evenKeys = keys.count <= LockRing.listedKeyLimit ? keys : []
+    try await node.changeShardState(to: .participant)
+    Task {
+      try await node.withLocks(prefix: "keys", placement: placement, evenly: evenKeys) { ring in
+        try await ring.serve(keys) { await self.work(on: $0) }
+      }
+    }
+  }
+
+  private func work(on lock: OwnershipLock) async {
+    record.withLock { record in
+      if let freedAt = record.freedAt.removeValue(forKey: lock.key) {
+        record.longestGap = max(record.longestGap, .now - freedAt)
+      }
+      record.servedCount += 1
+      record.startCount += 1
+      record.lastStartAt = .now
+    }
+    await lock.waitUntilLost()
+    record.withLock { record in
+      record.servedCount -= 1
+      record.freedAt[lock.key] = .now
+    }
+  }
+
+  /// Makes a change, and returns what it cost until the ring had settled.
+  private func measure(_ change: () async throws -> Void) async throws -> JSON {
+    let (begin, processorTime, size) = (ContinuousClock.now, MachineClock.processorTime, sentSize)
+    try await change()
+    record.withLock { ($0.startCount, $0.longestGap, $0.lastStartAt) = (0, .zero, .now) }
+    while record.withLock({ $0.servedCount < keys.count || .now < $0.lastStartAt + Self.quietTime })
+    {
+      guard .now < begin + Self.patience else { throw CommandError("the ring doesn't settle") }
+      try await Task.sleep(for: .milliseconds(100))
+    }
+    let (starts, end, gap) = record.withLock { ($0.startCount, $0.lastStartAt, $0.longestGap) }
+    return [
+      "time_s": (end - begin).seconds,
+      "processor_s": MachineClock.processorTime.passed(since: processorTime).seconds,
+      "traffic_mib": Double(sentSize - size) / 1_048_576, "starts": starts,
+      "longest_gap_ms": gap.milliseconds, "peak_mib": ProcessMemory.peak / 1_048_576,
+    ]
+  }
+
+  private var sentSize: Int {
+    nodes.withLock { $0 }.map(\.counters).reduce(0) { $0 + $1.packetBytesOut + $1.streamBytesOut }
+  }
+}
