@@ -45,7 +45,8 @@ its_nodes_work_with_ours() {
     build_programs "$source" "$home/$version/build" Bystanders
     timeout 300 "$old/Bystanders" | timeout 300 .build/debug/Messengers
   else
-    build_programs "$source" "$home/$version/build" Correspondent
+    build_programs "$source" "$home/$version/build" Correspondent Fenced
+    timeout 600 Tests/Consumer/fencing.sh .build/debug/Fenced "$old/Fenced"
     timeout 300 "$old/Correspondent" first | timeout 300 .build/debug/Correspondent second
   fi
 }
@@ -53,7 +54,7 @@ its_nodes_work_with_ours() {
 needs_namespaces
 mapfile -t releases < <(sed -nE 's/^\| ([0-9][^ ]*) \| `?([^ `]*).*/\1 \2/p' CHANGELOG.md)
 ((${#releases[@]} >= 2)) || fail "the table of releases in CHANGELOG.md is not understood"
-build_programs "$PWD" .build Worker Members Messengers Correspondent
+build_programs "$PWD" .build Worker Members Messengers Correspondent Fenced
 built --package-path Tests/Consumer --scratch-path .build "${another_package[@]}" \
   --product ShardWorker
 
