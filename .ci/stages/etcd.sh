@@ -10,6 +10,7 @@ needs_namespaces
 needs etcd etcd-server
 needs etcdctl etcd-client
 needs openssl openssl
+needs curl curl
 needs /usr/include/zlib.h zlib1g-dev
 rm -f Tests/EtcdTests/Package.resolved
 TEST_INDEX=$PWD/.build-etcd/$(uname -m)-unknown-linux-gnu/debug/index/store \

@@ -47,10 +47,14 @@
         }
       }
       lease.forget(claim)
-      let deletion: Request<Void> =
-        unansweredWriteCount == 0
-        ? .delete(claim.key) : .delete(claim.key, raising: barrier, lease: lease.id)
-      while lease.isValid, (try? await session.attempt(deletion, under: lease)) == nil {}
+      // The plain deletion goes first: an etcd without space refuses the write of the barrier.
+      await insist(on: .delete(claim.key))
+      guard unansweredWriteCount > 0 else { return }
+      await insist(on: .delete(claim.key, raising: barrier, lease: lease.id))
+    }
+
+    private func insist(on request: Request<Void>) async {
+      while lease.isValid, (try? await session.attempt(request, under: lease)) == nil {}
     }
 
     private var isActive: Bool { lease.isValid && !Task.isCancelled }

@@ -6,8 +6,10 @@
     public struct Configuration: Sendable {
       /// The client URLs of one etcd cluster, such as `https://etcd-1.internal:2379`.
       ///
-      /// All begin with `http://`, or all with `https://`; the default port is 2379. The store
-      /// starts with the first, and moves to the next when one fails, hangs or has no leader.
+      /// All use `http://`, or all `https://`; the default port is 2379. Without any scheme, the
+      /// store uses TLS only if a certificate file is set. An endpoint can be etcd's gRPC proxy.
+      /// The store starts with the first, and moves to the next when one fails, hangs or has no
+      /// leader.
       public var endpoints: [String]
 
       /// The start of the store's keys in etcd; the store adds a final `/` if there is none.
@@ -36,7 +38,8 @@
       /// How long etcd keeps the locks of a process that has crashed or is cut off.
       ///
       /// Whole seconds, from 2 seconds to an hour. The store renews the lease four times per
-      /// `leaseDuration - lossMargin`. etcd restarts the countdown when it elects a leader.
+      /// `leaseDuration - lossMargin`. etcd restarts the countdown when it elects a leader. It
+      /// grants at least 1.5 times its election timeout; the store warns if that is longer.
       public var leaseDuration = Duration.seconds(10)
 
       /// How long before the lease can end in etcd the store reports its locks as lost.
@@ -90,7 +93,8 @@
 
     /// Checks all settings, and returns the parsed endpoints.
     func validate() throws(EtcdError) -> [ClientURL] {
-      let urls = try endpoints.map(ClientURL.init)
+      let files = [certificateAuthorityFile, certificateFile, privateKeyFile].compactMap(\.self)
+      let urls = try ClientURL.parse(endpoints, hasCertificates: !files.isEmpty)
       try require(!urls.isEmpty, endpoints, "endpoints must have at least one URL")
       for url in urls {
         try require(
@@ -99,7 +103,7 @@
           "endpoints must not mix http and https"
         )
       }
-      for case let file? in [certificateAuthorityFile, certificateFile, privateKeyFile] {
+      for file in files {
         try require(urls[0].usesTLS, file, "certificates need endpoints that begin with https://")
       }
       try require(

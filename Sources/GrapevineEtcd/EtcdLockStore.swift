@@ -23,8 +23,8 @@
   /// **Exceptions.** If the lease is revoked or a key is deleted in etcd, the next holder can
   /// start before the previous one notices. A process can also be paused right after it has checked
   /// its lock. So have whatever the lock guards refuse lower epochs. Restoring etcd from a snapshot
-  /// sets epochs back, unless you bump its revision. Before etcd 3.4.31 and 3.5.13, a leader
-  /// whose disk stalls can revoke leases that were renewed.
+  /// sets epochs back, unless you bump its revision. An etcd leader that resumes after a stall can
+  /// revoke leases that were renewed, in current versions too.
   public final class EtcdLockStore: Sendable {
     /// The most UTF-8 bytes in a key, and in the prefix.
     public static var keySizeLimit: Int { 1_024 }

@@ -128,7 +128,16 @@
       do {
         try await client.send(.checkAccess(to: layout.prefix))
         let sent = ContinuousClock.now
-        let id = try await client.send(.grantLease(for: configuration.leaseDuration))
+        let (id, duration) = try await client.send(.grantLease(for: configuration.leaseDuration))
+        if duration > configuration.leaseDuration, self.lease == nil {
+          client.warn(
+            "etcd grants a longer lease than leaseDuration, so a crashed holder blocks for longer",
+            [
+              "asked": "\(configuration.leaseDuration)", "granted": "\(duration)",
+              "fix": "raise leaseDuration, or lower etcd's --election-timeout",
+            ]
+          )
+        }
         let lease = Lease(id: id, deadline: sent + configuration.validity)
         state.update { ($0.lease, $0.failure) = (lease, nil) }
         return lease

@@ -23,6 +23,7 @@
     let configuration: EtcdLockStore.Configuration
     private let urls: [ClientURL]
     private let state = Locked(State())
+    private let loginPace = LoginPace()
     /// A sink expects one record at a time.
     private let logSink: Locked<(any LogSink)?>
 
@@ -116,7 +117,7 @@
         return try state.withLock { state throws(EtcdError) in
           guard !state.isClosed else { throw .closed(configuration.prefix) }
           if let connection = state.connection { return connection }
-          let connection = try Connection(to: urls[state.urlIndex], configuration)
+          let connection = try Connection(to: urls[state.urlIndex], configuration, pace: loginPace)
           state.connection = connection
           return connection
         }

@@ -9,21 +9,40 @@
     let usesTLS: Bool
     let address: PeerAddress
 
-    init(_ text: String) throws(EtcdError) {
-      if let index = text.lastIndex(of: "@") {
-        throw Self.invalid("…\(text[index...])", "the user and password belong in credentials")
+    /// Reads endpoints as `etcdctl` does.
+    ///
+    /// One without a scheme takes that of the others. If none has one, certificates mean TLS.
+    static func parse(_ endpoints: [String], hasCertificates: Bool) throws(EtcdError) -> [Self] {
+      for endpoint in endpoints {
+        guard let index = endpoint.lastIndex(of: "@") else { continue }
+        throw invalid("…\(endpoint[index...])", "the user and password belong in credentials")
       }
-      guard let scheme = ["http://", "https://"].first(where: text.hasPrefix) else {
-        throw Self.invalid(text, "an endpoint must begin with http:// or https://")
-      }
-      let host = String(text.dropFirst(scheme.count).dropLast(text.hasSuffix("/") ? 1 : 0))
-      guard !host.contains("/"), let address = PeerAddress(host, defaultPort: Self.defaultPort)
+      let texts = endpoints.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }
+        .map {
+          String($0.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
+        }
+      let usual = texts.compactMap(scheme).first ?? (hasCertificates ? "https://" : "http://")
+      return try texts.map { (text) throws(EtcdError) in try Self(text, usualScheme: usual) }
+    }
+
+    private init(_ text: String, usualScheme: String) throws(EtcdError) {
+      let scheme = Self.scheme(of: text)
+      let host = text.dropFirst(scheme?.count ?? 0).dropLast(text.hasSuffix("/") ? 1 : 0)
+      guard !host.contains("/"),
+        let address = PeerAddress(String(host), defaultPort: Self.defaultPort)
       else {
-        throw Self.invalid(text, "after \(scheme) an endpoint must have \(PeerAddress.rule)")
+        throw Self.invalid(
+          text,
+          "after http:// or https:// an endpoint must have \(PeerAddress.rule)"
+        )
       }
       self.text = text
-      usesTLS = scheme == "https://"
+      usesTLS = scheme ?? usualScheme == "https://"
       self.address = address
+    }
+
+    private static func scheme(of text: String) -> String? {
+      ["http://", "https://"].first(where: text.lowercased().hasPrefix)
     }
 
     private static func invalid(_ text: String, _ reason: String) -> EtcdError {

@@ -20,9 +20,13 @@
     private let client: GRPCClient<Transport>
     private let runner: Task<Void, any Error>
     private let login = Locked<Login?>(nil)
+    private let loginPace: LoginPace
 
-    init(to url: ClientURL, _ configuration: EtcdLockStore.Configuration) throws(EtcdError) {
+    init(to url: ClientURL, _ configuration: EtcdLockStore.Configuration, pace: LoginPace)
+      throws(EtcdError)
+    {
       self.url = url
+      loginPace = pace
       self.configuration = configuration
       client = GRPCClient(transport: try Self.makeTransport(to: url, configuration))
       runner = Task { [client] in try await client.runConnections() }
@@ -46,26 +50,50 @@
       receive: @escaping @Sendable (Message) throws -> Void
     ) async throws {
       try await authenticated { token in
-        try await client.serverStreaming(
-          request: ClientRequest(message: request, metadata: Self.metadata(token: token)),
-          descriptor: method,
-          serializer: Message.Coder(),
-          deserializer: Message.Coder(),
-          options: Self.options(timeout: nil)
-        ) { for try await message in $0.messages { try receive(message) } }
+        try await open(method, request, token: token, timeout: nil) { responses in
+          for try await message in responses { try receive(message) }
+        }
       }
     }
 
     private func send(_ method: MethodDescriptor, _ request: Message, token: String?) async throws
       -> Message
     {
-      try await client.unary(
-        request: ClientRequest(message: request, metadata: Self.metadata(token: token)),
+      let timeout = configuration.requestTimeout
+      return try await open(method, request, token: token, timeout: timeout) { responses in
+        var last: Message?
+        for try await message in responses {
+          last = message
+          if method.isBidirectional { break }
+        }
+        guard let last else { throw RPCError(code: .unavailable, message: "no response") }
+        return last
+      }
+    }
+
+    private func open<Result: Sendable>(
+      _ method: MethodDescriptor,
+      _ request: Message,
+      token: String?,
+      timeout: Duration?,
+      read: @escaping @Sendable (RPCAsyncSequence<Message, any Error>) async throws -> Result
+    ) async throws -> Result {
+      let isRead = Watched(false)
+      let requests = StreamingClientRequest(metadata: Self.metadata(token: token)) { writer in
+        try await writer.write(request)
+        // etcd's gRPC proxy ends a watch or a renewal as soon as its requests end.
+        if method.isBidirectional { await isRead.wait { $0 } }
+      }
+      return try await client.bidirectionalStreaming(
+        request: requests,
         descriptor: method,
         serializer: Message.Coder(),
         deserializer: Message.Coder(),
-        options: Self.options(timeout: configuration.requestTimeout)
-      ) { try $0.message }
+        options: Self.options(timeout: timeout)
+      ) { response in
+        defer { isRead.update { $0 = true } }
+        return try await read(response.messages)
+      }
     }
 
     private static func metadata(token: String?) -> Metadata {
@@ -88,15 +116,21 @@
   // MARK: Authentication
 
   extension Connection {
-    /// Calls `body` with the token, and once more with a new one if that has expired.
+    /// Calls `body` with the token, and once more with a new one if that has expired or is missing.
     private func authenticated<Result>(_ body: (String?) async throws -> Result) async throws
       -> Result
     {
       guard let credentials = configuration.credentials else { return try await body(nil) }
       let first = logIn(credentials, replacing: nil)
+      let token = try await first.value
       do {
-        return try await body(first.value)
-      } catch  where EtcdError(error, from: url, configuration).code == .tokenExpired {
+        return try await body(token)
+      } catch {
+        // Once authentication is on, a call without a token acts as the certificate's user.
+        let code = EtcdError(error, from: url, configuration).code
+        guard code == .tokenExpired || (code == .permissionDenied && token == nil) else {
+          throw error
+        }
         return try await body(logIn(credentials, replacing: first).value)
       }
     }
@@ -106,6 +140,7 @@
       login.withLock { current in
         if let current, current != stale { return current }
         let next = Login {
+          await loginPace.wait()
           let request = Request.authenticate(credentials)
           do {
             return try await request.read(send(request.method, request.message, token: nil))
@@ -119,6 +154,22 @@
         current = next
         return next
       }
+    }
+  }
+
+  /// Spaces out the logins of all connections of a store.
+  final class LoginPace: Sendable {
+    private static let pause = Duration.seconds(1)
+
+    private let nextLogin = Locked(ContinuousClock.now)
+
+    func wait() async {
+      let turn = nextLogin.withLock { next in
+        let turn = max(next, .now)
+        next = turn + Self.pause
+        return turn
+      }
+      try? await Task.sleep(until: turn)
     }
   }
 

@@ -34,6 +34,13 @@
         self.init(.leaseNotFound, value: url.text, reason: reason)
       } else if status == .resourceExhausted {
         self.init(.exhausted, value: url.text, reason: reason)
+      } else if reason.contains("HANDSHAKE_FAILURE") {
+        self.init(
+          .tlsFailed,
+          value: url.text,
+          reason: "the TLS handshake failed: etcd and the store share no algorithm; the key of "
+            + "etcd's certificate must be RSA, P-256 or P-384, not Ed25519 or P-521"
+        )
       } else if let rejection = Self.tlsRejection(in: reason) {
         self.init(.tlsFailed, value: url.text, reason: "the TLS handshake failed: \(rejection)")
       } else {

@@ -27,6 +27,11 @@
     }
   }
 
+  extension MethodDescriptor {
+    /// Whether the call is a stream in both directions, although the store sends one request.
+    var isBidirectional: Bool { method == "Watch" || method == "LeaseKeepAlive" }
+  }
+
   // MARK: Users and leases
 
   extension Request {
@@ -46,13 +51,14 @@
       }
     }
 
-    /// Returns the ID of a new lease that lasts at least `duration`.
-    static func grantLease(for duration: Duration) -> Self where Response == UInt64 {
+    /// Returns a new lease that lasts at least `duration`.
+    static func grantLease(for duration: Duration) -> Self
+    where Response == (id: UInt64, duration: Duration) {
       let seconds = UInt64(duration.components.seconds)
       return Self("Lease", "LeaseGrant", [1: .integer(seconds)]) { response in
         let (id, granted) = (response.integer(2), response.integer(3))
         guard id != 0, granted >= seconds else { throw Message.malformed }
-        return id
+        return (id, .seconds(Int64(clamping: granted)))
       }
     }
 

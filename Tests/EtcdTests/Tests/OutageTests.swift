@@ -135,9 +135,54 @@ import Testing
     #expect(try await etcd.claims() == [])
     _ = try await Caller(store).epoch
   }
+
+  @Test func `A lock that took two writes passes on while etcd has no space`() async throws {
+    let etcd = try await Etcd.single(["--quota-backend-bytes=100000"])
+    let proxy = try Proxy(to: etcd)
+    let store = try await connect(proxy.url)
+    proxy.fault = .loseResponses
+    let holder = Caller(store)
+    try await etcd.waitForClaims(1)
+    proxy.fault = nil
+    let epoch = try await holder.epoch
+    let waiter = try await Caller(connect(etcd.url)).queued()
+    _ = try? await etcd.control("put large \(String(repeating: "x", count: 99_000))")
+    #expect(try await etcd.control("alarm list").joined().contains("NOSPACE"))
+    store.release("key", epoch: epoch)
+    #expect(try await waiter.epoch > epoch)
+    withExtendedLifetime(proxy) {}
+  }
 }
 
 @Suite(.timeLimit(.minutes(5))) struct ClusterTests {
+  /// The leader may revoke the lease when it resumes, or not.
+  @Test func `After the leader has stalled, a key has one holder with the highest epoch`()
+    async throws
+  {
+    let members = try await Etcd.cluster()
+    var (leaders, followers): ([Etcd], [Etcd]) = ([], [])
+    for member in members {
+      let isLeader = try await member.metric("etcd_server_is_leader") == 1
+      if isLeader { leaders.append(member) } else { followers.append(member) }
+    }
+    let leader = try #require(leaders.first)
+    let first = try await connect(followers[0].url) { $0.leaseDuration = .seconds(10) }
+    let second = try await connect(followers[1].url)
+    let holder = try await Caller(first).granted()
+    let waiter = try await Caller(second).queued()
+    leader.pause()
+    try await Task.sleep(for: .seconds(13))
+    leader.resume()
+    try await Task.sleep(for: .seconds(2))
+    let epoch = try await holder.epoch
+    try await eventually("the key has one holder") {
+      first.guarantees("key", epoch: epoch) != waiter.isGranted
+    }
+    first.release("key", epoch: epoch)
+    #expect(try await waiter.epoch > epoch)
+    withExtendedLifetime(members) {}
+  }
+
   @Test func `A lock survives the crash of each member, and a time without a leader`() async throws
   {
     let members = try await Etcd.cluster()

@@ -15,7 +15,7 @@ extension Etcd {
 }
 
 /// Uses writes, reads and the watch.
-private func handOver(_ store: EtcdLockStore) async throws {
+func handOver(_ store: EtcdLockStore) async throws {
   let epoch = try await Caller(store).epoch
   let waiter = try await Caller(store).queued()
   store.release("key", epoch: epoch)
@@ -78,6 +78,18 @@ func expectError(
     try await etcd.restart()
     await expectError(.authenticationFailed, naming: "worker") { try await Caller(store).epoch }
   }
+
+  @Test func `A store whose permission is revoked logs in once a second at most`() async throws {
+    try await etcd.enableAuthentication()
+    let store = try await connect(etcd.url) { $0.credentials = worker }
+    try await etcd.control("--user root:root role revoke-permission locks --prefix locks/")
+    let start = ContinuousClock.now
+    try await etcd.restart()
+    try await Task.sleep(for: .seconds(6))
+    let count = try await etcd.metric("grpc_server_started_total", "\"Authenticate\"")
+    #expect(count > 0 && .seconds(count - 1) <= .now - start)
+    await expectError(.permissionDenied, naming: "locks") { try await Caller(store).epoch }
+  }
 }
 
 @Suite(.serialized, .timeLimit(.minutes(5))) final class TLSTests: Sendable {
@@ -108,6 +120,10 @@ func expectError(
     etcd = try await Etcd.single(on: host, options)
   }
 
+  private var certificateOptions: String {
+    "--cacert \(files["authority.pem"]) --cert \(files["worker.pem"]) --key \(files["worker.key"]) "
+  }
+
   private func store(
     at endpoints: String...,
     trusting authority: String? = "authority",
@@ -122,14 +138,40 @@ func expectError(
   }
 
   @Test func `A client certificate identifies the user`() async throws {
-    try await etcd.enableAuthentication(
-      options: "--cacert \(files["authority.pem"]) --cert \(files["worker.pem"]) "
-        + "--key \(files["worker.key"]) "
-    )
+    try await etcd.enableAuthentication(options: certificateOptions)
     try await handOver(store(at: etcd.url, trusting: "bundle"))
     await expectError(.permissionDenied, naming: "locks") {
       try await store(at: etcd.url, as: "server")
     }
+  }
+
+  @Test func `A store with a certificate logs in when authentication is switched on`() async throws
+  {
+    let store = try await connect(etcd.url) {
+      $0.certificateAuthorityFile = files["authority.pem"]
+      ($0.certificateFile, $0.privateKeyFile) = (files["server.pem"], files["server.key"])
+      $0.credentials = .init(user: "worker", password: "secret")
+    }
+    let epoch = try await Caller(store, "kept").epoch
+    try await etcd.enableAuthentication(options: certificateOptions)
+    try await handOver(store)
+    #expect(store.guarantees("kept", epoch: epoch))
+  }
+
+  @Test(arguments: ["ed25519", "ec -pkeyopt ec_paramgen_curve:P-521"])
+  func `A server's key of an unsupported kind is reported at the start`(kind: String) async throws {
+    let host = Etcd.randomHost()
+    let script = """
+      cd \(files.path)
+      openssl req -x509 -newkey \(kind) -nodes -subj /CN=other -keyout other.key -out other.pem \
+        -CA authority.pem -CAkey authority.key -addext subjectAltName=IP:\(host)
+      """
+    try await Child.run(["sh", "-ec", script])
+    let options = ["--cert-file", files["other.pem"], "--key-file", files["other.key"]]
+    let other = try await Etcd.single(on: host, options)
+    let error = await #expect(throws: EtcdError.self) { try await store(at: other.url, as: nil) }
+    #expect(error?.code == .tlsFailed && error?.reason.contains("Ed25519") == true)
+    try await other.kill()
   }
 
   @Test func `A store waits while its certificates are being replaced`() async throws {

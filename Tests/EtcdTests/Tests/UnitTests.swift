@@ -9,7 +9,7 @@ import Testing
     let long = String(repeating: "p", count: EtcdLockStore.keySizeLimit + 1)
     let mistakes: KeyValuePairs<String, (inout Configuration) -> Void> = [
       "[]": { $0.endpoints = [] },
-      "etcd:2379": { $0.endpoints = ["etcd:2379"] },
+      "unix://etcd": { $0.endpoints = ["unix://etcd"] },
       "65536": { $0.endpoints = ["http://etcd:65536"] },
       "/v3": { $0.endpoints = ["http://etcd/v3"] },
       "@etcd": { $0.endpoints = ["http://worker:secret@etcd"] },
@@ -30,6 +30,19 @@ import Testing
       mistake(&configuration)
       await expectError(.invalidConfiguration, naming: value) { try configuration.validate() }
     }
+  }
+
+  @Test func `An endpoint without a scheme uses TLS if the others do, or there is a certificate`()
+    throws
+  {
+    func usesTLS(_ endpoints: String..., authority: String? = nil) throws -> [Bool] {
+      var configuration = Configuration(endpoints: endpoints, prefix: "locks")
+      configuration.certificateAuthorityFile = authority
+      return try configuration.validate().map(\.usesTLS)
+    }
+    #expect(try usesTLS("a:2379, b") == [false, false])
+    #expect(try usesTLS("a:2379", "HTTPS://b") == [true, true])
+    #expect(try usesTLS("[::1]:2379", authority: "ca.pem") == [true])
   }
 
   @Test func `Printing credentials doesn't show the password`() {

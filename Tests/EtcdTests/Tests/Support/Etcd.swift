@@ -77,6 +77,10 @@ final class Etcd: Sendable {
 
   func kill() async throws { try await child.withLock { $0 }?.kill() }
 
+  func pause() { child.withLock { $0 }?.pause() }
+
+  func resume() { child.withLock { $0 }?.resume() }
+
   func restart() async throws {
     try await kill()
     try await Self.start([self])
@@ -88,6 +92,14 @@ final class Etcd: Sendable {
     let program = ["etcdctl", "--endpoints", url, "--dial-timeout=60s", "--command-timeout=60s"]
     return try await Child.run(program + command.components(separatedBy: " "))
       .split(separator: "\n").map(String.init)
+  }
+
+  /// The sum of the samples of etcd's own metrics whose lines contain all of `words`.
+  func metric(_ words: String...) async throws -> Int {
+    let page = try await Child.run(["curl", "--silent", "--noproxy", "*", url + "/metrics"])
+    return page.split(separator: "\n")
+      .filter { line in !line.hasPrefix("#") && words.allSatisfy { line.contains($0) } }
+      .reduce(0) { $0 + (Int($1.split(separator: " ").last ?? "") ?? 0) }
   }
 
   /// The keys in the queues of all locks.

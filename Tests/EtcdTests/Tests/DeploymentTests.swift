@@ -1,0 +1,55 @@
+import Grapevine
+import GrapevineEtcd
+import Synchronization
+import Testing
+
+/// The ways in which operators set up etcd, and write its address.
+@Suite(.timeLimit(.minutes(5))) struct DeploymentTests {
+  private final class Warnings: LogSink {
+    let lines = Mutex<[String]>([])
+    var minimumLevel: LogLevel { .warning }
+
+    func log(_ record: LogRecord) { lines.withLock { $0.append(record.description) } }
+  }
+
+  @Test func `Locks stay and pass on behind etcd's gRPC proxy`() async throws {
+    let etcd = try await Etcd.single()
+    let (address, folder) = ("\(Etcd.randomHost()):\(etcd.port)", try Folder())
+    let proxy = try await Child([
+      "etcd", "grpc-proxy", "start", "--endpoints", etcd.url, "--listen-addr", address,
+      "--data-dir", folder.path,
+    ])
+    let store = try await connect("http://" + address) { $0.leaseDuration = .seconds(10) }
+    let kept = try await Caller(store, "kept").granted()
+    try await Task.sleep(for: .seconds(12))
+    try await handOver(store)
+    #expect(store.guarantees("kept", epoch: try await kept.epoch) && kept.lossCount == 0)
+    withExtendedLifetime((etcd, proxy, folder)) {}
+  }
+
+  @Test func `A store warns when etcd grants a longer lease than it asked for`() async throws {
+    let etcd = try await Etcd.single(["--election-timeout=5000"])
+    for (seconds, warningCount) in [(4, 1), (8, 0)] {
+      let warnings = Warnings()
+      let store = try await connect(etcd.url) {
+        ($0.leaseDuration, $0.lossMargin) = (.seconds(seconds), .seconds(1))
+        ($0.requestTimeout, $0.logSink) = (.seconds(1.5), warnings)
+      }
+      await store.close()
+      let count = warnings.lines.withLock { $0.count { $0.contains("longer lease") } }
+      #expect(count == warningCount)
+    }
+    withExtendedLifetime(etcd) {}
+  }
+
+  @Test func `Endpoints can be written as for etcdctl`() async throws {
+    let etcd = try await Etcd.single()
+    let address = "\(etcd.host):\(etcd.port)"
+    for endpoint in [
+      "HTTP://" + address, " http://\(address)\n", address, "\(address), \(address)",
+    ] {
+      try await handOver(connect(endpoint))
+    }
+    withExtendedLifetime(etcd) {}
+  }
+}
