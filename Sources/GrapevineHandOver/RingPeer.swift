@@ -9,12 +9,22 @@ package protocol RingPeer: ShardPeer {
 }
 
 /// A member with the role and weight that count in its ring.
-struct Seat: Equatable, Sendable {
-  let id: MemberID
+package struct Seat: RingPeer, Equatable {
+  package let id: MemberID
   let address: Endpoint
-  let state: PeerState
-  let weight: Int
+  package let state: PeerState
+  package let weight: Int
   let isSelf: Bool
+
+  package init(id: MemberID, address: Endpoint, state: PeerState, weight: Int, isSelf: Bool) {
+    self.id = id
+    self.address = address
+    self.state = state
+    self.weight = weight
+    self.isSelf = isSelf
+  }
+
+  package var name: String { id.name }
 
   func peer<Peer: RingPeer>() -> Peer {
     Peer(id: id, address: address, state: state, weight: weight, isSelf: isSelf)

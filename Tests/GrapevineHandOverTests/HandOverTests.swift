@@ -5,16 +5,6 @@ import Testing
 
 /// The hand-over of a node that is alone in its ring, with a store that grants every key at once.
 private struct LoneMember {
-  struct Peer: RingPeer {
-    let id: MemberID
-    let address: Endpoint
-    let state: PeerState
-    let weight: Int
-    let isSelf: Bool
-
-    var name: String { id.name }
-  }
-
   private let scope = LockScope(prefix: "ring")
   private var engine: Engine
   var handOver: HandOver
@@ -34,7 +24,7 @@ private struct LoneMember {
       now: now
     )
     handOver = HandOver(
-      rules: try RingRules(prefix: "ring", fallback: HashRing<Peer>(tokensPerNode: 8)),
+      rules: try RingRules(prefix: "ring", fallback: HashRing<Seat>(tokensPerNode: 8)),
       timing: HandOverTiming(drain: .seconds(3), configuration),
       valueSizeLimit: configuration.valueSizeLimit,
       readyAt: .zero,

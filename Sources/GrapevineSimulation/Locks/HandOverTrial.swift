@@ -49,14 +49,7 @@ package final class HandOverTrial {
 
   package init(seed: UInt64, episodeCount: Int = 5, trace: Trace? = nil) throws {
     var random = Xoshiro256(seed: seed ^ 0x4861_6E64_4F76_6572)
-    var conditions = NetworkConditions()
-    conditions.latency = .exponential(
-      floor: .microseconds(100),
-      mean: .microseconds(Int64(200 + random.below(10_000)))
-    )
-    if random.chance(1, outOf: 2) { conditions.loss = .percent(random.below(21)) }
-    if random.chance(1, outOf: 2) { conditions.duplication = .percent(random.below(20)) }
-    if random.chance(1, outOf: 2) { conditions.reordering = .percent(random.below(20)) }
+    let conditions = NetworkConditions(latencyLimit: 10_000, lossOdds: (1, 2), &random)
     // Most of all checks cost more than they find out about locks.
     let checking: Simulation.Checking = random.chance(1, outOf: 16) ? .everything : .limits
     simulation = Simulation(seed: seed, conditions: conditions, checking: checking, trace: trace)
@@ -70,7 +63,7 @@ package final class HandOverTrial {
     ringKeys = names.map { RingKey($0, prefix: "trial") }
     sharesEvenly = hasPlacement && random.chance(3, outOf: 4)
     drain = hasPlacement ? .milliseconds(200 + random.below(4_000)) : nil
-    let sharder = try HashRing<SimulatedWorker.Peer>(tokensPerNode: 16)
+    let sharder = try HashRing<Seat>(tokensPerNode: 16)
     rules = try RingRules(
       prefix: "trial",
       fallback: sharder,

@@ -61,14 +61,7 @@ package struct LockTrial {
   package init(_ options: Options) {
     self.options = options
     random = Xoshiro256(seed: options.seed ^ 0x4C6F_636B_7300_0000)
-    var conditions = NetworkConditions()
-    conditions.latency = .exponential(
-      floor: .microseconds(100),
-      mean: .microseconds(Int64(200 + random.below(20_000)))
-    )
-    if random.chance(2, outOf: 3) { conditions.loss = .percent(random.below(21)) }
-    if random.chance(1, outOf: 2) { conditions.duplication = .percent(random.below(20)) }
-    if random.chance(1, outOf: 2) { conditions.reordering = .percent(random.below(20)) }
+    let conditions = NetworkConditions(latencyLimit: 20_000, lossOdds: (2, 3), &random)
     // Most of all checks cost more than they find out about locks.
     let checking: Simulation.Checking = random.chance(1, outOf: 4) ? .everything : .limits
     simulation = Simulation(seed: options.seed, conditions: conditions, checking: checking)

@@ -1,21 +1,10 @@
 import GrapevineCore
 import GrapevineHandOver
-import GrapevineSharding
 
 /// A process that serves the keys of a lock ring: a `HandOver`, its engine as the store, and work.
 ///
 /// It stands in for the tasks of a real ring, so every step takes a random, short time.
 final class SimulatedWorker {
-  struct Peer: RingPeer {
-    let id: MemberID
-    let address: Endpoint
-    let state: PeerState
-    let weight: Int
-    let isSelf: Bool
-
-    var name: String { id.name }
-  }
-
   /// The work of one lock.
   struct Work {
     let ticket: LockTicket

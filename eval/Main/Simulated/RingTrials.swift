@@ -9,30 +9,16 @@ enum RingTrials {
     let options = measurement.options
     try Simulate.injectFault(options)
     let trace = options.traces ? Trace { StandardOutput.write(lines: [$0]) } : nil
-    var reports: [HandOverTrial.Report] = []
-    var outcome = Outcome()
-    defer { TrapReport.prepare(nil) }
-    for run in 0..<UInt64(options.runs) {
-      measurement.progress.report(
-        "run \(run + 1) of \(options.runs), \(outcome.failures.count) failed"
-      )
-      let seed = options.seed &+ run
-      let command = command(repeating: seed, options)
-      TrapReport.prepare("eval: a trap; to repeat it: \(command)\n")
-      do {
-        reports.append(try HandOverTrial(seed: seed, trace: trace).run())
-      } catch {
-        outcome.failures.append("\(error)\n    \(command)")
-      }
+    let runs = SeededRuns(measurement) {
+      command(repeating: $0, options)
+    } trial: {
+      try HandOverTrial(seed: $0, trace: trace).run()
     }
-    let fields: KeyValuePairs<String, KeyPath<HandOverTrial.Report, Int>> = [
+    let reports = runs.reports
+    var outcome = runs.outcome(summing: [
       "episodes": \.episodes, "splits": \.splits, "starts": \.starts, "losses": \.losses,
       "overruns": \.overruns,
-    ]
-    outcome.add(["passed": reports.count])
-    for (name, count) in fields {
-      outcome.add([name: reports.reduce(0) { $0 + $1[keyPath: count] }])
-    }
+    ])
     outcome.add([
       "longest_gap_ms": (reports.map(\.longestGap).max() ?? .zero).milliseconds,
       "fingerprint": Simulate.hex(reports.reduce(0) { $0 &+ $1.fingerprint }),

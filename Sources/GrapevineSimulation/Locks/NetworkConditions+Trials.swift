@@ -1,0 +1,20 @@
+import GrapevineCore
+
+extension NetworkConditions {
+  /// A random network for a trial of locks, with up to 20 % loss, duplication and reordering.
+  ///
+  /// - Parameters:
+  ///   - latencyLimit: About the highest mean latency, in microseconds.
+  ///   - lossOdds: How many of how many networks lose packets.
+  ///   - random: Draws the values.
+  init(latencyLimit: UInt64, lossOdds: (UInt64, UInt64), _ random: inout Xoshiro256) {
+    self.init()
+    latency = .exponential(
+      floor: .microseconds(100),
+      mean: .microseconds(Int64(200 + random.below(latencyLimit)))
+    )
+    if random.chance(lossOdds.0, outOf: lossOdds.1) { loss = .percent(random.below(21)) }
+    if random.chance(1, outOf: 2) { duplication = .percent(random.below(20)) }
+    if random.chance(1, outOf: 2) { reordering = .percent(random.below(20)) }
+  }
+}
