@@ -96,19 +96,17 @@ extension HandOver {
   /// Whether the node should ask for a key: it is the taker, or the taker has abandoned the key.
   private mutating func mustTake(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
     entry.hasHadHolder = entry.hasHadHolder || view.directory.hasHolder(entry.key.lock)
-    let waitsForStart = !entry.hasHadHolder && !alarm.hasPassed(startEndsAt)
+    let startEnd = max(startEndsAt, stalledAt.advanced(by: timing.start))
+    let waitsForStart = entry.serverCount > 0 && !entry.hasHadHolder && !alarm.hasPassed(startEnd)
     let taker = view.taker(of: entry.key, isHeld: false, waitsForStart: waitsForStart)
     guard taker != view.own, entry.serverCount > 0, view.isAbandoned(entry.key, by: taker) else {
       entry.waitingSince = nil
       return taker == view.own && view.mayAsk
     }
+    // A taker that is short of time needs no competition, and a late node may lack its news.
+    let busyAt = max(stalledAt, taker.flatMap { view.busySince(of: $0) } ?? .zero)
+    entry.waitingSince = max(entry.waitingSince ?? now, busyAt)
     guard hasWaited(timing.patience, &entry, &alarm) else { return false }
-    // A taker that is short of time needs no competition for its keys.
-    if let since = taker.flatMap({ view.busySince(of: $0) }),
-      !alarm.hasPassed(since.advanced(by: timing.patience))
-    {
-      return false
-    }
     let rank = view.rank(for: entry.key, limit: Self.turnLimit)
     let delay = rank < Self.turnLimit ? UInt64(rank) * timing.turn : 5 * timing.patience
     return hasWaited(timing.patience + delay, &entry, &alarm)

@@ -17,10 +17,12 @@ package struct HandOver: Sendable {
   var actions = Queue<HandOverAction>()
   var lastTicketNumber: UInt64 = 0
   var now: Instant
+  /// When the node last ran late by more than a turn.
+  private(set) var stalledAt = Instant.zero
   private(set) var phase = RingPhase.active
   /// From when on the store can grant locks.
   private var readyAt: Instant
-  /// Until this time, keys that never had a holder wait for owners that are starting.
+  /// Until this time, served keys that never had a holder wait for owners that are starting.
   private(set) var startEndsAt = Instant.never
   /// Whether the node has stopped serving some keys, and has asked for none since.
   private var hasStopped = false
@@ -272,7 +274,10 @@ extension HandOver {
 // MARK: Bookkeeping
 
 extension HandOver {
-  private mutating func tick(_ time: Instant) { now = max(now, time) }
+  private mutating func tick(_ time: Instant) {
+    if time.since(timers.least?.dueAt ?? .never) > timing.turn { stalledAt = time }
+    now = max(now, time)
+  }
 
   private mutating func input(_ time: Instant, _ body: (inout Self) -> Void) {
     tick(time)
