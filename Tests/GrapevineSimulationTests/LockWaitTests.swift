@@ -194,6 +194,31 @@ import Testing
     try simulation.run(for: .seconds(4))
     #expect(simulation.holders(of: lock) == [0])
   }
+
+  @Test(arguments: [true, false])
+  func `a holder gives way to a dead claimant only if that may have missed its refusal`(
+    wasDeaf: Bool
+  ) throws {
+    let simulation = try cluster(3)
+    if wasDeaf { _ = simulation.partitionOneWay(from: [0, 1], to: [2]) }
+    try simulation.claim(lock, at: 0, for: .milliseconds(900))
+    try simulation.claim(lock, at: 2)
+    #expect(simulation.holders(of: lock) == [0])
+    simulation.crash(2)
+    try simulation.run(for: .seconds(6))
+    #expect(simulation.holders(of: lock) == (wasDeaf ? [] : [0]))
+  }
+
+  @Test(arguments: [0, 30, 100])
+  func `a crashed member delays a claim by the silence limit and no more`(offset: Int) throws {
+    let simulation = try cluster(3)
+    simulation.crash(2)
+    try simulation.claim(LockID(rawValue: 1), at: 0, for: .milliseconds(offset))
+    try simulation.claim(lock, at: 0, for: .milliseconds(810))
+    #expect(simulation.holders(of: lock) == [])
+    try simulation.run(for: .milliseconds(5))
+    #expect(simulation.holders(of: lock) == [0])
+  }
 }
 
 extension Simulation {

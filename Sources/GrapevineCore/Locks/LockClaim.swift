@@ -29,9 +29,9 @@ struct LockClaim: Sendable {
   var isQueued = false
   /// The members that asked while the lock was held; they are told of its release.
   private(set) var askers: [MemberKey] = []
-  /// Higher epochs that other members claimed in vain while the lock was held.
+  /// Higher epochs that other members claimed while the lock was held, and can never be granted.
   private(set) var voidEpochs: [LockEpoch] = []
-  /// A promise that a third member reported; its owner is asked whether it got the lock.
+  /// A higher claim that may yet succeed or have succeeded; its owner's agreement makes it void.
   var doubt: LockPromise?
 
   /// The most ``askers``, and the most ``voidEpochs``.
@@ -63,9 +63,25 @@ struct LockClaim: Sendable {
     if askers.count < Self.listLimit, !askers.contains(member) { askers.append(member) }
   }
 
-  mutating func addVoidEpoch(_ epoch: LockEpoch) {
-    guard !voidEpochs.contains(epoch) else { return }
-    if voidEpochs.count == Self.listLimit { voidEpochs.removeFirst() }
+  /// Notes that this holder has refused a member's claim.
+  ///
+  /// A member that has agreed to this lock never takes it with that epoch. Any other may be deaf.
+  mutating func recordRefusal(of epoch: LockEpoch, to member: MemberKey) {
+    guard epoch > self.epoch, !voidEpochs.contains(epoch) else { return }
+    if stage(of: member) == nil {
+      addVoidEpoch(epoch)
+    } else if doubt == nil || doubt?.owner == member {
+      doubt = LockPromise(epoch: epoch, owner: member)
+    }
+  }
+
+  /// Returns whether the epoch is new, and took the place of no other.
+  @discardableResult
+  mutating func addVoidEpoch(_ epoch: LockEpoch) -> Bool {
+    guard !voidEpochs.contains(epoch) else { return false }
     voidEpochs.append(epoch)
+    guard voidEpochs.count > Self.listLimit else { return true }
+    voidEpochs.removeFirst()
+    return false
   }
 }

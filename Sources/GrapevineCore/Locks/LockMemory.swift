@@ -88,8 +88,7 @@ extension LockMemory {
     if record.granted > epoch, !PlantedFault.lockForgetsGrants.isPlanted {
       return LockReply(id: id, epoch: record.granted, answer: .outbid)
     }
-    // This node knows of its own grants, and so does the holder.
-    let isOpen = record.promised > epoch && record.owner != node.key && record.owner != peer
+    let isOpen = record.promised > epoch && record.owner != peer
     if isOpen, !node.members.isLive(record.owner) {
       reply.promise = LockPromise(epoch: record.promised, owner: nil)
     } else if record.orphaned > epoch {

@@ -39,7 +39,11 @@ struct LockSession: Sendable {
     guard !isCongested else { return }
     pause = node.lockRoundLength
     backsOffAt = node.clock.advanced(by: node.lockSilenceLimit)
-    if roundEndsAt != .never { roundEndsAt = min(roundEndsAt, node.clock.advanced(by: pause)) }
+    shortenRound(to: node.clock.advanced(by: pause))
+  }
+
+  mutating func shortenRound(to end: Instant) {
+    if roundEndsAt != .never { roundEndsAt = min(roundEndsAt, end) }
   }
 
   mutating func recordQuestion() { unansweredCount += 1 }

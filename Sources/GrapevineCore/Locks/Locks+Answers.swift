@@ -7,7 +7,10 @@ extension Locks {
   ) -> LockReply {
     // The peer may take this node for an earlier release.
     if node.members.isLive(peer) { greet(peer, &node) }
-    return answer(request, to: peer, sparing: pausedMembers(against: peer, &node), &node).single
+    var reply = answer(request, to: peer, sparing: pausedMembers(against: peer, &node), &node)
+    // This node knows that its own claim has failed, so that must not count as a grant.
+    if reply.promise?.owner == node.key { reply.promise = nil }
+    return reply.single
   }
 
   /// Answers as many requests as fit in a packet; the peer repeats the rest.
@@ -20,6 +23,9 @@ extension Locks {
       updateDialect(of: peer, &node) { $0.record(batch) }
       if batch.requestsConfirmation, !claims.isEmpty { confirm(with: [peer], &node) }
     }
+    // The seed's questions can overtake its answer to a join. A *wait* would make this node count
+    // as a possible holder, and then its crash would stall the claim.
+    guard !isNew else { return node.lockBatch([]) }
     let spared = pausedMembers(against: peer, &node)
     var room = node.configuration.maximumPacketSize - LockFormat.headSize
     var replies: [LockReply] = []
@@ -44,7 +50,7 @@ extension Locks {
     if let own = epoch(of: id) {
       guard request.isHeld, own < request.epoch else {
         claims[id]?.addAsker(peer)
-        if !request.isHeld { claims[id]?.addVoidEpoch(request.epoch) }
+        if !request.isHeld { claims[id]?.recordRefusal(of: request.epoch, to: peer) }
         return LockReply(id: id, epoch: own, answer: .held)
       }
       // Of two holders, as after a split, the later one keeps the lock.
@@ -138,6 +144,12 @@ extension Locks {
     _ node: inout LocalNode
   ) {
     guard node.members.contains(peer) else { return }
+    if batch.items.isEmpty, sessions[peer].dialect.pauseLimit == nil, !sessions[peer].asked.isEmpty
+    {
+      // It was still joining, which takes much less than a round.
+      sessions[peer].shortenRound(to: node.clock.advanced(by: Question.pause))
+      nextDue = min(nextDue, sessions[peer].roundEndsAt)
+    }
     updateDialect(of: peer, &node) { $0.record(batch) }
     handle(batch.items, sequence, from: peer, &node)
   }
@@ -213,9 +225,8 @@ extension Locks {
       return false
     }
     guard reply.epoch == epoch else { return false }
-    if let doubt = claims[id]?.doubt, doubt.owner == peer {
-      claims[id]?.addVoidEpoch(doubt.epoch)
-      claims[id]?.doubt = nil
+    for promise in [claims[id]?.doubt, reply.promise] {
+      if let promise, promise.owner == peer { dismiss(promise, about: id, &node) }
     }
     guard let promise = reply.promise, promise.epoch >= epoch,
       claims[id]?.voidEpochs.contains(promise.epoch) == false
@@ -232,6 +243,15 @@ extension Locks {
     }
     postpone(id, with: peer)
     return false
+  }
+
+  /// Notes that the owner of a claim to a held lock has given it up.
+  ///
+  /// Other members may have promised to earlier claims, which only a live owner can clear up.
+  private mutating func dismiss(_ claim: LockPromise, about id: LockID, _ node: inout LocalNode) {
+    if claims[id]?.doubt == claim { claims[id]?.doubt = nil }
+    guard claims[id]?.addVoidEpoch(claim.epoch) == true else { return }
+    askAgain(node.livePeers.filter { $0 != claim.owner }, about: id, &node)
   }
 
   /// Asks a member that has answered without agreeing again later.

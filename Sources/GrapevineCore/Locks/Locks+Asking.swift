@@ -11,9 +11,10 @@ extension Locks {
     for member in sessions.active where !node.members.isLive(member) {
       stopWaiting(for: member, &node)
     }
-    while let timer = resting.least, timer.dueAt <= node.clock {
-      _ = resting.removeLeast()
+    while let timer = timers.least, timer.dueAt <= node.clock {
+      _ = timers.removeLeast()
       if claims[timer.lock]?.epoch == 0 { start(timer.lock, &node) }
+      conclude(timer.lock, &node)
     }
     if confirmation.dueAt <= node.clock {
       let members = confirmation.members.sorted().filter { node.members.isLive($0) }
@@ -40,7 +41,7 @@ extension Locks {
 
   /// When the first round, rest or confirmation ends.
   var earliestTimer: Instant {
-    let first = min(resting.least?.dueAt ?? .never, confirmation.dueAt)
+    let first = min(timers.least?.dueAt ?? .never, confirmation.dueAt)
     return sessions.active.reduce(first) { min($0, sessions[$1].roundEndsAt) }
   }
 
@@ -92,7 +93,10 @@ extension Locks {
   /// Goes on without a member that is no longer live.
   mutating func stopWaiting(for member: MemberKey, _ node: inout LocalNode) {
     for id in sessions[member].removeAll() where claims[id]?.stage(of: member) != nil {
-      if epoch(of: id) == nil, rivals.mayHold(member, id) {
+      if claims[id]?.doubt?.owner == member {
+        // Nobody can tell any more whether its claim succeeded.
+        concede(id, &node)
+      } else if epoch(of: id) == nil, rivals.mayHold(member, id) {
         // It may have refused this epoch, which must then never be granted.
         start(id, &node)
       } else {

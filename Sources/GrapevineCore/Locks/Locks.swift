@@ -8,8 +8,8 @@ struct Locks: Sendable {
   var memory: LockMemory
   var rivals: LockRivals
   var sessions = LockSessions()
-  /// When resting claims try again.
-  var resting = Heap<LockTimer>()
+  /// When claims try again after a rest, or have waited long enough for silent members.
+  var timers = Heap<LockTimer>()
   var confirmation = Confirmation()
   var nextDue = Instant.never
   /// The sequence number of the latest question.
@@ -22,7 +22,7 @@ struct Locks: Sendable {
   /// Since when holders have had the chance to ask this node.
   private var listeningSince: Instant
   /// Whether the node has neither had a peer nor held a lock.
-  private var isNew = true
+  private(set) var isNew = true
   /// Whether the node has been in a lock ring, and so needs to know each member's dialect.
   private(set) var hasRings = false
 
@@ -123,15 +123,19 @@ extension Locks {
   }
 
   private mutating func wake(_ id: LockID, at time: Instant) {
-    resting.insert(LockTimer(dueAt: time, lock: id))
+    timers.insert(LockTimer(dueAt: time, lock: id))
     nextDue = min(nextDue, time)
   }
 
   /// Takes the lock if nobody is in the way, or tells the user that only its holder is.
   mutating func conclude(_ id: LockID, _ node: inout LocalNode) {
     guard let claim = claims[id], claim.epoch > 0, !claim.isHeld else { return }
+    let silenceEnd = claim.askingSince + node.lockSilenceLimit
+    let rest = silenceEnd - min(silenceEnd, askingTime(node.clock))
     for wait in claim.waiting where wait.member != claim.holder {
-      guard mayPass(wait.member, id, since: claim.askingSince, &node) else { return }
+      // The next round may end well after the claim has waited long enough.
+      if rest > 0, rest < 2 * node.lockRoundLength { wake(id, at: node.clock.advanced(by: rest)) }
+      guard rest == 0, isBystander(wait.member, of: id, &node) else { return }
     }
     if let holder = claim.holder, claim.stage(of: holder) != nil {
       if !claim.isQueued { node.tell(.lockQueued(id)) }
@@ -146,16 +150,10 @@ extension Locks {
     node.tell(.lockGranted(id, epoch: claim.epoch))
   }
 
-  /// Whether a claim can do without the answer of a member.
-  private func mayPass(
-    _ member: MemberKey,
-    _ id: LockID,
-    since askingSince: UInt64,
-    _ node: inout LocalNode
-  ) -> Bool {
+  /// Whether a claim that has waited long enough can do without the answer of a member.
+  private func isBystander(_ member: MemberKey, of id: LockID, _ node: inout LocalNode) -> Bool {
     // By then a holder has asked a new node, or has lost its locks to a pause.
-    askingTime(node.clock) >= askingSince + node.lockSilenceLimit
-      && node.clock.since(listeningSince) >= node.pauseLimit + 2 * node.interval
+    node.clock.since(listeningSince) >= node.pauseLimit + 2 * node.interval
       && rivals.isBystander(member, of: id, now: node.clock)
   }
 }

@@ -42,6 +42,20 @@ struct LockDialectTests {
     #expect(try stage.agree(for: .seconds(10), knowsBatches: isCurrent) == [])
   }
 
+  @Test func `a node that is still joining refuses no claim, and agrees to none`() throws {
+    var engine = Engine.alone("node", GossipConfiguration())
+    let claim = LockRequest(id: locks[0], epoch: 1, isHeld: false)
+    var body: [UInt8] = []
+    Inquiry.write(Inquiry.Request.locks(LockBatch(pauseLimit: 0, items: [claim])), 1, to: &body)
+    let packet = Stranger(id: MemberID(name: "seed", generation: 1)).packet(.request, body)
+    engine.receive(packet.span, from: Stage.endpoint(0), now: .zero)
+    var bytes: [UInt8] = []
+    _ = engine.nextDatagram(into: &bytes)
+    var reader = WireReader(PacketHeader.size..<bytes.count)
+    let (_, reply) = try Inquiry.readReply(bytes.span, &reader)
+    #expect(reply == .locks(LockBatch(pauseLimit: 1_000, items: [])))
+  }
+
   @Test func `a holder gives way to an earlier release that knows a higher epoch`() throws {
     var stage = makeStage()
     stage.engine.claimLock(locks[0], now: stage.now)
