@@ -198,10 +198,11 @@ extension RingView {
     return directory.state(of: key.lock, at: taker) == .queued
   }
 
-  /// Whether a key surely has no holder, its taker isn't queued, and this node could take it.
+  /// Whether no member keeps a key, its taker isn't queued, and this node could take it.
   func isAbandoned(_ key: RingKey, by taker: Int?) -> Bool {
     guard allListEverything, let own, owners.includes(own), members[own].header?.isReady == true,
-      !directory.hasHolder(key.lock), !PlantedFault.lockWaitsForOwner.isPlanted
+      directory.firstHolder(of: key.lock, where: { !members[$0].isLeaving }) == nil,
+      !PlantedFault.lockWaitsForOwner.isPlanted
     else { return false }
     return taker.map { directory.state(of: key.lock, at: $0) != .queued } ?? true
   }
