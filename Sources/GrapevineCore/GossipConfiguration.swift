@@ -53,6 +53,8 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// How long the holder of a name has to answer before another node may take the name, 10 ms to 10
   /// min.
+  ///
+  /// With a raised ``suspicionGrace`` it has at least as long as its locks outlast a pause.
   public var nameCheckTimeout: Duration = .seconds(2)
 
   /// The most addresses that the node remembers as seeds, 1 to 1,048,576; the oldest is dropped

@@ -156,6 +156,32 @@ import Testing
     #expect(simulation.holders(of: lock) == [newcomer])
   }
 
+  @Test(arguments: [3_000, 6_000])
+  func `a newcomer that asks before anyone suspects the paused holder waits too`(pause: Int) throws
+  {
+    let simulation = try cluster(3, grace: 20)
+    try simulation.claim(lock, at: 1)
+    simulation.pause(1)
+    var configuration = GossipConfiguration()
+    configuration.lockGrace = .milliseconds(100)
+    try simulation.claim(lock, at: simulation.addMember(configuration), for: .milliseconds(pause))
+    simulation.resume(1)
+    try simulation.run(for: .seconds(3))
+    #expect(simulation.holders(of: lock) == [1])
+  }
+
+  @Test func `a second process gets a paused holder's name only after its locks have ended`() throws
+  {
+    let simulation = try cluster(2, grace: 10)
+    try simulation.claim(lock, at: 1)
+    simulation.pause(1)
+    simulation.join(simulation.add(name: "node-1", generation: 9_000), to: 0)
+    try simulation.claim(lock, at: 0, for: .milliseconds(3_900))
+    #expect(simulation.holders(of: lock) == [1])
+    try simulation.run(for: .seconds(1))
+    #expect(simulation.holders(of: lock) == [0])
+  }
+
   @Test func `a lone node that was paused gets its lock again at once`() throws {
     let simulation = try cluster(1)
     simulation.pause(0)
@@ -207,6 +233,39 @@ import Testing
     simulation.crash(2)
     try simulation.run(for: .seconds(6))
     #expect(simulation.holders(of: lock) == (wasDeaf ? [] : [0]))
+  }
+
+  @Test func `a holder learns of a claim by a deaf node that took it for dead and died`() throws {
+    let simulation = try cluster(7)
+    let others = Array(0..<6)
+    let locks = others.map { LockID(rawValue: UInt64($0)) }
+    for node in others { try simulation.claim(locks[node], at: node) }
+    _ = simulation.partitionOneWay(from: others, to: [6])
+    var down: [Int] = []
+    for _ in 0..<10_000 where down.isEmpty {
+      try simulation.run(for: .milliseconds(1))
+      down = others.filter { node in
+        let key = simulation.read(node) { engine, _ in engine.ownKey }
+        return simulation.read(6) { engine, _ in engine.status(of: key)?.verdict == .down }
+      }
+    }
+    let holder = try #require(down.first)
+    try simulation.claim(locks[holder], at: 6, for: .milliseconds(5))
+    simulation.crash(6)
+    try simulation.run(for: .seconds(10))
+    #expect(others.filter { simulation.holders(of: locks[$0]).isEmpty } == [holder])
+  }
+
+  @Test func `a late refusal of the claim by a member that was passed over ends no lock`() throws {
+    let simulation = try cluster(3, grace: 10)
+    simulation.pause(2)
+    try simulation.claim(lock, at: 0, for: .seconds(1))
+    #expect(simulation.holders(of: lock) == [0])
+    // It claims the lock with a higher epoch before it reads what has arrived.
+    simulation.resume(2)
+    try simulation.claim(lock, at: 2, for: .zero)
+    try simulation.run(for: .seconds(1))
+    #expect(simulation.holders(of: lock) == [0])
   }
 
   @Test(arguments: [0, 30, 100])

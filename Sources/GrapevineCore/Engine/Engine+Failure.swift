@@ -34,7 +34,7 @@ extension Engine {
   /// Answers a ping that is meant for this instance.
   ///
   /// If the ping says that this node is suspected or down, the node refutes that first.
-  mutating func takePing(_ ping: Ping, at source: Endpoint) {
+  mutating func takePing(_ ping: Ping, from peer: MemberKey, at source: Endpoint) {
     guard ping.target == node.key else {
       node.metrics.drops[.misdirected] += 1
       return
@@ -44,6 +44,7 @@ extension Engine {
     guard !node.isSilent else { return }
     // Refuting may have begun a new instance; the one that was asked for is no more.
     guard ping.target == node.key else { return }
+    if ping.section != nil { locks.handleAccusation(by: peer, &node) }
     let claim = (ping.section?.claim).map { detector.answer(to: $0, node) }
     node.acknowledge(ping.sequence, node.key, to: source, saying: claim)
   }

@@ -50,7 +50,7 @@ extension Engine {
         try PushHead.validate(datagram, reader)
         takePush(head, datagram, reader, from: header.sender, at: source)
       case .ping:
-        takePing(try Ping.read(datagram, &reader), at: source)
+        takePing(try Ping.read(datagram, &reader), from: header.sender, at: source)
       case .pingRequest:
         let request = try PingRequest.read(datagram, &reader)
         inquiries.passOn(request, from: header.sender, at: source, &node)

@@ -10,6 +10,10 @@ struct LockSession: Sendable {
   /// Releases that the member is yet to be told of.
   var released = Queue<LockReply>()
   var dialect = LockDialect()
+  /// Whether the member has suspected this node, and has answered no lock question since.
+  var mayBeDeaf = false
+  /// Until when the member counts as paused: its refutation has yet to reach the others.
+  var sparedUntil = Instant.zero
   /// Whether ``LockSessions/active`` lists the member.
   fileprivate var isActive = false
 

@@ -75,15 +75,23 @@ extension Locks {
   /// The suspected members that may keep their locks through a pause which `peer` won't wait for.
   ///
   /// Such a member has checked the settings of all that it knows, but `peer` may have joined since.
-  private func pausedMembers(against peer: MemberKey, _ node: inout LocalNode) -> [MemberKey] {
+  private mutating func pausedMembers(against peer: MemberKey, _ node: inout LocalNode)
+    -> [MemberKey]
+  {
     guard node.pauseLimit > node.shortestPauseLimit else { return [] }
     // Limits travel in whole milliseconds.
     let limit = max(node.shortestPauseLimit, sessions[peer].dialect.pauseLimit ?? 0)
     guard node.pauseLimit / 1_000_000 > limit / 1_000_000 else { return [] }
-    return node.livePeers.filter { member in
-      member != peer && sessions[member].dialect.pauseLimit ?? 0 > limit
-        && node.members.slot(of: member).map { node.members.isSuspected($0) } == true
+    let candidates = node.livePeers.filter {
+      $0 != peer && sessions[$0].dialect.pauseLimit ?? 0 > limit
     }
+    for member in candidates {
+      guard let slot = node.members.slot(of: member), node.members.isSuspected(slot) else {
+        continue
+      }
+      sessions[member].sparedUntil = node.clock.advanced(by: 3 * node.interval)
+    }
+    return candidates.filter { sessions[$0].sparedUntil > node.clock }
   }
 
   /// A member that speaks of any lock isn't silent, however many other packets are lost.
@@ -161,6 +169,7 @@ extension Locks {
     _ node: inout LocalNode
   ) {
     if let first = replies.first, first.answer != .released { sessions[peer].recordAnswer() }
+    if replies.first?.answer != .released { sessions[peer].mayBeDeaf = false }
     for reply in replies {
       guard let (stage, isHeld, isRecent) = status(of: reply.id, with: peer, sequence) else {
         continue

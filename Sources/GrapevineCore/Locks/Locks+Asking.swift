@@ -49,6 +49,11 @@ extension Locks {
     lastSequence = node.takeSequence()
     return lastSequence
   }
+
+  mutating func ignoreEarlierAnswers(about id: LockID, _ node: inout LocalNode) {
+    let sequence = takeSequence(&node)
+    claims[id]?.sequence = sequence
+  }
 }
 
 // MARK: What to ask
@@ -80,10 +85,7 @@ extension Locks {
 
   mutating func askAgain(_ members: [MemberKey], about id: LockID, _ node: inout LocalNode) {
     // An answer that is already on its way may predate the other side's grant.
-    if epoch(of: id) != nil {
-      let sequence = takeSequence(&node)
-      claims[id]?.sequence = sequence
-    }
+    if epoch(of: id) != nil { ignoreEarlierAnswers(about: id, &node) }
     for member in members where claims[id]?.stage(of: member) != .unasked {
       claims[id]?.setStage(.unasked, of: member)
       enqueue(id, for: member, &node)
@@ -92,11 +94,15 @@ extension Locks {
 
   /// Goes on without a member that is no longer live.
   mutating func stopWaiting(for member: MemberKey, _ node: inout LocalNode) {
-    for id in sessions[member].removeAll() where claims[id]?.stage(of: member) != nil {
+    if sessions[member].mayBeDeaf, !claims.isEmpty { confirm(with: node.livePeers, &node) }
+    let locks = sessions[member].removeAll()
+    // Members that know it as a holder may have agreed before they suspected it.
+    let mayBePaused = !locks.isEmpty && mayMissPausedHolder(node)
+    for id in locks where claims[id]?.stage(of: member) != nil {
       if claims[id]?.doubt?.owner == member {
         // Nobody can tell any more whether its claim succeeded.
         concede(id, &node)
-      } else if epoch(of: id) == nil, rivals.mayHold(member, id) {
+      } else if epoch(of: id) == nil, mayBePaused || rivals.mayHold(member, id) {
         // It may have refused this epoch, which must then never be granted.
         start(id, &node)
       } else {

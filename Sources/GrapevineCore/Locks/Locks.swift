@@ -144,6 +144,8 @@ extension Locks {
     }
     // Bystanders are asked until they answer: that is how they learn who holds the lock.
     claims[id]?.isHeld = true
+    // An *outbid* to the claim would look like news of a later grant.
+    if !claim.waiting.isEmpty { ignoreEarlierAnswers(about: id, &node) }
     memory.recordGrant(id, claim.epoch)
     isNew = false
     node.metrics.locksGranted += 1
@@ -152,9 +154,23 @@ extension Locks {
 
   /// Whether a claim that has waited long enough can do without the answer of a member.
   private func isBystander(_ member: MemberKey, of id: LockID, _ node: inout LocalNode) -> Bool {
-    // By then a holder has asked a new node, or has lost its locks to a pause.
-    node.clock.since(listeningSince) >= node.pauseLimit + 2 * node.interval
-      && rivals.isBystander(member, of: id, now: node.clock)
+    rivals.isBystander(member, of: id, now: node.clock)
+      && hasListened(for: longestPauseLimit(node), node)
+  }
+
+  /// Whether each holder has asked this node, or has been paused for `pauseLimit`.
+  private func hasListened(for pauseLimit: UInt64, _ node: LocalNode) -> Bool {
+    node.clock >= listeningSince.advanced(by: pauseLimit).advanced(by: 2 * node.interval)
+  }
+
+  private func longestPauseLimit(_ node: LocalNode) -> UInt64 {
+    node.livePeers.reduce(node.pauseLimit) { max($0, sessions[$1].dialect.pauseLimit ?? 0) }
+  }
+
+  /// Whether a member that this node takes for dead may be a paused holder that it never heard.
+  func mayMissPausedHolder(_ node: LocalNode) -> Bool {
+    let limit = longestPauseLimit(node)
+    return limit / 1_000_000 > node.pauseLimit / 1_000_000 && !hasListened(for: limit, node)
   }
 }
 
@@ -218,6 +234,15 @@ extension Locks {
     guard !PlantedFault.lockDropsOnReport.isPlanted else { return lose(&node) }
     listeningSince = node.clock
     if !claims.isEmpty { confirm(with: node.livePeers, &node) }
+  }
+
+  /// Finds out whether a member that suspects this node can hear it.
+  ///
+  /// A deaf one takes this node's locks. If it dies, only those that it has asked know of that.
+  mutating func handleAccusation(by member: MemberKey, _ node: inout LocalNode) {
+    guard hasRings || !claims.isEmpty, node.members.isLive(member) else { return }
+    sessions[member].mayBeDeaf = true
+    greet(member, &node)
   }
 
   /// Asks `members` again about all locks, a round from now at the latest.

@@ -126,8 +126,12 @@ extension LocalNode {
 
   /// How long one that may have a name is asked: `nameCheckTimeout`, or more where a stream and its
   /// greetings take longer than that.
-  @inline(__always)
-  var namePatience: UInt64 { max(configuration.nameCheckTimeout.wholeNanoseconds, 2 * patience) }
+  ///
+  /// A raised `suspicionGrace` lets a paused holder keep its locks, so it must keep its name too.
+  var namePatience: UInt64 {
+    let pause = pauseLimit > shortestPauseLimit ? pauseLimit + interval : 0
+    return max(configuration.nameCheckTimeout.wholeNanoseconds, 2 * patience, pause)
+  }
 
   /// How long to wait before asking again who could not answer just now.
   var shortPause: UInt64 { mutating get { random.number(in: 20_000_000...200_000_000) } }
