@@ -17,10 +17,6 @@ grep -E '"false_down": 0,?$' "$results/evaluated.json" || fail "a live member wa
 evaluated compare-detection --runs 2
 same_twice locks --runs 20
 same_twice simulate-locks --runs 100
-# Deaf nodes that took a lock and died, and claims that failed but cost the holder its lock.
-for seed in 2700000055 2800001162 2800001338 2800001874 2700000335 2800001347; do
-  evaluated simulate-locks --runs 1 --seed "$seed"
-done
 same_twice simulate-messages --runs 50
 # A node that didn't know a sender yet believed a stand-in that a broadcast was gone.
 evaluated simulate-messages --runs 1 --seed 918909

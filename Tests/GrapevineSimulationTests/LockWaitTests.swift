@@ -221,6 +221,24 @@ import Testing
     #expect(simulation.holders(of: lock) == [0])
   }
 
+  @Test func `a claim that was given up costs the holder nothing after the claimant's death`()
+    throws
+  {
+    let simulation = try cluster(4)
+    try simulation.claim(lock, at: 0)
+    _ = simulation.isolate([0])
+    try simulation.claim(lock, at: 1)
+    simulation.release(lock, at: 1)
+    simulation.healAll()
+    try simulation.run(for: .seconds(2))
+    simulation.crash(1)
+    simulation.pause(2)
+    try simulation.run(for: .seconds(15))
+    simulation.resume(2)
+    try simulation.run(for: .seconds(3))
+    #expect(simulation.holders(of: lock) == [0])
+  }
+
   @Test(arguments: [true, false])
   func `a holder gives way to a dead claimant only if that may have missed its refusal`(
     wasDeaf: Bool
@@ -254,6 +272,23 @@ import Testing
     simulation.crash(6)
     try simulation.run(for: .seconds(10))
     #expect(others.filter { simulation.holders(of: locks[$0]).isEmpty } == [holder])
+  }
+
+  @Test func `a new claim doesn't hide a crashed holder's epoch from the other side`() throws {
+    let simulation = try cluster(3)
+    simulation.judgesLocks = false
+    try simulation.claim(lock, at: 2)
+    _ = simulation.isolate([2])
+    try simulation.run(for: .seconds(4))
+    try simulation.claim(lock, at: 0)
+    #expect(simulation.holders(of: lock) == [0, 2])
+    simulation.crash(0)
+    try simulation.run(for: .seconds(2))
+    try simulation.claim(lock, at: 1, for: .zero)
+    simulation.release(lock, at: 1)
+    simulation.healAll()
+    try simulation.run(for: .seconds(15))
+    #expect(simulation.holders(of: lock) == [])
   }
 
   @Test func `a late refusal of the claim by a member that was passed over ends no lock`() throws {

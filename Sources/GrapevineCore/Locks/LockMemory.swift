@@ -1,13 +1,17 @@
 /// What a node remembers of each lock: the epochs that it promised, and those that were granted.
 struct LockMemory: Sendable {
+  private typealias Promise = (epoch: LockEpoch, owner: MemberKey)
+
   private struct Record: Sendable {
     /// The highest epoch that this node has promised, and to whom.
     var promised: LockEpoch
     var owner: MemberKey
     /// The highest epoch with which some node is known to have held the lock.
     var granted: LockEpoch = 0
-    /// The highest earlier promise to a member that was no longer live when it was replaced.
-    var orphaned: LockEpoch = 0
+    /// The promise to another member before that, which may have crashed unnoticed.
+    var earlier: Promise?
+    /// The last one before both whose owner was no longer live when it was replaced.
+    var orphaned: Promise?
   }
 
   private var records: [LockID: Record] = [:]
@@ -34,7 +38,10 @@ struct LockMemory: Sendable {
     _ members: borrowing MemberTable
   ) {
     var record = records[id] ?? makeRecord(for: owner)
-    if record.owner != owner, !members.isLive(record.owner) { record.orphaned = record.promised }
+    if record.owner != owner {
+      if let earlier = record.earlier, !members.isLive(earlier.owner) { record.orphaned = earlier }
+      record.earlier = (record.promised, record.owner)
+    }
     (record.promised, record.owner) = (epoch, owner)
     records[id] = record
     highest = max(highest, epoch)
@@ -88,13 +95,14 @@ extension LockMemory {
     if record.granted > epoch, !PlantedFault.lockForgetsGrants.isPlanted {
       return LockReply(id: id, epoch: record.granted, answer: .outbid)
     }
-    let isOpen = record.promised > epoch && record.owner != peer
-    if isOpen, !node.members.isLive(record.owner) {
-      reply.promise = LockPromise(epoch: record.promised, owner: nil)
-    } else if record.orphaned > epoch {
-      reply.promise = LockPromise(epoch: record.orphaned, owner: nil)
-    } else if isOpen {
-      reply.promise = LockPromise(epoch: record.promised, owner: record.owner)
+    let open = [record.earlier, (record.promised, record.owner), record.orphaned]
+      .compactMap { $0 }.filter { $0.epoch > epoch && $0.owner != peer }
+    // A reply has room for one. This node's own claim matters least: it can't have succeeded.
+    let promise =
+      open.first { !node.members.isLive($0.owner) } ?? open.first { $0.owner != node.key }
+      ?? open.first
+    reply.promise = promise.map {
+      LockPromise(epoch: $0.epoch, owner: node.members.isLive($0.owner) ? $0.owner : nil)
     }
     return reply
   }

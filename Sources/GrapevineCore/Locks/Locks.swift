@@ -191,11 +191,8 @@ extension Locks {
     if isJoining, node.livePeerCount <= 1 { listeningSince = node.clock }
     isNew = false
     if hasRings { greet(member, &node) }
-    if isReturning, memory.count > 0 {
-      // Its locks may have been granted again without it, and it may never hear that it was down.
-      sessions[member].dialect.requestsConfirmation = true
-      greet(member, &node)
-    }
+    // Its locks may have been granted again without it, and it may never hear that it was down.
+    if isReturning, memory.count > 0 { requestConfirmation(of: member, &node) }
     guard !claims.isEmpty else { return }
     // It is in its grace period, as a rule. To wait longer would let a crash loop starve claims.
     rivals.wait(for: member, until: node.clock.advanced(by: 2 * node.lockRoundLength))
@@ -245,6 +242,12 @@ extension Locks {
     greet(member, &node)
   }
 
+  /// Has a member ask this node again about all its locks.
+  private mutating func requestConfirmation(of member: MemberKey, _ node: inout LocalNode) {
+    sessions[member].dialect.requestsConfirmation = true
+    greet(member, &node)
+  }
+
   /// Asks `members` again about all locks, a round from now at the latest.
   mutating func confirm(with members: [MemberKey], _ node: inout LocalNode) {
     confirmation.members.formUnion(members)
@@ -289,6 +292,10 @@ extension Locks {
   /// Releases a lock, or gives up the claim to it.
   mutating func release(_ id: LockID, _ node: inout LocalNode) {
     guard let claim = claims.removeValue(forKey: id) else { return }
+    // A holder that missed the claim must learn that it failed, while this node can still say so.
+    for wait in claim.waiting where !claim.isHeld && wait.member != claim.holder {
+      if rivals.mayHold(wait.member, id) { requestConfirmation(of: wait.member, &node) }
+    }
     let reply = LockReply(id: id, epoch: claim.epoch, answer: .released)
     for member in claim.askers where node.members.isLive(member) {
       sessions.activate(member) { $0.released.append(reply) }
