@@ -13,6 +13,8 @@ struct LockRivals: Sendable {
   private var rivals: [MemberKey: Rival] = [:]
   /// The locks of all members together.
   private(set) var lockCount = 0
+  /// The locks that nodes say they hold which are no members yet, and until when that counts.
+  private var strangers: (locks: Set<LockID>, until: Instant) = ([], .zero)
   private let limit: Int
 
   init(limit: Int) {
@@ -33,6 +35,16 @@ struct LockRivals: Sendable {
   mutating func wait(for member: MemberKey, until time: Instant) {
     rivals[member, default: Rival()].awaitedUntil = time
   }
+
+  /// Keeps claims off a lock for `time`, in which its holder can become a member.
+  mutating func noteStranger(holding id: LockID, for time: UInt64, now: Instant) {
+    if now >= strangers.until { strangers.locks = [] }
+    if strangers.locks.count < limit { strangers.locks.insert(id) }
+    strangers.until = now.advanced(by: time)
+  }
+
+  /// From when on no stranger's word is in the way of a claim.
+  func freeAt(_ id: LockID) -> Instant { strangers.locks.contains(id) ? strangers.until : .zero }
 
   mutating func forget(_ member: MemberKey) {
     lockCount -= rivals.removeValue(forKey: member)?.locks?.count ?? 0

@@ -46,6 +46,10 @@ extension Locks {
     let id = request.id
     let wait = LockReply(id: id, epoch: request.epoch, answer: .wait)
     recordContact(with: peer, about: id, mayHold: true, &node)
+    if request.isHeld, !node.members.contains(peer) {
+      rivals.noteStranger(holding: id, for: 2 * node.interval, now: node.clock)
+      rest(id, until: rivals.freeAt(id))
+    }
     guard node.phase == .active, node.members.isLive(peer) else { return wait }
     if let own = epoch(of: id) {
       guard request.isHeld, own < request.epoch else {

@@ -90,7 +90,8 @@ extension Locks {
   /// Asks all live members for a new epoch of a lock, as soon as the grace period allows.
   mutating func start(_ id: LockID, _ node: inout LocalNode) {
     guard let former = claims[id] else { return }
-    guard node.clock >= allowedAt else { return wake(id, at: allowedAt) }
+    let time = max(allowedAt, rivals.freeAt(id))
+    guard node.clock >= time else { return wake(id, at: time) }
     let known = max(memory.epoch(of: id), former.outbidBy)
     var claim = LockClaim()
     claim.epoch = max(Self.leastEpoch(node), known < .max ? known + 1 : .max)
