@@ -56,6 +56,19 @@ struct LockDialectTests {
     #expect(reply == .locks(LockBatch(pauseLimit: 1_000, items: [])))
   }
 
+  @Test func `a claim rests for a while after a stranger has said that it holds the lock`() throws {
+    var stage = makeStage()
+    var body: [UInt8] = []
+    Inquiry.write(.lock(LockRequest(id: locks[0], epoch: 1, isHeld: true)), 1, to: &body)
+    let packet = Stranger(id: MemberID(name: "holder", generation: 1)).packet(.request, body)
+    stage.engine.receive(packet.span, from: Stage.endpoint(9), now: stage.now)
+    for lock in locks.prefix(2) { stage.engine.claimLock(lock, now: stage.now) }
+    try stage.agree(for: .milliseconds(900), knowsBatches: true)
+    #expect(locks.prefix(2).filter { stage.engine.lockEpoch(of: $0) != nil } == [locks[1]])
+    try stage.agree(for: .milliseconds(200), knowsBatches: true)
+    #expect(stage.engine.lockEpoch(of: locks[0]) != nil)
+  }
+
   @Test func `a holder gives way to an earlier release that knows a higher epoch`() throws {
     var stage = makeStage()
     stage.engine.claimLock(locks[0], now: stage.now)
