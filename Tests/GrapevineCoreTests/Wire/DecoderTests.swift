@@ -18,6 +18,7 @@ import Testing
     case .push:
       _ = try PushHead.read(span, &reader)
       try PushHead.validate(span, reader)
+      if ChannelSection.isNext(span, reader) { _ = try ChannelSection.read(span, reader) }
     case .ping, .ack: _ = try Ping.read(span, &reader)
     case .pingRequest: _ = try PingRequest.read(span, &reader)
     case .request: _ = try Inquiry.readRequest(span, &reader)
