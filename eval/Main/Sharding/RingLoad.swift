@@ -101,20 +101,26 @@ final class RingLoad: Sendable {
   /// Makes a change, and returns what it cost until the ring had settled.
   private func measure(_ change: () async throws -> Void) async throws -> JSON {
     let (begin, processorTime, size) = (ContinuousClock.now, MachineClock.processorTime, sentSize)
+    record.withLock { ($0.startCount, $0.longestGap) = (0, .zero) }
     try await change()
-    record.withLock { ($0.startCount, $0.longestGap, $0.lastStartAt) = (0, .zero, .now) }
-    while record.withLock({ $0.servedCount < keys.count || .now < $0.lastStartAt + Self.quietTime })
-    {
+    while !record.withLock({ isSettled($0, since: begin) }) {
       guard .now < begin + Self.patience else { throw CommandError("the ring doesn't settle") }
       try await Task.sleep(for: .milliseconds(100))
     }
     let (starts, end, gap) = record.withLock { ($0.startCount, $0.lastStartAt, $0.longestGap) }
     return [
-      "time_s": (end - begin).seconds,
+      "time_s": max(.zero, end - begin).seconds,
       "processor_s": MachineClock.processorTime.passed(since: processorTime).seconds,
       "traffic_mib": Double(sentSize - size) / 1_048_576, "starts": starts,
       "longest_gap_ms": gap.milliseconds, "peak_mib": ProcessMemory.peak / 1_048_576,
     ]
+  }
+
+  /// A change of a small ring may move no key; in a large one the first move can take long.
+  private func isSettled(_ record: Record, since begin: ContinuousClock.Instant) -> Bool {
+    let mustMove = keys.count > LockRing.listedKeyLimit
+    return record.servedCount >= keys.count && (record.startCount > 0 || !mustMove)
+      && .now >= max(record.lastStartAt, begin) + Self.quietTime
   }
 
   private var sentSize: Int {
