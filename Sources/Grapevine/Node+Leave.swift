@@ -26,8 +26,11 @@ extension Node {
   /// With a `handOver` the node first calls ``announceLeaving()`` and waits for that long, unless
   /// no other member is live. Its state can still change in this drain period, and can't after it.
   /// Once it has left, the node still passes on updates until you close it. A further call waits
-  /// for the same outcome; one without a `handOver` ends the drain period at once. Messages
-  /// that are still on their way get up to two seconds to arrive before the node leaves.
+  /// for the same outcome; one without a `handOver` ends the drain period at once.
+  ///
+  /// One gossip interval into the drain period, the node begins to refuse sends and questions.
+  /// After the drain period, those that it has taken get two more seconds, and its own messages two
+  /// more to arrive. It also waits for receivers to read the sends that it has acknowledged.
   ///
   /// - Parameter handOver: The drain period: how long before it leaves the node announces it.
   /// - Returns: Which members were told and which of them acknowledged it.
@@ -39,7 +42,7 @@ extension Node {
   public func leave(handOver: Duration = .zero) async throws(NodeError) -> LeaveReport {
     guard !hub.isClosed else { throw .closed(name) }
     if handOver > .zero, !hub.isLeaving { try await waitForHandOver(handOver) }
-    await sender.flush()
+    await finishMessages()
     let promise = Promise<LeaveReport?>()
     runtime.withEngine { engine, now in
       if hub.expectLeaveReport(promise) { engine.leave(now: now) }
@@ -60,11 +63,22 @@ extension Node {
   private func waitForHandOver(_ time: Duration) async throws(NodeError) {
     try announceLeaving()
     guard runtime.inspectEngine({ engine, _ in engine.livePeerCount > 0 }) else { return }
+    // Callers need a moment to learn of the announcement.
+    let notice = min(time / 2, runtime.inspectEngine { engine, _ in engine.configuration.interval })
+    await waitUnlessLeft(for: notice)
+    setRefusesCalls(true)
+    await waitUnlessLeft(for: time - notice)
+    guard !Task.isCancelled else {
+      setRefusesCalls(hub.isLeaving)
+      throw .cancelled(name)
+    }
+    guard !hub.isClosed else { throw .closed(name) }
+  }
+
+  private func waitUnlessLeft(for time: Duration) async {
     await loop.run(atMost: time) { [hub] in
       await hub.handOvers.wait { hub.isClosed || hub.isLeaving }
     }
-    guard !Task.isCancelled else { throw .cancelled(name) }
-    guard !hub.isClosed else { throw .closed(name) }
   }
 
   /// Stops the node at once.

@@ -37,6 +37,7 @@ final class VirtualProgram {
     case .broadcast(let message): tell(.message(message), on: message.topic)
     case .missed(let count, let topic, _): tell(.missed(count: count), on: topic)
     case .call(let call): simulation.respond(to: call, at: node) { self.response(to: call) }
+    case .progress: break
     case .outcome(let id, let outcome):
       switch outcome {
       case .success(let answer): calls[id]?.answers.append(answer)

@@ -31,8 +31,8 @@ final class Inbox<Element: Sendable>: Sendable {
 
   let readers = Waiters()
   private let state = Locked(State())
-  private let limit: Int
-  private let byteLimit: Int
+  let limit: Int
+  let byteLimit: Int
 
   init(limit: Int, byteLimit: Int) {
     self.limit = limit
@@ -63,10 +63,10 @@ final class Inbox<Element: Sendable>: Sendable {
     state.withLock { $0.isFinished = true }
   }
 
-  /// Finishes at once, and returns what was not read.
-  func discard() -> [Element] {
+  /// Returns what was not read.
+  @discardableResult
+  func removeAll() -> [Element] {
     state.withLock { state in
-      state.isFinished = true
       var rest: [Element] = []
       while let item = state.pop() {
         if case .element(let element) = item { rest.append(element) }

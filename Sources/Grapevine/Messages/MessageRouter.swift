@@ -1,37 +1,24 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Hands the messages that arrive to the program's receivers, and refuses calls that find none.
+/// Hands the engine's events about messages to the program's receivers and callers.
 ///
 /// `collect` runs under the engine's lock and only fills queues; `deliver` follows after unlocking.
 final class MessageRouter: Sendable {
-  typealias Listener = Inbox<(message: ClusterMessage, send: PendingSend?)>
-  typealias Responder = Inbox<IncomingCall>
-
   private struct State {
     weak var runtime: NodeRuntime?
-    var listeners: [NameKey: [Listener]] = [:]
-    var responders: [NameKey: Responder] = [:]
+    var receivers = Receivers()
     var calls: [CallID: PendingCall] = [:]
     /// Those that answer questions.
     var tasks: Set<Task<Void, Never>> = []
     var hasEnded = false
-    var unheardCount = 0
-    var overflowCount = 0
-    // What `deliver` has to do.
-    var woken: [Waiters] = []
-    var refusals: [(response: CallResponse, call: IncomingCall)] = []
-
-    mutating func wake(_ readers: Waiters) {
-      if woken.last !== readers { woken.append(readers) }
-    }
-
-    mutating func finish(_ inbox: Inbox<some Sendable>) {
-      inbox.finish()
-      wake(inbox.readers)
-    }
+    /// Says that the engine may have room for waiting messages.
+    var hasRoom = false
   }
 
+  let room = RoomQueue()
+  /// Woken as receivers and the engine finish their work, for a node that leaves.
+  let progress = Waiters()
   private let state = Locked(State())
 
   func start(runtime: NodeRuntime) {
@@ -39,12 +26,31 @@ final class MessageRouter: Sendable {
   }
 
   func count(into metrics: inout ClusterMessage.Metrics) {
-    (metrics.unheard, metrics.overflows) = state.withLock { ($0.unheardCount, $0.overflowCount) }
+    (metrics.unheard, metrics.overflows) = state.withLock {
+      ($0.receivers.unheardCount, $0.receivers.overflowCount)
+    }
   }
 
   /// Responds to a call; if even that finds no room, the caller's timeout tells it.
   func respond(_ response: CallResponse, to call: IncomingCall) {
     try? state.withLock { $0.runtime }?.withEngine { try $0.respond(response, to: call, now: $1) }
+  }
+
+  func inspectReceivers<Value: Sendable>(_ body: (Receivers) -> Value) -> Value {
+    state.withLock { body($0.receivers) }
+  }
+
+  /// Changes the receivers, and does what follows from it; not for use under the engine's lock.
+  func changeReceivers(_ body: (inout Receivers) -> Void) { change { body(&$0.receivers) } }
+
+  private func change(_ body: (inout State) -> Void) {
+    let hasWork = state.withLock { state in
+      body(&state)
+      if state.hasEnded { state.receivers.finishAll() }
+      if state.receivers.refusesCalls { state.receivers.wake(progress) }
+      return !state.receivers.woken.isEmpty || !state.receivers.responses.isEmpty
+    }
+    if hasWork { deliver() }
   }
 }
 
@@ -53,108 +59,64 @@ extension MessageRouter {
   func collect(_ event: MessageEvent) {
     state.withLock { state in
       switch event {
-      case .broadcast(let message): Self.offer(message, as: nil, &state)
-      case .call(let call) where call.isQuestion: Self.ask(call, &state)
-      case .call(let call): Self.offer(call.message, as: PendingSend(call), &state)
-      case .missed(let count, let topic, _):
-        for listener in state.listeners[NameKey(name: topic)] ?? [] {
-          listener.miss(count)
-          state.wake(listener.readers)
-        }
+      case .broadcast(let message): state.receivers.enqueue(message)
+      case .call(let call): state.receivers.enqueue(call, nodeIsCalling: !state.calls.isEmpty)
+      case .missed(let count, let topic, _): state.receivers.miss(count, on: topic)
       case .outcome(let id, let outcome):
         guard let call = state.calls[id] else { return }
         if call.take(outcome) { state.calls[id] = nil }
-        state.wake(call.answers.readers)
+        state.receivers.wake(call.answers.readers)
+      case .progress:
+        state.hasRoom = true
+        state.receivers.wake(progress)
       }
     }
   }
 
   func deliver() {
-    let (woken, refusals) = state.withLock { state in
-      defer { (state.woken, state.refusals) = ([], []) }
-      return (state.woken, state.refusals)
+    let (woken, responses, hasRoom, runtime) = state.withLock { state in
+      defer { (state.receivers.woken, state.receivers.responses) = ([], []) }
+      return (state.receivers.woken, state.receivers.responses, state.hasRoom, state.runtime)
+    }
+    if !responses.isEmpty {
+      runtime?.withEngine { engine, now in
+        for (response, call) in responses { try? engine.respond(response, to: call, now: now) }
+      }
     }
     for readers in woken { readers.wake() }
-    for (response, call) in refusals { respond(response, to: call) }
+    if hasRoom, let runtime { serveRoom(runtime) }
   }
 
   /// Ends all receivers and calls, those to come included; what is queued is still read.
   func end() {
-    let tasks = state.withLock { state in
+    room.end()
+    change { state in
       state.hasEnded = true
-      for listener in state.listeners.values.joined() { state.finish(listener) }
-      for responder in state.responders.values { state.finish(responder) }
-      for call in state.calls.values { state.finish(call.answers) }
-      (state.listeners, state.responders, state.calls) = ([:], [:], [:])
-      return state.tasks
+      for call in state.calls.values { state.receivers.finish(call.answers) }
+      state.calls = [:]
+      state.receivers.wake(progress)
     }
-    for task in tasks { task.cancel() }
-    deliver()
+    for task in state.withLock({ $0.tasks }) { task.cancel() }
   }
 
-  private static func offer(_ message: ClusterMessage, as send: PendingSend?, _ state: inout State)
-  {
-    let listeners = state.listeners[NameKey(name: message.topic)] ?? []
-    let full = listeners.filter { !$0.append((message, send), size: message.payload.count) }
-    state.unheardCount += listeners.isEmpty ? 1 : 0
-    state.overflowCount += full.count
-    send?.hold(listeners.count - full.count)
-    if let send, full.count == listeners.count {
-      // Its sender hears of it, so nobody here has missed it.
-      return state.refusals.append((listeners.isEmpty ? .noListener : .busy, send.call))
-    }
-    for listener in full { listener.miss(1) }
-    for listener in listeners { state.wake(listener.readers) }
-  }
-
-  private static func ask(_ call: IncomingCall, _ state: inout State) {
-    guard let responder = state.responders[NameKey(name: call.message.topic)] else {
-      state.unheardCount += 1
-      return state.refusals.append((.noListener, call))
-    }
-    guard responder.append(call, size: call.message.payload.count) else {
-      state.overflowCount += 1
-      return state.refusals.append((.busy, call))
-    }
-    state.wake(responder.readers)
+  private func serveRoom(_ runtime: NodeRuntime) {
+    state.withLock { $0.hasRoom = false }
+    for entry in runtime.withEngine(room.serve) { entry.promise.fulfil(()) }
   }
 }
 
 // What the program's calls use.
 extension MessageRouter {
-  func add(_ listener: Listener, on topic: String) {
-    state.withLock { state in
-      guard !state.hasEnded else { return listener.finish() }
-      state.listeners[NameKey(name: topic), default: []].append(listener)
+  /// Waits for a listener's next message; nil at its end, or once the task is cancelled.
+  func next(of listener: Listener) async -> Inbox<Listener.Element>.Item? {
+    listener.beginWaiting()
+    if inspectReceivers(\.refusesCalls) { progress.wake() }
+    let item = await listener.inbox.next()
+    change { state in
+      listener.endWaiting(with: item)
+      state.receivers.acceptSends(of: listener, nodeIsCalling: !state.calls.isEmpty)
     }
-  }
-
-  func remove(_ listener: Listener, on topic: String) {
-    state.withLock { state in
-      let rest = state.listeners[NameKey(name: topic)]?.filter { $0 !== listener } ?? []
-      state.listeners[NameKey(name: topic)] = rest.isEmpty ? nil : rest
-    }
-    for case (_, let send?) in listener.discard() where send.release() {
-      respond(.noListener, to: send.call)
-    }
-  }
-
-  /// Has questions go to `responder`; the one before it still answers those that it has.
-  func add(_ responder: Responder, on topic: String) {
-    state.withLock { state in
-      guard !state.hasEnded else { return responder.finish() }
-      let former = state.responders.updateValue(responder, forKey: NameKey(name: topic))
-      if let former { state.finish(former) }
-    }
-    deliver()
-  }
-
-  func remove(_ responder: Responder, on topic: String) {
-    state.withLock { state in
-      let key = NameKey(name: topic)
-      if state.responders[key] === responder { state.responders[key] = nil }
-    }
-    for call in responder.discard() { respond(.noListener, to: call) }
+    return item
   }
 
   func cancelAtEnd(_ task: Task<Void, Never>) {
@@ -170,11 +132,18 @@ extension MessageRouter {
   }
 
   /// Has the outcomes of a call collected; to be called in one step with the call.
-  func expect(_ call: PendingCall) {
-    state.withLock { state in
-      guard !state.hasEnded, !call.members.isEmpty else { return call.answers.finish() }
-      state.calls[call.id] = call
+  func expect(_ call: PendingCall, _ engine: inout Engine, now: Instant) {
+    let responses = state.withLock { state in
+      if state.hasEnded || call.members.isEmpty {
+        call.answers.finish()
+      } else {
+        state.calls[call.id] = call
+        state.receivers.acceptHeldSends()
+      }
+      defer { state.receivers.responses = [] }
+      return state.receivers.responses
     }
+    for (response, call) in responses { try? engine.respond(response, to: call, now: now) }
   }
 
   func cancel(_ call: PendingCall) {

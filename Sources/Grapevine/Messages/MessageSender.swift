@@ -8,9 +8,6 @@ struct MessageSender: Sendable {
   let hub: NodeHub
   let loop: Node.Loop
 
-  /// How long a node that leaves waits for its last messages to arrive.
-  private static var flushLimit: Duration { .seconds(2) }
-
   func attempt<Value>(
     on topic: String,
     _ body: (inout Engine, Instant) throws(MessageRefusal) -> Value
@@ -23,23 +20,39 @@ struct MessageSender: Sendable {
     }
   }
 
-  /// Tries until there is room, or until `deadline`.
-  func attempt<Value>(
-    on topic: String,
+  /// Waits in `lane` until there is room, or until `deadline`.
+  func attempt<Value: Sendable>(
+    in lane: RoomQueue.Lane,
     until deadline: Instant,
-    _ body: (inout Engine, Instant) throws(MessageRefusal) -> Value
+    _ body: @escaping @Sendable (inout Engine, Instant) throws(MessageRefusal) -> Value
   ) async throws(NodeError) -> Value {
-    let start = MonotonicClock.now()
-    while !Task.isCancelled {
-      do {
-        return try attempt(on: topic, body)
-      } catch {
-        guard error.code == .queueFull, await pause(since: start, until: deadline) else {
-          throw error
-        }
-      }
+    guard !Task.isCancelled else { throw .cancelled(name) }
+    guard !hub.isClosed else { throw .closed(name) }
+    let outcome = Locked<Result<Value, MessageRefusal>>(.failure(.queued))
+    let attempt: RoomQueue.Entry.Attempt = { engine, now in
+      let result = Result { () throws(MessageRefusal) in try body(&engine, now) }
+      outcome.withLock { $0 = result }
+      return if case .failure(.full) = result { false } else { true }
     }
-    throw .cancelled(name)
+    let entry: RoomQueue.Entry? = runtime.withEngine { engine, now in
+      let room = hub.messages.room
+      guard !(room.count(in: lane) == 0 && attempt(&engine, now)), now < deadline else {
+        return nil
+      }
+      let entry = RoomQueue.Entry(attempt)
+      room.append(entry, to: lane)
+      return entry
+    }
+    if let entry {
+      await Responder.Slot.lend { await loop.wait(for: entry.promise, until: deadline) }
+      runtime.inspectEngine { _, _ in entry.withdraw() }
+    }
+    switch outcome.withLock({ $0 }) {
+    case .success(let value): return value
+    case .failure(let refusal):
+      if entry != nil, Task.isCancelled { throw .cancelled(name) }
+      throw hub.endReason(name) ?? NodeError(refusal, topic: lane.topic.name, name: name)
+    }
   }
 
   /// Has `handler` answer a question, unless its asker has given up.
@@ -58,28 +71,13 @@ struct MessageSender: Sendable {
     }
     guard !Task.isCancelled else { return hub.messages.respond(response, to: call) }
     guard MonotonicClock.now() < call.deadline else { return }
-    try? await attempt(on: call.message.topic, until: call.deadline) {
+    let (topic, asker) = (call.message.topic, call.message.sender.name)
+    try? await attempt(
+      in: .init(.response, topic: topic, recipients: [asker]),
+      until: call.deadline
+    ) {
       (engine, now) throws(MessageRefusal) in try engine.respond(response, to: call, now: now)
     }
-  }
-
-  /// Waits, for a short time, until the live members have all that this node has sent.
-  func flush() async {
-    let start = MonotonicClock.now()
-    while !Task.isCancelled, hub.status == .active,
-      !runtime.withEngine({ engine, _ in engine.hasDeliveredMessages() }),
-      await pause(since: start, until: start + Self.flushLimit)
-    {}
-  }
-
-  /// Sleeps the longer, the longer it has waited; false if the time is over.
-  ///
-  /// A full queue keeps the network busy for far longer, so nothing is gained by waking sooner.
-  private func pause(since start: Instant, until deadline: Instant) async -> Bool {
-    let now = MonotonicClock.now()
-    let time = min(1_000_000 + now.since(start) / 4, 50_000_000, deadline.since(now))
-    if time > 0 { await loop.sleep(for: .nanoseconds(time)) }
-    return MonotonicClock.now() < deadline
   }
 }
 
@@ -93,7 +91,7 @@ extension NodeError {
     case .invalidTopic, .tooLarge: self.init(.invalidMessage, value: topic, reason: "\(refusal)")
     case .unknownMember(let member):
       self.init(.unknownMember, value: member, reason: "this node knows no member of this name")
-    case .full: self.init(.queueFull, value: topic, reason: "\(refusal)")
+    case .full, .queued: self.init(.queueFull, value: topic, reason: "\(refusal)")
     case .inactive(.hasLeft): self = .left(name)
     case .inactive(let error): self.init(error, name: name)
     }

@@ -12,7 +12,7 @@ extension Node {
   ///
   /// - Throws: ``NodeError`` with the code `invalidMessage` for an empty or too long topic.
   public func messages(_ topic: String) throws(NodeError) -> Messages {
-    Messages(try makeInbox(for: topic), topic: topic, router: hub.messages)
+    Messages(Listener(try makeInbox(for: topic)), topic: topic, router: hub.messages)
   }
 
   /// Calls `handler` with each message on `topic` from now on, one after the other.
@@ -47,8 +47,9 @@ extension Node {
   /// Answers the questions on `topic` from now on, in place of an earlier handler.
   ///
   /// Each call of `handler` runs in a task of its own, which is cancelled after the asker's
-  /// timeout or when the node is closed; `gossip.messages.answerLimit` of them run at a time. If it
-  /// throws, the asker gets the error's description.
+  /// timeout or when the node is closed; `gossip.messages.answerLimit` of them run at a time, not
+  /// counting those that wait for a `send` or an `ask`. If it throws, the asker gets the error's
+  /// description.
   ///
   /// - Throws: ``NodeError`` with the code `invalidMessage` for an empty or too long topic.
   @discardableResult
@@ -56,23 +57,19 @@ extension Node {
     _ topic: String,
     _ handler: @escaping @Sendable (ClusterMessage) async throws -> some ClusterMessage.Payload
   ) throws(NodeError) -> WatchToken {
-    let responder: MessageRouter.Responder = try makeInbox(for: topic)
-    hub.messages.add(responder, on: topic)
     let limit = runtime.inspectEngine { engine, _ in engine.configuration.messages.answerLimit }
+    let responder = Responder(try makeInbox(for: topic), answerLimit: limit)
+    hub.messages.changeReceivers { $0.add(responder, on: topic) }
     let task = Task { [sender] in
-      await withTaskGroup(of: Void.self) { group in
-        var count = 0
-        while case .element(let call)? = await responder.next() {
-          group.addTask { await sender.answer(call) { try await handler($0).payloadBytes } }
-          count += 1
-          if count >= limit { await group.next() }
-        }
+      await responder.serve { call in
+        await sender.answer(call) { try await handler($0).payloadBytes }
+        sender.hub.messages.changeReceivers { $0.questionCount -= 1 }
       }
     }
     hub.messages.cancelAtEnd(task)
     return WatchToken { [router = hub.messages] in
       task.cancel()
-      router.remove(responder, on: topic)
+      router.changeReceivers { $0.remove(responder, on: topic) }
     }
   }
 

@@ -4,7 +4,7 @@ import GrapevineTransport
 extension Node {
   /// What a call does if the node has no room for its message.
   public enum WhenFull: Sendable, Hashable {
-    /// It waits for room, within its timeout.
+    /// It waits for room, after earlier calls and within its timeout.
     case wait
     /// It throws `queueFull` at once.
     case fail
@@ -34,14 +34,16 @@ extension Node {
     timeout: Duration
   ) async throws(NodeError) {
     let bytes = payload.payloadBytes
-    try await sender.attempt(on: topic, until: MonotonicClock.now() + timeout) {
+    let lane = RoomQueue.Lane(.broadcast, topic: topic)
+    try await sender.attempt(in: lane, until: MonotonicClock.now() + timeout) {
       (engine, now) throws(MessageRefusal) in try engine.broadcast(bytes, on: topic, now: now)
     }
   }
 
-  /// Sends a message to one member, and returns when a receiver in its program has taken it.
+  /// Sends a message to one member, and returns when a receiver in its program has accepted it.
   ///
-  /// The member gets it at most once, also if the call throws.
+  /// The receiver then gets it, unless it is cancelled or its node stops without leaving. The
+  /// member gets it at most once, also if the call throws.
   ///
   /// - Throws: ``NodeError`` with the code `sendFailed`, whose cause is a
   ///   ``/GrapevineCore/ClusterMessage/Failure``; `unknownMember`, `queueFull`, `invalidMessage`,
@@ -97,11 +99,21 @@ extension Node {
     let bytes = payload.payloadBytes
     let names = recipients.choose(from: runtime.members())
     let end = MonotonicClock.now() + timeout
-    let call = try await sender.attempt(on: topic, until: whenFull == .wait ? end : .zero) {
-      (engine, now) throws(MessageRefusal) in
-      let begun = try engine.call(kind, bytes, on: topic, to: names, deadline: end, now: now)
+    let isNested = Responder.Slot.isHeld
+    let lane = RoomQueue.Lane(isNested ? .nestedCall : .call, topic: topic, recipients: names)
+    let call = try await sender.attempt(in: lane, until: whenFull == .wait ? end : .zero) {
+      [router = hub.messages, watcherQueueByteLimit] (engine, now) throws(MessageRefusal) in
+      let begun = try engine.call(
+        kind,
+        bytes,
+        on: topic,
+        to: names,
+        deadline: end,
+        isNested: isNested,
+        now: now
+      )
       let call = PendingCall(id: begun.id, members: begun.members, byteLimit: watcherQueueByteLimit)
-      hub.messages.expect(call)
+      router.expect(call, &engine, now: now)
       return call
     }
     return Answers(call, router: hub.messages)

@@ -34,7 +34,10 @@ extension Node {
         isolation actor: isolated (any Actor)? = #isolation
       ) async -> ClusterMessage? {
         defer { withExtendedLifetime(answers.lifetime) {} }
-        guard case .element(let answer)? = await answers.call.answers.next() else { return nil }
+        let inbox = answers.call.answers
+        guard case .element(let answer)? = await Responder.Slot.lend({ await inbox.next() }) else {
+          return nil
+        }
         return answer
       }
     }

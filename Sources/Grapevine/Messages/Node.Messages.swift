@@ -8,17 +8,17 @@ extension Node {
   /// broadcasts, and `send` fails for their senders. The sequence ends when the node is closed or
   /// loses its name; earlier messages still arrive.
   public struct Messages: AsyncSequence, Sendable {
-    private let listener: MessageRouter.Listener
+    private let listener: Listener
     private let router: MessageRouter
     private let lifetime: Lifetime
     /// Ends the subscription, and drops what is queued.
     let cancel: @Sendable () -> Void
 
-    init(_ listener: MessageRouter.Listener, topic: String, router: MessageRouter) {
+    init(_ listener: Listener, topic: String, router: MessageRouter) {
       self.listener = listener
       self.router = router
-      router.add(listener, on: topic)
-      cancel = { router.remove(listener, on: topic) }
+      router.changeReceivers { $0.add(listener, on: topic) }
+      cancel = { router.changeReceivers { $0.remove(listener, on: topic) } }
       lifetime = Lifetime(end: cancel)
     }
 
@@ -34,11 +34,11 @@ extension Node {
         isolation actor: isolated (any Actor)? = #isolation
       ) async -> ClusterMessage.Notice? {
         defer { withExtendedLifetime(messages.lifetime) {} }
-        while let item = await messages.listener.next() {
+        while let item = await messages.router.next(of: messages.listener) {
           switch item {
           case .missed(let count): return .missed(count: count)
           case .element((let message, let send)):
-            if send?.take(telling: messages.router) ?? true { return .message(message) }
+            if send?.isAccepted ?? true { return .message(message) }
           }
         }
         return nil

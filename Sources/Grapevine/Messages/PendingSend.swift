@@ -1,35 +1,35 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// A message in the queues of receivers, whose sender waits until one of them takes it.
+/// A message in the queues of receivers, whose sender waits until one of them accepts it.
 final class PendingSend: Sendable {
   let call: IncomingCall
-  private let state = Locked((holderCount: 0, isTaken: false))
+  private let state = Locked((holderCount: 0, isAccepted: false))
 
   init(_ call: IncomingCall) {
     self.call = call
   }
 
-  func hold(_ count: Int) {
-    state.withLock { $0.holderCount += count }
+  var isAccepted: Bool { state.withLock { $0.isAccepted } }
+
+  func hold() {
+    state.withLock { $0.holderCount += 1 }
   }
 
-  /// Notes that a receiver has ended; says whether none will take the message.
+  /// Records that a receiver drops the message; says whether its sender is to be refused.
   func release() -> Bool {
     state.withLock { state in
       state.holderCount -= 1
-      return state.holderCount == 0
+      return state.holderCount == 0 && !state.isAccepted
     }
   }
 
-  /// Takes the message and tells its sender; false if its timeout expired in the queues.
-  func take(telling router: MessageRouter) -> Bool {
-    let isInTime = MonotonicClock.now() < call.deadline
-    let wasTaken = state.withLock { state in
-      defer { state.isTaken = state.isTaken || isInTime }
-      return state.isTaken
+  /// Accepts the message, unless its timeout has expired; says whether its sender is to be told.
+  func accept() -> Bool {
+    state.withLock { state in
+      guard !state.isAccepted, MonotonicClock.now() < call.deadline else { return false }
+      state.isAccepted = true
+      return true
     }
-    if isInTime, !wasTaken { router.respond(.taken, to: call) }
-    return isInTime || wasTaken
   }
 }

@@ -17,6 +17,8 @@ package struct BoundedQueue<Element> {
   /// Says whether there is an element, or a number of missed ones, to be taken.
   package var hasNews: Bool { count > 0 || missed > 0 }
 
+  package var first: Element? { count > 0 ? slots[head] : nil }
+
   /// Takes an element; false if it was missed.
   @discardableResult
   package mutating func append(_ element: Element) -> Bool {

@@ -70,8 +70,12 @@ package final class Sleepers: EventLoopClient {
 extension Node.Loop {
   /// Waits for a time, or until the task is cancelled; afterwards nothing is left of it.
   func sleep(for duration: Duration) async {
-    let promise = Promise<Void>()
-    let (id, isFirst) = sleepers.add(promise, until: MonotonicClock.now() + duration)
+    await wait(for: Promise(), until: MonotonicClock.now() + duration)
+  }
+
+  /// Waits for a promise, which it fulfils itself at `deadline` or when the task is cancelled.
+  func wait(for promise: Promise<Void>, until deadline: Instant) async {
+    let (id, isFirst) = sleepers.add(promise, until: deadline)
     if isFirst { eventLoop.poke(sleepersID) }
     await promise.value { promise.fulfil(()) }
     sleepers.remove(id)

@@ -12,7 +12,7 @@ struct OutgoingChannels: Sendable {
   private var topicCount = 0
   private var shared = SharedMessages()
   /// Before then no room is searched for, as none was just found.
-  private var searchAt = Instant.zero
+  private(set) var searchAt = Instant.zero
 
   /// What a channel can keep whatever the others do.
   private static var reserve: Int { 4_096 }

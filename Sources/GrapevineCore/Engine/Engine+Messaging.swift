@@ -19,10 +19,19 @@ extension Engine {
     on topic: String,
     to names: [String],
     deadline: Instant,
+    isNested: Bool = false,
     now: Instant
   ) throws(MessageRefusal) -> (id: CallID, members: [MemberID]) {
     tick(now)
-    return try messaging.call(kind, payload, on: topic, to: names, deadline: deadline, &node)
+    return try messaging.call(
+      kind,
+      payload,
+      on: topic,
+      to: names,
+      deadline: deadline,
+      isNested: isNested,
+      &node
+    )
   }
 
   package mutating func respond(
@@ -35,9 +44,11 @@ extension Engine {
   }
 
   /// Gives up a call; no further outcome follows.
-  package mutating func cancelCall(_ id: CallID) { messaging.cancel(id) }
+  package mutating func cancelCall(_ id: CallID) { messaging.cancel(id, at: node.clock) }
 
   /// Says whether the live members have acknowledged all messages of this node.
+  ///
+  /// If not, ``MessageEvent/progress`` says when to ask again.
   package mutating func hasDeliveredMessages() -> Bool {
     node.isSilent || messaging.isDelivered(&node)
   }

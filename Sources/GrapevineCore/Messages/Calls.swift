@@ -1,42 +1,59 @@
 /// The sends and asks of this node that wait for responses.
 struct Calls: Sendable {
+  /// The calls on one topic to the same members.
+  struct Lane: Hashable {
+    let topic: NameKey
+    /// In ascending order.
+    let recipients: [MemberKey]
+  }
+
   private struct Call {
-    let id: CallID
-    let topic: String
-    let deadline: Instant
+    let lane: Lane
     /// In the order of their keys.
     var waiting: [(key: MemberKey, id: MemberID)]
   }
 
-  private var calls: [Call] = []
-  private(set) var dueAt = Instant.never
+  private struct Timeout: Comparable {
+    let dueAt: Instant
+    let id: CallID
+
+    static func < (first: Timeout, second: Timeout) -> Bool {
+      (first.dueAt, first.id) < (second.dueAt, second.id)
+    }
+  }
+
+  private var calls: [CallID: Call] = [:]
+  private var laneCounts: [Lane: Int] = [:]
+  /// One for each call, and some for calls that have ended.
+  private var timeouts = Heap<Timeout>()
+  /// When to look for calls to members that are gone.
+  private var checkAt = Instant.never
   private(set) var failureCount = 0
 
   var count: Int { calls.count }
+  var dueAt: Instant { min(checkAt, timeouts.least?.dueAt ?? .never) }
 
-  /// A topic takes at most half of what the others leave, so that a stuck one blocks no other.
-  func hasRoom(on topic: String, limit: Int) -> Bool {
-    2 * count < limit || count + calls.count { $0.topic.hasSameBytes(as: topic) } < limit
+  /// A lane takes at most half of what the others leave, so that a stuck one blocks no other.
+  func hasRoom(in lane: Lane, limit: Int) -> Bool { count + laneCounts[lane, default: 0] < limit }
+
+  mutating func begin(_ id: CallID, in lane: Lane, deadline: Instant, _ node: inout LocalNode) {
+    let recipients = lane.recipients
+    guard !recipients.isEmpty else { return }
+    let waiting = zip(recipients, node.members.identities(of: recipients)).map { (key: $0, id: $1) }
+    if timeouts.count > 2 * count + 64 { timeouts.filter { [calls] in calls[$0.id] != nil } }
+    timeouts.insert(Timeout(dueAt: deadline, id: id))
+    calls[id] = Call(lane: lane, waiting: waiting)
+    laneCounts[lane, default: 0] += 1
+    if !recipients.allSatisfy(node.members.isLive) { checkAt = node.clock }
   }
 
-  /// Waits for members, whose keys are in order.
-  mutating func begin(
-    _ id: CallID,
-    on topic: String,
-    to keys: [MemberKey],
-    deadline: Instant,
-    _ node: inout LocalNode
-  ) {
-    guard !keys.isEmpty else { return }
-    let waiting = zip(keys, node.members.identities(of: keys)).map { (key: $0, id: $1) }
-    calls.append(Call(id: id, topic: topic, deadline: deadline, waiting: waiting))
-    dueAt = min(dueAt, keys.allSatisfy(node.members.isLive) ? deadline : node.clock)
+  mutating func remove(_ id: CallID) {
+    guard let lane = calls.removeValue(forKey: id)?.lane else { return }
+    laneCounts[lane] = laneCounts[lane].flatMap { $0 > 1 ? $0 - 1 : nil }
   }
-
-  mutating func cancel(_ id: CallID) { calls.removeAll { $0.id == id } }
 
   mutating func noteMembersChanged(at now: Instant) {
-    if !calls.isEmpty { dueAt = now }
+    if !calls.isEmpty { checkAt = now }
   }
 
   /// Takes a member's response: its answer, or the reason why there is none.
@@ -47,11 +64,11 @@ struct Calls: Sendable {
     _ node: inout LocalNode
   ) {
     let key = MemberKey(message.sender)
-    guard let index = calls.firstIndex(where: { $0.id == id }) else { return }
-    let place = calls[index].waiting.partitionPoint { $0.key >= key }
-    guard calls[index].waiting[place...].first?.id == message.sender else { return }
-    calls[index].waiting.remove(at: place)
-    if calls[index].waiting.isEmpty { calls.remove(at: index) }
+    guard let place = calls[id]?.waiting.partitionPoint({ $0.key >= key }),
+      calls[id]?.waiting[place...].first?.id == message.sender
+    else { return }
+    calls[id]?.waiting.remove(at: place)
+    if calls[id]?.waiting.isEmpty == true { remove(id) }
     guard let refusal else { return node.tell(.message(.outcome(id, .success(message)))) }
     let detail = message.payload.prefix(CallResponse.detailSizeLimit)
     fail(id, .init(message.sender, refusal, detail: String(decoding: detail, as: UTF8.self)), &node)
@@ -59,27 +76,44 @@ struct Calls: Sendable {
 
   /// Gives up on members that are gone, and on all once the time is over.
   mutating func advance(_ node: inout LocalNode) {
-    guard node.clock >= dueAt else { return }
-    for (index, call) in calls.enumerated() {
-      calls[index].waiting = call.waiting.filter { key, member in
-        let verdict = node.members.slot(of: key).map { node.members.status($0).verdict }
-        guard verdict != .alive || node.clock >= call.deadline else { return true }
-        let reason: ClusterMessage.Failure.Reason =
-          verdict == .alive ? .timedOut : verdict == .left ? .left : .down
-        fail(call.id, .init(member, reason), &node)
-        return false
-      }
+    if node.clock >= checkAt {
+      checkAt = .never
+      for id in ids { giveUp(id, onLiveMembers: nil, &node) }
     }
-    calls.removeAll { $0.waiting.isEmpty }
-    dueAt = calls.reduce(.never) { min($0, $1.deadline) }
+    while node.clock >= dueAt, let timeout = timeouts.removeLeast() {
+      giveUp(timeout.id, onLiveMembers: .timedOut, &node)
+    }
   }
 
   /// Ends all calls: the node takes no packets any more.
   mutating func endAll(_ node: inout LocalNode) {
-    for call in calls {
-      for member in call.waiting { fail(call.id, .init(member.id, .cancelled), &node) }
+    for id in ids {
+      for member in calls[id]?.waiting ?? [] { fail(id, .init(member.id, .cancelled), &node) }
+      remove(id)
     }
-    calls = []
+  }
+
+  /// The calls in the order of their deadlines, among some that have ended.
+  private var ids: [CallID] {
+    var rest = timeouts
+    return (0..<rest.count).compactMap { _ in rest.removeLeast()?.id }
+  }
+
+  private mutating func giveUp(
+    _ id: CallID,
+    onLiveMembers liveReason: ClusterMessage.Failure.Reason?,
+    _ node: inout LocalNode
+  ) {
+    let waiting = (calls[id]?.waiting ?? []).filter { key, member in
+      let verdict = node.members.slot(of: key).map { node.members.status($0).verdict }
+      guard let reason = verdict == .alive ? liveReason : verdict == .left ? .left : .down else {
+        return true
+      }
+      fail(id, .init(member, reason), &node)
+      return false
+    }
+    calls[id]?.waiting = waiting
+    if waiting.isEmpty { remove(id) }
   }
 
   private mutating func fail(

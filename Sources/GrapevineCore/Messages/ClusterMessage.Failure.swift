@@ -19,7 +19,7 @@ extension ClusterMessage {
       /// The reason in words that follow the member's name.
       public let description: String
 
-      /// The member's program doesn't listen to the topic, and didn't get the message.
+      /// The program doesn't listen to the topic, or is leaving; it didn't get the message.
       public static let noListener = Reason(description: "does not listen to the topic")
       /// The member's queue for the topic is full; its program didn't get the message.
       public static let busy = Reason(description: "has no room in its queue for the topic")
@@ -53,6 +53,8 @@ package enum MessageRefusal: Error, Sendable, Hashable, CustomStringConvertible 
   case unknownMember(String)
   /// There is no room now, by the setting of this name.
   case full(setting: String)
+  /// Earlier messages to the same recipients wait for room.
+  case queued
   case inactive(StateError)
 
   package static func check(topic: String, payloadSize: Int = 0) throws(MessageRefusal) {
@@ -70,6 +72,7 @@ package enum MessageRefusal: Error, Sendable, Hashable, CustomStringConvertible 
     case .unknownMember(let name): "this node knows no member named “\(name)”"
     case .full(let setting):
       "gossip.messages.\(setting) is reached: send later, or raise the limit"
+    case .queued: "earlier messages still wait for room: send later, or raise the limits"
     case .inactive(.hasLeft): "the node has left: it can't send any more"
     case .inactive(let error): error.description
     }

@@ -61,9 +61,11 @@ extension ClusterMessage {
     }
 
     /// The members that have `key`, and `value` for it if you give one: `.having("role", "db")`.
+    ///
+    /// Members that are about to leave aren't among them.
     public static func having(_ key: String, _ value: String? = nil) -> Recipients {
       matching { member in
-        guard let found = member[key] else { return false }
+        guard !member.isLeaving, let found = member[key] else { return false }
         return value.map { found.elementsEqual($0.utf8) } ?? true
       }
     }

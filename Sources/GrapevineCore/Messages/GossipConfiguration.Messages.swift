@@ -34,10 +34,13 @@ extension GossipConfiguration {
 
     /// The most calls of `send` and `ask` that wait for members at a time, 1 to 65,536.
     ///
-    /// One topic takes at most half of what the others leave.
+    /// The calls on one topic to the same members take at most half of what the others leave. The
+    /// limit doesn't hold back calls that a handler of `answer` makes.
     public var callLimit = 1_024
 
     /// The most requests that one handler answers at a time, 1 to 65,536; further ones wait.
+    ///
+    /// A request doesn't count while its handler waits for a `send` or an `ask`.
     public var answerLimit = 16
 
     /// The most bytes of one channel that are sent and not acknowledged, 32 KiB to 1 MiB.

@@ -7,6 +7,8 @@ package enum MessageEvent: Sendable, Hashable {
   case call(IncomingCall)
   /// A member has responded to a call of this node, or never will; once for each that was called.
   case outcome(CallID, Result<ClusterMessage, ClusterMessage.Failure>)
+  /// Since the last refusal there may be room again, or all messages may have been delivered.
+  case progress
 }
 
 /// A message whose sender waits for a response.

@@ -11,6 +11,9 @@ struct Messaging: Sendable {
   private var joinedAt = Instant.never
   /// When incoming channels were last searched for memory to give back.
   private var reclaimedAt = Instant.zero
+  /// Says that the driver has been refused something, and waits for ``MessageEvent/progress``.
+  private var isAwaited = false
+  private var progressAt = Instant.never
   private(set) var nextDue = Instant.never
 
   var metrics: ClusterMessage.Metrics {
@@ -25,8 +28,10 @@ struct Messaging: Sendable {
   var hasChannels: Bool { outgoing.table.count + incoming.count > 0 }
 
   /// Says whether the live members have acknowledged all that this node has sent.
-  func isDelivered(_ node: inout LocalNode) -> Bool {
-    outgoing.table.ids.allSatisfy { outgoing.table[$0]?.isDelivered(&node) ?? true }
+  mutating func isDelivered(_ node: inout LocalNode) -> Bool {
+    let isDone = outgoing.table.ids.allSatisfy { outgoing.table[$0]?.isDelivered(&node) ?? true }
+    isAwaited = isAwaited || !isDone
+    return isDone
   }
 
   func verifyLimits(_ limits: GossipConfiguration.Messages) throws(BrokenInvariant) {
@@ -39,7 +44,19 @@ struct Messaging: Sendable {
   }
 
   private mutating func schedule() {
-    nextDue = min(calls.dueAt, outgoing.table.nextDue, incoming.nextDue)
+    nextDue = min(calls.dueAt, outgoing.table.nextDue, incoming.nextDue, progressAt)
+  }
+
+  /// Has the driver try again; one event serves a whole batch of packets.
+  private mutating func recordProgress(at now: Instant) {
+    guard isAwaited else { return }
+    (isAwaited, progressAt) = (false, max(now, outgoing.searchAt))
+  }
+
+  private mutating func record(_ refusal: MessageRefusal) -> MessageRefusal {
+    courier.metrics.refusals += 1
+    isAwaited = true
+    return refusal
   }
 }
 
@@ -58,12 +75,15 @@ extension Messaging {
   }
 
   /// Sends to members or asks them; returns the call's number, and those whose outcomes follow.
+  ///
+  /// A nested call passes `callLimit`, which the calls that wait for its handler may have used up.
   mutating func call(
     _ kind: CallMessage.Kind,
     _ payload: [UInt8],
     on topic: String,
     to names: [String],
     deadline: Instant,
+    isNested: Bool,
     _ node: inout LocalNode
   ) throws(MessageRefusal) -> (id: CallID, members: [MemberID]) {
     defer { schedule() }
@@ -75,9 +95,9 @@ extension Messaging {
       if seen.insert(key).inserted { keys.append(key) }
     }
     keys.sort()
-    guard calls.hasRoom(on: topic, limit: node.configuration.messages.callLimit) else {
-      courier.metrics.refusals += 1
-      throw .full(setting: "callLimit")
+    let lane = Calls.Lane(topic: NameKey(name: topic), recipients: keys)
+    guard isNested || calls.hasRoom(in: lane, limit: node.configuration.messages.callLimit) else {
+      throw record(.full(setting: "callLimit"))
     }
     let message = CallMessage(
       kind: kind,
@@ -87,7 +107,7 @@ extension Messaging {
     )
     try send(message, on: topic, to: keys, &node)
     courier.metrics.callsOut += keys.count
-    calls.begin(message.call, on: topic, to: keys, deadline: deadline, &node)
+    calls.begin(message.call, in: lane, deadline: deadline, &node)
     return (message.call, node.members.identities(of: keys))
   }
 
@@ -104,7 +124,11 @@ extension Messaging {
     try send(message, on: call.message.topic, to: [key], &node)
   }
 
-  mutating func cancel(_ id: CallID) { calls.cancel(id) }
+  mutating func cancel(_ id: CallID, at now: Instant) {
+    calls.remove(id)
+    recordProgress(at: now)
+    schedule()
+  }
 
   mutating func endCalls(_ node: inout LocalNode) { calls.endAll(&node) }
 
@@ -145,8 +169,7 @@ extension Messaging {
         &node
       )
     } catch {
-      courier.metrics.refusals += 1
-      throw error
+      throw record(error)
     }
   }
 
@@ -190,7 +213,9 @@ extension Messaging {
     }
     defer { schedule() }
     let id = record.channel
-    if outgoing.table.update(id, { $0.take(record, from: peer, &courier, &node) }) != nil { return }
+    if outgoing.table.update(id, { $0.take(record, from: peer, &courier, &node) }) != nil {
+      return recordProgress(at: node.clock)
+    }
     if !incoming.contains(id), let header = record.header {
       guard incoming.count < node.configuration.messages.channelLimit else {
         return node.metrics.drops[.limit] += 1
@@ -260,12 +285,13 @@ extension Messaging {
         isQuestion: call.kind == .ask,
         deadline: node.clock + .milliseconds(call.timeout)
       )
-      node.tell(.message(.call(incoming)))
+      return node.tell(.message(.call(incoming)))
     case .done: calls.take(message, refusal: nil, to: call.call, &node)
     case .noListener: calls.take(message, refusal: .noListener, to: call.call, &node)
     case .busy: calls.take(message, refusal: .busy, to: call.call, &node)
     case .handlerFailed: calls.take(message, refusal: .handlerFailed, to: call.call, &node)
     }
+    recordProgress(at: node.clock)
   }
 }
 
@@ -273,7 +299,13 @@ extension Messaging {
 
 extension Messaging {
   mutating func advance(_ node: inout LocalNode) {
+    let callCount = calls.count
     calls.advance(&node)
+    if calls.count < callCount { recordProgress(at: node.clock) }
+    if node.clock >= progressAt {
+      progressAt = .never
+      node.tell(.message(.progress))
+    }
     outgoing.table.advance(to: node.clock) { $0.advance(&courier, &node) }
     incoming.advance(to: node.clock) { $0.advance(&courier, &node) }
     schedule()
@@ -282,6 +314,7 @@ extension Messaging {
   mutating func runRound(isLossy: Bool, _ node: inout LocalNode) {
     courier.isLossy = isLossy
     outgoing.expire(&node)
+    recordProgress(at: node.clock)
     courier.closeStreams(idleFor: hasChannels ? node.patience : 0, &node)
     let isCrowded = incoming.count > node.configuration.messages.channelLimit / 2
     var budget = IncomingChannel.Budget()

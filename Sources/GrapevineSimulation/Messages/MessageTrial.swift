@@ -140,6 +140,7 @@ extension MessageTrial {
     case .missed(let count, _, _): report.missed += count
     case .outcome(_, .success): report.answers += 1
     case .outcome(_, .failure): report.unanswered += 1
+    case .progress: break
     case .call(let call): simulation.respond(to: call, at: node) { .answer(call.message.payload) }
     }
   }

@@ -9,6 +9,7 @@ final class Post {
   private(set) var texts: [Int: [String]] = [:]
   private(set) var answers: [ClusterMessage] = []
   private(set) var failures: [ClusterMessage.Failure] = []
+  private(set) var progressCount = 0
 
   init(
     _ count: Int,
@@ -58,6 +59,7 @@ final class Post {
     switch event {
     case .broadcast(let message): texts[node, default: []].append(message.text)
     case .missed(let count, _, _): texts[node, default: []].append("-\(count)")
+    case .progress: progressCount += 1
     case .call(let call): simulation.respond(to: call, at: node) { .answer(call.message.payload) }
     case .outcome(_, .success(let answer)): answers.append(answer)
     case .outcome(_, .failure(let failure)): failures.append(failure)

@@ -1,0 +1,91 @@
+import GrapevineCore
+import GrapevineTransport
+
+/// The messages for which the engine had no room, in the order of their calls.
+///
+/// It changes only under the engine's lock, so no room appears unseen between a refusal and the
+/// wait that follows it.
+final class RoomQueue: Sendable {
+  /// Messages that need the same room; one lane never waits for another.
+  struct Lane: Hashable {
+    enum Kind { case broadcast, call, nestedCall, response }
+
+    let kind: Kind
+    let topic: NameKey
+    let recipients: [NameKey]
+
+    init(_ kind: Kind, topic: String, recipients: [String] = []) {
+      self.kind = kind
+      self.topic = NameKey(name: topic)
+      self.recipients = recipients.map(NameKey.init(name:))
+    }
+  }
+
+  final class Entry: Sendable {
+    /// Hands the message to the engine; false if there is no room.
+    typealias Attempt = @Sendable (inout Engine, Instant) -> Bool
+
+    /// Fulfilled when the entry has left the queue.
+    let promise = Promise<Void>()
+    /// Nil once the caller has given up.
+    fileprivate let attempt: Locked<Attempt?>
+
+    init(_ attempt: @escaping Attempt) {
+      self.attempt = Locked(attempt)
+    }
+
+    func withdraw() { attempt.withLock { $0 = nil } }
+  }
+
+  private struct State {
+    var entries: [Lane: BoundedQueue<Entry>] = [:]
+    /// The lanes with entries, in the order of their turns.
+    var turns = BoundedQueue<Lane>(limit: .max)
+    var hasEnded = false
+  }
+
+  private let state = Locked(State())
+
+  func count(in lane: Lane) -> Int { state.withLock { $0.entries[lane]?.count ?? 0 } }
+
+  func append(_ entry: Entry, to lane: Lane) {
+    state.withLock { state in
+      guard !state.hasEnded else { return entry.promise.fulfil(()) }
+      if state.entries[lane] == nil { state.turns.append(lane) }
+      state.entries[lane, default: BoundedQueue(limit: .max)].append(entry)
+    }
+  }
+
+  /// Sends what has room, one message of each lane in turn; returns the entries that were served.
+  func serve(_ engine: inout Engine, now: Instant) -> [Entry] {
+    state.withLock { state in
+      var (served, refused): ([Entry], [Lane]) = ([], [])
+      while let lane = state.turns.popFirst() {
+        guard let entry = state.entries[lane]?.first else {
+          state.entries[lane] = nil
+          continue
+        }
+        guard entry.attempt.withLock({ $0 })?(&engine, now) ?? true else {
+          refused.append(lane)
+          continue
+        }
+        _ = state.entries[lane]?.popFirst()
+        state.turns.append(lane)
+        served.append(entry)
+      }
+      for lane in refused { state.turns.append(lane) }
+      return served
+    }
+  }
+
+  /// Ends all waits, those to come included.
+  func end() {
+    let lanes = state.withLock { state in
+      defer { state = State(hasEnded: true) }
+      return state.entries.values
+    }
+    for var entries in lanes {
+      while let entry = entries.popFirst() { entry.promise.fulfil(()) }
+    }
+  }
+}

@@ -1,0 +1,69 @@
+import Grapevine
+import GrapevineTransport
+import Pacing
+import Testing
+
+/// The calls of a node that leaves.
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct LeavingCallTests {
+  @Test func `It finishes the question that it has, and refuses later ones`() async throws {
+    let (a, b, _) = try await makeCalmCluster()
+    let (gate, opener) = AsyncStream<Void>.makeStream()
+    try b.set("role", "server")
+    try await b.waitForReplication(timeout: endless)
+    try b.answer("t") { question in
+      if question.text == "slow" { for await _ in gate {} }
+      return question.text
+    }
+    let taken = try await a.ask("t", "slow", to: .having("role"), timeout: endless)
+    try await eventually("it has arrived") { b.messageMetrics.callsIn == 1 }
+    async let draining = b.leave(handOver: endless)
+    while true {
+      let answers = try await a.ask("t", "quick", to: .named(["b"]), timeout: endless)
+      guard await answers.texts.isEmpty else { continue }
+      #expect(answers.unanswered.map(\.reason) == [.noListener])
+      break
+    }
+    try await eventually("a knows") { a.members.contains(where: \.isLeaving) }
+    #expect(try await a.ask("t", "", to: .having("role")).asked.isEmpty)
+    opener.finish()
+    try await b.leave()
+    _ = try await draining
+    b.close()
+    #expect(await taken.texts == ["slow"])
+  }
+
+  @Test func `It waits until its receiver has read the sends that have returned`() async throws {
+    let node = try makeNode("a")
+    let (gate, opener) = AsyncStream<Void>.makeStream()
+    let count = Locked(0)
+    try node.receive("t") { _ in
+      count.withLock { $0 += 1 }
+      for await _ in gate {}
+      try? await Task.sleep(for: .milliseconds(1))
+    }
+    for _ in 0..<20 { try await node.send("t", "", to: "a", timeout: endless) }
+    #expect(count.withLock { $0 } <= 1)
+    opener.finish()
+    try await node.leave()
+    #expect(count.withLock { $0 } == 20)
+  }
+
+  @Test(.slow) func `It refuses the calls that no handler has begun in time`() async throws {
+    let (a, b, _) = try await makeCalmCluster { $0.gossip.messages.answerLimit = 1 }
+    let unread = try b.messages("t")
+    try b.answer("t") { _ in
+      try await Task.sleep(for: endless)
+      return ""
+    }
+    var asks: [Node.Answers] = []
+    for _ in 0..<2 { asks.append(try await a.ask("t", "", to: .named(["b"]), timeout: endless)) }
+    let send = Task { try await a.send("t", "", to: "b", timeout: endless) }
+    try await eventually("all have arrived") { b.messageMetrics.callsIn == 3 }
+    try await b.leave()
+    b.close()
+    for answers in asks { #expect(await answers.texts.isEmpty) }
+    #expect(asks.flatMap(\.unanswered).map(\.reason) == [.left, .noListener])
+    #expect(await #expect(throws: NodeError.self) { try await send.value }?.failure == .noListener)
+    #expect(await unread.texts(1).isEmpty)
+  }
+}

@@ -1,0 +1,41 @@
+import Grapevine
+
+/// Longer than any test takes.
+let endless = Duration.seconds(3_600)
+
+/// Nodes that a busy machine doesn't make declare each other down.
+func makeCalmCluster(
+  adjust: (inout Node.Configuration) -> Void = { _ in }
+) async throws -> (a: Node, b: Node, c: Node) {
+  let nodes = try await makeCluster("a", "b", "c") {
+    $0.gossip.interval = .milliseconds(200)
+    $0.gossip.suspicionGrace = 100
+    $0.gossip.loneAccuserGrace = 1_000
+    adjust(&$0)
+  }
+  return (nodes[0], nodes[1], nodes[2])
+}
+
+extension Node.Messages {
+  /// The next notices; `-3` stands for three missed messages.
+  func texts(_ count: Int) async -> [String] {
+    await prefix(count).reduce(into: []) { texts, notice in
+      switch notice {
+      case .message(let message): texts.append(message.text)
+      case .missed(let count): texts.append("-\(count)")
+      }
+    }
+  }
+}
+
+extension Node.Answers {
+  var texts: [String] {
+    get async { await reduce(into: []) { $0.append($1.text) }.sorted() }
+  }
+}
+
+extension NodeError {
+  var failure: ClusterMessage.Failure.Reason? {
+    (cause as? ClusterMessage.Failure)?.reason
+  }
+}
