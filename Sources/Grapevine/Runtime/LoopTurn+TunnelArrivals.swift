@@ -81,6 +81,10 @@ extension LoopTurn {
       }
       if !wasOpen, tunnel.isOpen, !accept(tunnel) { return }
     }
+    if tunnel.reader.hasCheck {
+      tunnel.reader.hasCheck = false
+      guard answer(tunnel, [TunnelFormat.confirmation]) else { return }
+    }
     guard let holder = table.tunnels.holderInExcess else { return }
     driver.metrics.withLock { $0.tunnelsDisplaced += 1 }
     refuse(holder)
@@ -88,12 +92,7 @@ extension LoopTurn {
 
   /// Tells the sender that its preamble was understood; says whether the tunnel still stands.
   private mutating func accept(_ tunnel: InboundTunnel) -> Bool {
-    tunnel.connection.enqueue(TunnelFormat.acceptance)
-    let written = try? tunnel.connection.flush()
-    guard written == TunnelFormat.acceptance.count else {
-      refuse(tunnel)
-      return false
-    }
+    guard answer(tunnel, TunnelFormat.acceptance) else { return false }
     tunnel.lastUse = MonotonicClock.now()
     table.tunnels.look(at: tunnel.expiry(table.tunnels.limits))
     makeRoom(isOpen: true, besides: tunnel)
@@ -101,6 +100,14 @@ extension LoopTurn {
     // Who was not there a moment ago is there again.
     if let sender = tunnel.reader.sender { table.tunnels.endPause(sender) }
     return true
+  }
+
+  /// Writes to the sender, and ends the tunnel if that doesn't read; says whether it still stands.
+  private mutating func answer(_ tunnel: InboundTunnel, _ bytes: [UInt8]) -> Bool {
+    tunnel.connection.enqueue(bytes)
+    guard (try? tunnel.connection.flush()) != bytes.count else { return true }
+    refuse(tunnel)
+    return false
   }
 
   private mutating func makeRoom(isOpen: Bool, besides newcomer: InboundTunnel? = nil) {

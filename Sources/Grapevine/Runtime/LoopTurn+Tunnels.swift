@@ -76,7 +76,7 @@ extension LoopTurn {
     readAnswer(tunnel)
   }
 
-  /// Reads the acceptance; nothing else ever comes, but for the end.
+  /// Reads the acceptance, and after it the confirmations of checks.
   private mutating func readAnswer(_ tunnel: OutboundTunnel) {
     let acceptance = TunnelFormat.acceptance
     let buffer = UnsafeMutableBufferPointer(rebasing: context.streamBuffer[..<16])
@@ -84,6 +84,8 @@ extension LoopTurn {
       switch try tunnel.connection.read(into: buffer) {
       case .nothing: break
       case .ended: end(tunnel)
+      case .bytes(let count) where tunnel.isOpen:
+        if !buffer[..<count].allSatisfy(tunnel.confirm(by:)) { fail(tunnel) }
       case .bytes(let count):
         tunnel.answer += buffer[..<count]
         guard acceptance.starts(with: tunnel.answer) else {
@@ -106,6 +108,7 @@ extension LoopTurn {
     for tunnel in waiting {
       tunnel.isUnflushed = false
       guard table.tunnels.outbound(tunnel.number) != nil else { continue }
+      tunnel.checkIfDue(table.tunnels.limits, at: MonotonicClock.now())
       do {
         if try tunnel.connection.flush() > 0 { tunnel.lastProgress = MonotonicClock.now() }
       } catch {
@@ -121,7 +124,9 @@ extension LoopTurn {
   mutating func expireTunnels(at now: Instant) {
     let (outbound, inbound) = table.tunnels.takeExpired(at: now)
     for tunnel in outbound {
-      if tunnel.isOpen, tunnel.queuedByteCount == 0 {
+      if tunnel.isOpen, tunnel.queuedByteCount == 0,
+        now < tunnel.checkDeadline(table.tunnels.limits)
+      {
         close(tunnel)
       } else {
         fail(tunnel)

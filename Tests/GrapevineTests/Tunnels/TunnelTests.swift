@@ -198,6 +198,38 @@ import Testing
     try await eventually("b hears all") { nodes[1].text(of: "last", member: "a") == "word" }
   }
 
+  @Test func `A tunnel that stops confirming checks is replaced`() async throws {
+    let node = try makeNode("node") {
+      $0.transport = .streams
+      $0.tunnelLimits.checkInterval = .milliseconds(1)
+      $0.tunnelLimits.checkTimeout = .milliseconds(50)
+      $0.tunnelLimits.stallLimit = .seconds(3_600)
+    }
+    let listener = try StreamListener(bind: Endpoint(ipv4: 0x7F00_0001, port: 0))
+    let asker = RawTunnel(to: node.address, from: listener.boundEndpoint)
+    let buffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 4_096)
+    defer { buffer.deallocate() }
+    var (connections, said): ([StreamConnection], [UInt8]) = ([], [])
+    let greeting = TunnelFormat.preamble(of: node.address)
+    let check = TunnelFormat.frame([TunnelFormat.check].span)
+    var answers = [(greeting, TunnelFormat.acceptance), (check, [TunnelFormat.confirmation])]
+    try await eventually("the node connects again") {
+      asker.send([Forger("asker").digest(Forger.entries())])
+      if let accepted = try listener.accept() { connections.append(accepted.connection) }
+      guard let first = connections.first else { return false }
+      if case .bytes(let count)? = try? first.read(into: buffer) { said += buffer[..<count] }
+      if let (cue, answer) = answers.first,
+        said.indices.contains(where: { said[$0...].starts(with: cue) })
+      {
+        first.enqueue(answer)
+        _ = try first.flush()
+        answers.removeFirst()
+      }
+      return connections.count > 1
+    }
+    #expect(answers.isEmpty && node.transportMetrics.tunnelsFailed == 1)
+  }
+
   @Test func `Who has a node connect somewhere has it say nothing but its address`() async throws {
     let node = try makeNode("node") {
       $0.transport = .streams

@@ -21,6 +21,8 @@ final class OutboundTunnel {
   var lastProgress: Instant
   /// Whether it is among the unflushed.
   var isUnflushed = false
+  /// When the last check was sent, and how many the peer has confirmed.
+  private var checks = (sentAt: Instant.zero, count: 0, confirmedCount: 0)
 
   enum Stage: Hashable {
     case connecting
@@ -67,6 +69,26 @@ extension OutboundTunnel {
     }
   }
 
+  /// Adds a check behind the packets if one is due: a proxy may read them and forward nothing.
+  func checkIfDue(_ limits: TunnelLimits, at now: Instant) {
+    guard isOpen, checks.count == checks.confirmedCount,
+      checks.count == 0 || now >= checks.sentAt + limits.checkInterval
+    else { return }
+    (checks.sentAt, checks.count) = (now, checks.count + 1)
+    connection.enqueue(TunnelFormat.frame([TunnelFormat.check].span))
+  }
+
+  /// Takes a byte that follows the acceptance; false if it confirms no check.
+  func confirm(by byte: UInt8) -> Bool {
+    checks.confirmedCount += 1
+    return byte == TunnelFormat.confirmation && checks.confirmedCount == checks.count
+  }
+
+  /// When it counts as dead; never, if the peer has confirmed no check, as old releases don't.
+  func checkDeadline(_ limits: TunnelLimits) -> Instant {
+    1..<max(1, checks.count) ~= checks.confirmedCount ? checks.sentAt + limits.checkTimeout : .never
+  }
+
   /// Lets those go that waited for the acceptance.
   func open(at now: Instant) {
     stage = .open(since: now)
@@ -79,8 +101,8 @@ extension OutboundTunnel {
   /// When it is over, as things stand.
   func expiry(_ limits: TunnelLimits) -> Instant {
     guard isOpen else { return began + limits.openTimeout }
-    guard queuedByteCount > 0 else { return lastUse + limits.idleTime }
-    return lastProgress + limits.stallLimit
+    let end = queuedByteCount > 0 ? lastProgress + limits.stallLimit : lastUse + limits.idleTime
+    return min(end, checkDeadline(limits))
   }
 }
 

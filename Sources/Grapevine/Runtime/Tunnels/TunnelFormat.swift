@@ -7,6 +7,10 @@ package enum TunnelFormat {
   package static let version: UInt8 = 1
   /// What the receiver says, once it has understood the preamble.
   package static let acceptance: [UInt8] = [0x74, version]
+  /// The packet of one byte by which a sender asks whether its tunnel still leads anywhere.
+  package static let check: UInt8 = 0x3F
+  /// What the receiver says to one or more checks; the first releases say nothing.
+  package static let confirmation: UInt8 = 0x21
   /// The bytes of the length before each packet.
   package static let lengthSize = 2
   /// The largest packet: what UDP over IPv4 takes.

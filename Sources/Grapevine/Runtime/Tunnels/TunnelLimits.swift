@@ -14,6 +14,10 @@ package struct TunnelLimits: Sendable {
   package var inboundIdleTime = Duration.seconds(60)
   /// How long a tunnel may take from the first packet until it is accepted.
   package var openTimeout = Duration.seconds(3)
+  /// The least time between two checks of a tunnel that is in use.
+  package var checkInterval = Duration.seconds(2)
+  /// How long a peer that has confirmed a check may take for the next.
+  package var checkTimeout = Duration.seconds(4)
   /// How long a connection may take to say what it is.
   package var preambleTimeout = Duration.seconds(5)
   /// How long a peer may take no byte of those that wait for it.

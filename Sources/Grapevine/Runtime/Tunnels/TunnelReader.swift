@@ -7,6 +7,8 @@ package import GrapevineTransport
 package struct TunnelReader {
   /// Where the sender says that it can be reached; nil until the preamble is there.
   package private(set) var sender: Endpoint?
+  /// Says that a check has come which is still to be confirmed.
+  package var hasCheck = false
   private var held: [UInt8] = []
 
   package init() {}
@@ -36,7 +38,8 @@ extension TunnelReader {
         bytes.count - offset >= TunnelFormat.lengthSize + size
       {
         let start = offset + TunnelFormat.lengthSize
-        inbox.append(bytes.extracting(start..<(start + size)), from: sender)
+        hasCheck =
+          Self.take(bytes.extracting(start..<(start + size)), from: sender, inbox) || hasCheck
         offset = start + size
         continue
       }
@@ -44,9 +47,19 @@ extension TunnelReader {
         let size = try packetSize(held.span),
         held.fill(to: TunnelFormat.lengthSize + size, bytes, &offset)
       else { return }
-      inbox.append(held.span.extracting(TunnelFormat.lengthSize...), from: sender)
+      let isCheck = Self.take(held.span.extracting(TunnelFormat.lengthSize...), from: sender, inbox)
+      hasCheck = hasCheck || isCheck
       held = []
     }
+  }
+
+  /// Puts a packet into the inbox; says whether it is a check instead.
+  private static func take(_ packet: Span<UInt8>, from sender: Endpoint, _ inbox: DatagramInbox)
+    -> Bool
+  {
+    guard packet.count > 1 || packet[0] != TunnelFormat.check else { return true }
+    inbox.append(packet, from: sender)
+    return false
   }
 
   /// The size of the packet that begins here; nil if not even that is there.
