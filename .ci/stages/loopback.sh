@@ -33,6 +33,7 @@ evaluated sync --live --network loopback --nodes 8 --keys 10000 --runs 1
 evaluated detect --network loopback --nodes 64 --runs 2 --kill both
 evaluated throughput --network loopback --nodes 16 --duration 5s
 evaluated compare push --network loopback --nodes 8 --runs 1 --duration 1s --interval 100ms
+evaluated messages --speed
 evaluated handover
 evaluated ring --nodes 5
 evaluated report "$results/report.html" --nodes 16 --runs 10

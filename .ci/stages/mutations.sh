@@ -22,9 +22,9 @@ seeds_notice() {
   echo "$1: $(grep -aA 1 -m 1 '^failed: seed' "$log" | cut -c 1-120 | paste -sd ' ')"
 }
 
-# Some of 100 lock rings must break the promise $2 with the mutation $1.
-rings_notice() {
-  exits_with 1 bounded "$program" simulate-locks --fault "$1" --runs 100
+# Some of $3 runs of its own scenario must break the promise $2 with the mutation $1.
+trials_notice() {
+  exits_with 1 bounded "$program" "simulate-${1%%-*}s" --fault "$1" --runs "$3"
   echo "$1: $(grep -am 1 "$2: node" "$results/refused" | cut -c 1-120)"
   grep -aq "$2: node" "$results/refused" || fail "the check of $2 did not catch $1"
 }
@@ -41,10 +41,13 @@ mapfile -t mutations < <("$program" simulate --list-faults | awk 'NR > 1 { print
 declare -A promises=(
   [lock-outlasts-pause]=exclusion [lock-forgets-grants]=fencing [lock-drops-on-report]=stability
   [lock-ignores-grace]=stability [lock-waits-for-owner]=progress [lock-stands-in-at-once]=economy
+  [message-waits-for-slowest]=delay [message-ignores-congestion]=traffic
 )
 for mutation in "${mutations[@]}"; do
   if [[ $mutation == lock-* ]]; then
-    rings_notice "$mutation" "${promises[$mutation]}"
+    trials_notice "$mutation" "${promises[$mutation]}" 100
+  elif [[ $mutation == message-* ]]; then
+    trials_notice "$mutation" "${promises[$mutation]}" 30
   else
     seeds_notice "$mutation"
   fi

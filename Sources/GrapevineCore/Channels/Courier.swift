@@ -15,6 +15,7 @@ struct Courier: Sendable {
   }
 
   var metrics = ClusterMessage.Metrics()
+  var paths = Paths()
   /// Says that the failure detector sees packets get lost.
   var isLossy = false
   /// When all that was sent so far is within the rate limit.
@@ -22,13 +23,12 @@ struct Courier: Sendable {
   /// The ways to members whose last answer didn't come directly.
   private var detours: [MemberKey: Route] = [:]
   /// When a stream to a member was opened that this node has not closed for being idle.
-  private var openedAt: [MemberKey: Instant] = [:]
+  var openedAt: [MemberKey: Instant] = [:]
 
   /// How far sending may run ahead of the rate limit.
   static var slack: UInt64 { 1_000_000 }
-  private static var streamRecordSize: Int { 16_384 }
   /// After this time without use, a stream gives way to one to another member.
-  private static var streamLinger: UInt64 { 50_000_000 }
+  static var streamLinger: UInt64 { 50_000_000 }
 
   func peer(_ key: MemberKey) -> Peer { Peer(key: key, route: detours[key] ?? .direct) }
 
@@ -39,6 +39,15 @@ struct Courier: Sendable {
   mutating func forget(_ key: MemberKey) {
     detours[key] = nil
     openedAt[key] = nil
+    paths.forget(key)
+  }
+
+  /// Says whether a channel may send a segment to a peer now.
+  ///
+  /// If not, it gets a turn on the peer's path later, or has to try the stream again.
+  mutating func admit(_ id: ChannelID, to peer: Peer, _ node: inout LocalNode) -> Bool {
+    guard peer.route == .stream else { return paths.admit(id, to: peer.key, at: node.clock) }
+    return Self.stream(to: peer.key, &node).map { Self.hasRoom(inStream: $0, &node) } ?? false
   }
 
   /// Half of the queue of packets is left to state and heartbeats.
@@ -46,9 +55,12 @@ struct Courier: Sendable {
     node.outbox.packets.count < node.configuration.packetQueueLimit / 2
   }
 
-  /// The most bytes of a record on a route.
-  static func recordSize(on route: Route, packetSize: Int) -> Int {
-    route == .stream ? streamRecordSize : packetSize - ChannelSection.overhead
+  /// The most bytes of a record to a peer.
+  ///
+  /// A receiver sees progress only in whole records, so those on a stream are large only nearby.
+  func recordSize(to peer: Peer, packetSize: Int) -> Int {
+    guard peer.route == .stream else { return packetSize - ChannelSection.overhead }
+    return paths[peer.key].delay.average ?? .max < 1_000_000 ? FrameKind.payloadLimit : 16_384
   }
 }
 
@@ -61,7 +73,8 @@ extension Courier {
     case .direct: break
     case .relay(let relay): next = relay
     case .stream:
-      guard let index = Self.stream(to: peer.key, &node) else { return }
+      guard let index = Self.stream(to: peer.key, &node), Self.hasRoom(inStream: index, &node)
+      else { return }
       var bytes: [UInt8] = []
       record.write(to: &bytes)
       node.streams[index].say(.channel, bytes)
@@ -71,16 +84,54 @@ extension Courier {
     guard let slot = node.members.slot(of: next) else { return }
     // A relay sees a push for an arc with a single member.
     let branch = TreePush.Branch(slot: slot, arc: Arc(lower: peer.key, upper: peer.key))
-    begin(record, along: [branch], &node)
+    begin(record, along: [branch], to: peer.key, &node)
   }
 
-  /// Sends a record to all live members, along several trees where packets get lost.
-  mutating func spread(_ record: ChannelRecord, _ node: inout LocalNode) {
-    var branches: [TreePush.Branch] = []
-    for _ in 0...(isLossy ? node.configuration.pushRedundancy : 0) {
-      branches += Self.branches(of: Arc(around: node.key), avoiding: branches.map(\.slot), &node)
+  /// Polls a member on the way that worked last, and in more ways the longer it is silent.
+  mutating func poll(
+    _ key: MemberKey,
+    with record: ChannelRecord,
+    clock: Instant,
+    _ node: inout LocalNode
+  ) {
+    send(record, to: Peer(key: key, route: .direct), &node)
+    let silentRounds = paths.recordPoll(clock, to: key) ?? 0
+    var routes: [Route] = detours[key].map { [$0] } ?? []
+    if silentRounds >= 4 {
+      let relays = node.randomLiveMembers(node.configuration.relayCount)
+      routes += relays.map(node.members.key(inSlot:)).filter { $0 != key }.map { .relay($0) }
     }
-    begin(record, along: branches, &node)
+    if silentRounds >= 4, paths[key].silence(at: node.clock) >= 15 * paths.pause {
+      openStream(to: key, &node)
+      routes.append(.stream)
+    }
+    for (index, route) in routes.enumerated() where routes.firstIndex(of: route) == index {
+      send(record, to: Peer(key: key, route: route), &node)
+    }
+  }
+
+  /// Sends a record along a tree, or several where packets get lost at random.
+  ///
+  /// Returns the members that should be polled now, to keep the congestion window moving.
+  mutating func spread(
+    _ record: ChannelRecord,
+    to audience: Audience,
+    _ node: inout LocalNode
+  ) -> [MemberKey] {
+    // More copies would only lengthen a queue.
+    let sparesCopies = paths[nil].window.seesQueue
+    let treeCount = 1 + (isLossy && !sparesCopies ? node.configuration.pushRedundancy : 0)
+    var branches: [TreePush.Branch] = []
+    for _ in 0..<treeCount {
+      branches += audience.tree(withLeaves: !sparesCopies, avoiding: branches.map(\.slot), &node)
+    }
+    begin(record, along: branches, to: nil, copyCount: branches.count / treeCount, &node)
+    guard paths[nil].window.needsPoll, !branches.isEmpty else { return [] }
+    // These got the segment directly, so the poll arrives after it.
+    let roots = branches.map { node.members.key(inSlot: $0.slot) }
+    let prompt = roots.filter { !audience.leaves.contains($0) }
+    let (witnesses, start) = (prompt.isEmpty ? roots : prompt, node.random.index(roots.count))
+    return (0..<min(treeCount, witnesses.count)).map { witnesses[(start + $0) % witnesses.count] }
   }
 
   /// Passes a push on to the other members on its arc.
@@ -93,7 +144,7 @@ extension Courier {
     guard Int(head.hops) < max(2, node.configuration.pushHopLimit),
       start.end <= node.configuration.maximumPacketSize
     else { return }
-    let branches = Self.branches(of: head.arc, avoiding: [], &node)
+    let branches = node.branches(of: head.arc)
     guard !branches.isEmpty else { return }
     push(copy(bytes, start.offset..<start.end), along: branches, hops: head.hops + 1, &node)
   }
@@ -101,6 +152,8 @@ extension Courier {
   private mutating func begin(
     _ record: ChannelRecord,
     along branches: [TreePush.Branch],
+    to member: MemberKey?,
+    copyCount: Int = 1,
     _ node: inout LocalNode
   ) {
     var section: [UInt8] = []
@@ -109,7 +162,9 @@ extension Courier {
     push(section, along: branches, hops: 1, &node)
     // Nobody paces answers, so they must not hold back this node's own messages.
     guard record.header != nil else { return }
-    charge(branches.count * (PacketHeader.size + PushHead.size + section.count), &node)
+    let size = PacketHeader.size + PushHead.size + section.count
+    paths.recordPackets(copyCount, ofSize: size, to: member, at: node.clock)
+    charge(branches.count * size, &node)
   }
 
   private mutating func push(
@@ -131,72 +186,5 @@ extension Courier {
   private mutating func charge(_ size: Int, _ node: inout LocalNode) {
     let time = size * 1_000_000_000 / node.configuration.messages.rateLimit
     busyUntil = max(busyUntil, node.clock).advanced(by: UInt64(time))
-  }
-
-  private static func branches(
-    of arc: Arc,
-    avoiding avoided: [Int],
-    _ node: inout LocalNode
-  ) -> [TreePush.Branch] {
-    TreePush.branches(
-      of: arc,
-      own: node.key,
-      fanout: node.configuration.pushFanout,
-      avoiding: avoided,
-      in: node.members,
-      random: &node.random
-    )
-  }
-}
-
-// MARK: Streams
-
-extension Courier {
-  /// Says whether a member has answered on a stream, and that has room for more.
-  static func hasStream(to key: MemberKey, _ node: inout LocalNode) -> Bool {
-    stream(to: key, &node).map { node.streams[$0].phase == .asking } ?? false
-  }
-
-  /// Opens a stream to a member, unless there is one, or no room, or one has just failed.
-  ///
-  /// Messages take at most a quarter of the streams.
-  mutating func openStream(to key: MemberKey, _ node: inout LocalNode) {
-    guard !node.streams.contains(where: { $0.purpose == .messages && $0.peer == key }),
-      openedAt[key].map({ node.clock.since($0) >= 4 * node.patience }) ?? true,
-      let slot = node.members.slot(of: key)
-    else { return }
-    closeStreams(idleFor: max(Self.streamLinger, 2 * node.roundTrip), &node)
-    let count = node.streams.count { $0.purpose == .messages && $0.direction == .outbound }
-    guard count < node.configuration.outboundStreamLimit / 4,
-      node.streams.outboundCount < node.configuration.reachLimit
-    else { return }
-    openedAt[key] = node.clock
-    node.open(node.members.endpoint(inSlot: slot), .messages, peer: key)
-  }
-
-  /// Says whether a stream that a peer has opened for messages leaves enough to state and joins.
-  static func mayAcceptStream(_ node: inout LocalNode) -> Bool {
-    let count = node.streams.count { $0.purpose == .messages && $0.direction == .inbound }
-    return count <= node.configuration.inboundStreamLimit / 4
-  }
-
-  /// Closes the streams that have been idle for a time, and those that nobody answers.
-  mutating func closeStreams(idleFor time: UInt64, _ node: inout LocalNode) {
-    for session in node.streams where session.purpose == .messages && session.direction == .outbound
-    {
-      let idleTime = (node.clock + node.configuration.streamTimeout).since(session.deadline)
-      let isAnswered = session.phase == .asking
-      guard idleTime >= (isAnswered ? time : 2 * node.patience) else { continue }
-      node.streams.drop(session.id, aborting: !isAnswered || session.outgoing.queued > 0)
-      if isAnswered, let peer = session.peer { openedAt[peer] = nil }
-    }
-  }
-
-  private static func stream(to key: MemberKey, _ node: inout LocalNode) -> Int? {
-    guard let index = node.streams.firstIndex(where: { $0.purpose == .messages && $0.peer == key }),
-      node.streams[index].outgoing.unsentSize < node.configuration.streamQueueLimit / 2
-    else { return nil }
-    let unsent = node.streams.reduce(0) { $0 + $1.outgoing.unsentSize }
-    return unsent < node.configuration.streamMemoryLimit / 2 ? index : nil
   }
 }

@@ -191,7 +191,11 @@ extension IncomingChannel {
   }
 
   /// Stands in for a sender that is gone, or ceases to; choosing recipients takes from `budget`.
-  mutating func followMembers(budget: inout Budget, _ node: inout LocalNode) {
+  mutating func followMembers(
+    budget: inout Budget,
+    _ courier: borrowing Courier,
+    _ node: inout LocalNode
+  ) {
     guard channel.header.isBroadcast, hasYielded, idleTime < Self.memory,
       !node.members.isLive(sender)
     else { return standIn = nil }
@@ -204,7 +208,7 @@ extension IncomingChannel {
       budget.take(isUrgent: standIn == nil && size > 0)
     else { return }
     reach = wanted
-    standIn = standIn ?? Transmitter()
+    if standIn == nil { standIn = Transmitter(courier) }
     let keys = successors(&node)
     standIn?.serve(keys, &node)
     standIn?.noteSent(upTo: channel.log.end.offset, at: node.clock)
@@ -213,6 +217,10 @@ extension IncomingChannel {
   mutating func advance(_ courier: inout Courier, _ node: inout LocalNode) {
     if node.members.isLive(sender) { standIn = nil }
     standIn?.advance(channel, &courier, &node)
+  }
+
+  mutating func resume(_ key: MemberKey, _ courier: inout Courier, _ node: inout LocalNode) {
+    standIn?.resume(key, channel, &courier, &node)
   }
 
   /// The next live members on the circle, and further ones at doubling distances.

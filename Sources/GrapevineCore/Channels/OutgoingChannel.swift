@@ -3,7 +3,7 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
   /// The member that it leads to; nil for all.
   let target: MemberKey?
   private(set) var channel: Channel
-  private var transmitter = Transmitter()
+  private var transmitter: Transmitter
   private var sendAt = Instant.never
   /// When it is this channel's turn again under the rate limit.
   private var turnAt = Instant.zero
@@ -16,7 +16,8 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
   /// An empty channel to one member stays for so long, as that has to remember each new one.
   private static var idleLimit: UInt64 { 300_000_000_000 }
 
-  init(_ header: ChannelHeader, to target: MemberKey?) {
+  init(_ header: ChannelHeader, to target: MemberKey?, _ courier: borrowing Courier) {
+    transmitter = Transmitter(courier)
     channel = Channel(header: header)
     self.target = target
   }
@@ -58,63 +59,88 @@ extension OutgoingChannel {
       activeAt = node.clock
     }
     // The window may have moved: one look at all recipients serves a batch of receipts.
-    if transmitter.sent < channel.log.end.offset, sendAt == .never { sendAt = node.clock }
+    if transmitter.sent < channel.log.end.offset { sendAt = min(sendAt, node.clock) }
+  }
+
+  /// Goes on after a wait for room on the way to a member, or to all.
+  mutating func resume(_ key: MemberKey?, _ courier: inout Courier, _ node: inout LocalNode) {
+    followMembers(&node)
+    if let key { transmitter.resume(key, channel, &courier, &node) }
+    if key == target { send(&courier, &node) }
   }
 
   private mutating func send(_ courier: inout Courier, _ node: inout LocalNode) {
     sendAt = .never
-    let end = channel.log.end.offset
-    var windowEnd: UInt64?
-    while transmitter.sent < end {
+    var audience: Audience?
+    while transmitter.sent < channel.log.end.offset {
       guard turnAt.since(node.clock) <= Courier.slack, Courier.hasRoom(&node) else {
         return sendAt = max(turnAt, node.clock.advanced(by: Courier.slack))
       }
-      let rest = transmitter.sent..<end
-      let peer = target.map { Self.way(to: $0, for: rest.count, &courier, &node) }
-      let packetSize = node.configuration.maximumPacketSize
-      let size = Courier.recordSize(on: peer?.route ?? .direct, packetSize: packetSize)
-      guard node.clock >= gatherUntil || rest.count + channel.header.segmentOverhead >= size else {
-        return sendAt = gatherUntil
-      }
-      windowEnd = windowEnd ?? self.windowEnd(&node)
-      guard rest.lowerBound < windowEnd ?? 0 else { return }
-      let (segment, reached) = channel.segment(of: rest, size: size)
-      if let peer {
-        courier.send(segment, to: peer, &node)
+      if let target {
+        guard sendSegment(to: target, &courier, &node) else { return }
       } else {
-        courier.spread(segment, &node)
-        if reached == end { gatherUntil = node.clock.advanced(by: Self.gatherTime) }
+        audience = audience ?? transmitter.audience(&node)
+        guard let audience, spreadSegment(to: audience, &courier, &node) else { return }
       }
-      transmitter.noteSent(upTo: reached, at: node.clock)
       turnAt = courier.busyUntil
     }
   }
 
-  /// Much goes over a stream, as soon as one is open.
-  private static func way(
+  /// Sends the next segment to the channel's member; false if it has to wait.
+  private mutating func sendSegment(
     to key: MemberKey,
-    for size: Int,
     _ courier: inout Courier,
     _ node: inout LocalNode
-  ) -> Courier.Peer {
-    var peer = courier.peer(key)
-    if case .relay = peer.route { return peer }
-    if size > node.configuration.messages.window { courier.openStream(to: key, &node) }
-    let wantsStream = peer.route == .stream || size > node.configuration.maximumPacketSize
-    peer.route = wantsStream && Courier.hasStream(to: key, &node) ? .stream : .direct
-    return peer
+  ) -> Bool {
+    let rest = transmitter.sent..<channel.log.end.offset
+    let peer = courier.way(to: key, for: rest.count, &node)
+    // A receiver keeps four windows of segments that come before a lost packet is repaired.
+    let window = node.configuration.messages.window * (peer.route == .stream ? 4 : 1)
+    guard rest.lowerBound < transmitter.acknowledged(by: { _ in true }) + UInt64(window) else {
+      return false
+    }
+    guard courier.admit(channel.header.id, to: peer, &node) else {
+      if peer.route == .stream { sendAt = node.clock.advanced(by: courier.paths.pause) }
+      return false
+    }
+    let size = courier.recordSize(to: peer, packetSize: node.configuration.maximumPacketSize)
+    let (segment, end) = channel.segment(of: rest, size: size)
+    courier.send(segment, to: peer, &node)
+    transmitter.noteSent(upTo: end, at: node.clock)
+    if peer.route == .stream {
+      transmitter.recordStreamed()
+    } else if courier.paths.needsPoll(to: key) {
+      transmitter.probe(key, channel, &courier, &node)
+    }
+    return true
   }
 
-  /// How far it may send; a member that stalls or is far behind doesn't hold back the others.
-  private func windowEnd(_ node: inout LocalNode) -> UInt64 {
-    let (window, now) = (UInt64(node.configuration.messages.window), node.clock)
-    let lagLimit = window + UInt64(node.configuration.maximumPacketSize)
-    let offset = transmitter.acknowledged {
-      target != nil
-        || $0.stall(at: now) < 10 * transmitter.pause
-          && transmitter.sent <= ($0.offset ?? 0) + lagLimit
+  /// Sends the next segment along the trees; false if it has to wait.
+  private mutating func spreadSegment(
+    to audience: Audience,
+    _ courier: inout Courier,
+    _ node: inout LocalNode
+  ) -> Bool {
+    let rest = transmitter.sent..<channel.log.end.offset
+    let size = node.configuration.maximumPacketSize - ChannelSection.overhead
+    guard node.clock >= gatherUntil || rest.count + channel.header.segmentOverhead >= size else {
+      sendAt = gatherUntil
+      return false
     }
-    return offset + window
+    guard rest.lowerBound < audience.acknowledged + UInt64(node.configuration.messages.window)
+    else { return false }
+    guard !audience.indices.isEmpty || courier.paths[nil].window.hasRoom else {
+      // No answer will open the window, and repairs serve whoever turns up.
+      transmitter.noteSent(upTo: rest.upperBound, at: node.clock)
+      return true
+    }
+    guard courier.paths.admit(channel.header.id, to: nil, at: node.clock) else { return false }
+    let (segment, end) = channel.segment(of: rest, size: size)
+    let witnesses = courier.spread(segment, to: audience, &node)
+    transmitter.noteSent(upTo: end, at: node.clock)
+    if end == rest.upperBound { gatherUntil = node.clock.advanced(by: Self.gatherTime) }
+    for key in witnesses { transmitter.probe(key, channel, &courier, &node) }
+    return true
   }
 
   private mutating func followMembers(_ node: inout LocalNode) {
@@ -135,14 +161,24 @@ extension OutgoingChannel {
 
 extension OutgoingChannel {
   /// Says whether the live members have acknowledged everything.
-  func isDelivered(_ node: inout LocalNode) -> Bool { needed(&node) == channel.log.end.offset }
+  func isDelivered(_ node: inout LocalNode) -> Bool {
+    let end = channel.log.end.offset
+    return transmitter.sent == end
+      && !transmitter.recipients.contains { $0.lacks(end) && isAwaited($0, &node) }
+  }
 
-  /// Drops messages that all live members have while `isNeeded` says so.
+  /// Drops messages while `isNeeded` says so: those that only very slow members still lack.
   mutating func makeRoom(_ node: inout LocalNode, while isNeeded: (MessageLog) -> Bool) {
     guard isNeeded(channel.log) else { return }
     followMembers(&node)
-    let offset = needed(&node)
+    let offset = transmitter.acknowledged { isAwaited($0, &node) }
     while isNeeded(channel.log), channel.log.dropFirst(upTo: offset) {}
+    guard target == nil, isNeeded(channel.log), !transmitter.audience(&node).indices.isEmpty else {
+      return
+    }
+    let overrun = transmitter.overrun(at: node.clock)
+    let kept = transmitter.acknowledged { !overrun.contains($0.key) && isAwaited($0, &node) }
+    while isNeeded(channel.log), channel.log.dropFirst(upTo: kept) {}
   }
 
   /// Drops what has been kept for long enough; says whether the channel itself is still of use.
@@ -152,19 +188,19 @@ extension OutgoingChannel {
       return node.members.isLive(target) && activeAt >= node.retentionStart
     }
     followMembers(&node)
-    if channel.log.count > 0 { channel.log.drop(upTo: needed(&node), until: node.retentionStart) }
+    guard channel.log.count > 0 else { return true }
+    let offset = transmitter.acknowledged { isAwaited($0, &node) }
+    channel.log.drop(upTo: offset, until: node.retentionStart)
     return true
   }
 
-  /// The lowest offset that a live member still needs.
+  /// Says whether messages are kept for a live member.
   ///
   /// One that has never answered a broadcast may run a release without messages.
-  private func needed(_ node: inout LocalNode) -> UInt64 {
+  private func isAwaited(_ recipient: Recipient, _ node: inout LocalNode) -> Bool {
     let retention = node.configuration.messages.retention.wholeNanoseconds
-    let (trial, now) = (min(retention, 5_000_000_000), node.clock)
-    return transmitter.acknowledged {
-      target != nil || $0.stall(at: now) < ($0.offset == nil ? trial : retention)
-    }
+    let limit = recipient.offset == nil ? min(retention, 5_000_000_000) : retention
+    return target != nil || recipient.stall(at: node.clock) < limit
   }
 }
 

@@ -36,7 +36,8 @@ struct OutgoingChannels: Sendable {
   ) throws(MessageRefusal) {
     var channels: [ChannelID] = []
     for target in targets {
-      channels.append(try channel(at: Address(topic: NameKey(name: topic), target: target), &node))
+      let address = Address(topic: NameKey(name: topic), target: target)
+      channels.append(try channel(at: address, courier, &node))
     }
     // Nobody here could send it again, and the caller would wait in vain.
     let limit = node.configuration.messages.sendByteLimit + Self.responseReserve
@@ -58,6 +59,7 @@ struct OutgoingChannels: Sendable {
 
   private mutating func channel(
     at address: Address,
+    _ courier: borrowing Courier,
     _ node: inout LocalNode
   ) throws(MessageRefusal) -> ChannelID {
     if let id = ids[address] { return id }
@@ -76,7 +78,7 @@ struct OutgoingChannels: Sendable {
       sender: node.id,
       topic: address.topic.name
     )
-    table.insert(OutgoingChannel(header, to: address.target), as: header.id)
+    table.insert(OutgoingChannel(header, to: address.target, courier), as: header.id)
     ids[address] = header.id
     if header.isBroadcast { topicCount += 1 }
     return header.id

@@ -49,6 +49,8 @@ struct Reassembly: Sendable {
       }
       guard length <= limit else { throw .malformed }
       let part = rest.prefix(length - content.count)
+      // Growing step by step would copy a large message several times.
+      if !part.isEmpty { content.reserveCapacity(length) }
       content += part
       offset += UInt64(part.count)
       guard lengthCount == MessageLog.lengthSize, content.count == length else { continue }

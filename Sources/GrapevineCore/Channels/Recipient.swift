@@ -2,55 +2,103 @@
 struct Recipient: Sendable {
   let key: MemberKey
   let addedAt: Instant
+  /// What the channel had sent when the member was added.
+  private let firstOffset: UInt64
   private(set) var isLive = true
   /// It has all bytes before this offset; nil until it answers, which early releases never do.
   private(set) var offset: UInt64?
   private(set) var pollAt = Instant.zero
+  /// Says that a poll waits for room on its path.
+  private(set) var awaitsPoll = false
+  var lag = Lag()
+  /// The end of the last bytes that went to it over a stream.
+  var streamedUpTo: UInt64 = 0
   /// When it was first polled since it last made progress.
   private var stalledAt = Instant.never
-  private var unansweredCount = 0
   /// When the latest poll was sent that it has answered.
   private var answeredPoll = Instant.zero
   /// Answers to earlier polls can't tell whether the last repair arrived.
   private var repairedAt = Instant.zero
+  private var repairedUpTo: UInt64 = 0
+  /// What it lacked at its last answer, while that waits for room on its path.
+  private var gaps: [Range<UInt64>] = []
   /// Repairs since it last made progress.
   private var repairCount = 0
 
   private static var longestPause: UInt64 { 16_000_000_000 }
 
-  init(key: MemberKey, addedAt: Instant) {
+  init(key: MemberKey, addedAt: Instant, firstOffset: UInt64) {
     self.key = key
     self.addedAt = addedAt
+    self.firstOffset = firstOffset
   }
+
+  /// Its offset; a newcomer is taken to need what was sent since it was added.
+  var position: UInt64 { offset ?? firstOffset }
 
   func lacks(_ end: UInt64) -> Bool { isLive && offset ?? 0 < end }
 
   /// How long it has been polled without making progress.
   func stall(at now: Instant) -> UInt64 { now.since(stalledAt) }
+  func isStalled(pause: UInt64, at now: Instant) -> Bool { stall(at: now) >= 10 * pause }
 
   mutating func setLive(_ isLive: Bool) {
     if isLive, !self.isLive { noteProgress() }
     self.isLive = isLive
   }
 
+  private mutating func noteProgress() {
+    (stalledAt, pollAt, repairCount) = (.never, .zero, 0)
+  }
+}
+
+// MARK: Polling
+
+extension Recipient {
+  /// Polls it if its path has room, and otherwise waits for a turn there.
+  mutating func pollInTurn(
+    _ channel: Channel,
+    end: UInt64,
+    _ courier: inout Courier,
+    _ node: inout LocalNode
+  ) {
+    let now = node.clock
+    if isStreaming(&node) || courier.paths.admit(channel.header.id, to: key, at: now) {
+      return poll(channel, end: end, &courier, &node)
+    }
+    awaitsPoll = true
+    // A busy path is no fault of the member's, but a silent one is.
+    if courier.paths.isSilent(key, at: now) { stalledAt = min(stalledAt, now) }
+    pollAt = now.advanced(by: max(node.patience, stall(at: now) / 16))
+  }
+
   /// Asks what it lacks: ever more rarely while it stalls, and in more ways while it is silent.
-  mutating func poll(_ record: ChannelRecord, _ courier: inout Courier, _ node: inout LocalNode) {
-    stalledAt = min(stalledAt, node.clock)
-    let stall = stall(at: node.clock)
+  mutating func poll(
+    _ channel: Channel,
+    end: UInt64,
+    _ courier: inout Courier,
+    _ node: inout LocalNode
+  ) {
+    let (now, pause) = (node.clock, courier.paths.pause)
+    (stalledAt, awaitsPoll) = (min(stalledAt, now), false)
+    let clock = courier.paths.nextPoll(at: now)
+    let record = ChannelRecord.poll(
+      channel.header,
+      clock: clock,
+      first: channel.log.first,
+      end: end
+    )
+    guard !isStreaming(&node) else {
+      // In a packet, the poll would overtake the bytes that it asks for.
+      pollAt = now.advanced(by: 4 * pause)
+      return courier.send(record, to: Courier.Peer(key: key, route: .stream), &node)
+    }
+    let (stall, roundTrip) = (stall(at: now), courier.paths[key].delay.average ?? 0)
     // One that has never answered by now most likely runs a release without messages.
     let isDeaf = offset == nil && stalledAt < node.retentionStart
-    pollAt = node.clock.advanced(by: isDeaf ? stall / 2 : min(stall / 16, Self.longestPause))
-    var routes: [Courier.Route] = [.direct, courier.peer(key).route]
-    if unansweredCount >= 4 {
-      let relays = node.randomLiveMembers(node.configuration.relayCount)
-      routes += relays.map(node.members.key(inSlot:)).filter { $0 != key }.map { .relay($0) }
-    }
-    if unansweredCount % 16 == 15 { routes.append(.stream) }
-    unansweredCount += 1
-    for (index, route) in routes.enumerated() where routes.firstIndex(of: route) == index {
-      if route == .stream { courier.openStream(to: key, &node) }
-      courier.send(record, to: Courier.Peer(key: key, route: route), &node)
-    }
+    let backOff = isDeaf ? stall / 2 : min(stall / 16, Self.longestPause)
+    pollAt = now.advanced(by: max(backOff, 2 * roundTrip))
+    courier.poll(key, with: record, clock: clock, &node)
   }
 
   /// Takes a receipt; says whether it is the first answer to the latest poll so far.
@@ -60,19 +108,72 @@ struct Recipient: Sendable {
     if isProgress { noteProgress() }
     // It goes back if it had to drop an incomplete message.
     if isProgress || isLatest { offset = reported }
-    if isLatest { (answeredPoll, unansweredCount) = (poll, 0) }
+    if isLatest { answeredPoll = poll }
     return isLatest
   }
 
-  /// Sends a burst of what it lacks, unless one is under way; says whether more is missing.
-  mutating func repair(
-    _ gaps: [Range<UInt64>],
-    of channel: Channel,
+  /// Says that bytes are on their way to it in a stream that doesn't hang.
+  private func isStreaming(_ node: inout LocalNode) -> Bool {
+    position < streamedUpTo && stall(at: node.clock) < 2 * node.patience
+      && Courier.hasStream(to: key, &node)
+  }
+}
+
+// MARK: Repairing
+
+extension Recipient {
+  /// Says that a repair waits for room on its path.
+  var needsRepair: Bool { !gaps.isEmpty }
+
+  /// Records what it lacks, unless a repair is under way.
+  mutating func recordGaps(_ gaps: [Range<UInt64>], _ paths: inout Paths, at now: Instant) {
+    guard answeredPoll > repairedAt else { return }
+    self.gaps = gaps
+    // A detached member lacks most bytes because nobody has sent them.
+    let isAttached = !lag.isDetached(at: now)
+    guard let first = gaps.first, isAttached || first.lowerBound < repairedUpTo else { return }
+    paths.handleLoss(on: key, at: now)
+    if isAttached { paths.handleLoss(on: nil, at: now) }
+  }
+
+  /// Sends a burst of what it lacks; says whether a poll should follow at once.
+  mutating func repair(_ channel: Channel, _ courier: inout Courier, _ node: inout LocalNode)
+    -> Bool
+  {
+    let end = channel.log.end.offset
+    let kept = min(max(channel.log.first.offset, position), end)..<end
+    gaps = gaps.map { $0.clamped(to: kept) }.filter { !$0.isEmpty }
+    guard needsRepair else { return false }
+    let (peer, size) = way(&courier, &node)
+    var (rest, count) = (gaps[...], 0)
+    while count < node.configuration.burst, let gap = rest.first,
+      courier.admit(channel.header.id, to: peer, &node)
+    {
+      let (segment, end) = channel.segment(of: gap, size: size)
+      courier.send(segment, to: peer, &node)
+      courier.metrics.bytesResent += Int(end - gap.lowerBound)
+      (repairedUpTo, count) = (end, count + 1)
+      if end < gap.upperBound {
+        rest[rest.startIndex] = end..<gap.upperBound
+      } else {
+        rest.removeFirst()
+      }
+    }
+    guard count > 0 else { return false }
+    gaps = []
+    if peer.route == .stream { streamedUpTo = max(streamedUpTo, repairedUpTo) }
+    repairCount += 1
+    let isPaced = courier.busyUntil.since(node.clock) > 4 * Courier.slack
+    repairedAt = isPaced ? courier.busyUntil : courier.paths.lastPoll
+    let fillsWindow = peer.route != .stream && courier.paths.needsPoll(to: key)
+    return !isPaced && (fillsWindow || !rest.isEmpty && repairCount == 1)
+  }
+
+  /// A path may drop large packets, or a stream may hang: after some repairs it tries both in turn.
+  private func way(
     _ courier: inout Courier,
     _ node: inout LocalNode
-  ) -> Bool {
-    guard answeredPoll >= repairedAt, !gaps.isEmpty else { return false }
-    // A path may drop large packets, or a stream may hang: try both ways in turn.
+  ) -> (peer: Courier.Peer, recordSize: Int) {
     let isStuck = repairCount >= 4
     let isLarge = gaps.reduce(0) { $0 + $1.count } > node.configuration.messages.window
     var peer = courier.peer(key)
@@ -82,22 +183,6 @@ struct Recipient: Sendable {
     }
     let packetSize =
       isStuck ? GossipConfiguration.packetSizeMinimum : node.configuration.maximumPacketSize
-    let size = Courier.recordSize(on: peer.route, packetSize: packetSize)
-    var rest = gaps[...]
-    for _ in 0..<node.configuration.burst {
-      guard let gap = rest.popFirst() else { break }
-      let (segment, end) = channel.segment(of: gap, size: size)
-      courier.send(segment, to: peer, &node)
-      courier.metrics.bytesResent += Int(end - gap.lowerBound)
-      if end < gap.upperBound { rest.insert(end..<gap.upperBound, at: rest.startIndex) }
-    }
-    repairCount += 1
-    let isPaced = courier.busyUntil.since(node.clock) > 4 * Courier.slack
-    repairedAt = isPaced ? courier.busyUntil : node.clock
-    return !rest.isEmpty && !isPaced && repairCount == 1
-  }
-
-  private mutating func noteProgress() {
-    (stalledAt, pollAt, repairCount) = (.never, .zero, 0)
+    return (peer, courier.recordSize(to: peer, packetSize: packetSize))
   }
 }

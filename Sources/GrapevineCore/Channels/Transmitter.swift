@@ -5,10 +5,13 @@ struct Transmitter: Sendable {
   /// All bytes before it have been sent once.
   private(set) var sent: UInt64 = 0
   private(set) var dueAt = Instant.never
+  /// The next round of polls comes no sooner.
+  private var restUntil = Instant.zero
   /// What was sent a pause ago, and should have arrived; and what will be that at `dueAt`.
   private var settled: UInt64 = 0
   private var settling: UInt64 = 0
-  private var roundTrip: UInt64 = 0
+  /// The time between two polls, as ``Paths`` last gave it.
+  private var pause: UInt64
   /// Who is polled next, where there are too many for one time.
   private var cursor = 0
   /// How often the members had changed when the recipients were chosen.
@@ -16,8 +19,7 @@ struct Transmitter: Sendable {
 
   private static var pollLimit: Int { 128 }
 
-  /// The time between two polls, in which a push passes through a tree.
-  var pause: UInt64 { max(25_000_000, 2 * roundTrip) }
+  init(_ courier: borrowing Courier) { pause = courier.paths.pause }
 
   func isOutdated(_ node: inout LocalNode) -> Bool { membersAsOf != node.members.addressChanges }
 
@@ -26,7 +28,8 @@ struct Transmitter: Sendable {
     membersAsOf = node.members.addressChanges
     recipients = keys.map { key in
       var recipient =
-        index(of: key).map { recipients[$0] } ?? Recipient(key: key, addedAt: node.clock)
+        index(of: key).map { recipients[$0] }
+        ?? Recipient(key: key, addedAt: node.clock, firstOffset: sent)
       recipient.setLive(node.members.isLive(key))
       return recipient
     }
@@ -35,26 +38,51 @@ struct Transmitter: Sendable {
 
   mutating func noteSent(upTo end: UInt64, at now: Instant) {
     sent = end
-    guard dueAt >= now.advanced(by: pause) else { return }
-    dueAt = now.advanced(by: pause)
+    let next = max(now.advanced(by: pause), restUntil)
+    guard dueAt > next || dueAt == now.advanced(by: pause) else { return }
+    dueAt = next
     settling = end
+  }
+
+  /// Records that the only recipient's bytes so far are in a stream.
+  mutating func recordStreamed() {
+    for index in recipients.indices { recipients[index].streamedUpTo = sent }
+  }
+
+  mutating func audience(_ node: inout LocalNode) -> Audience {
+    let window = UInt64(node.configuration.messages.window)
+    return Audience(of: &recipients, sent: sent, window: window, pause: pause, at: node.clock)
   }
 
   /// The lowest offset that a live recipient needs, among those that are waited for.
   func acknowledged(by isAwaited: (Recipient) -> Bool) -> UInt64 {
-    recipients.reduce(sent) { $1.lacks($0) && isAwaited($1) ? $1.offset ?? 0 : $0 }
+    recipients.reduce(sent) { $1.isLive && $1.position < $0 && isAwaited($1) ? $1.position : $0 }
+  }
+
+  /// The detached recipients for which a full channel doesn't keep messages, in ascending order.
+  mutating func overrun(at now: Instant) -> [MemberKey] {
+    recipients.indices.compactMap { index in
+      let recipient = recipients[index]
+      let isOverrun = recipients[index].lag.yieldsRoom(
+        lacking: sent - recipient.position,
+        sent: sent,
+        isStalled: recipient.isStalled(pause: pause, at: now),
+        at: now
+      )
+      return isOverrun ? recipient.key : nil
+    }
   }
 
   /// Polls the recipients that have not acknowledged what they should have by now.
   mutating func advance(_ channel: Channel, _ courier: inout Courier, _ node: inout LocalNode) {
     guard node.clock >= dueAt else { return }
-    (settled, settling) = (settling, sent)
+    (settled, settling, pause) = (settling, sent, courier.paths.pause)
     var next: Instant = settled < sent ? .zero : .never
     var count = 0
     let start = cursor
     for step in recipients.indices {
       let index = (start + step) % recipients.count
-      guard recipients[index].lacks(settled) else { continue }
+      guard recipients[index].lacks(due(to: index, at: node.clock)) else { continue }
       if recipients[index].pollAt <= node.clock, count < Self.pollLimit {
         poll(index, channel, &courier, &node)
         count += 1
@@ -62,7 +90,10 @@ struct Transmitter: Sendable {
       }
       next = min(next, recipients[index].pollAt)
     }
-    dueAt = max(next, node.clock.advanced(by: pause), count > 0 ? courier.busyUntil : .zero)
+    // On a full link, a round of polls leaves three quarters of the time to messages.
+    let rest = max(pause, 4 * courier.paths[nil].window.time(forPackets: count))
+    restUntil = node.clock.advanced(by: rest)
+    dueAt = max(next, restUntil, count > 0 ? courier.busyUntil : .zero)
   }
 
   /// Takes a recipient's answer.
@@ -81,19 +112,56 @@ struct Transmitter: Sendable {
       let (position, missed) = channel.log.start(since: since)
       courier.send(.start(id, position, missed: missed), to: peer, &node)
       courier.noteAnswer(of: peer)
-    case .receipt(_, let clock, let offset, let gaps) where clock <= node.clock:
+    case .receipt(_, let clock, let offset, let gaps) where clock <= courier.paths.lastPoll:
       let isLatest = recipients[index].take(offset: min(offset, sent), poll: clock)
       if recipients[index].lacks(sent) { noteSent(upTo: sent, at: node.clock) }
       guard isLatest else { return }
       courier.noteAnswer(of: peer)
-      roundTrip = (7 * roundTrip + min(node.clock.since(clock), node.patience)) / 8
-      let kept = channel.log.first.offset..<channel.log.end.offset
-      let gaps = gaps.map { $0.clamped(to: kept) }.filter { !$0.isEmpty }
-      if recipients[index].repair(gaps, of: channel, &courier, &node) {
-        poll(index, channel, &courier, &node)
-      }
+      let isDetached = recipients[index].lag.isDetached(at: node.clock)
+      courier.paths.handleAnswer(to: clock, from: peer, isDetached: isDetached, &node)
+      recipients[index].lag.isCongested = courier.paths.hasOwnQueue(peer.key)
+      recipients[index].recordGaps(gaps, &courier.paths, at: node.clock)
+      repair(index, channel, &courier, &node)
     case .receipt, .segment, .poll, .start: break
     }
+  }
+
+  /// Polls a member at once, to learn that the bytes before the poll have left the network.
+  mutating func probe(
+    _ key: MemberKey,
+    _ channel: Channel,
+    _ courier: inout Courier,
+    _ node: inout LocalNode
+  ) {
+    guard let index = index(of: key) else { return }
+    recipients[index].poll(channel, end: due(to: index, at: node.clock), &courier, &node)
+  }
+
+  /// Repairs or polls a member whose path has room again.
+  mutating func resume(
+    _ key: MemberKey,
+    _ channel: Channel,
+    _ courier: inout Courier,
+    _ node: inout LocalNode
+  ) {
+    guard let index = index(of: key), recipients[index].lacks(due(to: index, at: node.clock))
+    else { return }
+    if recipients[index].needsRepair {
+      repair(index, channel, &courier, &node)
+    } else if recipients[index].awaitsPoll {
+      poll(index, channel, &courier, &node)
+    }
+    noteSent(upTo: sent, at: node.clock)
+  }
+
+  private mutating func repair(
+    _ index: Int,
+    _ channel: Channel,
+    _ courier: inout Courier,
+    _ node: inout LocalNode
+  ) {
+    guard recipients[index].repair(channel, &courier, &node) else { return }
+    probe(recipients[index].key, channel, &courier, &node)
   }
 
   private mutating func poll(
@@ -102,13 +170,12 @@ struct Transmitter: Sendable {
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) {
-    let record = ChannelRecord.poll(
-      channel.header,
-      clock: node.clock,
-      first: channel.log.first,
-      end: settled
-    )
-    recipients[index].poll(record, &courier, &node)
+    recipients[index].pollInTurn(channel, end: due(to: index, at: node.clock), &courier, &node)
+  }
+
+  /// What a recipient should have by now; no tree is bringing a detached one anything.
+  private func due(to index: Int, at now: Instant) -> UInt64 {
+    recipients[index].lag.isDetached(at: now) ? sent : settled
   }
 
   private func index(of key: MemberKey) -> Int? {

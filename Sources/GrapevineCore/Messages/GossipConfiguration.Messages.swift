@@ -48,11 +48,11 @@ extension GossipConfiguration {
     /// A channel moves at most so much in a round trip. Sockets' buffers should have room for it.
     public var window = 65_536
 
-    /// The bytes a second that a node sends for its own messages, 16 KiB to 1 TiB.
+    /// The most bytes a second that a node sends for its own messages, 16 KiB to 1 TiB.
     ///
-    /// Each copy counts, and channels take turns. Keep it below what your network carries, so that
-    /// state and heartbeats pass.
-    public var rateLimit = 33_554_432
+    /// Each copy counts, and channels take turns. A node finds the rate of each path by itself, so
+    /// set this only to give messages less than that.
+    public var rateLimit = 17_179_869_184
 
     /// Creates limits with the defaults.
     public init() {}

@@ -44,7 +44,13 @@ struct Messaging: Sendable {
   }
 
   private mutating func schedule() {
-    nextDue = min(calls.dueAt, outgoing.table.nextDue, incoming.nextDue, progressAt)
+    nextDue = min(
+      calls.dueAt,
+      outgoing.table.nextDue,
+      incoming.nextDue,
+      courier.paths.nextDue,
+      progressAt
+    )
   }
 
   /// Has the driver try again; one event serves a whole batch of packets.
@@ -223,11 +229,12 @@ extension Messaging {
       incoming.insert(IncomingChannel(header), as: id)
     }
     let hasRoom = makeRoom(&node)
-    let result = incoming.update(id) {
-      let yield = $0.take(record, from: peer, joinedAt: joinedAt, hasRoom: hasRoom, &courier, &node)
-      return (yield, $0.channel.header)
+    var yield = IncomingChannel.Yield()
+    let header = incoming.update(id) {
+      yield = $0.take(record, from: peer, joinedAt: joinedAt, hasRoom: hasRoom, &courier, &node)
+      return $0.channel.header
     }
-    if let (yield, header) = result { deliver(yield, of: header, &node) }
+    if let header { deliver(&yield, of: header, &node) }
   }
 
   private mutating func makeRoom(_ node: inout LocalNode) -> Bool {
@@ -240,7 +247,7 @@ extension Messaging {
   }
 
   private mutating func deliver(
-    _ yield: IncomingChannel.Yield,
+    _ yield: inout IncomingChannel.Yield,
     of header: ChannelHeader,
     _ node: inout LocalNode
   ) {
@@ -251,13 +258,14 @@ extension Messaging {
       courier.metrics.broadcastsMissed = min(courier.metrics.broadcastsMissed + count, 1 << 62)
       node.tell(.message(.missed(count, topic: header.topic, sender: header.sender)))
     }
-    for bytes in yield.messages {
+    for index in yield.messages.indices {
+      let bytes = exchange(&yield.messages[index], with: [])
       guard !header.isBroadcast else {
         deliver(ClusterMessage(sender: header.sender, topic: header.topic, payload: bytes), &node)
         continue
       }
       do {
-        deliver(try CallMessage.read(bytes), on: header.topic, from: header.sender, &node)
+        deliver(try CallMessage.read(consume bytes), on: header.topic, from: header.sender, &node)
       } catch {
         node.metrics.drops[error.reason] += 1
       }
@@ -306,6 +314,11 @@ extension Messaging {
       progressAt = .never
       node.tell(.message(.progress))
     }
+    while let turn = courier.paths.nextTurn(at: node.clock) {
+      outgoing.table.update(turn.channel) { $0.resume(turn.member, &courier, &node) }
+      guard let member = turn.member else { continue }
+      incoming.update(turn.channel) { $0.resume(member, &courier, &node) }
+    }
     outgoing.table.advance(to: node.clock) { $0.advance(&courier, &node) }
     incoming.advance(to: node.clock) { $0.advance(&courier, &node) }
     schedule()
@@ -319,7 +332,7 @@ extension Messaging {
     let isCrowded = incoming.count > node.configuration.messages.channelLimit / 2
     var budget = IncomingChannel.Budget()
     incoming.sweep { channel in
-      channel.followMembers(budget: &budget, &node)
+      channel.followMembers(budget: &budget, courier, &node)
       return channel.expire(isCrowded: isCrowded, &node)
     }
     schedule()

@@ -30,6 +30,8 @@ package enum PlantedFault: String, CaseIterable, Sendable {
   case lockIgnoresGrace = "lock-ignores-grace"
   case lockWaitsForOwner = "lock-waits-for-owner"
   case lockStandsInAtOnce = "lock-stands-in-at-once"
+  case messageWaitsForSlowest = "message-waits-for-slowest"
+  case messageIgnoresCongestion = "message-ignores-congestion"
 
   /// What goes wrong.
   package var reason: String {
@@ -61,6 +63,8 @@ package enum PlantedFault: String, CaseIterable, Sendable {
     case .lockIgnoresGrace: "a longer suspicionGrace doesn't protect locks through pauses"
     case .lockWaitsForOwner: "nobody stands in for a ready owner that doesn't take its key"
     case .lockStandsInAtOnce: "stand-ins take held keys while their owner is starting"
+    case .messageWaitsForSlowest: "broadcasts keep to the pace of the slowest member"
+    case .messageIgnoresCongestion: "a sender has no congestion window"
     }
   }
 

@@ -33,15 +33,22 @@ package struct CallMessage: Sendable, Hashable {
     return bytes
   }
 
-  static func read(_ message: [UInt8]) throws(MalformedDatagram) -> CallMessage {
-    let bytes = message.span
+  /// Reads a message, whose memory becomes the payload's.
+  static func read(_ message: consuming [UInt8]) throws(MalformedDatagram) -> CallMessage {
+    var call = try readHeader(message.span)
+    message.removeFirst(headerSize)
+    call.payload = message
+    return call
+  }
+
+  private static func readHeader(_ bytes: Span<UInt8>) throws(MalformedDatagram) -> CallMessage {
     var reader = WireReader(0..<bytes.count)
     guard let kind = Kind(rawValue: try reader.byte(bytes)) else { throw .unknownKind }
     return try CallMessage(
       kind: kind,
       call: reader.fixed(bytes, size: 8),
       timeout: UInt32(reader.fixed(bytes, size: 4)),
-      payload: Array(message[headerSize...])
+      payload: []
     )
   }
 }

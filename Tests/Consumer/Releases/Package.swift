@@ -3,7 +3,9 @@ import PackageDescription
 
 // Programs for clusters of two releases. `.ci/run compatibility` builds them against this
 // repository, and against each earlier release, whose folder it names in GRAPEVINE.
-let programs = ["Bystanders", "Correspondent", "Fenced", "Members", "Messengers", "Worker"]
+let programs = [
+  "Bystanders", "Correspondent", "Fenced", "Flooder", "Members", "Messengers", "Worker",
+]
 let files = programs.map { $0.lowercased() + ".swift" }
 
 let package = Package(

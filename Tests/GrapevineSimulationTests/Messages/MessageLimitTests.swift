@@ -100,6 +100,9 @@ import Testing
 
   @Test func `No more than a window is sent without an acknowledgement`() throws {
     let post = try Post(2) { $0.messages.window = 40_000 }
+    // The congestion window has to grow beyond it first.
+    try post.broadcast([Post.text(size: 500_000)])
+    try post.run(for: .milliseconds(200))
     post.simulation.pause(1)
     let before = post.simulation.traffic(of: 0).packetBytesOut
     try post.broadcast([Post.text(size: 200_000)])

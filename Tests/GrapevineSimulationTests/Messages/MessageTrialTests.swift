@@ -10,6 +10,11 @@ import Testing
     #expect(report.deliveries > report.broadcasts && report.answers > 0)
   }
 
+  @Test(.slow, arguments: 1...2 as ClosedRange<UInt64>)
+  func `Broadcasts keep their pace under load`(seed: UInt64) throws {
+    #expect(try LoadTrial(seed: seed).run().broadcasts > 0)
+  }
+
   @Test(.slow) func `A seed gives the same trial again`() throws {
     let reports = try (0..<2).map { _ in try MessageTrial(seed: 7, sizeLimit: 100).run() }
     #expect(reports[0] == reports[1])

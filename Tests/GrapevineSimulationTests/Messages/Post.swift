@@ -36,10 +36,20 @@ final class Post {
   }
 
   func ask(_ text: String, of nodes: [Int], on topic: String = "t", by node: Int = 0) throws {
+    try call(.ask, text, to: nodes, on: topic, by: node)
+  }
+
+  func call(
+    _ kind: CallMessage.Kind,
+    _ text: String,
+    to nodes: [Int],
+    on topic: String = "t",
+    by node: Int = 0
+  ) throws {
     let names = nodes.map { "node-\($0)" }
     try simulation.mutate(node) { engine, now in
       let end = now + .seconds(20)
-      _ = try engine.call(.ask, text.payloadBytes, on: topic, to: names, deadline: end, now: now)
+      _ = try engine.call(kind, text.payloadBytes, on: topic, to: names, deadline: end, now: now)
     }
   }
 
@@ -60,7 +70,10 @@ final class Post {
     case .broadcast(let message): texts[node, default: []].append(message.text)
     case .missed(let count, _, _): texts[node, default: []].append("-\(count)")
     case .progress: progressCount += 1
-    case .call(let call): simulation.respond(to: call, at: node) { .answer(call.message.payload) }
+    case .call(let call):
+      simulation.respond(to: call, at: node) {
+        call.isQuestion ? .answer(call.message.payload) : .taken
+      }
     case .outcome(_, .success(let answer)): answers.append(answer)
     case .outcome(_, .failure(let failure)): failures.append(failure)
     }

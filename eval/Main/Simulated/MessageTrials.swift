@@ -1,21 +1,33 @@
 internal import EvalScenarios
 internal import GrapevineCommandLine
+internal import GrapevineCore
 internal import GrapevineSimulation
 
 /// How messages stand up to what befalls their senders and receivers.
 enum MessageTrials {
-  static func run(_ measurement: Measurement) -> Outcome {
-    let runs = SeededRuns(measurement, command: command) { try MessageTrial(seed: $0).run() }
+  static func run(_ measurement: Measurement) throws -> Outcome {
+    let fault = measurement.options.plantedFault
+    try Simulate.injectFault(measurement.options)
+    var longestDelay = Duration.zero
+    let runs = SeededRuns(measurement) {
+      command(repeating: $0, fault: fault)
+    } trial: {
+      longestDelay = max(longestDelay, try LoadTrial(seed: $0).run().longestDelay)
+      return try MessageTrial(seed: $0).run()
+    }
     var outcome = runs.outcome(summing: [
       "broadcasts": \.broadcasts, "deliveries": \.deliveries, "missed": \.missed,
       "refusals": \.refusals, "answers": \.answers, "unanswered": \.unanswered,
       "crashes": \.crashes, "partitions": \.partitions,
     ])
+    outcome.add(["longest_delay_beside_slow_members_ms": Int(longestDelay.milliseconds)])
     outcome.lines = TextTable.lines(outcome.figures.map { [$0.name, $0.value.line] })
     return outcome
   }
 
-  static func command(repeating seed: UInt64) -> String {
-    "swift run -c release eval simulate-messages --runs 1 --seed \(seed)"
+  static func command(repeating seed: UInt64, fault: PlantedFault? = nil) -> String {
+    let program = Simulate.command(ofBuildWithFaults: fault != nil)
+    let option = fault.map { " --fault \($0.rawValue)" } ?? ""
+    return "\(program) simulate-messages --runs 1 --seed \(seed)\(option)"
   }
 }

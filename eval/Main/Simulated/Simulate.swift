@@ -122,7 +122,11 @@ extension Simulate {
     let program = command(ofBuildWithFaults: true)
     let command =
       canPlantFaults
-      ? [] : ["  \(program) simulate --fault …", "  \(program) simulate-locks --fault lock-…"]
+      ? []
+      : [
+        "  \(program) simulate --fault …", "  \(program) simulate-locks --fault lock-…",
+        "  \(program) simulate-messages --fault message-…",
+      ]
     return TextTable.lines(rows, areWords: true) + hint + command
   }
 }

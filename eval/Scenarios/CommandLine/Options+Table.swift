@@ -171,6 +171,14 @@ extension Options {
         + "crashes: first under the same load, then without it. Last come messages of 1 MiB."
     )
     .sets(\.hasProbes),
+    Row(
+      "--speed",
+      "In place of broadcasts, times one send after the other between two processes, of 1 KiB and "
+        + "of 1 MiB, beside a plain TCP socket."
+    )
+    .sets(\.comparesWithTCP),
+    Row("--speed-peer ADDRESS", "Runs as the second process of --speed, which starts it.")
+      .takes("the address of the first process", or: "none") { $0.speedSender = try $1.text() },
   ].map { $0.of([.messages]) }
 
   private static let ofSimulate = [
@@ -192,7 +200,7 @@ extension Options {
     .takes("a name from --list-faults") {
       $0.plantedFault = try PlantedFault(rawValue: $1.text()).taken()
     }
-    .of([.simulate, .simulateLocks]),
+    .of([.simulate, .simulateLocks, .simulateMessages]),
     Row("--list-faults", "Lists the faults that can be injected, and runs nothing.")
       .sets(\.listsFaults).of([.simulate]),
     Row("--trace", "Prints each event on its own line, for one seed.").sets(\.traces)

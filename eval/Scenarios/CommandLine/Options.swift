@@ -27,6 +27,9 @@ package struct Options: Sendable, Equatable {
   package var rate: Int
   package var burstCount: Int?
   package var hasProbes = false
+  package var comparesWithTCP = false
+  /// The address of the process for which this one is the receiver of that comparison.
+  package var speedSender: String?
   package var oneWayCuts = 0
   package var checks = false
   package var expiry: Duration = .seconds(60)

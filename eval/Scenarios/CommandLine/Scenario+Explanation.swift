@@ -99,8 +99,10 @@ extension Scenario {
     Runs the production engine in a simulator, with one seed per run, starting at --seed. Nodes \
     broadcast and ask while they pause, crash, restart and are cut off. A run fails if a message \
     arrives twice or out of order, or is missing without being counted as missed. In half of the \
-    runs all faults end within the retention, and nothing may be missed. The figures are sums over \
-    the runs that passed. Each failure prints the command that repeats it.
+    runs all faults end within the retention, and nothing may be missed. Each seed also runs a \
+    load with slow members or a thin link. That fails if a healthy member waits over 0.4 s, or if \
+    a flood takes over twice the time or 1.5 times the bytes of its payload. The counts are sums \
+    over the runs that passed. Each failure prints the command that repeats it.
     """,
     .simulateLocks: """
     Runs the production engine and hand-over in a simulator, with one seed per run, starting at \

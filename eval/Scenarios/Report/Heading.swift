@@ -22,6 +22,7 @@ extension Evaluation {
     let extent = options.scenario.outline.runs == nil ? length : runs
     switch options.scenario {
     case .bench: return []
+    case .messages where options.comparesWithTCP: return ["2 processes", "loopback"]
     case .handover: return ["loopback", interval]
     case .ring: return [nodes, "\(options.keyCount) keys", "loopback", interval]
     case .report: return ["up to \(nodes)", "simulated", "and real sockets", extent, seed]
@@ -73,6 +74,8 @@ extension Evaluation {
       return "split \(sides) for \(options.length.text)\(dead)"
     case .throughput:
       return "\(options.rate) updates/s to \(options.keyCount) keys with values of \(size)"
+    case .messages where options.comparesWithTCP:
+      return "in place of broadcasts: one send after the other, beside a plain TCP socket"
     case .messages:
       let pace = options.burstCount == nil ? "\(options.rate) broadcasts/s" : "broadcasts"
       return "\(pace) of \(size) from one node"

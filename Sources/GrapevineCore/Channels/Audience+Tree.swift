@@ -1,0 +1,43 @@
+// The tree along which a segment reaches an audience.
+extension Audience {
+  /// The first branches of a tree that leaves out the excluded members.
+  ///
+  /// Inner nodes forward to all members on their arc, so the arcs are cut around each exception.
+  func tree(withLeaves: Bool, avoiding used: [Int], _ node: inout LocalNode) -> [TreePush.Branch] {
+    let avoided = used + leaves.compactMap { node.members.slot(of: $0) }
+    return node.branches(of: Arc(around: node.key), avoiding: avoided)
+      .flatMap { split($0, leaves: withLeaves ? leaves : [], avoiding: avoided, &node) }
+  }
+
+  private func split(
+    _ branch: TreePush.Branch,
+    leaves: [MemberKey],
+    avoiding avoided: [Int],
+    _ node: inout LocalNode
+  ) -> [TreePush.Branch] {
+    let leaf = leaves.first(where: branch.arc.contains)
+    guard let key = leaf ?? excluded.first(where: branch.arc.contains) else { return [branch] }
+    let (lower, upper) = (branch.arc.lower, branch.arc.upper)
+    var arcs: [Arc] = []
+    if key != lower { arcs.append(Arc(lower: lower, upper: key.previous)) }
+    if key != upper { arcs.append(Arc(lower: key.next, upper: upper)) }
+    let rest = arcs.flatMap { node.branches(of: $0, fanout: 1, avoiding: avoided) }
+      .flatMap { split($0, leaves: leaves, avoiding: avoided, &node) }
+    return leaf == nil ? rest : rest + node.branches(of: Arc(lower: key, upper: key))
+  }
+}
+
+extension LocalNode {
+  mutating func branches(of arc: Arc, fanout: Int? = nil, avoiding avoided: [Int] = []) -> [TreePush
+    .Branch]
+  {
+    TreePush.branches(
+      of: arc,
+      own: key,
+      fanout: fanout ?? configuration.pushFanout,
+      avoiding: avoided,
+      in: members,
+      random: &random
+    )
+  }
+}

@@ -1,0 +1,91 @@
+internal import Glibc
+internal import GrapevineCommandLine
+
+/// A blocking TCP socket on loopback: each message has its length, and is acknowledged by a byte.
+final class PlainSocket {
+  private let descriptor: CInt
+  private var buffer: [UInt8] = []
+
+  private static let timeout = timeval(tv_sec: 30, tv_usec: 0)
+
+  private init(_ descriptor: CInt) throws {
+    self.descriptor = try Self.check(descriptor)
+    var (on, timeout) = (CInt(1), Self.timeout)
+    setsockopt(descriptor, CInt(IPPROTO_TCP), TCP_NODELAY, &on, socklen_t(MemoryLayout<CInt>.size))
+    setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
+  }
+
+  deinit { close(descriptor) }
+
+  static func listen() throws -> PlainSocket {
+    let socket = try open()
+    try withAddress(port: 0) { bind(socket.descriptor, $0, $1) }
+    try check(Glibc.listen(socket.descriptor, 1))
+    return socket
+  }
+
+  static func connect(port: UInt16) throws -> PlainSocket {
+    let socket = try open()
+    try withAddress(port: port) { Glibc.connect(socket.descriptor, $0, $1) }
+    return socket
+  }
+
+  func accept() throws -> PlainSocket { try PlainSocket(Glibc.accept(descriptor, nil, nil)) }
+
+  var port: UInt16 {
+    get throws { try Self.withAddress(port: 0) { getsockname(descriptor, $0, &$1) } }
+  }
+
+  /// Sends a message, and waits for its acknowledgement.
+  func send(_ payload: [UInt8]) throws {
+    try write((0..<4).map { UInt8(truncatingIfNeeded: payload.count >> (8 * $0)) }, flags: MSG_MORE)
+    try write(payload)
+    guard try read(1) else { throw CommandError("the plain socket was closed") }
+  }
+
+  /// Reads and acknowledges a message; false at the end.
+  func receive() throws -> Bool {
+    guard try read(4), try read(buffer[..<4].reversed().reduce(0) { $0 << 8 | Int($1) }) else {
+      return false
+    }
+    try write([1])
+    return true
+  }
+
+  private func write(_ bytes: [UInt8], flags: Int = 0) throws {
+    try Self.check(Glibc.send(descriptor, bytes, bytes.count, CInt(flags | MSG_NOSIGNAL)))
+  }
+
+  private func read(_ count: Int) throws -> Bool {
+    if buffer.count < count { buffer = Array(repeating: 0, count: count) }
+    return try Self.check(recv(descriptor, &buffer, count, CInt(MSG_WAITALL))) == count
+  }
+
+  private static func open() throws -> PlainSocket {
+    try PlainSocket(socket(AF_INET, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0))
+  }
+
+  /// Makes a system call with an address on loopback; returns the address's port after it.
+  @discardableResult
+  private static func withAddress(
+    port: UInt16,
+    _ call: (UnsafeMutablePointer<sockaddr>, inout socklen_t) -> CInt
+  ) throws -> UInt16 {
+    var address = sockaddr_in()
+    (address.sin_family, address.sin_port) = (sa_family_t(AF_INET), port.bigEndian)
+    address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
+    var size = socklen_t(MemoryLayout<sockaddr_in>.size)
+    try check(
+      withUnsafeMutablePointer(to: &address) {
+        $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { call($0, &size) }
+      }
+    )
+    return UInt16(bigEndian: address.sin_port)
+  }
+
+  @discardableResult
+  private static func check<Value: SignedInteger>(_ result: Value) throws -> Value {
+    guard result < 0 else { return result }
+    throw CommandError("the plain socket failed: \(String(cString: strerror(errno)))")
+  }
+}
