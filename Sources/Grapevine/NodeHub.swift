@@ -113,6 +113,11 @@ extension NodeHub {
 
 extension NodeHub: NodeRuntimeDelegate {
   func collect(_ event: EngineEvent, now: Instant) {
+    if case .message(let event) = event {
+      messages.collect(event)
+      // The other kinds concern no watcher and no log, so they wake none.
+      guard case .missed = event else { return }
+    }
     state.withLock { state in
       switch event {
       case .member(let event):
@@ -124,7 +129,6 @@ extension NodeHub: NodeRuntimeDelegate {
       case .reachFinished(let ticket, _): requests.report(event, on: .reachability(ticket))
       case .lockGranted(let id, _), .lockLost(let id), .lockQueued(let id):
         requests.report(event, on: .lock(id))
-      case .message(let event): messages.collect(event)
       case .leaveFinished(let asked, let acknowledged):
         let report = LeaveReport(asked: asked, acknowledged: acknowledged)
         if case .asked(let promises) = state.leaving {
@@ -142,7 +146,7 @@ extension NodeHub: NodeRuntimeDelegate {
         state.errands.append(messages.end)
       case .peerChanged, .generationRaised, .moved: board.noteChange()
       case .answersByStreamOnly, .wasPaused, .stateRefused, .addressShared, .heardButNotReached,
-        .damped, .detail:
+        .damped, .detail, .message:
         break
       }
     }
@@ -152,6 +156,7 @@ extension NodeHub: NodeRuntimeDelegate {
   }
 
   func deliver() {
+    defer { messages.deliver() }
     guard hasNews.exchange(false, ordering: .sequentiallyConsistent) else { return }
     let (subscribers, errands) = state.withLock { state in
       defer { state.errands = [] }
@@ -162,7 +167,6 @@ extension NodeHub: NodeRuntimeDelegate {
     for case let subscriber? in subscribers { subscriber.wake() }
     for errand in errands { errand() }
     requests.deliver()
-    messages.deliver()
   }
 }
 

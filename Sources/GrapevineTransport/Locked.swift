@@ -8,18 +8,18 @@ internal import GrapevineCore
 ///
 /// It is `@unchecked Sendable` since the compiler can't see that `value` is touched between lock
 /// and unlock of `mutex` only.
+@usableFromInline
 package final class Locked<Value>: @unchecked Sendable {
   private let mutex: UnsafeMutablePointer<pthread_mutex_t>
-  private let condition: UnsafeMutablePointer<pthread_cond_t>
-  private var value: Value
+  /// Made by the first thread that waits; most locks have none.
+  private var condition: UnsafeMutablePointer<pthread_cond_t>?
+  @usableFromInline var value: Value
 
   /// Puts `value` under a lock.
   package init(_ value: sending Value) {
     self.value = value
     mutex = .allocate(capacity: 1)
-    condition = .allocate(capacity: 1)
     Self.initialize(mutex)
-    Self.initialize(condition)
   }
 
   private static func initialize(_ mutex: UnsafeMutablePointer<pthread_mutex_t>) {
@@ -34,12 +34,16 @@ package final class Locked<Value>: @unchecked Sendable {
     check(pthread_mutex_init(mutex, &attributes), "pthread_mutex_init")
   }
 
-  private static func initialize(_ condition: UnsafeMutablePointer<pthread_cond_t>) {
+  private func conditionForWaiting() -> UnsafeMutablePointer<pthread_cond_t> {
+    if let condition { return condition }
     var attributes = pthread_condattr_t()
-    check(pthread_condattr_init(&attributes), "pthread_condattr_init")
+    Self.check(pthread_condattr_init(&attributes), "pthread_condattr_init")
     defer { pthread_condattr_destroy(&attributes) }
-    check(pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC), "pthread_condattr_setclock")
-    check(pthread_cond_init(condition, &attributes), "pthread_cond_init")
+    Self.check(pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC), "pthread_condattr_setclock")
+    let new = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
+    Self.check(pthread_cond_init(new, &attributes), "pthread_cond_init")
+    condition = new
+    return new
   }
 
   @inline(__always)
@@ -48,15 +52,16 @@ package final class Locked<Value>: @unchecked Sendable {
   }
 
   deinit {
-    pthread_cond_destroy(condition)
+    if let condition { pthread_cond_destroy(condition) }
     pthread_mutex_destroy(mutex)
-    condition.deallocate()
+    condition?.deallocate()
     mutex.deallocate()
   }
 }
 
 extension Locked {
   /// Runs `body` while no other thread can reach the value.
+  @inlinable
   package func withLock<Result: ~Copyable, Failure: Error>(
     _ body: (inout Value) throws(Failure) -> Result
   ) throws(Failure) -> Result {
@@ -71,7 +76,7 @@ extension Locked {
   ) throws(Failure) -> Result {
     lock()
     defer {
-      pthread_cond_broadcast(condition)
+      if let condition { pthread_cond_broadcast(condition) }
       unlock()
     }
     return try body(&value)
@@ -83,7 +88,7 @@ extension Locked {
     defer { unlock() }
     while true {
       if let result = body(&value) { return result }
-      pthread_cond_wait(condition, mutex)
+      pthread_cond_wait(conditionForWaiting(), mutex)
     }
   }
 
@@ -98,16 +103,18 @@ extension Locked {
     defer { unlock() }
     while true {
       if let result = body(&value) { return result }
-      let code = pthread_cond_timedwait(condition, mutex, &time)
+      let code = pthread_cond_timedwait(conditionForWaiting(), mutex, &time)
       if code == ETIMEDOUT { return body(&value) }
     }
   }
 
-  private func lock() {
+  @usableFromInline
+  func lock() {
     Self.check(pthread_mutex_lock(mutex), "pthread_mutex_lock")
   }
 
-  private func unlock() {
+  @usableFromInline
+  func unlock() {
     Self.check(pthread_mutex_unlock(mutex), "pthread_mutex_unlock")
   }
 }

@@ -22,7 +22,7 @@ struct ObjectList<Element> {
 
   /// Removes an object; nothing happens if it is not there.
   mutating func remove(_ element: Element) {
-    guard let index = indices.removeValue(forKey: id(of: element)) else { return }
+    guard !isEmpty, let index = indices.removeValue(forKey: id(of: element)) else { return }
     places[index] = nil
     guard places.count > 2 * count + Self.vacantMinimum else { return }
     places.removeAll { $0 == nil }

@@ -10,6 +10,8 @@ final class Promise<Value: Sendable>: Sendable {
 
   private let state = Locked(State.empty)
 
+  var isFulfilled: Bool { state.withLock { if case .fulfilled = $0 { true } else { false } } }
+
   /// Hands over the value; any but the first is ignored.
   func fulfil(_ value: Value) {
     let waiting: CheckedContinuation<Value, Never>? = state.withLock { state in
