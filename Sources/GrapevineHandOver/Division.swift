@@ -9,6 +9,8 @@ struct Division: Sendable {
   /// The weight of each member of the ring; zero if it owns nothing here.
   private var weights: [Int] = []
   private var evenOwners: [Int?] = []
+  /// Whether even keys that their owners decline go to other members.
+  var replacesDecliners = false
 
   init(sharder: any RingSharder, evenKeys: EvenKeys) {
     self.sharder = sharder
@@ -32,6 +34,7 @@ struct Division: Sendable {
   mutating func apply(_ changes: [RingDirectory.Change], _ directory: RingDirectory) -> [LockID] {
     let altersShares = changes.contains { change in
       guard let key = evenKeys.indexes[change.lock] else { return false }
+      if replacesDecliners, change.before == .declined || change.after == .declined { return true }
       let isOwner = directory.index(of: change.member) == evenOwners[key]
       return isOwner ? change.before == .held : change.after == .held
     }
@@ -64,10 +67,39 @@ struct Division: Sendable {
 
   private func shareEvenly(_ directory: RingDirectory) -> [Int?] {
     let (locks, places) = (evenKeys.locks, evenKeys.places)
-    return EvenShares.owners(keyCount: locks.count, weights: weights) { key, isAccepted in
+    let owners = EvenShares.owners(keyCount: locks.count, weights: weights) { key, isAccepted in
       directory.firstHolder(of: locks[key], where: isAccepted)
     } firstCandidate: { key, isAccepted in
       firstCandidate(at: places[key], directory, where: isAccepted)
     }
+    return replacesDecliners ? replacingDecliners(among: owners, directory) : owners
+  }
+
+  /// Gives each declined key to a member that has the fewest such keys, unless one holds it.
+  private func replacingDecliners(among owners: [Int?], _ directory: RingDirectory) -> [Int?] {
+    func declines(_ key: Int, _ member: Int) -> Bool {
+      directory.state(of: evenKeys.locks[key], at: member) == .declined
+    }
+    var (owners, counts) = (owners, weights.map { _ in 0 })
+    var unheld: [Int] = []
+    for (key, owner) in owners.enumerated() where owner.map({ declines(key, $0) }) == true {
+      if let holder = directory.firstHolder(of: evenKeys.locks[key], where: includes) {
+        owners[key] = holder
+        counts[holder] += 1
+      } else {
+        unheld.append(key)
+      }
+    }
+    for key in unheld {
+      let willing = weights.indices.filter { includes($0) && !declines(key, $0) }
+      let least = willing.map { counts[$0] }.min()
+      let member = firstCandidate(at: evenKeys.places[key], directory) {
+        counts[$0] == least && willing.contains($0)
+      }
+      guard let member else { continue }
+      owners[key] = member
+      counts[member] += 1
+    }
+    return owners
   }
 }

@@ -165,6 +165,7 @@ extension RingView {
     guard hasAvailable else { return nil }
     if standIns == nil {
       standIns = owners
+      standIns?.replacesDecliners = !PlantedFault.lockWaitsForOwner.isPlanted
       let available = seats.filter { directory.index(of: $0.id).map { isAvailable[$0] } == true }
       standIns?.replaceSeats(with: available, in: directory)
     }
