@@ -17,8 +17,12 @@ grep -E '"false_down": 0,?$' "$results/evaluated.json" || fail "a live member wa
 evaluated compare-detection --runs 2
 same_twice locks --runs 20
 same_twice simulate-locks --runs 100
+# One member stood in for two that were stuck.
+evaluated simulate-locks --runs 1 --seed 4200001841
 same_twice simulate-messages --runs 50
-# A node that didn't know a sender yet believed a stand-in that a broadcast was gone.
-evaluated simulate-messages --runs 1 --seed 918909
+# Seeds that found faults in stand-ins, in repairs and in congestion control.
+for seed in 918909 4300000{096,129,243,444,694} 4300001766 4400000{340,426} 4500000{017,127}; do
+  evaluated simulate-messages --runs 1 --seed "$seed" >"$results/seed" || fail "$(<"$results/seed")"
+done
 same_twice compare losses --nodes 16 --runs 10
 evaluated shard

@@ -18,6 +18,7 @@ struct Audience {
     sent: UInt64,
     window: UInt64,
     pause: UInt64,
+    isLinkFull: Bool,
     at now: Instant
   ) {
     acknowledged = sent
@@ -29,11 +30,21 @@ struct Audience {
     if positions.contains(where: { $0 + window / 2 < sent }) { positions.sort() }
     let pace = positions.isEmpty ? 0 : positions[positions.count * 3 / 4]
     for index in live {
-      let isBehind = recipients[index].position + window / 2 < pace
-      let isSlow = recipients[index].lag.isCongested || recipients[index].stall(at: now) > 2 * pause
+      let recipient = recipients[index]
+      let isBehind = recipient.position + window / 2 < pace
+      let isSlow = recipient.lag.isCongested || recipient.stall(at: now) > 2 * pause
       // One that is merely behind may have lost a packet, and gets time for a few repairs.
       let grace = isSlow ? pause : 4 * pause
-      recipients[index].lag.update(isBehind: isBehind, sent: sent, grace: grace, at: now)
+      // On a full link its repairs wait for this node, and a copy of its own would add to that.
+      let isExcused =
+        isLinkFull && !recipient.lag.isCongested && !recipient.isStalled(pause: pause, at: now)
+        && recipient.position + 2 * window > pace
+      recipients[index].lag.update(
+        isBehind: isBehind && !isExcused,
+        sent: sent,
+        grace: grace,
+        at: now
+      )
       classify(recipients[index], isLate: isBehind || isSlow, at: now)
     }
     indices = awaited.filter { !recipients[$0].lag.isDetached(at: now) }

@@ -119,7 +119,7 @@ extension Courier {
     _ node: inout LocalNode
   ) -> [MemberKey] {
     // More copies would only lengthen a queue.
-    let sparesCopies = paths[nil].window.seesQueue
+    let sparesCopies = paths.isLinkFull(at: node.clock)
     let treeCount = 1 + (isLossy && !sparesCopies ? node.configuration.pushRedundancy : 0)
     var branches: [TreePush.Branch] = []
     for _ in 0..<treeCount {

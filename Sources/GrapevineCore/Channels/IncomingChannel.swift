@@ -169,7 +169,9 @@ extension IncomingChannel {
   mutating func expire(isCrowded: Bool, _ node: inout LocalNode) -> Bool {
     idleTime += min(node.interval, 1_000_000_000)
     channel.log.drop(until: node.retentionStart)
-    if size > 0, idleTime > node.configuration.messages.retention.wholeNanoseconds { shrink(to: 0) }
+    // The rest of an incomplete message may be in a stream that stalls.
+    let limit = max(node.configuration.messages.retention, node.configuration.streamTimeout)
+    if size > 0, idleTime > limit.wholeNanoseconds { shrink(to: 0) }
     guard idleTime >= Self.memory else { return true }
     guard channel.header.isBroadcast, !isCrowded else { return false }
     return node.members.contains(sender) || node.tombstones.find(sender) != nil
@@ -199,11 +201,11 @@ extension IncomingChannel {
     guard channel.header.isBroadcast, hasYielded, idleTime < Self.memory,
       !node.members.isLive(sender)
     else { return standIn = nil }
-    // Members of releases without messages pass nothing on, so it reaches past them.
+    // Latecomers, and members of releases without messages, pass nothing on. It reaches past them.
     let silent = standIn?.recipients.count {
       $0.offset == nil && $0.stall(at: node.clock) > node.patience
     }
-    let wanted = min(8 + (silent ?? 0), 128)
+    let wanted = min(8 + (silent ?? 0) + (standIn?.latecomerCount ?? 0), 128)
     guard wanted > reach || standIn?.isOutdated(&node) ?? true,
       budget.take(isUrgent: standIn == nil && size > 0)
     else { return }

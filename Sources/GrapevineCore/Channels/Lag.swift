@@ -26,6 +26,11 @@ struct Lag: Sendable {
     detachedUntil = now.advanced(by: Self.probation)
   }
 
+  /// Keeps it detached while it catches up, which may last longer than the channel sends.
+  mutating func recordShortfall(at now: Instant) {
+    if now < detachedUntil { detachedUntil = now.advanced(by: Self.probation) }
+  }
+
   /// Says whether a full channel may drop messages that it lacks.
   ///
   /// It may not while the member takes three quarters of the pace: waiting for it costs the others

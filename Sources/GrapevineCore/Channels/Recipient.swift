@@ -122,17 +122,21 @@ extension Recipient {
 // MARK: Repairing
 
 extension Recipient {
-  /// Says that a repair waits for room on its path.
-  var needsRepair: Bool { !gaps.isEmpty }
-
   /// Records what it lacks, unless a repair is under way.
-  mutating func recordGaps(_ gaps: [Range<UInt64>], _ paths: inout Paths, at now: Instant) {
+  mutating func recordGaps(
+    _ gaps: [Range<UInt64>],
+    of channel: Channel,
+    _ paths: inout Paths,
+    at now: Instant
+  ) {
     guard answeredPoll > repairedAt else { return }
     self.gaps = gaps
     // A detached member lacks most bytes because nobody has sent them.
     let isAttached = !lag.isDetached(at: now)
     guard let first = gaps.first, isAttached || first.lowerBound < repairedUpTo else { return }
-    paths.handleLoss(on: key, at: now)
+    // What a tree lost on this node's full link says nothing about the member's own path.
+    let isTreeLoss = channel.header.isBroadcast && first.lowerBound >= repairedUpTo
+    if !isTreeLoss || !paths.isLinkFull(at: now) { paths.handleLoss(on: key, at: now) }
     if isAttached { paths.handleLoss(on: nil, at: now) }
   }
 
@@ -143,8 +147,8 @@ extension Recipient {
     let end = channel.log.end.offset
     let kept = min(max(channel.log.first.offset, position), end)..<end
     gaps = gaps.map { $0.clamped(to: kept) }.filter { !$0.isEmpty }
-    guard needsRepair else { return false }
-    let (peer, size) = way(&courier, &node)
+    guard !gaps.isEmpty else { return false }
+    let (peer, size) = way(channel, &courier, &node)
     var (rest, count) = (gaps[...], 0)
     while count < node.configuration.burst, let gap = rest.first,
       courier.admit(channel.header.id, to: peer, &node)
@@ -171,13 +175,16 @@ extension Recipient {
 
   /// A path may drop large packets, or a stream may hang: after some repairs it tries both in turn.
   private func way(
+    _ channel: Channel,
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) -> (peer: Courier.Peer, recordSize: Int) {
     let isStuck = repairCount >= 4
     let isLarge = gaps.reduce(0) { $0 + $1.count } > node.configuration.messages.window
     var peer = courier.peer(key)
-    if isStuck ? repairCount % 2 == 0 : isLarge {
+    // A stream would compete with the packets to the other members.
+    let isCrowded = channel.header.isBroadcast && courier.paths.isLinkFull(at: node.clock)
+    if isStuck ? repairCount % 2 == 0 : isLarge && !isCrowded {
       courier.openStream(to: key, &node)
       if Courier.hasStream(to: key, &node) { peer.route = .stream }
     }

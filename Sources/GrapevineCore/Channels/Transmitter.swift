@@ -5,13 +5,16 @@ struct Transmitter: Sendable {
   /// All bytes before it have been sent once.
   private(set) var sent: UInt64 = 0
   private(set) var dueAt = Instant.never
+  /// How often a member has asked where to start, and had joined after the last message.
+  private(set) var latecomerCount = 0
   /// The next round of polls comes no sooner.
   private var restUntil = Instant.zero
   /// What was sent a pause ago, and should have arrived; and what will be that at `dueAt`.
   private var settled: UInt64 = 0
   private var settling: UInt64 = 0
-  /// The time between two polls, as ``Paths`` last gave it.
+  /// What ``Paths`` said at the last round of polls.
   private var pause: UInt64
+  private var isLinkFull = false
   /// Who is polled next, where there are too many for one time.
   private var cursor = 0
   /// How often the members had changed when the recipients were chosen.
@@ -51,7 +54,14 @@ struct Transmitter: Sendable {
 
   mutating func audience(_ node: inout LocalNode) -> Audience {
     let window = UInt64(node.configuration.messages.window)
-    return Audience(of: &recipients, sent: sent, window: window, pause: pause, at: node.clock)
+    return Audience(
+      of: &recipients,
+      sent: sent,
+      window: window,
+      pause: pause,
+      isLinkFull: isLinkFull,
+      at: node.clock
+    )
   }
 
   /// The lowest offset that a live recipient needs, among those that are waited for.
@@ -77,6 +87,7 @@ struct Transmitter: Sendable {
   mutating func advance(_ channel: Channel, _ courier: inout Courier, _ node: inout LocalNode) {
     guard node.clock >= dueAt else { return }
     (settled, settling, pause) = (settling, sent, courier.paths.pause)
+    isLinkFull = courier.paths.isLinkFull(at: node.clock)
     var next: Instant = settled < sent ? .zero : .never
     var count = 0
     let start = cursor
@@ -90,9 +101,9 @@ struct Transmitter: Sendable {
       }
       next = min(next, recipients[index].pollAt)
     }
-    // On a full link, a round of polls leaves three quarters of the time to messages.
-    let rest = max(pause, 4 * courier.paths[nil].window.time(forPackets: count))
-    restUntil = node.clock.advanced(by: rest)
+    // On a full link, a round of polls leaves seven eighths of the time to messages.
+    let time = isLinkFull ? courier.paths[nil].time(forPackets: count) : 0
+    restUntil = node.clock.advanced(by: max(pause, 8 * time))
     dueAt = max(next, restUntil, count > 0 ? courier.busyUntil : .zero)
   }
 
@@ -110,6 +121,7 @@ struct Transmitter: Sendable {
       // This node may have known of the newcomer before that knew of anybody.
       if recipients[index].offset == nil { since = min(since, recipients[index].addedAt) }
       let (position, missed) = channel.log.start(since: since)
+      if missed == 0, position == channel.log.end { latecomerCount += 1 }
       courier.send(.start(id, position, missed: missed), to: peer, &node)
       courier.noteAnswer(of: peer)
     case .receipt(_, let clock, let offset, let gaps) where clock <= courier.paths.lastPoll:
@@ -117,10 +129,13 @@ struct Transmitter: Sendable {
       if recipients[index].lacks(sent) { noteSent(upTo: sent, at: node.clock) }
       guard isLatest else { return }
       courier.noteAnswer(of: peer)
+      if recipients[index].position + 2 * UInt64(node.configuration.messages.window) < sent {
+        recipients[index].lag.recordShortfall(at: node.clock)
+      }
       let isDetached = recipients[index].lag.isDetached(at: node.clock)
       courier.paths.handleAnswer(to: clock, from: peer, isDetached: isDetached, &node)
       recipients[index].lag.isCongested = courier.paths.hasOwnQueue(peer.key)
-      recipients[index].recordGaps(gaps, &courier.paths, at: node.clock)
+      recipients[index].recordGaps(gaps, of: channel, &courier.paths, at: node.clock)
       repair(index, channel, &courier, &node)
     case .receipt, .segment, .poll, .start: break
     }
@@ -146,11 +161,8 @@ struct Transmitter: Sendable {
   ) {
     guard let index = index(of: key), recipients[index].lacks(due(to: index, at: node.clock))
     else { return }
-    if recipients[index].needsRepair {
-      repair(index, channel, &courier, &node)
-    } else if recipients[index].awaitsPoll {
-      poll(index, channel, &courier, &node)
-    }
+    repair(index, channel, &courier, &node)
+    if recipients[index].awaitsPoll { poll(index, channel, &courier, &node) }
     noteSent(upTo: sent, at: node.clock)
   }
 

@@ -12,6 +12,8 @@ struct CongestionWindow: Sendable {
   /// The latest round trips; the least delayed counts, as one late member or moment is no queue.
   private var samples = [PathDelay.Sample]()
   private var isStartingUp = true
+  /// The size at which a queue last overflowed.
+  private var overflowSize = UInt64.max
   /// The window has been full while the bytes before this count were in flight.
   private var limitedUpTo: UInt64 = 0
   /// Until then, loss and delay are still the results of the size before the last reduction.
@@ -43,9 +45,9 @@ struct CongestionWindow: Sendable {
 
   private var sample: PathDelay.Sample { samples.min() ?? PathDelay.Sample() }
 
-  /// How long `count` small packets take on a full link; zero on one that has room.
-  func time(forPackets count: Int) -> UInt64 {
-    seesQueue ? UInt64(count * Self.chargeMinimum) * sample.total / size : 0
+  /// How long `count` small packets take if the link is full.
+  func time(forPackets count: Int, roundTrip: UInt64) -> UInt64 {
+    UInt64(count * Self.chargeMinimum) * roundTrip / size
   }
 
   mutating func recordPackets(_ count: Int, ofSize packetSize: Int) {
@@ -84,7 +86,7 @@ struct CongestionWindow: Sendable {
     guard now >= recoveryEnd else { return }
     (isStartingUp, recoveryEnd) = (false, now.advanced(by: recoveryTime))
     if seesQueue {
-      size = max(size / 2, Self.packetSize)
+      (overflowSize, size) = (size, max(size / 2, Self.packetSize))
     } else if now < baselineEnd || !samples.isEmpty && sample.total < Self.queueDelay {
       size = max(size * 7 / 10, min(2 * size, Self.initialSize))
     } else {
@@ -97,7 +99,11 @@ struct CongestionWindow: Sendable {
   private func growth(backlog: UInt64) -> UInt64 {
     guard let worst = samples.max()?.queueing, samples.count == Self.sampleCount,
       worst < 2 * Self.queueDelay
-    else { return max(Self.packetSize / 8, size / 32) }
+    else {
+      // As in CUBIC, it lingers below the size that caused loss.
+      let isNearLoss = size > overflowSize / 8 * 5 && size < overflowSize
+      return max(Self.packetSize / 8, size / 32) / (isNearLoss ? 3 : 1)
+    }
     guard worst < Self.queueDelay, backlog < Self.backlogLimit / 2 else { return Self.packetSize }
     return isStartingUp ? size : max(Self.packetSize, size / 8)
   }

@@ -27,6 +27,11 @@ struct Path: Sendable {
   func isOpen(at now: Instant) -> Bool { window.hasRoom || now >= retryAt }
   func silence(at now: Instant) -> UInt64 { now.since(silentSince) }
 
+  /// How long `count` small packets take if the link is full.
+  func time(forPackets count: Int) -> UInt64 {
+    window.time(forPackets: count, roundTrip: delay.average ?? 0)
+  }
+
   mutating func enqueue(_ turn: Turn) {
     if waiting.insert(turn).inserted { turns.append(turn) }
   }

@@ -18,9 +18,13 @@ struct Paths: Sendable {
   private var paths: [Key: Path] = [:]
   /// When a path with waiting channels is looked at next; other timers for it are skipped.
   private var dueTimes: [Key: Instant] = [:]
+  /// The turn on the shared path that is being served.
+  private var sharedTurn: Path.Turn?
   private var timers = Heap<Timer>()
   /// The average over all members that keep up.
   private var roundTrip: UInt64 = 0
+  /// The link counts as full for a while, since its queue drains after each loss.
+  private var linkFullUntil = Instant.zero
   private(set) var lastPoll = Instant.zero
 
   var nextDue: Instant { timers.least?.dueAt ?? .never }
@@ -45,6 +49,9 @@ struct Paths: Sendable {
     self[member].silence(at: now) > 4 * pause
   }
 
+  /// Says that packets to all members wait in a queue, which is then on this node's own link.
+  func isLinkFull(at now: Instant) -> Bool { now < linkFullUntil }
+
   func hasOwnQueue(_ member: MemberKey) -> Bool {
     self[member].window.wasLastDelayed && !self[nil].window.seesQueue
   }
@@ -60,17 +67,22 @@ struct Paths: Sendable {
       guard !isSilent(member, at: now) else { return true }
       key = nil
     }
-    guard !self[key].isOpen(at: now) else { return true }
-    self[key].enqueue(Path.Turn(channel: id, member: member))
+    let turn = Path.Turn(channel: id, member: member)
+    // A member's answer makes room, which would always go to that member again.
+    let isNext = turn == sharedTurn || !self[nil].hasWaiters
+    guard key != nil || !isNext || !self[nil].isOpen(at: now) else { return true }
+    self[key].enqueue(turn)
     schedule(key, at: now)
     return false
   }
 
   /// The next channel that has waited, and may send now.
   mutating func nextTurn(at now: Instant) -> Path.Turn? {
+    sharedTurn = nil
     while nextDue <= now, let timer = timers.least {
       let isCurrent = dueTimes[timer.key] == timer.dueAt
       if isCurrent, self[timer.key].isOpen(at: now), let turn = self[timer.key].dequeue() {
+        if timer.key == nil { sharedTurn = turn }
         return turn
       }
       _ = timers.removeLeast()
@@ -117,6 +129,7 @@ struct Paths: Sendable {
     self[peer.key].window.handleAnswer(to: poll, sample, at: now)
     let isFirst = self[nil].window.handleAnswer(to: poll, isDetached ? nil : sample, at: now)
     self[nil].recordAnswer()
+    if self[nil].window.seesQueue { linkFullUntil = now + .milliseconds(300) }
     for key in [peer.key, nil] { schedule(key, at: now) }
     guard let time, !isDetached else { return }
     if isFirst { self[nil].delay.add(time, at: now) }
@@ -128,6 +141,7 @@ struct Paths: Sendable {
     // A poll asks for what was sent up to two pauses before it.
     let time = 2 * pause + (self[key].delay.average ?? 0)
     self[key].window.handleLoss(at: now, recoveryTime: time)
+    schedule(key, at: now)
   }
 
   private mutating func schedule(_ key: Key, at now: Instant) {

@@ -314,13 +314,13 @@ extension Messaging {
       progressAt = .never
       node.tell(.message(.progress))
     }
+    outgoing.table.advance(to: node.clock) { $0.advance(&courier, &node) }
+    incoming.advance(to: node.clock) { $0.advance(&courier, &node) }
     while let turn = courier.paths.nextTurn(at: node.clock) {
       outgoing.table.update(turn.channel) { $0.resume(turn.member, &courier, &node) }
       guard let member = turn.member else { continue }
       incoming.update(turn.channel) { $0.resume(member, &courier, &node) }
     }
-    outgoing.table.advance(to: node.clock) { $0.advance(&courier, &node) }
-    incoming.advance(to: node.clock) { $0.advance(&courier, &node) }
     schedule()
   }
 
