@@ -35,16 +35,14 @@ struct Audience {
       let isSlow = recipient.lag.isCongested || recipient.stall(at: now) > 2 * pause
       // One that is merely behind may have lost a packet, and gets time for a few repairs.
       let grace = isSlow ? pause : 4 * pause
-      // On a full link its repairs wait for this node, and a copy of its own would add to that.
-      let isExcused =
-        isLinkFull && !recipient.lag.isCongested && !recipient.isStalled(pause: pause, at: now)
-        && recipient.position + 2 * window > pace
-      recipients[index].lag.update(
-        isBehind: isBehind && !isExcused,
-        sent: sent,
-        grace: grace,
-        at: now
-      )
+      if isLinkFull, !recipient.lag.isCongested, !recipient.isStalled(pause: pause, at: now),
+        recipient.position + 2 * window > pace
+      {
+        // Its repairs wait for this node's link, and a copy of its own would add to that.
+        recipients[index].lag = Lag()
+      } else {
+        recipients[index].lag.update(isBehind: isBehind, sent: sent, grace: grace, at: now)
+      }
       classify(recipients[index], isLate: isBehind || isSlow, at: now)
     }
     indices = awaited.filter { !recipients[$0].lag.isDetached(at: now) }

@@ -64,9 +64,13 @@ extension IncomingChannel {
       let since = Instant(nanoseconds: clock.since(Instant(nanoseconds: age + age / 1_000)))
       courier.send(.startRequest(id, since: since), to: peer, &node)
       return yield
-    case .poll(_, _, let first, _):
+    case .poll(_, let clock, let first, _):
       guard first.offset > reassembly.offset, first.count > channel.log.end.count else { break }
-      guard knowsWhatIsGone(peer.key, &node) else { return yield }
+      guard knowsWhatIsGone(peer.key, &node) else {
+        // Silence would close the peer's congestion window for all its channels.
+        courier.send(.receipt(id, clock: clock, offset: before, gaps: []), to: peer, &node)
+        return yield
+      }
       yield.missed = first.count - channel.log.end.count
       skip(to: first, at: node.clock)
     case .start(_, let position, let missed):

@@ -124,6 +124,7 @@ struct Transmitter: Sendable {
       if missed == 0, position == channel.log.end { latecomerCount += 1 }
       courier.send(.start(id, position, missed: missed), to: peer, &node)
       courier.noteAnswer(of: peer)
+      courier.paths.handleStartRequest(from: peer.key, at: node.clock)
     case .receipt(_, let clock, let offset, let gaps) where clock <= courier.paths.lastPoll:
       let isLatest = recipients[index].take(offset: min(offset, sent), poll: clock)
       if recipients[index].lacks(sent) { noteSent(upTo: sent, at: node.clock) }
@@ -134,7 +135,7 @@ struct Transmitter: Sendable {
       }
       let isDetached = recipients[index].lag.isDetached(at: node.clock)
       courier.paths.handleAnswer(to: clock, from: peer, isDetached: isDetached, &node)
-      recipients[index].lag.isCongested = courier.paths.hasOwnQueue(peer.key)
+      recipients[index].lag.isCongested = courier.paths.hasOwnQueue(peer.key, at: node.clock)
       recipients[index].recordGaps(gaps, of: channel, &courier.paths, at: node.clock)
       repair(index, channel, &courier, &node)
     case .receipt, .segment, .poll, .start: break

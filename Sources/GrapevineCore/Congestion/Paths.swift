@@ -52,8 +52,10 @@ struct Paths: Sendable {
   /// Says that packets to all members wait in a queue, which is then on this node's own link.
   func isLinkFull(at now: Instant) -> Bool { now < linkFullUntil }
 
-  func hasOwnQueue(_ member: MemberKey) -> Bool {
+  /// On a full link all round trips are long, so the member's must be twice the average.
+  func hasOwnQueue(_ member: MemberKey, at now: Instant) -> Bool {
     self[member].window.wasLastDelayed && !self[nil].window.seesQueue
+      && (!isLinkFull(at: now) || self[member].delay.average ?? 0 > 2 * roundTrip)
   }
 
   func needsPoll(to member: MemberKey) -> Bool {
@@ -135,6 +137,13 @@ struct Paths: Sendable {
     if isFirst { self[nil].delay.add(time, at: now) }
     // One member that was paused must not slow the repairs of all.
     roundTrip = (7 * roundTrip + min(time, pause)) / 8
+  }
+
+  /// Handles an answer that doesn't name its poll: it counts for the latest one.
+  mutating func handleStartRequest(from member: MemberKey, at now: Instant) {
+    self[member].recordAnswer()
+    self[member].window.handleAnswer(to: lastPoll, nil, at: now)
+    schedule(member, at: now)
   }
 
   mutating func handleLoss(on key: Key, at now: Instant) {
