@@ -21,7 +21,7 @@ same_twice simulate-locks --runs 100
 evaluated simulate-locks --runs 1 --seed 4200001841
 same_twice simulate-messages --runs 50
 # Seeds that found faults in stand-ins, in repairs and in congestion control.
-for seed in 918909 4300000{096,129,243,444,694} 4300001766 4400000{340,426} 4500000{017,127,129,149}; do
+for seed in 918909 4300000{096,129,243,444,694} 4300001766 4400000{340,426} 4500000{017,127,129,149} 4500001266; do
   evaluated simulate-messages --runs 1 --seed "$seed" >"$results/seed" || fail "$(<"$results/seed")"
 done
 same_twice compare losses --nodes 16 --runs 10

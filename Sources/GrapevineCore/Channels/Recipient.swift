@@ -141,14 +141,19 @@ extension Recipient {
   }
 
   /// Sends a burst of what it lacks; says whether a poll should follow at once.
-  mutating func repair(_ channel: Channel, _ courier: inout Courier, _ node: inout LocalNode)
+  mutating func repair(
+    _ channel: Channel,
+    avoidsStream: Bool,
+    _ courier: inout Courier,
+    _ node: inout LocalNode
+  )
     -> Bool
   {
     let end = channel.log.end.offset
     let kept = min(max(channel.log.first.offset, position), end)..<end
     gaps = gaps.map { $0.clamped(to: kept) }.filter { !$0.isEmpty }
     guard !gaps.isEmpty else { return false }
-    let (peer, size) = way(channel, &courier, &node)
+    let (peer, size) = way(avoidsStream: avoidsStream, &courier, &node)
     var (rest, count) = (gaps[...], 0)
     while count < node.configuration.burst, let gap = rest.first,
       courier.admit(channel.header.id, to: peer, &node)
@@ -175,16 +180,14 @@ extension Recipient {
 
   /// A path may drop large packets, or a stream may hang: after some repairs it tries both in turn.
   private func way(
-    _ channel: Channel,
+    avoidsStream: Bool,
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) -> (peer: Courier.Peer, recordSize: Int) {
     let isStuck = repairCount >= 4
     let isLarge = gaps.reduce(0) { $0 + $1.count } > node.configuration.messages.window
     var peer = courier.peer(key)
-    // A stream would compete with the packets to the other members.
-    let isCrowded = channel.header.isBroadcast && courier.paths.isLinkFull(at: node.clock)
-    if isStuck ? repairCount % 2 == 0 : isLarge && !isCrowded {
+    if isStuck ? repairCount % 2 == 0 : isLarge && !avoidsStream {
       courier.openStream(to: key, &node)
       if Courier.hasStream(to: key, &node) { peer.route = .stream }
     }

@@ -173,7 +173,11 @@ struct Transmitter: Sendable {
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) {
-    guard recipients[index].repair(channel, &courier, &node) else { return }
+    // On a full link, a stream would push out the new segments for the other members.
+    let avoidsStream = isLinkFull && channel.header.isBroadcast && sent < channel.log.end.offset
+    guard recipients[index].repair(channel, avoidsStream: avoidsStream, &courier, &node) else {
+      return
+    }
     probe(recipients[index].key, channel, &courier, &node)
   }
 

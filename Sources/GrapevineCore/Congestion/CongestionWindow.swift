@@ -25,7 +25,7 @@ struct CongestionWindow: Sendable {
   private static var initialSize: UInt64 { 10 * packetSize }
   private static var sizeLimit: UInt64 { 16 << 20 }
   /// The bytes that it keeps in a queue: enough to fill a link, few enough to share it.
-  private static var backlogLimit: UInt64 { 24_000 }
+  private static var backlogLimit: UInt64 { 18_000 }
   /// A small packet costs its receiver nearly as much as a full one.
   private static var chargeMinimum: Int { 256 }
   private static var pollLimit: Int { 64 }
