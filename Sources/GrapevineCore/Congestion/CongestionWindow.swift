@@ -38,6 +38,7 @@ struct CongestionWindow: Sendable {
   private static var delayLimit: UInt64 { 100_000_000 }
 
   var hasRoom: Bool { sent - drained < size || PlantedFault.messageIgnoresCongestion.isPlanted }
+  var oldestPoll: Instant? { polls.first?.clock }
   var seesQueue: Bool { sample.queueing >= Self.queueDelay }
   var wasLastDelayed: Bool { samples.last?.queueing ?? 0 >= 2 * Self.queueDelay }
   /// Says that a poll should follow now, to keep the window moving.
@@ -84,10 +85,11 @@ struct CongestionWindow: Sendable {
   /// Shrinks the window; loss without a queue may be random, and leaves it its initial size.
   mutating func handleLoss(at now: Instant, recoveryTime: UInt64) {
     guard now >= recoveryEnd else { return }
+    let isLong = { (sample: PathDelay.Sample) in sample.total >= Self.queueDelay }
     (isStartingUp, recoveryEnd) = (false, now.advanced(by: recoveryTime))
     if seesQueue {
-      (overflowSize, size) = (size, max(size / 2, Self.packetSize))
-    } else if now < baselineEnd || !samples.isEmpty && sample.total < Self.queueDelay {
+      (overflowSize, size) = (size, max(size / 2, min(size, 3 * Self.packetSize)))
+    } else if now < baselineEnd || samples.count(where: isLong) < Self.sampleCount {
       size = max(size * 7 / 10, min(2 * size, Self.initialSize))
     } else {
       // A queue that was full at every measurement looks like a long way. Let it drain once.

@@ -139,11 +139,14 @@ struct Paths: Sendable {
     roundTrip = (7 * roundTrip + min(time, pause)) / 8
   }
 
-  /// Handles an answer that doesn't name its poll: it counts for the latest one.
+  /// Handles an answer that doesn't name its poll: it may be to any that the member owes.
   mutating func handleStartRequest(from member: MemberKey, at now: Instant) {
-    self[member].recordAnswer()
-    self[member].window.handleAnswer(to: lastPoll, nil, at: now)
-    schedule(member, at: now)
+    let oldest = self[member].window.oldestPoll ?? .zero
+    for (key, poll) in [(member, lastPoll), (nil, oldest)] {
+      self[key].recordAnswer()
+      self[key].window.handleAnswer(to: poll, nil, at: now)
+      schedule(key, at: now)
+    }
   }
 
   mutating func handleLoss(on key: Key, at now: Instant) {
