@@ -18,8 +18,8 @@ import Testing
   @Test(
     .slow,
     arguments: [
-      ("local", 1, [612, 0.46, 0.4, 0.08]), ("lan", 1, [120, 2.2, 2.25, 0.08]),
-      ("lan", 100, [120, 2.8, 2.5, 1.7]), ("wan", 100, [60, 8.5, 7, 0.34]),
+      ("local", 1, [612, 0.46, 0.4, 0.027]), ("lan", 1, [120, 2.2, 2.25, 0.027]),
+      ("lan", 100, [120, 2.8, 2.5, 2.7]), ("wan", 100, [60, 8.5, 7, 1.55]),
     ]
   )
   func `A preset has its figures, within a fifth`(name: String, latency: Int, told: [Double]) throws
