@@ -19,6 +19,8 @@ same_twice locks --runs 20
 same_twice simulate-locks --runs 100
 # One member stood in for two that were stuck.
 evaluated simulate-locks --runs 1 --seed 4200001841
+# A void promise hid one that had become a grant.
+evaluated simulate-locks --runs 1 --seed 5100000055
 same_twice simulate-messages --runs 50
 # Seeds that found faults in stand-ins, in repairs and in congestion control.
 for seed in 918909 4300000{096,129,243,444,694} 4300001766 4400000{340,426} 4500000{017,127,129,149} 4500001266; do

@@ -90,20 +90,26 @@ extension LockMemory {
     let (id, epoch) = (request.id, request.epoch)
     if epoch > self.epoch(of: id) { promise(id, epoch, to: peer, node.members) }
     recordGrant(id, epoch)
-    var reply = LockReply(id: id, epoch: epoch, answer: .free)
-    guard let record = records[id] else { return reply }
-    if record.granted > epoch, !PlantedFault.lockForgetsGrants.isPlanted {
-      return LockReply(id: id, epoch: record.granted, answer: .outbid)
+    if let granted = records[id]?.granted, granted > epoch,
+      !PlantedFault.lockForgetsGrants.isPlanted
+    {
+      return LockReply(id: id, epoch: granted, answer: .outbid)
     }
+    let promise = promises(against: request, of: peer, node).first
+    return LockReply(id: id, epoch: epoch, answer: .free, promise: promise)
+  }
+
+  /// The higher epochs that others were promised; first those whose owners can't be asked.
+  func promises(against request: LockRequest, of peer: MemberKey, _ node: LocalNode)
+    -> [LockPromise]
+  {
+    guard let record = records[request.id] else { return [] }
     let open = [record.earlier, (record.promised, record.owner), record.orphaned]
-      .compactMap { $0 }.filter { $0.epoch > epoch && $0.owner != peer }
-    // A reply has room for one. This node's own claim matters least: it can't have succeeded.
-    let promise =
-      open.first { !node.members.isLive($0.owner) } ?? open.first { $0.owner != node.key }
-      ?? open.first
-    reply.promise = promise.map {
-      LockPromise(epoch: $0.epoch, owner: node.members.isLive($0.owner) ? $0.owner : nil)
-    }
-    return reply
+      .compactMap { $0 }.filter { $0.epoch > request.epoch && $0.owner != peer }
+      .map { LockPromise(epoch: $0.epoch, owner: node.members.isLive($0.owner) ? $0.owner : nil) }
+    let others =
+      open.filter { $0.owner == nil } + open.filter { ($0.owner ?? node.key) != node.key }
+    // This node's own claim matters least: it can't have succeeded.
+    return others.isEmpty ? Array(open.prefix(1)) : others
   }
 }

@@ -31,8 +31,16 @@ extension Locks {
     var replies: [LockReply] = []
     for request in batch.items where room >= LockFormat.itemSize + LockFormat.promiseSize {
       let reply = answer(request, to: peer, sparing: spared, &node)
-      room -= LockFormat.itemSize + (reply.promise == nil ? 0 : LockFormat.promiseSize)
+      // One promise may be void, so each further one gets a reply of its own.
+      let further =
+        reply.promise == nil ? [] : memory.promises(against: request, of: peer, node).dropFirst()
+      let size = LockFormat.itemSize + (reply.promise == nil ? 0 : LockFormat.promiseSize)
+      room -= (1 + further.count) * size
+      guard room >= 0, replies.count + further.count < LockFormat.batchLimit else { break }
       replies.append(reply)
+      for promise in further {
+        replies.append(LockReply(id: reply.id, epoch: reply.epoch, answer: .free, promise: promise))
+      }
     }
     return node.lockBatch(replies, requestsConfirmation: batch.requestsConfirmation)
   }
@@ -174,7 +182,7 @@ extension Locks {
   ) {
     if let first = replies.first, first.answer != .released { sessions[peer].recordAnswer() }
     if replies.first?.answer != .released { sessions[peer].mayBeDeaf = false }
-    for reply in replies {
+    for reply in decisive(among: replies) {
       guard let (stage, isHeld, isRecent) = status(of: reply.id, with: peer, sequence) else {
         continue
       }
@@ -190,6 +198,22 @@ extension Locks {
       }
     }
     if sessions[peer].hasPacketsToSend { nextDue = min(nextDue, node.clock) }
+  }
+
+  /// Keeps one reply for each lock: the first whose promise isn't void, or else the last.
+  private func decisive(among replies: [LockReply]) -> [LockReply] {
+    var kept: [LockReply] = []
+    kept.reserveCapacity(replies.count)
+    for reply in replies {
+      guard let last = kept.last, last.id == reply.id, let promise = last.promise else {
+        kept.append(reply)
+        continue
+      }
+      if claims[reply.id]?.voidEpochs.contains(promise.epoch) == true {
+        kept[kept.count - 1] = reply
+      }
+    }
+    return kept
   }
 
   /// The state of a claim that waits for `peer`, and whether `sequence` is one of its questions.

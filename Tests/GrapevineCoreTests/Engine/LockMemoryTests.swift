@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// What a member answers about locks whose promises it has forgotten.
+/// What a member answers about locks from the promises that it remembers, or has forgotten.
 struct LockMemoryTests {
   private let first = LockID(prefix: "test", key: "first")
   private let second = LockID(prefix: "test", key: "second")
@@ -36,6 +36,16 @@ struct LockMemoryTests {
     #expect(try stage.ask(2, first, 6) == LockReply(first, 6, .free))
   }
 
+  @Test func `a holder learns of each higher promise`() throws {
+    var stage = Self.makeStage()
+    #expect(try stage.ask(0, first, 5) == LockReply(first, 5, .free))
+    #expect(try stage.ask(1, first, 6) == LockReply(first, 6, .free))
+    let request = LockRequest(id: first, epoch: 3, isHeld: true)
+    guard case .locks(let batch) = try stage.ask(2, .locks(.init(pauseLimit: 1, items: [request])))
+    else { throw MalformedDatagram.malformed }
+    #expect(batch.items.map(\.promise?.epoch) == [5, 6])
+  }
+
   @Test func `a holder may ask twice`() throws {
     var configuration = Stage.wide
     configuration.lockGrace = .milliseconds(1)
@@ -63,15 +73,20 @@ extension Stage {
     _ epoch: LockEpoch,
     isHeld: Bool = false
   ) throws -> LockReply {
-    forget()
-    var body: [UInt8] = []
-    Inquiry.write(.lock(LockRequest(id: id, epoch: epoch, isHeld: isHeld)), 7, to: &body)
-    say(index, .request, body)
-    let packet = try #require(packets(.reply, to: index).last)
-    var reader = WireReader(PacketHeader.size..<packet.bytes.count)
-    guard case .lock(let reply) = try Inquiry.readReply(packet.bytes.span, &reader).reply else {
+    let request = LockRequest(id: id, epoch: epoch, isHeld: isHeld)
+    guard case .lock(let reply) = try ask(index, .lock(request)) else {
       throw MalformedDatagram.malformed
     }
     return reply
+  }
+
+  fileprivate mutating func ask(_ index: Int, _ request: Inquiry.Request) throws -> Inquiry.Reply {
+    forget()
+    var body: [UInt8] = []
+    Inquiry.write(request, 7, to: &body)
+    say(index, .request, body)
+    let packet = try #require(packets(.reply, to: index).last)
+    var reader = WireReader(PacketHeader.size..<packet.bytes.count)
+    return try Inquiry.readReply(packet.bytes.span, &reader).reply
   }
 }
