@@ -27,6 +27,14 @@ final class Inbox<Element: Sendable>: Sendable {
       self.size -= size
       return item
     }
+
+    mutating func removeAll() -> [Element] {
+      var rest: [Element] = []
+      while let item = pop() {
+        if case .element(let element) = item { rest.append(element) }
+      }
+      return rest
+    }
   }
 
   let readers = Waiters()
@@ -37,6 +45,12 @@ final class Inbox<Element: Sendable>: Sendable {
   init(limit: Int, byteLimit: Int) {
     self.limit = limit
     self.byteLimit = byteLimit
+  }
+
+  /// What has not been read; O(n).
+  var elements: [Element] {
+    var copy = state.withLock { $0 }
+    return copy.removeAll()
   }
 
   /// Takes an element if there is room, which an empty inbox always has; wakes nobody.
@@ -66,13 +80,7 @@ final class Inbox<Element: Sendable>: Sendable {
   /// Returns what was not read.
   @discardableResult
   func removeAll() -> [Element] {
-    state.withLock { state in
-      var rest: [Element] = []
-      while let item = state.pop() {
-        if case .element(let element) = item { rest.append(element) }
-      }
-      return rest
-    }
+    state.withLock { $0.removeAll() }
   }
 
   /// Waits for the next item; nil at the end, or once the task is cancelled.

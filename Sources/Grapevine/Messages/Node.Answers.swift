@@ -19,7 +19,8 @@ extension Node {
 
     /// The members that haven't answered, each with the reason, sorted by name.
     ///
-    /// Before the sequence has ended, those that may still answer have the reason `cancelled`.
+    /// Before the sequence has ended, those that may still answer have the reason `cancelled`. If
+    /// the reading task was cancelled, so have those whose answers it didn't get.
     public var unanswered: [ClusterMessage.Failure] { call.unanswered }
 
     /// Creates an iterator; each answer goes to only one of a sequence's iterators.
@@ -34,11 +35,7 @@ extension Node {
         isolation actor: isolated (any Actor)? = #isolation
       ) async -> ClusterMessage? {
         defer { withExtendedLifetime(answers.lifetime) {} }
-        let inbox = answers.call.answers
-        guard case .element(let answer)? = await Responder.Slot.lend({ await inbox.next() }) else {
-          return nil
-        }
-        return answer
+        return await answers.call.next()
       }
     }
   }

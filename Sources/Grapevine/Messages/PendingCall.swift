@@ -3,22 +3,41 @@ import GrapevineTransport
 
 /// A send or an ask of this node: the answers that are not read yet, and who has given none.
 final class PendingCall: Sendable {
+  private struct State {
+    var waiting: Set<MemberID>
+    var failures: [ClusterMessage.Failure] = []
+    /// Says that the last reader was cancelled, so that queued answers may never be read.
+    var isInterrupted = false
+  }
+
   let id: CallID
   /// Who was called, sorted by name.
   let members: [MemberID]
   let answers: Inbox<ClusterMessage>
-  private let state: Locked<(waiting: Set<MemberID>, failures: [ClusterMessage.Failure])>
+  private let state: Locked<State>
 
   init(id: CallID, members: [MemberID], byteLimit: Int) {
     self.id = id
     self.members = members.sorted()
     answers = Inbox(limit: members.count, byteLimit: byteLimit)
-    state = Locked((Set(members), []))
+    state = Locked(State(waiting: Set(members)))
   }
 
   var unanswered: [ClusterMessage.Failure] {
-    state.withLock { $0.failures + $0.waiting.map { ClusterMessage.Failure($0, .cancelled) } }
-      .sorted { $0.member < $1.member }
+    let failures = state.withLock { state in
+      let unread = state.isInterrupted ? answers.elements.map(\.sender) : []
+      return state.failures
+        + (unread + state.waiting).map { ClusterMessage.Failure($0, .cancelled) }
+    }
+    return failures.sorted { $0.member < $1.member }
+  }
+
+  /// Waits for the next answer; nil at the end, or once the task is cancelled.
+  func next() async -> ClusterMessage? {
+    let item = await Responder.Slot.lend { await answers.next() }
+    state.withLock { $0.isInterrupted = item == nil && Task.isCancelled }
+    guard case .element(let answer)? = item else { return nil }
+    return answer
   }
 
   /// Takes a member's outcome; says whether it was the last.

@@ -222,6 +222,23 @@ import Testing
     withExtendedLifetime(unread) {}
   }
 
+  @Test func `A cancelled reader finds each member among the answered or the unanswered`()
+    async throws
+  {
+    let node = try makeNode("a")
+    try node.answer("t") { $0.text }
+    let answers = try await node.ask("t", "late", timeout: endless)
+    try await eventually("the answer is queued") { answers.unanswered.isEmpty }
+    let reader = Task {
+      withUnsafeCurrentTask { $0?.cancel() }
+      return await answers.texts
+    }
+    #expect(await reader.value.isEmpty)
+    #expect(answers.unanswered.map(\.reason) == [.cancelled])
+    #expect(await answers.texts == ["late"])
+    #expect(answers.unanswered.isEmpty)
+  }
+
   @Test func `Handlers don't keep a node alive`() async throws {
     weak var loop: Node.Loop?
     do {
