@@ -30,7 +30,8 @@ extension Node {
   ///
   /// One gossip interval into the drain period, the node begins to refuse sends and questions.
   /// After the drain period, those that it has taken get two more seconds, and its own messages two
-  /// more to arrive. It also waits for receivers to read the sends that it has acknowledged.
+  /// more to arrive. It also waits for receivers to read the sends that it has acknowledged. It
+  /// gives up on them if they read none for ten seconds, or for `handOver` if that is longer.
   ///
   /// - Parameter handOver: The drain period: how long before it leaves the node announces it.
   /// - Returns: Which members were told and which of them acknowledged it.
@@ -42,7 +43,7 @@ extension Node {
   public func leave(handOver: Duration = .zero) async throws(NodeError) -> LeaveReport {
     guard !hub.isClosed else { throw .closed(name) }
     if handOver > .zero, !hub.isLeaving { try await waitForHandOver(handOver) }
-    await finishMessages()
+    await finishMessages(handOver: handOver)
     let promise = Promise<LeaveReport?>()
     runtime.withEngine { engine, now in
       if hub.expectLeaveReport(promise) { engine.leave(now: now) }

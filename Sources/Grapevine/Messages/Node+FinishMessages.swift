@@ -6,6 +6,8 @@ extension Node {
   /// How long it waits for handlers that have begun, and then for its last messages to arrive.
   private static var finishLimit: Duration { .seconds(2) }
   /// How long it waits for a receiver to read one more of the sends that it has accepted.
+  ///
+  /// A longer drain period replaces it.
   private static var readLimit: Duration { .seconds(10) }
 
   /// Has the node refuse further calls, or take them again.
@@ -14,26 +16,26 @@ extension Node {
   }
 
   /// Finishes the calls that the node has taken, and waits until its messages have arrived.
-  func finishMessages() async {
+  func finishMessages(handOver: Duration) async {
     let router = hub.messages
     setRefusesCalls(true)
     // Callers that choose by key or role should turn to others meanwhile.
     if !router.inspectReceivers(\.isIdle) { try? announceLeaving() }
     await wait(atMost: Self.finishLimit) { router.inspectReceivers(\.isIdle) }
     router.changeReceivers { $0.refuseQueuedCalls() }
-    await finishAcceptedSends()
+    await finishAcceptedSends(readLimit: max(Self.readLimit, handOver))
     await wait(atMost: Self.finishLimit) { [runtime] in
       runtime.withEngine { engine, _ in engine.hasDeliveredMessages() }
     }
   }
 
-  private func finishAcceptedSends() async {
+  private func finishAcceptedSends(readLimit: Duration) async {
     let router = hub.messages
     guard router.inspectReceivers(\.unreadCount) > 0 else { return }
     while case let count = router.inspectReceivers(\.unreadCount), count > 0 {
-      await wait(atMost: Self.readLimit) { router.inspectReceivers(\.unreadCount) < count }
+      await wait(atMost: readLimit) { router.inspectReceivers(\.unreadCount) < count }
       guard router.inspectReceivers(\.unreadCount) < count else {
-        let fix = "read the topic until the node has left, or cancel its receiver"
+        let fix = "pass a longer handOver, read the topic until the node has left, or cancel it"
         return log.write(.warning, "leaving with unread sends", ["count": "\(count)", "fix": fix])
       }
     }

@@ -48,6 +48,18 @@ import Testing
     #expect(count.withLock { $0 } == 20)
   }
 
+  @Test(.slow) func `A long drain period lets a slow receiver read all sends`() async throws {
+    let node = try makeNode("a")
+    let seen = Locked<[String]>([])
+    try node.receive("t") { message in
+      seen.withLock { $0.append(message.text) }
+      if message.text == "slow" { try? await Task.sleep(for: .seconds(13)) }
+    }
+    for text in ["slow", "next"] { try await node.send("t", text, to: "a", timeout: endless) }
+    try await node.leave(handOver: endless)
+    #expect(seen.withLock { $0 } == ["slow", "next"])
+  }
+
   @Test(.slow) func `It refuses the calls that no handler has begun in time`() async throws {
     let (a, b, _) = try await makeCalmCluster { $0.gossip.messages.answerLimit = 1 }
     let unread = try b.messages("t")
