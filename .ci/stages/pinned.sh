@@ -1,0 +1,20 @@
+# Catches the return of a fault that a seed of the simulator once found.
+source .ci/lib/eval.sh
+
+build_release
+pinned=$(sed 's/#.*//' .ci/seeds | grep 0x)
+for seed in $pinned; do
+  evaluated simulate --seed "$seed" >"$results/seed" || fail "$(<"$results/seed")"
+done
+echo "$(wc -w <<<"$pinned") pinned seeds passed"
+
+# One member stood in for two that were stuck.
+evaluated simulate-locks --runs 1 --seed 4200001841
+# A void promise hid one that had become a grant.
+evaluated simulate-locks --runs 1 --seed 5100000055
+
+# Seeds that found faults in stand-ins, in repairs and in congestion control.
+for seed in 918909 4300000{096,129,243,444,694} 4300001766 4400000{340,426} \
+  4500000{017,127,129,149} 4500001266; do
+  evaluated simulate-messages --runs 1 --seed "$seed" >"$results/seed" || fail "$(<"$results/seed")"
+done
