@@ -225,7 +225,11 @@ import Testing
         _ = try first.flush()
         answers.removeFirst()
       }
-      return connections.count > 1
+      // The node also opens streams to that address, which are no tunnels.
+      return connections.dropFirst().contains { connection in
+        guard case .bytes(let count)? = try? connection.read(into: buffer) else { return false }
+        return buffer[..<count].starts(with: greeting)
+      }
     }
     #expect(answers.isEmpty && node.transportMetrics.tunnelsFailed == 1)
   }
