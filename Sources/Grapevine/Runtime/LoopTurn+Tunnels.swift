@@ -98,7 +98,7 @@ extension LoopTurn {
         driver.metrics.withLock { $0.tunnelsOpened += 1 }
       }
     } catch {
-      end(tunnel)
+      end(tunnel, by: error)
     }
   }
 
@@ -112,7 +112,7 @@ extension LoopTurn {
       do {
         if try tunnel.connection.flush() > 0 { tunnel.lastProgress = MonotonicClock.now() }
       } catch {
-        end(tunnel)
+        end(tunnel, by: error)
         continue
       }
       table.tunnels.look(at: tunnel.expiry(table.tunnels.limits))
@@ -148,6 +148,11 @@ extension LoopTurn {
     } else {
       fail(tunnel)
     }
+  }
+
+  /// The kernel enforces the stall limit too, and may be the first to give up.
+  private mutating func end(_ tunnel: OutboundTunnel, by error: SystemError) {
+    if StreamClosure(error) == .timedOut { fail(tunnel) } else { end(tunnel) }
   }
 
   private mutating func fail(_ tunnel: OutboundTunnel) {

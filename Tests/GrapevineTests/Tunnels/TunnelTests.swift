@@ -181,7 +181,8 @@ import Testing
     let nodes = try await makeNodes("a", "b") {
       $0.tunnelLimits.queueLimit = 4_096
       $0.tunnelLimits.kernelBufferSize = 4_096
-      $0.tunnelLimits.stallLimit = .milliseconds(500)
+      // By then the tunnel has stood for so long that an ordinary end would be no failure.
+      $0.tunnelLimits.stallLimit = .milliseconds(1_200)
     }
     for index in 0..<50 { try nodes[0].set("key-\(index)", [UInt8](repeating: 7, count: 1_000)) }
     let deaf = DeafListeners(1)
