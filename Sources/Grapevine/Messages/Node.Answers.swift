@@ -20,7 +20,7 @@ extension Node {
     /// The members that haven't answered, each with the reason, sorted by name.
     ///
     /// Before the sequence has ended, those that may still answer have the reason `cancelled`. If
-    /// the reading task was cancelled, so have those whose answers it didn't get.
+    /// the reading task was cancelled, members with unread answers have that reason too.
     public var unanswered: [ClusterMessage.Failure] { call.unanswered }
 
     /// Creates an iterator; each answer goes to only one of a sequence's iterators.
