@@ -20,6 +20,7 @@ let package = Package(
   // which begin with Grapevine or CGrapevine, and may call its own `eval` or `fuzz`.
   products: [
     .library(name: "Grapevine", targets: ["Grapevine"]),
+    .library(name: "GrapevineFoundation", targets: ["GrapevineFoundation"]),
     .library(name: "GrapevineSharding", targets: ["GrapevineSharding"]),
     .library(name: "GrapevineTesting", targets: ["GrapevineTesting"]),
     .library(name: "GrapevineEncryption", targets: ["GrapevineEncryption"]),
@@ -83,6 +84,7 @@ let package = Package(
       ],
       swiftSettings: strict
     ),
+    .target(name: "GrapevineFoundation", dependencies: ["Grapevine"], swiftSettings: strict),
     .target(
       name: "GrapevineEncryption",
       dependencies: [
@@ -251,7 +253,9 @@ let package = Package(
     ),
     .testTarget(
       name: "GrapevineTestingTests",
-      dependencies: ["Grapevine", "GrapevineTesting", "GrapevineTransport", "Pacing"],
+      dependencies: [
+        "Grapevine", "GrapevineFoundation", "GrapevineTesting", "GrapevineTransport", "Pacing",
+      ],
       swiftSettings: strict
     ),
     .testTarget(

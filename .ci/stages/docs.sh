@@ -2,12 +2,12 @@
 # site in .build/ci/docs. The parts that need a trait are checked in the stage of that trait.
 source .ci/lib/pages.sh
 
-for module in Grapevine{Testing,Encryption,SwiftLog,SwiftMetrics,ServiceLifecycle,Etcd}; do
+for module in Grapevine{Foundation,Testing,Encryption,SwiftLog,SwiftMetrics,ServiceLifecycle,Etcd}; do
   built --target "$module"
 done
 documented .build/debug \
-  GrapevineCore GrapevineSharding Grapevine GrapevineTesting GrapevineEncryption \
-  GrapevineSwiftLog GrapevineSwiftMetrics GrapevineServiceLifecycle GrapevineEtcd
+  GrapevineCore GrapevineSharding Grapevine GrapevineFoundation GrapevineTesting \
+  GrapevineEncryption GrapevineSwiftLog GrapevineSwiftMetrics GrapevineServiceLifecycle GrapevineEtcd
 rm -rf "$results/docs"
 docc merge "$results"/archives/*.doccarchive --output-path "$results/docs" \
   --synthesized-landing-page-name Grapevine

@@ -17,13 +17,13 @@ compiled "the documentation" "${consumer[@]}" --scratch-path .build --build-test
 tested swift test --skip-build --disable-xctest "${consumer[@]}" --scratch-path .build
 
 shows ThreeNodes '^web-2#.* is down$' '^1 of 1 acknowledged: web-1#'
-shows ServiceRegistry '^web-1 left, web is at ..10.0.0.2:8080' '^web-2 crashed, web is at ..$'
-shows ConfigRollout '^all run with 3 retries$' '^web-2 takes over .* 5 retries$'
+shows ConfigRollout '^all run with 3 retries$' '^web-2 takes over 5 retries$'
 shows WorkSharding '^worker-. ends its work$'
 shows CacheInvalidation '^web-3 still caches ..user/2..$'
 shows FileSearch '^store-2 has a.txt: hello$' '^no answer: store-3#'
 shows RollingCommand '^worker-2 runs v2$' '^stopped: worker-3#.*DiskFull' '^worker-1 goes back'
 timeout 120 Tests/Consumer/first-program.sh .build/debug/FirstProgram
+timeout 300 Tests/Consumer/services.sh .build/debug
 in_own_network timeout 120 docs/examples/three-terminals.sh "$PWD/.build/debug/grapevine"
 
 # Code that needs a trait must get an error that names the trait.

@@ -42,8 +42,13 @@ extension Node {
   @discardableResult
   public func leave(handOver: Duration = .zero) async throws(NodeError) -> LeaveReport {
     guard !hub.isClosed else { throw .closed(name) }
-    if handOver > .zero, !hub.isLeaving { try await waitForHandOver(handOver) }
-    await finishMessages(handOver: handOver)
+    try await drain(for: handOver)
+    return try await depart(afterDraining: handOver)
+  }
+
+  /// Finishes the node's messages, and tells the others that it has left.
+  func depart(afterDraining drainPeriod: Duration) async throws(NodeError) -> LeaveReport {
+    await finishMessages(handOver: drainPeriod)
     let promise = Promise<LeaveReport?>()
     runtime.withEngine { engine, now in
       if hub.expectLeaveReport(promise) { engine.leave(now: now) }
@@ -60,8 +65,9 @@ extension Node {
     )
   }
 
-  /// Announces it and waits until the time is over or another call leaves.
-  private func waitForHandOver(_ time: Duration) async throws(NodeError) {
+  /// Announces that the node leaves, and waits until the time is over or another call leaves.
+  func drain(for time: Duration) async throws(NodeError) {
+    guard time > .zero, !hub.isLeaving else { return }
     try announceLeaving()
     guard runtime.inspectEngine({ engine, _ in engine.livePeerCount > 0 }) else { return }
     // Callers need a moment to learn of the announcement.

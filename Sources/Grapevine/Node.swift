@@ -8,10 +8,11 @@ import GrapevineTransport
 /// Call its methods from any thread, including from watchers. Those that aren't `async` return
 /// quickly and never wait for the network. A value that you set can be read back at once.
 ///
-/// Keep a reference to the node for as long as it should run. When the last reference goes, the
-/// node stops without leaving, and the others declare it down. Watchers and event streams hold no
-/// reference. In an optimized build a local variable is released after its last use, not at the end
-/// of its scope: end the scope with ``leave(handOver:)`` or begin it with `defer { node.close() }`.
+/// ``withNode(_:drain:_:)`` starts a node and ends it for you. Without it, keep a reference to the
+/// node for as long as it should run. When the last reference goes, the node stops without leaving,
+/// and the others declare it down. Views, watchers and event streams hold no reference. In an
+/// optimized build a local variable is released after its last use, not at the end of its scope:
+/// end the scope with ``leave(handOver:)`` or begin it with `defer { node.close() }`.
 /// A watcher's closure should capture the node weakly.
 ///
 /// ```swift
@@ -26,8 +27,9 @@ public final class Node: Sendable {
   /// It may change while the node runs, unless ``Configuration/advertise`` sets it or
   /// ``Configuration/bind`` names an address.
   public var address: Endpoint { runtime.advertisedEndpoint }
+  /// The node's name.
+  public let name: String
 
-  let name: String
   package let runtime: NodeRuntime
   let hub: NodeHub
   let board = PeerBoard()

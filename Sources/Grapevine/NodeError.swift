@@ -19,6 +19,9 @@ public struct NodeError: Error, Sendable {
   /// ``/GrapevineCore/InvalidConfiguration``; nil if there is none.
   public let cause: (any Error)?
 
+  /// For ``Code/sendFailed``, why the call to the member failed; otherwise nil.
+  public var callFailure: ClusterMessage.Failure? { cause as? ClusterMessage.Failure }
+
   package init(
     _ code: Code,
     value: String,
@@ -55,6 +58,7 @@ extension NodeError {
       case lockNotHeld
       case unknownMember
       case invalidMessage
+      case invalidValue
       case queueFull
       case sendFailed
       case busy
@@ -99,9 +103,11 @@ extension NodeError {
     public static let unknownMember = Code(kind: .unknownMember)
     /// A topic is empty or too long, or a payload is too large.
     public static let invalidMessage = Code(kind: .invalidMessage)
+    /// A value can't be encoded or decoded.
+    public static let invalidValue = Code(kind: .invalidValue)
     /// The node has no room for a message now; the reason names the setting.
     public static let queueFull = Code(kind: .queueFull)
-    /// The member didn't take the message; the cause is a
+    /// The member didn't take the message, or didn't answer it; the cause is a
     /// ``/GrapevineCore/ClusterMessage/Failure``.
     public static let sendFailed = Code(kind: .sendFailed)
     /// Too many calls of this kind are in progress.

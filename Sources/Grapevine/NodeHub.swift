@@ -32,10 +32,13 @@ final class NodeHub: Sendable {
   private let state = Locked(State())
   private let hasNews = Atomic(false)
   private let drainOverruns = Atomic(0)
+  private let name: String
   private let peerWasLost: @Sendable () -> Void
   let log: NodeLog
   let requests: RequestTable
   let messages = MessageRouter()
+  let views = ViewRouter()
+  let decodingFailures: DecodingFailures
   /// Nil without a status page.
   let journal: ChangeJournal?
   /// Who waits for the time before leaving to be over.
@@ -51,7 +54,9 @@ final class NodeHub: Sendable {
     journal: ChangeJournal?,
     peerWasLost: @escaping @Sendable () -> Void
   ) {
+    self.name = name
     self.log = log
+    decodingFailures = DecodingFailures(log: log)
     requests = RequestTable(name: name)
     self.board = board
     self.journal = journal
@@ -122,6 +127,7 @@ extension NodeHub: NodeRuntimeDelegate {
       switch event {
       case .member(let event):
         for subscriber in state.subscribers { subscriber.queue.append(event) }
+        views.collect(event)
         if event.mayLeaveNodeAlone { state.errands.append(peerWasLost) }
         if event.mayChangePeers { board.noteChange() }
       case .joinFinished(let ticket, _): requests.report(event, on: .join(ticket))
@@ -135,6 +141,7 @@ extension NodeHub: NodeRuntimeDelegate {
           for promise in promises { state.errands.append { promise.fulfil(report) } }
         }
         state.leaving = .done(report)
+        views.collectStatus(of: name)
         board.noteChange()
       case .superseded(let rival, _):
         state.successor = rival
@@ -144,7 +151,11 @@ extension NodeHub: NodeRuntimeDelegate {
         state.subscribers = ObjectList()
         state.errands.append { for subscriber in subscribers { subscriber.finish() } }
         state.errands.append(messages.end)
-      case .peerChanged, .generationRaised, .moved: board.noteChange()
+        state.errands.append(views.end)
+      case .generationRaised:
+        views.collectStatus(of: name)
+        board.noteChange()
+      case .peerChanged, .moved: board.noteChange()
       case .answersByStreamOnly, .wasPaused, .stateRefused, .addressShared, .heardButNotReached,
         .damped, .detail, .message:
         break
@@ -153,6 +164,12 @@ extension NodeHub: NodeRuntimeDelegate {
     log.collect(event)
     journal?.collect(event, now: now)
     hasNews.store(true, ordering: .sequentiallyConsistent)
+  }
+
+  func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {
+    guard views.collectOwnChanges(after: version, in: engine) else { return false }
+    hasNews.store(true, ordering: .sequentiallyConsistent)
+    return true
   }
 
   func deliver() {
@@ -164,6 +181,7 @@ extension NodeHub: NodeRuntimeDelegate {
     }
     log.wake()
     board.wake()
+    views.deliver()
     for case let subscriber? in subscribers { subscriber.wake() }
     for errand in errands { errand() }
     requests.deliver()
@@ -230,6 +248,7 @@ extension NodeHub {
     for errand in last.errands { errand() }
     requests.end()
     messages.end()
+    views.end()
     handOvers.wake()
     if case .asked(let promises) = last.leaving {
       for promise in promises { promise.fulfil(nil) }

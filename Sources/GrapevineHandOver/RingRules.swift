@@ -8,6 +8,8 @@ package struct RingRules: Sendable {
   let fallback: any RingSharder
   let placement: (any RingSharder)?
   let evenKeys: EvenKeys
+  /// Whether viewers own nothing and weights count, as soon as the ring has a participant.
+  let usesRoles: Bool
   /// Equal on members with the same placement and even keys; zero without a placement.
   let fingerprint: UInt64
 
@@ -15,9 +17,11 @@ package struct RingRules: Sendable {
     prefix: String,
     fallback: (any Sharder<Peer>)?,
     placement: (any Sharder<Peer>)? = nil,
-    evenKeys keys: [String] = []
+    evenKeys keys: [String] = [],
+    usesRoles: Bool = true
   ) throws(ShardingError) {
     self.prefix = prefix
+    self.usesRoles = usesRoles
     let sharder: any Sharder<Peer> =
       if let fallback { fallback } else { try HashRing<Peer>(tokensPerNode: 256) }
     self.fallback = SharderAdapter(sharder: sharder)

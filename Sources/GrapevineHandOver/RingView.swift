@@ -101,7 +101,8 @@ extension RingView {
 
     // A member without a placement ignores roles and readiness, so all others must, too.
     let allHavePlacements = allHavePlacements
-    let hasRoles = allHavePlacements && members.contains { $0.weight != nil && !$0.isLeaving }
+    let hasRoles =
+      rules.usesRoles && allHavePlacements && members.contains { $0.weight != nil && !$0.isLeaving }
     let all = members.map { $0.seat(hasRoles: hasRoles) }
     isAvailable = members.map { member in
       (member.header?.isReady == true || !allHavePlacements)

@@ -15,6 +15,8 @@ let programs = [
   "ConfigRollout": "config-rollout.swift",
   "FileSearch": "file-search.swift",
   "FirstProgram": "first-program.swift",
+  "LeaderElection": "leader-election.swift",
+  "Presence": "presence.swift",
   "RollingCommand": "rolling-command.swift",
   "ServiceRegistry": "service-registry.swift",
   "ShardWorker": "shard-worker.swift",
@@ -54,6 +56,7 @@ let package = Package(
       name: "SnippetTests",
       dependencies: [
         .product(name: "Grapevine", package: "Grapevine"),
+        .product(name: "GrapevineFoundation", package: "Grapevine"),
         .product(name: "GrapevineSharding", package: "Grapevine"),
         .product(name: "GrapevineTesting", package: "Grapevine"),
         .product(name: "GrapevineEncryption", package: "Grapevine"),

@@ -134,10 +134,9 @@ import Testing
     #expect(allocations >= 1)
   }
 
-  @Test func `what threads and sockets make of it is not counted by callgrind`() {
+  @Test func `what threads, sockets or hash seeds make of it is not counted by callgrind`() {
     let timed = Benchmark.all.filter { !$0.isChecked }.map(\.name)
-    #expect(timed.allSatisfy { $0.hasPrefix("node.") || $0.hasPrefix("sockets.") })
-    #expect(timed.count == Benchmark.named("node").count + Benchmark.named("sockets").count)
+    #expect(timed == ["node", "sockets", "view"].flatMap(Benchmark.named).map(\.name))
   }
 }
 

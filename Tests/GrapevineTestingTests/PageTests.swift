@@ -12,22 +12,16 @@ struct PageTests {
     #expect(try cluster["router"].liveNames == ["router", "web-2"])
   }
 
-  @Test func `each side of a partition keeps working`() async throws {
-    let network = MemoryNetwork()
-    var configuration = Node.Configuration()
-    configuration.use(network)
-    configuration.logSink = nil
-    configuration.gossip.interval = .milliseconds(30)
-    let nodes = try (0..<4).map { _ in try Node(configuration) }
-    defer { for node in nodes { node.close() } }
-    for node in nodes.dropFirst() { try await node.join([nodes[0].address.description]) }
-    try await nodes[3].waitForSize(4)
+  @Test func `another node leads when the leader crashes`() async throws {
+    try await withTestCluster(size: 3) { cluster in
+      cluster.run { node in
+        try await node.lead("cron") { _ in try await Task.sleep(for: .seconds(60)) }
+      }
+      func leader() -> String? { cluster.nodes[0].leader(of: "cron")?.name }
 
-    let cut = try network.cut(nodes[..<2].map(\.address.description))
-    for await peers in nodes[3].peerLists where peers.count == 2 { break }
-    try nodes[0].set("written", "apart")
-    network.heal(cut)
-    try await nodes[3].waitForKeys(["written"], of: nodes[0].id.name)
-    #expect(nodes[3].text(of: "written", member: nodes[0].id.name) == "apart")
+      let first = try await cluster.until(leader()) { $0 != nil }
+      cluster.crash(try cluster.node(named: #require(first)))
+      try await cluster.until(leader()) { $0 != nil && $0 != first }
+    }
   }
 }

@@ -41,6 +41,7 @@ private let arrows = [
       "Synchronization",
     ]
   ),
+  Arrow("Sources/GrapevineFoundation", ["FoundationEssentials", "Grapevine"]),
   Arrow("Sources/GrapevineEncryption", ["Grapevine", "GrapevineTransport", "Crypto"]),
   Arrow(
     "eval/Sealing",
@@ -95,7 +96,8 @@ private let arrows = [
 
   @Test func `does without Foundation, Dispatch and the old testing library`() {
     let banned = ["Foundation", "FoundationEssentials", "Dispatch", "Testing"]
-    for file in SourceTree.swiftFiles(under: "Sources", "eval") {
+    for file in SourceTree.swiftFiles(under: "Sources", "eval")
+    where !file.path.hasPrefix("Sources/GrapevineFoundation/") {
       #expect(file.imports.allSatisfy { !banned.contains($0) }, "\(file.path)")
     }
     for file in SourceTree.swiftFiles {

@@ -31,7 +31,7 @@ import Testing
 
   @Test func `shows the tutorial's program as it is compiled`() throws {
     let page = try #require(SourceTree.file("docs/tutorial.md"))
-    let program = try #require(SourceTree.file("docs/examples/three-nodes.swift"))
+    let program = try #require(SourceTree.file("docs/examples/service-registry.swift"))
     #expect(page.text.contains("```swift\n\(program.text)```\n"), "\(program.path) is another")
   }
 

@@ -1,12 +1,14 @@
 import Grapevine
 
+let invalidations = ClusterTopic<String>("invalidate")
+
 /// A cache in front of a shared database; whoever changes a row tells all caches to drop it.
 actor Cache {
   private(set) var rows = ["user/1": "cached", "user/2": "cached"]
 
   func follow(_ node: Node) throws {
-    try node.receive("invalidate") { message in
-      await self.drop(message.text)
+    try node.receive(invalidations) { key, _ in
+      await self.drop(key)
     } onMissed: { _ in
       // After a long partition nobody can tell which rows have changed.
       await self.dropAll()
@@ -28,19 +30,16 @@ struct Servers {
       try await node.join([servers[0].node.address.description])
     }
 
-    try servers[0].node.broadcast("invalidate", "user/1")
+    try servers[0].node.broadcast(invalidations, "user/1")
 
     for (node, cache) in servers {
       while await cache.rows["user/1"] != nil { try await Task.sleep(for: .milliseconds(1)) }
-      print("\(node.id.name) still caches", await cache.rows.keys.sorted())
+      print("\(node.name) still caches", await cache.rows.keys.sorted())
     }
     for (node, _) in servers { try await node.leave() }
   }
 
   static func start(_ name: String) throws -> Node {
-    var configuration = Node.Configuration()
-    configuration.bind = "127.0.0.1:0"
-    configuration.name = name
-    return try Node(configuration)
+    try Node(Node.Configuration(name: name, bind: "127.0.0.1:0"))
   }
 }

@@ -1,51 +1,38 @@
 import Grapevine
 
-/// A service that takes its settings from the member “operator”, and says which it runs with.
-final class ConfiguredService: Sendable {
-  let node: Node
-
-  init(_ node: Node) {
-    self.node = node
-    node.watch(.keys(withPrefix: "config/")) { [weak node] change in
-      guard let node, change.member.name == "operator", let value = change.text else { return }
-      print("\(node.localMember.name) takes over \(change.key) = \(value)")
-      _ = try? node.set("runs/" + change.key, value)
-    }
-  }
-}
-
 /// Three services take over what the operator sets, who sees when all have done so.
 @main
 struct ConfigRollout {
+  static let wanted = ClusterKey<String>("config/http")
+  static let running = ClusterKey<String>("runs/http")
+
   static func main() async throws {
     let publisher = try start("operator")
-    var services: [ConfiguredService] = []
-    for name in ["web-1", "web-2", "web-3"] {
-      let node = try start(name)
-      services.append(ConfiguredService(node))
-      try await node.join([publisher.address.description])
+    let services = try ["web-1", "web-2", "web-3"].map(start)
+    for service in services {
+      Task { try await follow(on: service) }
+      try await service.join([publisher.address.description])
     }
 
+    let states = publisher.view(of: running)
     for release in ["3 retries", "5 retries"] {
-      let events = publisher.events()
-      try publisher.set("config/http", release)
-      for await _ in events where allRun(release, of: "config/http", publisher) { break }
+      try publisher.set(wanted, release)
+      for await state in states where state.values == services.map({ _ in release }) { break }
       print("all run with \(release)")
     }
-    for service in services { service.node.close() }
-    publisher.close()
+    for node in services + [publisher] { node.close() }
   }
 
-  /// Says whether all other live members run with `value`.
-  static func allRun(_ value: String, of key: String, _ node: Node) -> Bool {
-    node.memberSummaries.filter { $0.isLive && !$0.isSelf }
-      .allSatisfy { node.text(of: "runs/" + key, member: $0.name) == value }
+  /// Applies the operator's settings, and says which the service runs with.
+  static func follow(on node: Node) async throws {
+    for await settings in node.view(of: wanted) {
+      guard let setting = settings.first(where: { $0.member.name == "operator" }) else { continue }
+      print("\(node.name) takes over \(setting.value)")
+      try node.set(running, setting.value)
+    }
   }
 
   static func start(_ name: String) throws -> Node {
-    var configuration = Node.Configuration()
-    configuration.bind = "127.0.0.1:0"
-    configuration.name = name
-    return try Node(configuration)
+    try Node(Node.Configuration(name: name, bind: "127.0.0.1:0"))
   }
 }

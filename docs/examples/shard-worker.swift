@@ -4,7 +4,6 @@
 //   ShardWorker 127.0.0.1:7001 127.0.0.1:7000
 //
 // After Ctrl-C or SIGTERM a worker hands its shards over. After `kill -9` the others take them.
-import Dispatch
 import Glibc
 import Grapevine
 
@@ -16,11 +15,14 @@ struct ShardWorker {
 
   static func main() async {
     let arguments = CommandLine.arguments.dropFirst()
-    var configuration = Node.Configuration()
-    configuration.bind = arguments.first ?? "127.0.0.1:7000"
-    configuration.name = configuration.bind  // in Kubernetes, the pod's name
+    let address = arguments.first ?? "127.0.0.1:7000"
+    // In Kubernetes, the name would be the pod's.
+    let configuration = Node.Configuration(name: address, bind: address)
     do {
-      try await ShardWorker(node: Node(configuration)).run(seeds: Array(arguments.dropFirst()))
+      try await withNode(configuration, leavingOn: [.sigterm, .sigint], drain: .seconds(3)) {
+        node in
+        try await ShardWorker(node: node).run(seeds: Array(arguments.dropFirst()))
+      }
     } catch {
       print("\(error)\nusage: ShardWorker [OWN-ADDRESS:PORT [OTHER-ADDRESS:PORT ...]]")
       exit(1)
@@ -33,8 +35,6 @@ struct ShardWorker {
     // Join before the ring opens: a worker that is alone takes all shards.
     if !seeds.isEmpty { try await node.join(seeds) }
 
-    let signals = [SIGTERM, SIGINT].map(announceLeaving)
-    defer { for source in signals { source.cancel() } }
     try await node.withLocks(
       prefix: "shards",
       placement: placement,
@@ -45,8 +45,6 @@ struct ShardWorker {
       defer { display.cancel() }
       try await ring.serve(Self.shards, work)  // returns when all shards are handed over
     }
-    // It fails if all others stop at the same time, and then nobody needs to know.
-    _ = try? await node.leave()
   }
 
   /// Serves a shard until the task is cancelled; the next worker starts when this has returned.
@@ -58,14 +56,6 @@ struct ShardWorker {
       // Do one step of your work here, and pass `lock.epoch` with each write.
       try await Task.sleep(for: .milliseconds(100))
     }
-  }
-
-  func announceLeaving(on number: CInt) -> any DispatchSourceSignal {
-    signal(number, SIG_IGN)  // otherwise the signal ends the process at once
-    let source = DispatchSource.makeSignalSource(signal: number)
-    source.setEventHandler { try? node.announceLeaving() }
-    source.resume()
-    return source
   }
 
   /// Prints who holds which shards whenever that has changed.
@@ -83,7 +73,7 @@ struct ShardWorker {
   func say(_ text: String) {
     var now = timeval()
     gettimeofday(&now, nil)
-    print("\(now.tv_sec).\("\(1_000_000 + now.tv_usec)".dropFirst()) \(node.id.name) \(text)")
+    print("\(now.tv_sec).\("\(1_000_000 + now.tv_usec)".dropFirst()) \(node.name) \(text)")
     fflush(nil)
   }
 }

@@ -14,7 +14,7 @@ struct Worker: Sendable {
           group.addTask {
             while !Task.isCancelled {
               let lock = try await ring.lock(job)  // once this worker owns it, and nobody has it
-              begin(node.id.name, job)
+              begin(node.name, job)
               await lock.waitUntilLost()  // the work is done here, by lock.perform
             }
           }
@@ -61,9 +61,6 @@ struct WorkSharding {
   }
 
   static func start(_ name: String) throws -> Node {
-    var configuration = Node.Configuration()
-    configuration.bind = "127.0.0.1:0"
-    configuration.name = name
-    return try Node(configuration)
+    try Node(Node.Configuration(name: name, bind: "127.0.0.1:0"))
   }
 }

@@ -35,4 +35,13 @@ int grapevine_open_own_process(void);
 /// pthread_setname_np(3) for the calling thread; returns an error number.
 int grapevine_set_thread_name(const char *name);
 
+/// Makes a signal below 32 go to `grapevine_wait_for_signal`. Calls must not overlap.
+void grapevine_catch_signal(int signal);
+
+/// Gives a caught signal its earlier action again.
+void grapevine_restore_signal(int signal);
+
+/// Waits for a caught signal and returns it; for one thread only.
+int grapevine_wait_for_signal(void);
+
 #endif

@@ -124,6 +124,13 @@ extension Node {
 
     /// Creates a configuration with the defaults.
     public init() {}
+
+    /// Creates a configuration with the settings that most programs change.
+    public init(name: String? = nil, bind: String = ":7000", seedAddresses: [String] = []) {
+      self.name = name
+      self.bind = bind
+      self.seedAddresses = seedAddresses
+    }
   }
 }
 

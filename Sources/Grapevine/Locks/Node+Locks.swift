@@ -93,9 +93,7 @@ extension Node {
     store: (any LockStore)? = nil,
     _ body: (LockRing) async throws -> Result
   ) async throws -> Result {
-    guard drain >= .zero else {
-      throw NodeError(.invalidChange, value: "\(drain)", reason: "a drain period can't be negative")
-    }
+    try Self.check(drain: drain)
     let rules = try RingRules(
       prefix: prefix,
       fallback: sharder,
@@ -126,4 +124,9 @@ extension Node {
 
   /// The most lock rings of which a node can be a member at a time.
   public static var lockRingLimit: Int { LockScope.limit }
+
+  static func check(drain: Duration) throws(NodeError) {
+    guard drain < .zero else { return }
+    throw NodeError(.invalidChange, value: "\(drain)", reason: "a drain period can't be negative")
+  }
 }

@@ -9,8 +9,8 @@ final class MessageRouter: Sendable {
     weak var runtime: NodeRuntime?
     var receivers = Receivers()
     var calls: [CallID: PendingCall] = [:]
-    /// Those that answer questions.
-    var tasks: Set<Task<Void, Never>> = []
+    /// The tasks of handlers, and whether closing the node cancels each.
+    var tasks: [Task<Void, Never>: Bool] = [:]
     var hasEnded = false
     /// Says that the engine may have room for waiting messages.
     var hasRoom = false
@@ -96,7 +96,14 @@ extension MessageRouter {
       state.calls = [:]
       state.receivers.wake(progress)
     }
-    for task in state.withLock({ $0.tasks }) { task.cancel() }
+    for case (let task, true) in state.withLock({ $0.tasks }) { task.cancel() }
+  }
+
+  /// Cancels all handlers, and waits until they have returned.
+  func endHandlers() async {
+    let tasks = state.withLock { $0.tasks.keys }
+    for task in tasks { task.cancel() }
+    for task in tasks { await task.value }
   }
 
   private func serveRoom(_ runtime: NodeRuntime) {
@@ -119,15 +126,16 @@ extension MessageRouter {
     return item
   }
 
-  func cancelAtEnd(_ task: Task<Void, Never>) {
+  /// Keeps track of a handler's task.
+  func addHandler(_ task: Task<Void, Never>, cancelsAtEnd: Bool) {
     let hasEnded = state.withLock { state in
-      state.tasks.insert(task)
+      state.tasks[task] = cancelsAtEnd
       return state.hasEnded
     }
-    if hasEnded { task.cancel() }
+    if hasEnded, cancelsAtEnd { task.cancel() }
     Task {
       await task.value
-      _ = state.withLock { $0.tasks.remove(task) }
+      state.withLock { $0.tasks[task] = nil }
     }
   }
 

@@ -38,6 +38,7 @@ extension Node {
         }
       }
     }
+    hub.messages.addHandler(task, cancelsAtEnd: false)
     return WatchToken { [cancel = messages.cancel] in
       task.cancel()
       cancel()
@@ -66,7 +67,7 @@ extension Node {
         sender.hub.messages.changeReceivers { $0.questionCount -= 1 }
       }
     }
-    hub.messages.cancelAtEnd(task)
+    hub.messages.addHandler(task, cancelsAtEnd: true)
     return WatchToken { [router = hub.messages] in
       task.cancel()
       router.changeReceivers { $0.remove(responder, on: topic) }

@@ -26,8 +26,8 @@ extension Node {
 
   /// Broadcasts a message, and waits for room if this node is faster than the cluster.
   ///
-  /// - Throws: ``NodeError`` as ``broadcast(_:_:)`` does, with `queueFull` only after `timeout`; or
-  ///   with the code `cancelled`. Then nothing was sent.
+  /// - Throws: ``NodeError`` as ``broadcast(_:_:)-(String,_)`` does, with `queueFull` only after
+  ///   `timeout`; or with the code `cancelled`. Then nothing was sent.
   public func broadcast(
     _ topic: String,
     _ payload: some ClusterMessage.Payload,
@@ -57,9 +57,15 @@ extension Node {
   ) async throws(NodeError) {
     let responses = try await call(.send, topic, payload, .named([member]), timeout, whenFull)
     for await _ in responses {}
-    guard let failure = responses.unanswered.first else { return }
-    if failure.reason == .cancelled { throw hub.endReason(name) ?? .cancelled(name) }
-    throw NodeError(
+    if let failure = responses.unanswered.first { throw error(for: failure, on: topic) }
+  }
+
+  /// The error of a call to one member.
+  func error(for failure: ClusterMessage.Failure?, on topic: String) -> NodeError {
+    guard let failure, failure.reason != .cancelled else {
+      return hub.endReason(name) ?? .cancelled(name)
+    }
+    return NodeError(
       .sendFailed,
       value: topic,
       reason: "\(failure)",
@@ -68,7 +74,7 @@ extension Node {
     )
   }
 
-  /// Asks members a question, which they answer with ``answer(_:_:)``.
+  /// Asks members a question, which they answer with ``answer(_:_:)-(String,_)``.
   ///
   /// ```swift
   /// let answers = try await node.ask("load", "", to: .having("role", "web"))

@@ -310,6 +310,11 @@ extension NodeMetrics {
   }
 
   private func listState(in list: inout FamilyList) {
+    list.counter(
+      "grapevine_values_undecodable_total",
+      "Values of keys and messages that were skipped because they did not decode.",
+      undecodableValueCount ?? 0
+    )
     list.family("grapevine_entries", .gauge, "Keys of all members, by kind.") {
       $0.add(entries.entries, (.kind, "live"))
       $0.add(entries.tombstones, (.kind, "tombstone"))

@@ -33,6 +33,9 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   /// How often the work on a lock's key outlasted its drain period; nil only in metrics decoded
   /// from a release without this counter.
   public let drainOverrunCount: Int?
+  /// How often a typed key or message was skipped because it didn't decode; nil only in metrics
+  /// decoded from a release without this counter.
+  public let undecodableValueCount: Int?
   /// The number of watchers and event streams.
   public let subscriberCount: Int
   /// The number of observers of the node's shard members.
@@ -103,6 +106,7 @@ extension Node {
       entries: report.state,
       heldLockCount: report.heldLockCount,
       drainOverrunCount: hub.drainOverrunCount,
+      undecodableValueCount: hub.decodingFailures.count,
       subscriberCount: hub.subscriberCount,
       peerObserverCount: board.observerCount,
       counters: report.metrics,

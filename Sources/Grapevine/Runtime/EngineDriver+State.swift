@@ -17,6 +17,8 @@ extension EngineDriver {
     var knownDeadline = Instant.never
     /// Whether the loop was poked and has not come yet.
     var isPoked = false
+    /// The version of the node's own state that the delegate knows.
+    var ownVersion: Version = 0
     /// What is lost on purpose; nil but in tests and evaluations.
     var loss: SendLoss?
   }
@@ -51,6 +53,12 @@ extension EngineDriver.State {
     while let event = engine.nextEvent() {
       delegate?.collect(event, now: now)
       outcome.delegate = delegate
+    }
+    if case let version = engine.ownVersion, version != ownVersion {
+      if delegate?.collectOwnChanges(after: ownVersion, in: engine) == true {
+        outcome.delegate = delegate
+      }
+      ownVersion = version
     }
     while let action = engine.nextStreamAction() { actions.append(action) }
     guard engine.hasDatagrams else { return outcome }

@@ -5,6 +5,10 @@ package import GrapevineTransport
 package protocol NodeRuntimeDelegate: AnyObject, Sendable {
   /// Takes one event, in order, under the engine's lock: it may only put the event in a queue.
   func collect(_ event: EngineEvent, now: Instant)
+  /// Learns, under the engine's lock, that the node's own state has changed after `version`.
+  ///
+  /// It returns whether `deliver` must follow.
+  func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool
   /// Follows one or more `collect`, outside the lock; it must not take long, and may call the
   /// runtime.
   func deliver()
@@ -19,6 +23,9 @@ package protocol NodeRuntimeDelegate: AnyObject, Sendable {
 }
 
 extension NodeRuntimeDelegate {
+  package func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {
+    false
+  }
   package func socketFailed(_ socket: String, _ error: SystemError, obstacle: SystemError?) {}
   package func socketRecovered(_ socket: String) {}
 }

@@ -92,6 +92,22 @@ extension Engine {
     return entry.entry
   }
 
+  /// The keys of the user that this node has set or deleted after `version`.
+  ///
+  /// It returns nil if they don't tell everything: tombstones are gone, or the node is leaving.
+  package func ownKeys(changedAfter version: Version) -> [String]? {
+    let state = node.members.state(node.slot)
+    guard state.compacted <= version, version <= state.version,
+      state.find(ReservedKeys.leaving)?.version ?? 0 <= version
+    else { return nil }
+    var changed: [String] = []
+    state.forEach(after: version) { entry in
+      if !entry.isReserved { changed.append(entry.key) }
+      return true
+    }
+    return changed
+  }
+
   /// The version held of a member's state; nil if it is unknown.
   package func version(of name: String) -> Version? {
     guard let key = node.members.key(named: name), let slot = node.members.slot(of: key) else {

@@ -5,7 +5,8 @@ extension ClusterMessage {
     public let member: MemberID
     /// What happened; give a `switch` over it a default.
     public let reason: Reason
-    /// For ``Reason/handlerFailed``, the start of the error's description; otherwise empty.
+    /// For ``Reason/handlerFailed`` and ``Reason/invalidAnswer``, the start of the error's
+    /// description; otherwise empty.
     public let detail: String
 
     package init(_ member: MemberID, _ reason: Reason, detail: String = "") {
@@ -27,6 +28,8 @@ extension ClusterMessage {
       public static let handlerFailed = Reason(description: "failed to answer")
       /// The member answered, but too many bytes of answers were unread here.
       public static let answerDropped = Reason(description: "answered, but too much was unread")
+      /// The member answered, but its answer doesn't decode.
+      public static let invalidAnswer = Reason(description: "gave an answer that does not decode")
       /// The timeout expired; the member may have got the message, or may still get it.
       public static let timedOut = Reason(description: "did not respond in time")
       /// The member is down, or was restarted; it may have got the message.

@@ -1,6 +1,6 @@
 extension RandomAccessCollection where Index == Int {
   /// The first index from which `isPast` holds for all elements, by binary search.
-  func partitionPoint(_ isPast: (Element) -> Bool) -> Int {
+  package func partitionPoint(_ isPast: (Element) -> Bool) -> Int {
     var (lower, upper) = (startIndex, endIndex)
     while lower < upper {
       let middle = (lower + upper) / 2

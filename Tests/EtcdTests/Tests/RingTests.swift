@@ -43,6 +43,28 @@ import Testing
     await store.close()
   }
 
+  @Test func `The lead passes to the next candidate, with a higher epoch`() async throws {
+    let (terms, recorder) = AsyncStream.makeStream(of: (name: String, epoch: UInt64).self)
+    let candidates = nodes.map { node in
+      Task {
+        try await node.lead("cron", store: connect(etcd.url)) { lock in
+          recorder.yield((node.id.name, lock.epoch))
+          try await Task.sleep(for: .seconds(3_600))
+        }
+      }
+    }
+    var earlier: UInt64 = 0
+    for await (name, epoch) in terms.prefix(3) {
+      #expect(epoch > earlier)
+      earlier = epoch
+      let leader = try #require(nodes.first { $0.id.name == name })
+      for await seen in leader.leaders(of: "cron") where seen?.name == name { break }
+      try leader.announceLeaving()
+    }
+    for candidate in candidates { try await candidate.value }
+    try await etcd.waitForClaims(0)
+  }
+
   @Test func `A ring has two members, and one after the inner scope has ended`() async throws {
     try await nodes[0].withLocks(prefix: "ring", store: connect(etcd.url)) { ring in
       try await nodes[1].withLocks(prefix: "ring", store: connect(etcd.url)) { _ in

@@ -33,7 +33,9 @@ struct Benchmark: Sendable {
 
 extension Benchmark {
   /// Every benchmark there is, in the order of the report.
-  static let all = Array([ofSharding, ofWire, ofFrames, ofTable, ofEngine, ofNode].joined())
+  static let all = Array(
+    [ofSharding, ofWire, ofFrames, ofTable, ofEngine, ofNode, ofView].joined()
+  )
 
   /// Those that `name` stands for: one, or all whose names begin with its parts.
   static func named(_ name: String) -> [Benchmark] {

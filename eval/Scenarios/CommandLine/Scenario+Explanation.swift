@@ -127,14 +127,15 @@ extension Scenario {
     Repeats each operation on data made in advance. Callgrind counts the instructions: it runs \
     this program twice, once with more operations, and the difference counts. Allocations and \
     bytes are what the operation requests from malloc. These three are the same in each run, \
-    except for benchmarks with threads and sockets. The time is the median on this machine; \
-    --check ignores it. The families are \
+    except for benchmarks with threads, sockets or views. The time is the median on this \
+    machine; --check ignores it. The families are \
     shard.key, shard.owner, shard.three-owners, shard.replace, wire.heartbeat, wire.digest, \
     wire.sums, wire.delta, wire.push, wire.ping, wire.ping-request, wire.ack, wire.request, \
     wire.lock-request, wire.reply, wire.lock-reply, wire.frame, wire.hello, table.update-10000, \
     table.digest-100000, table.rings, engine.heartbeat, engine.delta, engine.digest, \
     engine.push, engine.set, engine.members-1000, engine.exchange, engine.idle-64, \
-    engine.round, node.set, node.members-1000, sockets.volley-27, sockets.volley-1400.
+    engine.round, node.set, node.members-1000, sockets.volley-27, sockets.volley-1400, \
+    view.look-up, view.update.
     """,
     .processes: """
     Runs a cluster on 127.0.0.1 in which \(Options.processCount) nodes are separate processes \

@@ -25,6 +25,10 @@ var secret: String { "" }
 
 func serve(_ shard: String, fencing epoch: UInt64) async throws {}
 
+func runJobs(fencing epoch: UInt64) async throws {}
+
+func runServer() async throws {}
+
 /// A peer of a ring without a cluster.
 struct Server: ShardPeer {
   var name: String

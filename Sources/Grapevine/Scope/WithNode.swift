@@ -1,0 +1,63 @@
+import GrapevineTransport
+
+/// Runs `body` with a new node, and then drains, leaves and closes it, however `body` ends.
+///
+/// ```swift
+/// try await withNode(.init(seedAddresses: ["gossip.internal:7000"])) { node in
+///   try await node.waitForSize(3)
+/// }
+/// ```
+///
+/// The node leaves even if the task is cancelled. If no member acknowledges that, as when all stop
+/// at once, it logs a warning. Then its handlers of messages are cancelled, and the call waits for
+/// them.
+///
+/// - Parameters:
+///   - configuration: The node's settings.
+///   - drain: How long the node stays after it has announced that it leaves, unless it is alone.
+///   - body: Uses the node.
+/// - Returns: What `body` returns.
+/// - Throws: What ``Node/init(_:)`` or `body` throws; ``NodeError`` with the code `nameTaken` if
+///   another process has taken the node's name.
+public func withNode<Result>(
+  _ configuration: Node.Configuration = Node.Configuration(),
+  drain: Duration = .seconds(1),
+  _ body: (Node) async throws -> Result
+) async throws -> Result {
+  let scope = try NodeScope(configuration, drain: drain)
+  return try await scope.run { try await body(scope.node) }
+}
+
+/// Runs a service with a new node, until `body` ends or the process gets one of `signals`.
+///
+/// ```swift
+/// try await withNode(leavingOn: [.sigterm, .sigint]) { node in
+///   for await leader in node.leaders(of: "cron") { print(leader?.name ?? "nobody") }
+/// }
+/// ```
+///
+/// On a signal the node announces that it leaves, which takes it out of all views. `body` goes on
+/// for the drain period, and is then cancelled. When it has ended, the node leaves as in
+/// ``withNode(_:drain:_:)``, and the call returns. A second SIGINT ends the process at once.
+///
+/// `body` is also cancelled if another process takes the node's name.
+///
+/// - Parameters:
+///   - configuration: The node's settings.
+///   - signals: The signals to handle. Their earlier handlers are restored at the end.
+///   - drain: How long the node stays after it has announced that it leaves, unless it is alone.
+///   - body: Uses the node.
+/// - Throws: What ``withNode(_:drain:_:)`` throws, except for the cancellation after a signal.
+public func withNode(
+  _ configuration: Node.Configuration = Node.Configuration(),
+  leavingOn signals: Set<Node.Signal>,
+  drain: Duration = .seconds(1),
+  @_inheritActorContext _ body: sending @escaping @isolated(any) (Node) async throws -> Void
+) async throws {
+  let signalled = Promise<Bool>()
+  let watch = try Node.Signal.watch(signals) { signalled.fulfil(true) }
+  defer { watch.cancel() }
+  let scope = try NodeScope(configuration, drain: drain)
+  let work = Task { try await body(scope.node) }
+  try await scope.run { try await scope.supervise(work, until: signalled) }
+}

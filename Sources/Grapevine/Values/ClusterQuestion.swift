@@ -1,0 +1,90 @@
+public import GrapevineCore
+
+/// The name of a topic for questions, with the types of its requests and answers.
+///
+/// ```swift
+/// let length = ClusterQuestion<String, Int>("length")
+/// try node.answer(length) { text, _ in text.count }
+/// let count = try await node.ask(length, "hello", to: "web-2")
+/// ```
+public struct ClusterQuestion<Request: Sendable, Answer: Sendable>: Sendable {
+  /// The topic's name.
+  public let name: String
+  fileprivate let request: Codec<Request>
+  fileprivate let answer: Codec<Answer>
+
+  package init(_ name: String, request: Codec<Request>, answer: Codec<Answer>) {
+    self.name = name
+    self.request = request
+    self.answer = answer
+  }
+
+  /// Creates a question; its name is checked when you use it.
+  public init(_ name: String) where Request: ClusterValue, Answer: ClusterValue {
+    self.init(name, request: Codec(), answer: Codec())
+  }
+
+  /// Creates a question whose request is `()`.
+  public init(_ name: String) where Request == Void, Answer: ClusterValue {
+    self.init(name, request: .nothing, answer: Codec())
+  }
+}
+
+extension Node {
+  /// Asks one member, and returns its answer.
+  ///
+  /// - Throws: ``NodeError`` with the code `sendFailed` if no answer came, or none that decodes;
+  ///   its cause is a ``/GrapevineCore/ClusterMessage/Failure``. Or `unknownMember`, `queueFull`,
+  ///   `invalidValue`, `invalidMessage`, `left`, `nameTaken`, `closed` or `cancelled`.
+  public func ask<Request, Answer>(
+    _ question: ClusterQuestion<Request, Answer>,
+    _ request: Request,
+    to member: String,
+    timeout: Duration = .seconds(10),
+    whenFull: WhenFull = .wait
+  ) async throws(NodeError) -> Answer {
+    let answers = try await ask(
+      question,
+      request,
+      to: .named([member]),
+      timeout: timeout,
+      whenFull: whenFull
+    )
+    for await (_, answer) in answers { return answer }
+    throw error(for: answers.unanswered.first, on: question.name)
+  }
+
+  /// Asks several members, and returns their answers as they arrive.
+  ///
+  /// - Throws: ``NodeError`` with the code `unknownMember`, `queueFull`, `invalidValue`,
+  ///   `invalidMessage`, `left`, `nameTaken`, `closed` or `cancelled`. Then nobody was asked.
+  public func ask<Request, Answer>(
+    _ question: ClusterQuestion<Request, Answer>,
+    _ request: Request,
+    to recipients: ClusterMessage.Recipients = .all,
+    timeout: Duration = .seconds(10),
+    whenFull: WhenFull = .wait
+  ) async throws(NodeError) -> TypedAnswers<Answer> {
+    let (topic, bytes) = (question.name, try question.request.encode(request, for: question.name))
+    let answers = try await ask(topic, bytes, to: recipients, timeout: timeout, whenFull: whenFull)
+    return TypedAnswers(answers, decoder: ReportingDecoder(question.answer, hub: hub))
+  }
+
+  /// Answers `question` from now on, in place of an earlier handler.
+  ///
+  /// Each call of `handler` runs in a task of its own, which is cancelled after the asker's
+  /// timeout. If it throws, or the request doesn't decode, the asker gets the error's description.
+  ///
+  /// - Throws: ``NodeError`` with the code `invalidMessage` for an empty or too long topic.
+  @discardableResult
+  public func answer<Request, Answer>(
+    _ question: ClusterQuestion<Request, Answer>,
+    _ handler: @escaping @Sendable (Request, _ sender: MemberID) async throws -> Answer
+  ) throws(NodeError) -> WatchToken {
+    let decoder = ReportingDecoder(question.request, hub: hub)
+    return try answer(question.name) { message -> [UInt8] in
+      let answer = try await handler(try decoder.decode(message), message.sender)
+      return try question.answer.encode(answer, for: question.name)
+    }
+  }
+}

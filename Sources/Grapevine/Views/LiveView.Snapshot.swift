@@ -1,0 +1,98 @@
+public import GrapevineCore
+
+extension LiveView {
+  /// One member's value for one key.
+  public struct Item: Sendable {
+    /// The key's name; in a view of a prefix, the part after the prefix.
+    public let key: String
+    /// The member that has the value.
+    public let member: MemberID
+    /// The decoded value.
+    public let value: Value
+  }
+
+  /// The items of a view at one moment, sorted by key and then by the member's name.
+  ///
+  /// A snapshot never changes, and is cheap to keep. Reading an item by its index takes O(log n).
+  public struct Snapshot: RandomAccessCollection, Sendable {
+    private let root: ItemTree?
+
+    /// Creates an empty snapshot, with which to compare a view's first one.
+    public init() { root = nil }
+
+    init(root: ItemTree?) { self.root = root }
+
+    func isSame(as other: Snapshot) -> Bool { root?.identity == other.root?.identity }
+
+    /// Zero.
+    public var startIndex: Int { 0 }
+    /// The number of items.
+    public var endIndex: Int { root?.count ?? 0 }
+
+    /// The item at an index.
+    public subscript(index: Int) -> Item {
+      guard let root, indices.contains(index) else {
+        preconditionFailure("index \(index) is outside of a snapshot of \(count) items")
+      }
+      return Item(root.item(at: index))
+    }
+
+    /// The items of one key, one for each member that has it.
+    ///
+    /// - Parameter key: The key, as in ``LiveView/Item/key``.
+    /// - Complexity: O(log n + the number of these items).
+    public subscript(key: String) -> [Item] {
+      var items: [ItemTree.Item] = []
+      root?.collect(key, into: &items)
+      return items.map(Item.init)
+    }
+
+    /// All values; O(n).
+    public var values: [Value] { reduce(into: []) { $0.append($1.value) } }
+
+    /// All keys, each once; O(n).
+    public var keys: [String] {
+      reduce(into: []) { if $0.last?.hasSameBytes(as: $1.key) != true { $0.append($1.key) } }
+    }
+
+    /// The items that have come and gone since an earlier snapshot of the same view.
+    ///
+    /// If a value has changed, the old item is removed and the new one added.
+    ///
+    /// - Complexity: O(log n) for each change.
+    public func changes(since earlier: Snapshot) -> (added: [Item], removed: [Item]) {
+      let (added, removed) = ItemTree.difference(from: earlier.root, to: root)
+      return (added.map(Item.init), removed.map(Item.init))
+    }
+
+    /// Creates an iterator.
+    public func makeIterator() -> Iterator { Iterator(cursor: ItemTree.Cursor(root)) }
+
+    /// An iterator over the items.
+    public struct Iterator: IteratorProtocol {
+      fileprivate var cursor: ItemTree.Cursor
+
+      /// The next item.
+      public mutating func next() -> Item? { cursor.next().map(Item.init) }
+    }
+  }
+}
+
+extension LiveView.Item {
+  fileprivate init(_ stored: ItemTree.Item) {
+    guard let item = stored as? Self else { preconditionFailure("\(stored) is of another view") }
+    self = item
+  }
+}
+
+extension LiveView.Item: Equatable where Value: Equatable {}
+
+extension LiveView.Item: CustomStringConvertible {
+  /// The item as in `load=0.5 at web-1`.
+  public var description: String { "\(key)=\(value) at \(member.name)".printable }
+}
+
+extension LiveView.Snapshot: CustomStringConvertible {
+  /// The items, as in `[load=0.5 at web-1]`.
+  public var description: String { "\(Array(self))" }
+}

@@ -1,0 +1,70 @@
+/// The values of a key, or of all keys with a prefix, on all members that can take work.
+///
+/// Those are the live members that aren't about to leave, this node included. Read ``current`` for
+/// each request, or loop over the view to follow it:
+///
+/// ```swift
+/// let servers = node.view(of: ClusterKey<String>("service/web"))
+/// print(servers.current.randomElement()?.value ?? "no server")
+/// for await snapshot in servers { print(snapshot.values) }
+/// ```
+///
+/// A loop gets the present snapshot first, and then a new one after each change. A slow loop skips
+/// to the latest. It ends when the node is closed or loses its name, or when its task is cancelled.
+/// Any number of loops can share a view.
+///
+/// Create a view once and keep it. Its first read decodes all its values; later ones decode only
+/// what has changed. A value that doesn't decode is left out and reported.
+public struct LiveView<Value: Sendable>: AsyncSequence, Sendable {
+  fileprivate let source: ViewSource<Value>
+
+  /// The items that the node knows now, its own latest changes included.
+  ///
+  /// - Complexity: O(1), and O(log n) for each item that has changed since the last read.
+  public var current: Snapshot { source.current }
+
+  /// Creates an iterator that starts with the present snapshot.
+  public func makeAsyncIterator() -> Iterator { Iterator(source: source) }
+
+  /// An iterator over the snapshots.
+  public struct Iterator: AsyncIteratorProtocol {
+    private let source: ViewSource<Value>
+    private var last: Snapshot?
+
+    fileprivate init(source: ViewSource<Value>) { self.source = source }
+
+    /// The next snapshot; nil once the sequence has ended or the task is cancelled.
+    public mutating func next(
+      isolation actor: isolated (any Actor)? = #isolation
+    ) async -> Snapshot? {
+      while !Task.isCancelled, !source.hasEnded {
+        let current = source.current
+        guard let last, last.isSame(as: current) else {
+          last = current
+          return current
+        }
+        await source.waitForChange(since: last)
+      }
+      return nil
+    }
+  }
+}
+
+extension Node {
+  /// A view of the value that each member has for `key`.
+  public func view<Value>(of key: ClusterKey<Value>) -> LiveView<Value> {
+    LiveView(source: ViewSource(.key(key.name), codec: key.codec, node: self))
+  }
+
+  /// A view of all keys whose names begin with that of `prefix`; its items leave the prefix out.
+  ///
+  /// ```swift
+  /// let users = ClusterKey<String>("user/")
+  /// let online = node.view(withPrefix: users)
+  /// try node.set(users["bob"], "away")
+  /// print(online.current["bob"].first?.member.name ?? "bob is offline")
+  /// ```
+  public func view<Value>(withPrefix prefix: ClusterKey<Value>) -> LiveView<Value> {
+    LiveView(source: ViewSource(.prefix(prefix.name), codec: prefix.codec, node: self))
+  }
+}

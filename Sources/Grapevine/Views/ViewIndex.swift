@@ -1,0 +1,66 @@
+package import GrapevineCore
+
+/// The decoded items of a view, and which of them each member has.
+package struct ViewIndex<Value: Sendable>: Sendable {
+  package typealias Decode = (_ entry: Entry, _ member: MemberID) throws -> Value
+
+  private struct Holdings {
+    var id: MemberID
+    /// The version of each of its entries in the view, or that didn't decode.
+    var versions: [NameKey: Version] = [:]
+  }
+
+  /// The bytes of a key's name that items leave out.
+  private let prefixSize: Int
+  private var root: ItemTree?
+  private var members: [NameKey: Holdings] = [:]
+
+  package init(prefixSize: Int) { self.prefixSize = prefixSize }
+
+  package var snapshot: LiveView<Value>.Snapshot { .init(root: root) }
+  var memberNames: [String] { members.keys.map(\.name) }
+
+  /// Sets or deletes one entry of a member that can take work.
+  package mutating func apply(_ entry: Entry, of member: MemberID, decode: Decode) {
+    let (name, key) = (NameKey(name: member.name), NameKey(name: entry.key))
+    guard !entry.isDeleted else {
+      if members[name]?.versions.removeValue(forKey: key) != nil { place(nil, key, name) }
+      return
+    }
+    members[name, default: Holdings(id: member)].versions[key] = entry.version
+    let value = Result { try decode(entry, member) }
+    guard case .success(let value) = value else { return place(nil, key, name) }
+    place((member, value), key, name)
+  }
+
+  /// Replaces all entries of a member that can take work; equal versions stay as they are.
+  mutating func replaceEntries(of member: MemberID, with entries: [Entry], decode: Decode) {
+    let name = NameKey(name: member.name)
+    if members[name]?.id != member { remove(member.name) }
+    var stale = members[name]?.versions ?? [:]
+    for entry in entries where stale.removeValue(forKey: NameKey(name: entry.key)) != entry.version
+    {
+      apply(entry, of: member, decode: decode)
+    }
+    for key in stale.keys {
+      members[name]?.versions[key] = nil
+      place(nil, key, name)
+    }
+  }
+
+  mutating func remove(_ member: String) {
+    let name = NameKey(name: member)
+    guard let holdings = members.removeValue(forKey: name) else { return }
+    for key in holdings.versions.keys { place(nil, key, name) }
+  }
+
+  private mutating func place(
+    _ content: (member: MemberID, value: Value)?,
+    _ key: NameKey,
+    _ member: NameKey
+  ) {
+    let key = String(decoding: key.name.utf8.dropFirst(prefixSize), as: UTF8.self)
+    let item = content.map { LiveView<Value>.Item(key: key, member: $0.member, value: $0.value) }
+    root = ItemTree.replacing(ItemPosition(key: key, member: member.name), with: item, in: root)
+  }
+}

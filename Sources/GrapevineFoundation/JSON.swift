@@ -1,0 +1,56 @@
+public import FoundationEssentials
+public import Grapevine
+
+extension ClusterKey where Value: Codable {
+  /// Creates a key whose values are JSON, unless their type is a `ClusterValue`.
+  @_disfavoredOverload
+  public init(_ name: String) { self.init(name, codec: .preferred) }
+}
+
+extension ClusterTopic where Value: Codable {
+  /// Creates a topic whose messages are JSON, unless their type is a `ClusterValue`.
+  @_disfavoredOverload
+  public init(_ name: String) { self.init(name, codec: .preferred) }
+}
+
+extension ClusterQuestion where Request: Codable, Answer: Codable {
+  /// Creates a question whose requests and answers are JSON, unless their type is a `ClusterValue`.
+  @_disfavoredOverload
+  public init(_ name: String) { self.init(name, request: .preferred, answer: .preferred) }
+}
+
+extension ClusterQuestion where Request == Void, Answer: Codable {
+  /// Creates a question whose request is `()`, and whose answers are JSON or a `ClusterValue`.
+  @_disfavoredOverload
+  public init(_ name: String) { self.init(name, request: .nothing, answer: .preferred) }
+}
+
+extension Data: ClusterValue {
+  /// Takes the bytes as they are.
+  public init(clusterBytes: [UInt8]) { self.init(clusterBytes) }
+
+  /// The bytes themselves.
+  public var clusterBytes: [UInt8] { Array(self) }
+}
+
+extension Codec where Value: Codable {
+  /// A type's own encoding comes first, so that its bytes don't depend on what a file imports.
+  fileprivate static var preferred: Codec {
+    (Value.self as? any ClusterValue.Type).flatMap { $0.ownCodec as? Codec } ?? json
+  }
+
+  private static var json: Codec {
+    Codec { value in
+      let encoder = JSONEncoder()
+      // Equal values must give equal bytes, which a node doesn't replicate again.
+      encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+      return Array(try encoder.encode(value))
+    } decode: { bytes in
+      try JSONDecoder().decode(Value.self, from: Data(bytes))
+    }
+  }
+}
+
+extension ClusterValue {
+  fileprivate static var ownCodec: Any { Codec<Self>() }
+}

@@ -1,0 +1,60 @@
+internal import CGrapevineLinux
+internal import Glibc
+
+/// Calls a closure when the process gets one of some signals, in place of their usual effect.
+///
+/// Any number of watches can catch the same signal. SIGINT is caught only once, so that a second
+/// Ctrl-C ends a program that hangs.
+package struct SignalWatch: Sendable {
+  private struct Registry {
+    var handlers: [CInt: [Int: @Sendable () -> Void]] = [:]
+    var lastNumber = 0
+    var hasThread = false
+  }
+
+  private static let registry = Locked(Registry())
+
+  private let number: Int
+
+  /// Catches `signals` until ``cancel()``; `handler` runs on a thread that all watches share.
+  package init(_ signals: Set<CInt>, _ handler: @escaping @Sendable () -> Void) throws(SystemError)
+  {
+    number = try Self.registry.withLock { (registry) throws(SystemError) in
+      if !registry.hasThread, !signals.isEmpty {
+        try NativeThread.start(name: "grapevine-sig") { Self.dispatch() }
+        registry.hasThread = true
+      }
+      registry.lastNumber += 1
+      for signal in signals {
+        if registry.handlers[signal] == nil { grapevine_catch_signal(signal) }
+        registry.handlers[signal, default: [:]][registry.lastNumber] = handler
+      }
+      return registry.lastNumber
+    }
+  }
+
+  /// Ends the watch; a signal without watches has its earlier effect again.
+  package func cancel() {
+    Self.registry.withLock { registry in
+      for signal in registry.handlers.keys {
+        registry.handlers[signal]?[number] = nil
+        if registry.handlers[signal]?.isEmpty == true { Self.restore(signal, &registry) }
+      }
+    }
+  }
+
+  private static func restore(_ signal: CInt, _ registry: inout Registry) {
+    if registry.handlers.removeValue(forKey: signal) != nil { grapevine_restore_signal(signal) }
+  }
+
+  private static func dispatch() {
+    while true {
+      let signal = grapevine_wait_for_signal()
+      let handlers = registry.withLock { registry in
+        defer { if signal == SIGINT { restore(signal, &registry) } }
+        return registry.handlers[signal] ?? [:]
+      }
+      for handler in handlers.values { handler() }
+    }
+  }
+}

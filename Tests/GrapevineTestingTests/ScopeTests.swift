@@ -1,0 +1,84 @@
+import Grapevine
+import GrapevineTesting
+import GrapevineTransport
+import Pacing
+import Testing
+
+/// `withNode`; Tests/Consumer/services.sh sends signals to real processes.
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct ScopeTests {
+  enum Ending: CaseIterable { case returning, throwing, cancellation }
+
+  private func configuration(in cluster: TestCluster) -> Node.Configuration {
+    var configuration = Node.Configuration(name: "scoped")
+    configuration.use(cluster.network)
+    configuration.logSink = nil
+    calm(&configuration)
+    return configuration
+  }
+
+  @Test(arguments: Ending.allCases, [true, false])
+  func `The node drains, leaves and ends its handlers`(ending: Ending, isService: Bool) async throws
+  {
+    try await withTestCluster(size: 1, configure: calm) { cluster in
+      let (other, configuration) = (cluster.nodes[0], configuration(in: cluster))
+      let events = other.events()
+      let state = Locked<(node: Node?, isHandling: Bool)>((nil, false))
+      let body: @Sendable (Node) async throws -> Void = { node in
+        try await node.join([other.address.description])
+        try node.receive("t") { _ in
+          state.withLock { $0.isHandling = true }
+          try? await Task.sleep(for: patience)
+          state.withLock { $0.isHandling = false }
+        }
+        try node.broadcast("t", "")
+        try await cluster.until(timeout: patience) { state.withLock { $0.isHandling } }
+        state.withLock { $0.node = node }
+        if ending == .throwing { throw JoinFailure.busy }
+        if ending == .cancellation { try await Task.sleep(for: patience) }
+      }
+      let task = Task {
+        isService
+          ? try await withNode(configuration, leavingOn: [], drain: .milliseconds(20)) {
+            try await body($0)
+          }
+          : try await withNode(configuration, drain: .milliseconds(20), body)
+      }
+      let node = try await cluster.until(state.withLock { $0.node }, timeout: patience) {
+        $0 != nil
+      }
+      if ending == .cancellation { task.cancel() }
+      switch ending {
+      case .returning: try await task.value
+      case .throwing: await #expect(throws: JoinFailure.busy) { try await task.value }
+      case .cancellation: await #expect(throws: CancellationError.self) { try await task.value }
+      }
+      #expect(node?.status == .closed && !state.withLock { $0.isHandling })
+      other.close()
+      var seen: [Event] = []
+      for await case .event(let event) in events { seen.append(event) }
+      let id = try #require(node?.id)
+      #expect(seen == [.joined(id), .leaving(id), .left(id)])
+    }
+  }
+
+  @Test func `A service whose node loses its name is cancelled, and throws`() async throws {
+    try await withTestCluster(size: 2) { cluster in
+      var configuration = configuration(in: cluster)
+      configuration.name = "node-1"
+      configuration.seedAddresses = [cluster.nodes[1].address.description]
+      let service = Task { [configuration] in
+        try await withNode(configuration, leavingOn: []) { _ in try await Task.sleep(for: patience)
+        }
+      }
+      let error = await #expect(throws: NodeError.self) { try await service.value }
+      #expect(error?.code == .nameTaken)
+    }
+  }
+
+  @Test func `A negative drain period is refused`() async {
+    let error = await #expect(throws: NodeError.self) {
+      try await withNode(drain: .seconds(-1)) { _ in }
+    }
+    #expect(error?.value == "-1.0 seconds")
+  }
+}

@@ -1,0 +1,98 @@
+import Grapevine
+import GrapevineTesting
+import GrapevineTransport
+import Pacing
+import Testing
+
+/// Views of real nodes under random events, beside a model of what the members hold.
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct ViewModelTests {
+  /// The keys and values of each member that can take work.
+  private typealias Model = [String: [String: Int]]
+
+  private static let prefix = ClusterKey<Int>("k/")
+
+  @Test(.slow, arguments: 1...8 as ClosedRange<UInt64>)
+  func `The last element of each sequence is what the members hold`(seed: UInt64) async throws {
+    let latest = Locked<[String: [String]]>([:])
+    try await withTestCluster(size: 3, configure: { $0.gossip.tombstoneAge = .seconds(1) }) {
+      cluster in
+      for pause in [0, 30] {
+        for isPrefix in [true, false] {
+          cluster.run { node in
+            let view =
+              isPrefix ? node.view(withPrefix: Self.prefix) : node.view(of: Self.prefix["0"])
+            // Built from the changes alone, so that these are checked too.
+            var (earlier, lines) = (LiveView<Int>.Snapshot(), Set<String>())
+            for await snapshot in view {
+              let changes = snapshot.changes(since: exchange(&earlier, with: snapshot))
+              lines.subtract(changes.removed.map(\.description))
+              lines.formUnion(changes.added.map(\.description))
+              #expect(lines.sorted() == snapshot.map(\.description).sorted())
+              latest.withLock { $0["\(node.id) \(pause) \(isPrefix)"] = lines.sorted() }
+              try await Task.sleep(for: .milliseconds(pause))
+            }
+          }
+        }
+      }
+      var random = Dice(seed: seed)
+      var model = Model(uniqueKeysWithValues: cluster.nodes.map { ($0.name, [:]) })
+      for _ in 0..<6 {
+        for _ in 0..<40 { try await act(in: cluster, &model, &random) }
+        cluster.heal()
+        for node in cluster.nodes {
+          for (pause, isPrefix) in [(0, true), (0, false), (30, true), (30, false)] {
+            let (name, expected) = ("\(node.id) \(pause) \(isPrefix)", lines(of: model, isPrefix))
+            try await cluster.until(latest.withLock { $0[name] }, timeout: patience) {
+              $0 == expected
+            }
+          }
+        }
+      }
+    }
+  }
+
+  private func act(in cluster: TestCluster, _ model: inout Model, _ random: inout Dice) async throws
+  {
+    let nodes = cluster.nodes
+    let node = nodes[random.below(nodes.count)]
+    let (name, key) = (node.name, "\(random.below(4))")
+    switch random.below(24) {
+    case 0 where nodes.count < 6, 1 where nodes.count < 6:
+      cluster.heal()
+      model[try await cluster.add().id.name] = [:]
+    case 2 where nodes.count > 2:
+      cluster.crash(node)
+      model[name] = nil
+      guard random.below(2) == 0 else { break }
+      cluster.heal()
+      model[try await cluster.add(named: name).id.name] = [:]
+    case 3 where nodes.count > 2:
+      // Nobody acknowledges it across a cut.
+      _ = try? await node.leave()
+      model[name] = nil
+    case 4:
+      try node.announceLeaving()
+      model[name] = nil
+    case 5: cluster.cut([node])
+    case 6: try await Task.sleep(for: .milliseconds(random.below(200)))
+    case 7...10:
+      try node.delete(Self.prefix[key])
+      model[name]?[key] = nil
+    case 11:
+      try node.set("k/" + key, "not a number")
+      model[name]?[key] = nil
+    default:
+      let value = random.below(1_000)
+      try node.set(Self.prefix[key], value)
+      model[name]?[key] = value
+    }
+  }
+
+  private func lines(of model: Model, _ isPrefix: Bool) -> [String] {
+    model.flatMap { name, values in
+      values.filter { isPrefix || $0.key == "0" }.map {
+        "\(isPrefix ? "" : "k/")\($0)=\($1) at \(name)"
+      }
+    }.sorted()
+  }
+}
