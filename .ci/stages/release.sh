@@ -1,5 +1,5 @@
-# Catches warnings of the optimiser, programs that need Swift's libraries or Foundation at run time,
-# and a command grapevine that fails when it is installed alone.
+# Catches programs that need Swift's libraries or Foundation at run time, and a command grapevine
+# that fails when it is installed alone.
 source .ci/lib/builds.sh
 
 # A copy of grapevine, alone in its folder, runs a node and asks it.

@@ -1,0 +1,13 @@
+# Catches errors and warnings in everything that needs no trait: in the debug build with the tests,
+# and in the optimised programs.
+source .ci/lib/builds.sh
+
+# Each build alone leaves a core idle for minutes, so they run side by side.
+mkdir -p "$results/release"
+results=$results/release build_release &
+release=$!
+build_debug &
+status=0
+wait $! || status=$?
+wait "$release" || status=$?
+exit "$status"
