@@ -1,205 +1,78 @@
-// Anti-entropy by stream, for what packets can't carry, such as large values: both say how far they
-// have got with each member, and then what the other lacks, in messages of any size.
+// When anti-entropy takes a stream, and which exchanges run over streams.
 extension AntiEntropy {
-  static func beginExchange(_ index: Int, _ node: inout LocalNode) {
-    node.streams[index].phase = .exchanging
-    node.streams[index].incoming.assembler.messageLimit = node.streams[index].incoming.messageLimit
-    node.streams[index].sync.digestFrom = .lowest
-    node.streams[index].sync.progressAt = node.clock
-    // Who joins alone learns of all others by the peer, who tells them of it.
-    node.streams[index].sync.isPeerNew =
-      node.streams[index].direction == .inbound || node.members.liveCount > 1
+  /// The memory that partial snapshots take.
+  var stagedSize: Int { syncs.reduce(0) { $0 + $1.stagedSize } }
+
+  func indexOfSync(on id: StreamID) -> Int? { syncs.lastIndex { $0.stream == id } }
+
+  mutating func beginSync(on id: StreamID, _ node: inout LocalNode) {
+    guard let session = node.streams.find(id), session.phase != .exchanging else { return }
+    node.streams.begin(.exchanging, on: id)
+    node.streams.recordProgress(at: node.clock, on: id)
+    // A node that joins alone learns of all members from the peer, which tells them of it.
+    syncs.append(StreamSync(on: id, isPeerNew: session.isInbound || node.members.liveCount > 1))
   }
 
-  /// Puts the next message together; false if there is nothing to say.
-  static func prepareMessage(_ index: Int, _ node: inout LocalNode) -> Bool {
-    guard node.streams[index].phase == .exchanging, !node.streams[index].sync.hasSentDone else {
-      return false
-    }
-    if let from = node.streams[index].sync.digestFrom {
-      node.streams[index].sync.digestFrom = sayDigest(from: from, index, &node)
-      return true
-    }
-    guard !isHeldBack(index, &node) else { return false }
-    if let payload = nextSections(index, &node) {
-      node.metrics.deltasOut += 1
-      node.streams[index].say(.delta, payload)
-      return true
-    }
-    guard node.streams[index].sync.hasSaidAll else { return false }
-    node.streams[index].say(.done)
-    node.streams[index].sync.hasSentDone = true
-    return true
+  /// Forgets the exchange of a stream that has ended; returns whether it brought an update.
+  @discardableResult
+  mutating func endSync(on id: StreamID) -> Bool {
+    indexOfSync(on: id).map { syncs.remove(at: $0).hasProgress } ?? false
   }
 
-  /// Says whether a stream is to wait before it puts more together, since so much waits to be sent
-  /// already that peers who do not read could fill the memory.
-  private static func isHeldBack(_ index: Int, _ node: inout LocalNode) -> Bool {
-    let unsent = node.streams.reduce(0) { $0 + $1.outgoing.unsentSize }
-    node.streams[index].outgoing.isHeldBack = unsent >= node.configuration.streamMemoryLimit
-    return node.streams[index].outgoing.isHeldBack
-  }
-
-  /// Says how far this node has got with some thousand members; returns where to go on.
-  private static func sayDigest(from lower: MemberKey, _ index: Int, _ node: inout LocalNode)
-    -> MemberKey?
-  {
-    let all = node.members.positions(from: lower, through: .highest)
-    let part = all.prefix(1_500)
-    let isLast = part.count == all.count
-    let upper = isLast ? MemberKey.highest : node.members.key(at: part.upperBound - 1)
-    var payload: [UInt8] = []
-    DigestRange(lower: lower, upper: upper, body: .entries(count: part.count))
-      .write(to: &payload)
-    node.members.writeDigestEntries(at: part, to: &payload)
-    node.streams[index].say(.digest, payload)
-    return isLast ? nil : MemberKey(rawValue: upper.rawValue + 1)
-  }
-
-  /// The next sections that the peer lacks, about a frame of them; nil when there are none for now.
-  private static func nextSections(_ index: Int, _ node: inout LocalNode) -> [UInt8]? {
-    let limit = FrameKind.payloadLimit
-    var payload: [UInt8] = []
-    payload.reserveCapacity(limit)
-    while payload.count + 4_096 <= limit {
-      if var snapshot = node.streams[index].sync.snapshot {
-        let isDone = snapshot.write(to: &payload, size: limit - payload.count - 1_024)
-        node.streams[index].sync.snapshot = isDone ? nil : snapshot
-        if isDone {
-          node.streams[index].sync.owed[node.streams[index].sync.owedIndex].replica =
-            snapshot.progress
-        }
-        continue
-      }
-      guard node.streams[index].sync.owedIndex < node.streams[index].sync.owed.count,
-        writeOwed(index, to: &payload, limit: limit, &node)
-      else { break }
-    }
-    return payload.isEmpty ? nil : payload
-  }
-
-  /// Writes the first of what is owed; false if it must wait for a message of its own.
-  private static func writeOwed(
-    _ index: Int,
-    to payload: inout [UInt8],
-    limit: Int,
+  /// Opens a stream to a peer that has more than packets can carry, unless one is at work already.
+  ///
+  /// While streams to it bring no agreement, the pause between them grows to `longestPause`, and
+  /// they go in turn to the address that it has told and to the one that its packet came from: its
+  /// host may have got another.
+  mutating func requestSync(
+    with peer: MemberKey,
+    at source: Endpoint,
+    isFallback: Bool,
+    longestPause: UInt64 = Exchange.streamPauseLimit,
     _ node: inout LocalNode
-  ) -> Bool {
-    let position = node.streams[index].sync.owedIndex
-    var item = node.streams[index].sync.owed[position]
-    guard let slot = node.members.slot(of: item.key),
-      !(item.needsIdentity && node.members.writeIfPacked(slot, key: item.key, to: &payload))
-    else {
-      node.streams[index].sync.advanceOwed()
-      return true
-    }
-    if mayBeSnapshot(item, slot, node), node.quirks.act(at: .eagerSnapshot) {
-      node.streams[index].sync.snapshot = SnapshotWriter(
-        key: item.key,
-        state: node.members.state(slot),
-        replica: item.replica
-      )
-      return true
-    }
-    var outcome = node.members[slot].write(
-      &item,
-      to: &payload,
-      limit: limit,
-      share: limit,
-      entryLimit: .max,
-      now: node.clock
-    )
-    let isStopped = outcome == .noRoom || (outcome == .partial && item.sentCount == 0)
-    if isStopped, payload.count < 4_096 {
-      // The next entry alone is larger than a frame: it goes in several.
-      outcome = node.members[slot].write(
-        &item,
-        to: &payload,
-        limit: .max,
-        share: 0,
-        entryLimit: .max,
-        now: node.clock
-      )
-    }
-    node.metrics.entriesOut += item.sentCount
-    item.sentCount = 0
-    if outcome == .needsStream {
-      node.streams[index].sync.snapshot = SnapshotWriter(
-        key: item.key,
-        state: node.members.state(slot),
-        replica: item.replica
-      )
-    } else if outcome == .complete {
-      node.streams[index].sync.advanceOwed()
-    }
-    if outcome != .complete { node.streams[index].sync.owed[position] = item }
-    return !isStopped
-  }
-
-  /// Says whether a replica that would take the missing entries would also take a snapshot.
-  private static func mayBeSnapshot(_ item: Owed, _ slot: Int, _ node: LocalNode) -> Bool {
-    guard !item.needsIdentity, !item.needsStatus else { return false }
-    let state = node.members.state(slot)
-    return state.isWhole
-      && state.progress.isAhead(of: item.replica) && state.offer(to: item.replica) == .plain
-      && state.version >= state.compacted && state.compacted >= item.replica.compacted
-  }
-
-  /// Sends the statuses in some members' tombstones.
-  static func sayTombstones(_ keys: [MemberKey], _ index: Int, _ node: inout LocalNode) {
-    var payload: [UInt8] = []
-    for key in keys.prefix(500) { node.tombstones.write(key, to: &payload, now: node.clock) }
-    node.streams[index].say(.delta, payload)
-  }
-
-  /// Adds a piece to the snapshot that is on its way; applies it when it is whole.
-  static func stage(
-    _ section: Section,
-    _ bytes: Span<UInt8>,
-    _ id: StreamID,
-    _ node: inout LocalNode
-  ) throws(MalformedDatagram) -> Bool {
-    guard let index = node.streams.index(of: id), let state = section.state else { return false }
-    guard state.isContinued || node.streams[index].sync.beginSnapshot(of: section.key) else {
-      throw .malformed
-    }
-    guard section.key != node.key, let slot = node.members.slot(of: section.key) else {
-      // What was staged would lack this piece if the member were known again by the next.
-      node.streams[index].sync.staged = nil
-      return true
-    }
-    var snapshot = StagedSnapshot(state)
-    if state.isContinued {
-      // Of one whose beginning was not taken the rest is of no use: the member was not known then.
-      guard let staged = node.streams[index].sync.staged, staged.key == section.key,
-        staged.snapshot.isContinued(by: state)
-      else {
-        node.streams[index].sync.staged = nil
-        return false
+  ) {
+    guard node.phase == .active, node.streams.outboundCount < node.configuration.outboundStreamLimit
+    else { return }
+    let patience: UInt64 = 1_000_000_000
+    for session in node.streams where !session.isInbound && session.purpose == .sync {
+      guard session.peer != peer, node.clock.since(session.progressAt) >= patience else {
+        return
       }
-      snapshot = staged.snapshot
     }
-    node.streams[index].sync.staged = nil
-    if let runs = section.retained {
-      guard snapshot.retain(runs, bytes),
-        snapshot.retainedCount <= UInt64(node.configuration.entryLimits.entryCount)
-      else { throw .malformed }
+    let now = node.clock
+    let told = node.members.slot(of: peer).map { node.members.endpoint(inSlot: $0) } ?? source
+    let target = exchanges.update(peer) { exchange -> Endpoint? in
+      guard now >= exchange.streamAllowedAt else { return nil }
+      defer { exchange.isSourceNext.toggle() }
+      exchange.fruitless = 0
+      exchange.unanswered = 0
+      exchange.introductions = 0
+      exchange.streamPause = min(max(exchange.streamPause * 2, patience / 4), longestPause)
+      exchange.streamAllowedAt = now.advanced(by: exchange.streamPause)
+      return exchange.isSourceNext ? source : told
     }
-    guard snapshot.add(state, bytes, limits: node.configuration.entryLimits) else {
-      throw .malformed
+    guard let target else { return }
+    if isFallback { node.metrics.streamFallbacks += 1 }
+    node.open(.sync, to: target, peer: peer, for: .antiEntropy)
+  }
+
+  /// Lets a stream to a peer that had no room for one be tried again soon: the next may find some,
+  /// where one that failed otherwise is likely to fail again.
+  mutating func noteBusy(_ peer: MemberKey, _ node: inout LocalNode) {
+    let soon = node.clock.advanced(by: node.random.number(in: 250_000_000...1_000_000_000))
+    exchanges.update(peer) { exchange in
+      exchange.streamPause /= 2
+      exchange.streamAllowedAt = min(exchange.streamAllowedAt, soon)
     }
-    let others = node.streams.reduce(0) { $0 + ($1.sync.staged?.snapshot.footprint ?? 0) }
-    guard node.hasRoom(for: others + snapshot.footprint, slot) else { return false }
-    guard state.isComplete else {
-      node.streams[index].sync.staged = (section.key, snapshot)
-      return true
-    }
-    guard let outcome = node.apply(snapshot, to: slot) else { return false }
-    if outcome.isForeign, node.members.isLive(slot), !node.streams[index].sync.hasMetForeignState {
-      // No exchange mends what two processes wrote under one identity; a later instance does.
-      node.streams[index].sync.hasMetForeignState = true
-      node.retire(slot)
-    }
-    return outcome.isNew
+  }
+
+  /// A peer has sent by stream what a limit has no room for, in a message of `size` bytes.
+  mutating func noteRefused(_ size: Int, by peer: MemberKey, now: Instant) {
+    exchanges.update(peer) { $0.noteRefused(size, now: now) }
+  }
+
+  /// A stream to a peer has brought something new.
+  mutating func noteSynced(with peer: MemberKey) {
+    exchanges.update(peer) { $0.streamPause = 0 }
   }
 }

@@ -3,7 +3,9 @@
 /// A heartbeat tells a sum over all that its sender holds. Where it differs, digests say of which
 /// members one has more, deltas bring that, and a stream what is too large for packets.
 struct AntiEntropy: Sendable {
-  private(set) var exchanges = ExchangeTable()
+  var exchanges = ExchangeTable()
+  /// The exchanges over streams that both sides have begun.
+  var syncs: [StreamSync] = []
   /// Where the last delta's rotation among members stopped.
   private var rotation = MemberKey.lowest
   /// The latest members that were asked for since a push showed that there is more.
@@ -391,66 +393,5 @@ extension Exchange {
     guard hasProgress else { return [] }
     fruitless = 0
     return behind
-  }
-}
-
-// MARK: Streams
-
-extension AntiEntropy {
-  /// Opens a stream to a peer that has more than packets can carry, unless one is at work already.
-  ///
-  /// While streams to it bring no agreement, the pause between them grows to `longestPause`, and
-  /// they go in turn to the address that it has told and to the one that its packet came from: its
-  /// host may have got another.
-  mutating func requestSync(
-    with peer: MemberKey,
-    at source: Endpoint,
-    isFallback: Bool,
-    longestPause: UInt64 = Exchange.streamPauseLimit,
-    _ node: inout LocalNode
-  ) {
-    guard node.phase == .active, node.streams.outboundCount < node.configuration.outboundStreamLimit
-    else { return }
-    let patience: UInt64 = 1_000_000_000
-    for session in node.streams where session.direction == .outbound && session.purpose == .sync {
-      guard session.peer != peer, node.clock.since(session.sync.progressAt) >= patience else {
-        return
-      }
-    }
-    let now = node.clock
-    let told = node.members.slot(of: peer).map { node.members.endpoint(inSlot: $0) } ?? source
-    let target = exchanges.update(peer) { exchange -> Endpoint? in
-      guard now >= exchange.streamAllowedAt else { return nil }
-      defer { exchange.isSourceNext.toggle() }
-      exchange.fruitless = 0
-      exchange.unanswered = 0
-      exchange.introductions = 0
-      exchange.streamPause = min(max(exchange.streamPause * 2, patience / 4), longestPause)
-      exchange.streamAllowedAt = now.advanced(by: exchange.streamPause)
-      return exchange.isSourceNext ? source : told
-    }
-    guard let target else { return }
-    if isFallback { node.metrics.streamFallbacks += 1 }
-    node.open(target, .sync, peer: peer)
-  }
-
-  /// Lets a stream to a peer that had no room for one be tried again soon: the next may find some,
-  /// where one that failed otherwise is likely to fail again.
-  mutating func noteBusy(_ peer: MemberKey, _ node: inout LocalNode) {
-    let soon = node.clock.advanced(by: node.random.number(in: 250_000_000...1_000_000_000))
-    exchanges.update(peer) { exchange in
-      exchange.streamPause /= 2
-      exchange.streamAllowedAt = min(exchange.streamAllowedAt, soon)
-    }
-  }
-
-  /// A peer has sent by stream what a limit has no room for, in a message of `size` bytes.
-  mutating func noteRefused(_ size: Int, by peer: MemberKey, now: Instant) {
-    exchanges.update(peer) { $0.noteRefused(size, now: now) }
-  }
-
-  /// A stream to a peer has brought something new.
-  mutating func noteSynced(with peer: MemberKey) {
-    exchanges.update(peer) { $0.streamPause = 0 }
   }
 }

@@ -1,12 +1,15 @@
-/// How far two nodes have got with comparing all that they hold by a stream.
+/// Anti-entropy over one stream, for what packets can't carry, such as large values.
+///
+/// Both sides send a digest, and then what the other lacks, in messages of any size.
 struct StreamSync: Sendable {
+  let stream: StreamID
   /// Says that others are to be told of the peer at once if it is new here: not where all whom this
   /// node can tell come from the peer itself.
-  var isPeerNew = true
+  var isPeerNew: Bool
 
   // Going out.
-  /// From where the own digest goes on; nil when it is done or none is to be sent.
-  var digestFrom: MemberKey?
+  /// From where the own digest goes on; nil when it is done.
+  var digestFrom: MemberKey? = .lowest
   var owed: [Owed] = []
   var owedIndex = 0
   var snapshot: SnapshotWriter?
@@ -22,15 +25,17 @@ struct StreamSync: Sendable {
   /// Says that a snapshot contradicted what is held here: one member per stream is told so.
   var hasMetForeignState = false
   var hasProgress = false
-  var progressAt: Instant
 
   /// Snapshots of one member that a stream may bring: more than one if its owner drops tombstones
   /// while the stream is at work.
   private static let snapshotLimit = 8
 
-  init(progressAt: Instant) {
-    self.progressAt = progressAt
+  init(on stream: StreamID, isPeerNew: Bool) {
+    self.stream = stream
+    self.isPeerNew = isPeerNew
   }
+
+  var stagedSize: Int { staged?.snapshot.footprint ?? 0 }
 
   /// Says that everything that this side has to say has been put into messages.
   var hasSaidAll: Bool {

@@ -2,7 +2,7 @@
 extension Courier {
   /// Says whether a member has answered on a stream.
   static func hasStream(to key: MemberKey, _ node: inout LocalNode) -> Bool {
-    stream(to: key, &node).map { node.streams[$0].phase == .asking } ?? false
+    stream(to: key, &node)?.phase == .asking
   }
 
   /// The way for `size` bytes to a member: much goes over a stream, as soon as one is open.
@@ -24,39 +24,33 @@ extension Courier {
       let slot = node.members.slot(of: key)
     else { return }
     closeStreams(idleFor: max(Self.streamLinger, 2 * node.roundTrip), &node)
-    let count = node.streams.count { $0.purpose == .messages && $0.direction == .outbound }
+    let count = node.streams.count { $0.owner == .courier }
     guard count < node.configuration.outboundStreamLimit / 4,
       node.streams.outboundCount < node.configuration.reachLimit
     else { return }
     openedAt[key] = node.clock
-    node.open(node.members.endpoint(inSlot: slot), .messages, peer: key)
+    node.open(.messages, to: slot, for: .courier)
   }
 
   /// Says whether a stream that a peer has opened for messages leaves enough to state and joins.
   static func mayAcceptStream(_ node: inout LocalNode) -> Bool {
-    let count = node.streams.count { $0.purpose == .messages && $0.direction == .inbound }
+    let count = node.streams.count { $0.purpose == .messages && $0.isInbound }
     return count <= node.configuration.inboundStreamLimit / 4
   }
 
   /// Closes the streams that have been idle for a time, and those that nobody answers.
   mutating func closeStreams(idleFor time: UInt64, _ node: inout LocalNode) {
-    for session in node.streams where session.purpose == .messages && session.direction == .outbound
-    {
+    for session in node.streams where session.owner == .courier {
       let idleTime = (node.clock + node.configuration.streamTimeout).since(session.deadline)
       let isAnswered = session.phase == .asking
       guard idleTime >= (isAnswered ? time : 2 * node.patience) else { continue }
-      node.streams.drop(session.id, aborting: !isAnswered || session.outgoing.queued > 0)
+      let isStuck = !isAnswered || node.streams.isBlocked(session.id)
+      node.streams.close(session.id, isStuck ? .abort : .finish)
       if isAnswered, let peer = session.peer { openedAt[peer] = nil }
     }
   }
 
-  static func stream(to key: MemberKey, _ node: inout LocalNode) -> Int? {
-    node.streams.firstIndex { $0.purpose == .messages && $0.peer == key }
-  }
-
-  static func hasRoom(inStream index: Int, _ node: inout LocalNode) -> Bool {
-    node.streams[index].outgoing.unsentSize < node.configuration.streamQueueLimit / 2
-      && node.streams.reduce(0) { $0 + $1.outgoing.unsentSize }
-        < node.configuration.streamMemoryLimit / 2
+  static func stream(to key: MemberKey, _ node: inout LocalNode) -> StreamSession? {
+    node.streams.first { $0.purpose == .messages && $0.peer == key }
   }
 }

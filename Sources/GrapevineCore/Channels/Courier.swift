@@ -47,7 +47,7 @@ struct Courier: Sendable {
   /// If not, it gets a turn on the peer's path later, or has to try the stream again.
   mutating func admit(_ id: ChannelID, to peer: Peer, _ node: inout LocalNode) -> Bool {
     guard peer.route == .stream else { return paths.admit(id, to: peer.key, at: node.clock) }
-    return Self.stream(to: peer.key, &node).map { Self.hasRoom(inStream: $0, &node) } ?? false
+    return Self.stream(to: peer.key, &node).map { node.streams.hasAmpleRoom(on: $0.id) } ?? false
   }
 
   /// Half of the queue of packets is left to state and heartbeats.
@@ -73,12 +73,12 @@ extension Courier {
     case .direct: break
     case .relay(let relay): next = relay
     case .stream:
-      guard let index = Self.stream(to: peer.key, &node), Self.hasRoom(inStream: index, &node)
+      guard let stream = Self.stream(to: peer.key, &node)?.id, node.streams.hasAmpleRoom(on: stream)
       else { return }
       var bytes: [UInt8] = []
       record.write(to: &bytes)
-      node.streams[index].say(.channel, bytes)
-      if node.streams[index].phase != .connecting { _ = node.sendFrames(index) }
+      node.streams.enqueue(.channel, bytes, on: stream)
+      node.flush(stream)
       return charge(bytes.count, &node)
     }
     guard let slot = node.members.slot(of: next) else { return }

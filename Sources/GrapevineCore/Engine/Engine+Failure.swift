@@ -75,10 +75,8 @@ extension Engine {
     detector.take(ack, from: peer, &node)
   }
 
-  /// A stream that was to show whether a member lives has been answered by `peer`.
-  mutating func takeStreamAnswer(_ id: StreamID, by peer: MemberKey) {
-    queries.reaches.takeAnswer(by: id, of: peer, &node)
-    push(detector.noteAnswer(by: peer, &node))
+  /// Compares state over a stream with a member that answers only probes by stream.
+  mutating func handleProbeAnswer(on id: StreamID, by peer: MemberKey) {
     guard detector.takeAnswer(by: id, of: peer, &node), let slot = node.members.slot(of: peer)
     else { return }
     antiEntropy.requestSync(

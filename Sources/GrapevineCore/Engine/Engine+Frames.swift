@@ -1,119 +1,117 @@
-// What is said on streams after the greeting.
+// Messages on streams: each goes to the part that it is for.
 extension Engine {
-  mutating func take(
+  mutating func handle(
     _ kind: FrameKind,
     _ payload: [UInt8],
-    _ index: Int
+    on id: StreamID
   ) throws(MalformedDatagram) {
     let bytes = payload.span
     let reader = WireReader(0..<payload.count)
-    let session = node.streams[index]
-    guard !session.sync.hasReceivedDone else { throw .malformed }
+    guard let session = node.streams.find(id) else { return }
+    if let sync = antiEntropy.indexOfSync(on: id) {
+      return try handle(kind, bytes, reader, inSync: sync, session)
+    }
     switch (kind, session.phase) {
     case (.hello, .greeting) where session.peerID == nil:
-      try takeHello(bytes, reader, index)
-    case (.refusal, .greeting) where session.direction == .outbound:
+      try takeHello(bytes, reader, session)
+    case (.refusal, .greeting) where !session.isInbound:
       try takeRefusal(bytes, reader, session)
-    case (.leaveAcknowledged, .greeting)
-    where session.direction == .outbound && session.purpose == .leave:
+    case (.leaveAcknowledged, .greeting) where session.owner == .leave:
       joins.leaving?.noteAcknowledged(by: session.peer)
-      node.streams.drop(session.id, aborting: false)
-      finishPurpose(of: session.id, isAlive: true)
-    case (.digest, .exchanging):
-      try takeDigest(bytes, reader, index)
-    case (.delta, .exchanging):
-      try takeSections(bytes, reader, index)
+      node.streams.close(id, .finish)
+      finishLeaveStream(id)
     case (.channel, .asking) where session.purpose == .messages:
       guard let peer = session.peer else { throw .malformed }
       let record = try ChannelRecord.read(bytes, reader)
       messaging.take(record, from: Courier.Peer(key: peer, route: .stream), &node)
     case (.inquiry, .asking) where session.purpose == .inquiry:
-      try takeInquiry(bytes, reader, index)
-    case (.done, .exchanging) where payload.isEmpty:
-      node.streams[index].sync.hasReceivedDone = true
-      if session.sync.hasProgress, session.direction == .inbound { noteUpdate() }
+      try takeInquiry(bytes, reader, session)
     default:
       throw .malformed
     }
   }
 
-  /// Takes a piece of the peer's digest, which must go on where the last one ended.
-  private mutating func takeDigest(
+  // MARK: Exchanges
+
+  private mutating func handle(
+    _ kind: FrameKind,
     _ bytes: Span<UInt8>,
-    _ start: WireReader,
-    _ index: Int
+    _ reader: WireReader,
+    inSync sync: Int,
+    _ session: StreamSession
   ) throws(MalformedDatagram) {
-    let rangeCount = try DigestRange.validate(bytes, start)
-    var reader = start
-    let range = try DigestRange.read(bytes, &reader)
-    guard rangeCount == 1, case .entries(let count) = range.body,
-      range.lower == node.streams[index].sync.expectedFrom
-    else {
+    guard !antiEntropy.syncs[sync].hasReceivedDone, let peer = session.peer else {
       throw .malformed
     }
-    // A peer that knows many members is no newcomer to them.
-    if count > node.configuration.crowdSize { node.streams[index].sync.isPeerNew = false }
-    var answer = DigestAnswer()
-    AntiEntropy.compare(bytes, start, &answer, &node)
-    if let peer = node.streams[index].peer {
-      noteConfirmed(answer.confirmed, by: peer)
+    switch kind {
+    case .digest:
+      let confirmed = try antiEntropy.syncs[sync].handleDigest(bytes, reader, &node)
+      noteConfirmed(confirmed, by: peer)
       // A packet may have been on its way since before the peer forgot what it held.
-      queries.spreads.end(for: peer, holding: answer.confirmed ?? 0, &node)
-      if node.streams[index].direction == .outbound { inquiries.noteStreamAnswer(of: peer, &node) }
+      queries.spreads.end(for: peer, holding: confirmed ?? 0, &node)
+      if !session.isInbound { inquiries.noteStreamAnswer(of: peer, &node) }
+    case .delta:
+      try handleSections(bytes, reader, from: peer, on: session.id)
+    case .done where bytes.isEmpty:
+      antiEntropy.syncs[sync].hasReceivedDone = true
+      if antiEntropy.syncs[sync].hasProgress, session.isInbound { noteUpdate() }
+    default:
+      throw .malformed
     }
-    node.streams[index].sync.owed += answer.owed
-    // Replicas that make no progress always end in a stream. One member is asked per piece.
-    if !answer.incomplete.isEmpty {
-      node.verifyHighestVersion(answer.incomplete[node.random.index(answer.incomplete.count)])
-    }
-    if !answer.tombstones.isEmpty { AntiEntropy.sayTombstones(answer.tombstones, index, &node) }
-    node.streams[index].sync.expectedFrom =
-      range.upper < .highest ? MemberKey(rawValue: range.upper.rawValue + 1) : nil
   }
 
-  private mutating func takeSections(
+  private mutating func handleSections(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
-    _ index: Int
+    from sender: MemberKey,
+    on id: StreamID
   ) throws(MalformedDatagram) {
     var reader = start
     while !reader.isAtEnd { _ = try Section.read(bytes, &reader) }
     reader = start
     node.metrics.deltasIn += 1
     let refusedBefore = node.metrics.stateRefused
-    let id = node.streams[index].id
-    let sender = node.streams[index].peer
     defer {
-      if node.metrics.stateRefused > refusedBefore, let peer = sender {
-        antiEntropy.noteRefused(bytes.count, by: peer, now: node.clock)
+      if node.metrics.stateRefused > refusedBefore {
+        antiEntropy.noteRefused(bytes.count, by: sender, now: node.clock)
       }
     }
     while !reader.isAtEnd {
       let section = try Section.reread(bytes, &reader)
       let isNewcomer =
         section.key == sender && !node.members.contains(section.key)
-        && node.streams.index(of: id).map { node.streams[$0].sync.isPeerNew } == true
+        && antiEntropy.indexOfSync(on: id).map { antiEntropy.syncs[$0].isPeerNew } == true
       var isNew = apply(section, bytes, by: .exchange, from: sender).hasProgress
       if isNewcomer, node.members.contains(section.key) { pushNewcomer(section.key) }
+      // The section may have made this node silent, which ends all streams.
+      guard let sync = antiEntropy.indexOfSync(on: id) else { continue }
       if section.state?.isSnapshot == true {
-        isNew = try AntiEntropy.stage(section, bytes, id, &node) || isNew
+        let othersSize = antiEntropy.stagedSize - antiEntropy.syncs[sync].stagedSize
+        isNew =
+          try antiEntropy.syncs[sync].stage(section, bytes, beside: othersSize, &node) || isNew
       }
-      guard isNew, let index = node.streams.index(of: id) else { continue }
-      node.streams[index].sync.hasProgress = true
-      node.streams[index].sync.progressAt = node.clock
+      guard isNew else { continue }
+      antiEntropy.syncs[sync].hasProgress = true
+      node.streams.recordProgress(at: node.clock, on: id)
     }
   }
 
-  /// Ends an outbound exchange in which both sides have said all.
+  func hasReceivedDone(_ id: StreamID) -> Bool {
+    antiEntropy.indexOfSync(on: id).map { antiEntropy.syncs[$0].hasReceivedDone } ?? false
+  }
+
+  /// Ends an outbound exchange in which both sides are done.
   mutating func finishSyncIfDone(_ id: StreamID) {
-    guard let index = node.streams.index(of: id), node.streams[index].direction == .outbound,
-      node.streams[index].sync.hasReceivedDone, node.streams[index].sync.hasSentDone
+    guard let sync = antiEntropy.indexOfSync(on: id), antiEntropy.syncs[sync].hasReceivedDone,
+      antiEntropy.syncs[sync].hasSentDone, let session = node.streams.find(id),
+      !session.isInbound, let peer = session.peerID
     else { return }
-    let session = node.streams[index]
-    node.streams.drop(id, aborting: false)
-    if session.sync.hasProgress { noteUpdate() }
-    if session.sync.hasProgress, let peer = session.peer { antiEntropy.noteSynced(with: peer) }
-    guard let ticket = session.ticket, let peer = session.peerID else { return }
+    node.streams.close(id, .finish)
+    if antiEntropy.endSync(on: id) {
+      noteUpdate()
+      antiEntropy.noteSynced(with: MemberKey(peer))
+    }
+    guard let ticket = session.owner.joinTicket else { return }
     let isHeld = node.members.contains(MemberKey(peer)) || node.hasRoom(for: peer)
     joins.finish(
       ticket,

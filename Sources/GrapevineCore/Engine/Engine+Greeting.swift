@@ -20,16 +20,15 @@ extension Engine {
   mutating func takeHello(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
-    _ index: Int
+    _ session: StreamSession
   ) throws(MalformedDatagram) {
     var reader = start
     let hello = try Hello.read(bytes, &reader)
-    let id = node.streams[index].id
-    let isInbound = node.streams[index].direction == .inbound
+    let (id, isInbound) = (session.id, session.isInbound)
     guard hello.label == node.outbox.label else {
       node.metrics.drops[.wrongLabel] += 1
       isInbound
-        ? refuse(id, [RefusalCode.wrongLabel.rawValue]) : fail(id, .wrongLabel, aborting: true)
+        ? refuse(id, [RefusalCode.wrongLabel.rawValue]) : fail(id, .wrongLabel, .abort)
       return
     }
     let version = PacketHeader.version
@@ -37,7 +36,7 @@ extension Engine {
       node.metrics.drops[.wrongVersion] += 1
       isInbound
         ? refuse(id, [RefusalCode.versionMismatch.rawValue, version, version])
-        : fail(id, mismatch(hello.lowestVersion, hello.highestVersion), aborting: true)
+        : fail(id, mismatch(hello.lowestVersion, hello.highestVersion), .abort)
       return
     }
     let section = try Section.read(bytes, &reader)
@@ -49,13 +48,11 @@ extension Engine {
       generation: identity.generation
     )
     guard MemberKey(peer) == section.key else { throw .malformed }
-    node.streams[index].peer = section.key
-    node.streams[index].peerID = peer
+    node.streams.identify(peer, hello.purpose, on: id)
     if isInbound {
-      node.streams[index].purpose = hello.purpose
       answer(hello, peer, claim, section, bytes, id)
     } else {
-      greet(hello, peer, claim, id)
+      greet(hello, peer, claim, session)
     }
   }
 
@@ -68,7 +65,6 @@ extension Engine {
     _ bytes: Span<UInt8>,
     _ id: StreamID
   ) {
-    guard let index = node.streams.index(of: id) else { return }
     let own = node.id
     if hello.instance != node.instance, peer.name.hasSameBytes(as: own.name) {
       meetTwin(peer, claim, id, isAsking: hello.purpose == .ping)
@@ -76,9 +72,7 @@ extension Engine {
     }
     if hello.purpose == .leave {
       if apply(section, bytes, by: .push, from: MemberKey(peer)).hasProgress { noteUpdate() }
-      // What it says may have made this node silent, which ends all streams.
-      guard let index = node.streams.index(of: id) else { return }
-      node.streams[index].say(.leaveAcknowledged)
+      node.streams.enqueue(.leaveAcknowledged, on: id)
       return
     }
     if hello.purpose == .sync, hello.instance != node.instance, let slot = holder(of: peer, claim) {
@@ -96,9 +90,9 @@ extension Engine {
     if hello.purpose == .messages, !Courier.mayAcceptStream(&node) {
       return refuse(id, [RefusalCode.busy.rawValue])
     }
-    node.streams[index].say(.hello, self.hello(hello.purpose))
-    if hello.purpose == .sync { AntiEntropy.beginExchange(index, &node) }
-    if [.inquiry, .messages].contains(hello.purpose) { node.streams[index].phase = .asking }
+    node.streams.enqueue(.hello, self.hello(hello.purpose), on: id)
+    if hello.purpose == .sync { antiEntropy.beginSync(on: id, &node) }
+    if [.inquiry, .messages].contains(hello.purpose) { node.streams.begin(.asking, on: id) }
   }
 
   /// Another process that goes by this node's name has opened a stream.
@@ -110,7 +104,6 @@ extension Engine {
     _ id: StreamID,
     isAsking: Bool
   ) {
-    guard let index = node.streams.index(of: id) else { return }
     let own = node.id
     if isAsking, node.phase == .active, isNewcomer(besides: twin, at: claim.endpoint) {
       refuse(id, [RefusalCode.closing.rawValue])
@@ -121,7 +114,7 @@ extension Engine {
       node.tell(.member(.nameConflict(own: own, rival: twin, address: claim.endpoint)))
     }
     if isAsking {
-      node.streams[index].say(.hello, hello(.ping))
+      node.streams.enqueue(.hello, hello(.ping), on: id)
       guard node.members.count > 1 else { return }
       if twin == own, node.endpoint < claim.endpoint {
         // It yields when it hears that; but some hold its entries for this node's by now.
@@ -171,11 +164,11 @@ extension Engine {
   }
 
   mutating func refuse(_ id: StreamID, _ payload: [UInt8]) {
-    guard let index = node.streams.index(of: id) else { return }
+    guard node.streams.isOpen(id) else { return }
     node.metrics.streamsRefused += 1
-    node.streams[index].say(.refusal, payload)
-    produce(id)
-    node.streams.drop(id, aborting: false)
+    node.streams.enqueue(.refusal, payload, on: id)
+    node.flush(id)
+    node.streams.close(id, .finish)
   }
 
   /// Goes on after the other side has answered this node's greeting.
@@ -183,40 +176,29 @@ extension Engine {
     _ hello: Hello,
     _ peer: MemberID,
     _ claim: Section.Claim,
-    _ id: StreamID
+    _ session: StreamSession
   ) {
-    guard let index = node.streams.index(of: id) else { return }
-    let session = node.streams[index]
+    let id = session.id
     let isTwin = hello.instance != node.instance && peer.name.hasSameBytes(as: node.id.name)
     switch session.purpose {
     case .ping where isTwin && claim.status.verdict == .left:
       // It answers until it is closed, but holds the name no more.
-      fail(id, .closed, aborting: false)
+      fail(id, .closed, .finish)
     case .ping:
-      node.streams.drop(id, aborting: false)
-      takeStreamAnswer(id, by: MemberKey(peer))
-      if hello.instance != node.instance {
-        answer(names.takeAnswer(by: id, .success(MemberKey(peer)), &node))
-      }
-      // A packet of this node's own came back by another of its addresses.
-      if hello.instance == node.instance {
-        heartbeats.removeSeeds { $0 == session.endpoint }
-      }
-      if isTwin { names.noteRival(peer, by: id) }
-      finishPurpose(of: id, isAlive: isTwin)
+      finishPing(session, by: peer, isSelf: hello.instance == node.instance)
     case .leave:
-      fail(id, .notGrapevine, aborting: true)
+      fail(id, .notGrapevine, .abort)
     case .inquiry, .messages:
-      node.streams[index].phase = .asking
+      node.streams.begin(.asking, on: id)
     case .sync where hello.instance == node.instance:
-      node.streams.drop(id, aborting: false)
-      if let ticket = session.ticket { joins.finish(ticket, .isSelf, &node) }
+      node.streams.close(id, .finish)
+      if let ticket = session.owner.joinTicket { joins.finish(ticket, .isSelf, &node) }
       heartbeats.removeSeeds { $0 == session.endpoint }
     case .sync where isTwin:
-      fail(id, .nameTaken(by: peer, at: claim.endpoint), aborting: true)
+      fail(id, .nameTaken(by: peer, at: claim.endpoint), .abort)
     case .sync:
       names.noteAccepted(.byStream)
-      AntiEntropy.beginExchange(index, &node)
+      antiEntropy.beginSync(on: id, &node)
     }
   }
 
@@ -230,26 +212,28 @@ extension Engine {
     switch code {
     case .busy where !reader.isAtEnd:
       let limit = Int(clamping: try reader.varint(bytes))
-      if let ticket = session.ticket { joins.finish(ticket, .full(memberLimit: limit), &node) }
-      fail(session.id, .busy, aborting: false)
+      if let ticket = session.owner.joinTicket {
+        joins.finish(ticket, .full(memberLimit: limit), &node)
+      }
+      fail(session.id, .busy, .finish)
       if let peer = session.peer {
         antiEntropy.noteRefused(.max, by: peer, now: node.clock)
       }
     case .busy:
-      guard let index = joins.index(of: session.ticket) else {
-        fail(session.id, .busy, aborting: false)
+      guard let index = joins.index(of: session.owner.joinTicket) else {
+        fail(session.id, .busy, .finish)
         return
       }
       let retryAt = node.clock.advanced(by: node.shortPause)
       joins.retry(index, at: retryAt, wasAnswered: true)
-      node.streams.drop(session.id, aborting: false)
+      node.streams.close(session.id, .finish)
     case .wrongLabel:
-      fail(session.id, .wrongLabel, aborting: false)
+      fail(session.id, .wrongLabel, .finish)
     case .versionMismatch:
       let lowest = try reader.byte(bytes)
-      fail(session.id, mismatch(lowest, try reader.byte(bytes)), aborting: false)
+      fail(session.id, mismatch(lowest, try reader.byte(bytes)), .finish)
     case .closing:
-      fail(session.id, .closed, aborting: false)
+      fail(session.id, .closed, .finish)
     case .nameHeld:
       let section = try Section.read(bytes, &reader)
       guard let identity = section.identity, let claim = section.claim else {
@@ -275,16 +259,16 @@ extension Engine {
     hasAnswered: Bool
   ) {
     guard session.purpose == .sync, node.phase == .active else {
-      return fail(session.id, .closed, aborting: false)
+      return fail(session.id, .closed, .finish)
     }
-    node.streams.drop(session.id, aborting: false)
-    let join = joins.index(of: session.ticket)
+    node.streams.close(session.id, .finish)
+    let join = joins.index(of: session.owner.joinTicket)
     if names.isEstablished(node), holder.generation < node.id.generation {
       // Others have this node for a member: the holder is told of that, asks back, and yields.
       if node.streams.outboundCount < node.configuration.outboundStreamLimit,
         !node.streams.contains(where: { $0.purpose == .ping && $0.peer == MemberKey(holder) })
       {
-        node.open(claim.endpoint, .ping, peer: MemberKey(holder))
+        node.open(.ping, to: claim.endpoint, peer: MemberKey(holder), for: .nobody)
       }
       if let join {
         let pause = node.random.number(in: 200_000_000...1_000_000_000)
@@ -331,9 +315,7 @@ extension Engine {
 
   /// Lets a newcomer in whose name is free, or tells it that it needs a later generation for that.
   private mutating func welcome(_ id: StreamID, _ slot: Int) {
-    guard let index = node.streams.index(of: id), let peer = node.streams[index].peerID else {
-      return
-    }
+    guard let peer = node.streams.find(id)?.peerID else { return }
     if node.members.id(inSlot: slot).generation < peer.generation {
       accept(id)
     } else {
@@ -342,9 +324,9 @@ extension Engine {
   }
 
   private mutating func accept(_ id: StreamID) {
-    guard let index = node.streams.index(of: id) else { return }
-    node.streams[index].say(.hello, hello(.sync))
-    AntiEntropy.beginExchange(index, &node)
+    guard node.streams.isOpen(id) else { return }
+    node.streams.enqueue(.hello, hello(.sync), on: id)
+    antiEntropy.beginSync(on: id, &node)
     produce(id)
   }
 

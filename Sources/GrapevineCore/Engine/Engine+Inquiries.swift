@@ -61,29 +61,22 @@ extension Engine {
   mutating func takeInquiry(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
-    _ index: Int
+    _ session: StreamSession
   ) throws(MalformedDatagram) {
     var reader = start
-    guard let peer = node.streams[index].peer else { throw .malformed }
-    guard node.streams[index].direction == .outbound else {
+    guard let peer = session.peer else { throw .malformed }
+    if session.isInbound {
       let (sequence, request) = try Inquiry.readRequest(bytes, &reader)
       if case .relayed = request { throw .malformed }
-      guard node.streams[index].questionCount < StreamSession.questionLimit else {
-        throw .malformed
-      }
-      node.streams[index].questionCount += 1
+      guard session.receivedCount <= Inquiries.streamQuestionLimit else { throw .malformed }
       node.metrics.requestsIn += 1
       var reply: [UInt8] = []
       Inquiry.write(answer(request, to: peer), sequence, to: &reply)
-      node.streams[index].say(.inquiry, reply)
-      return
+      return node.streams.enqueue(.inquiry, reply, on: session.id)
     }
     let (sequence, reply) = try Inquiry.readReply(bytes, &reader)
     node.metrics.repliesIn += 1
-    node.streams[index].answerCount += 1
-    if node.streams[index].answerCount == node.streams[index].questionCount {
-      node.streams.drop(node.streams[index].id, aborting: false)
-    }
+    if session.receivedCount == session.sentCount { node.streams.close(session.id, .finish) }
     inquiries.noteStreamAnswer(of: peer, &node)
     take(reply, sequence, from: peer)
   }

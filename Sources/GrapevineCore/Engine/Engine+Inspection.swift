@@ -122,10 +122,8 @@ extension Engine {
       members: node.members.count,
       buried: node.tombstones.count,
       streams: node.streams.count,
-      streamBytes: node.streams.reduce(0) {
-        $0 + $1.incoming.assembler.heldSize + $1.outgoing.unsentSize
-      },
-      stagedBytes: node.streams.reduce(0) { $0 + ($1.sync.staged?.snapshot.footprint ?? 0) },
+      streamBytes: node.streams.heldSize + node.streams.unsentSize,
+      stagedBytes: antiEntropy.stagedSize,
       packets: node.outbox.packets.count,
       questions: inquiries.relays.count + detector.challenges.open.count
         + queries.spreads.waits.count

@@ -106,6 +106,10 @@ extension Engine: SelfVerifying {
   private func verifyStreams(
     of configuration: GossipConfiguration
   ) throws(BrokenInvariant) {
+    try require(
+      antiEntropy.syncs.count == node.streams.count { $0.phase == .exchanging },
+      "\(antiEntropy.syncs.count) exchanges on \(node.streams.count) streams"
+    )
     guard !node.streams.isEmpty else { return }
     try require(
       node.streams.inboundCount <= configuration.inboundStreamLimit,
@@ -116,25 +120,8 @@ extension Engine: SelfVerifying {
       node.streams.outboundCount <= configuration.outboundStreamLimit + Leaving.askedLimit + 1,
       "\(node.streams.outboundCount) outbound streams"
     )
-    var held = 0
-    var unsent = 0
-    var staged = 0
-    var messageLimit = 0
-    for session in node.streams {
-      held += session.incoming.assembler.heldSize
-      unsent += session.outgoing.unsentSize
-      staged += session.sync.staged?.snapshot.footprint ?? 0
-      messageLimit = max(messageLimit, session.incoming.messageLimit)
-      try require(
-        session.outgoing.queued <= configuration.streamQueueLimit,
-        "\(session.outgoing.queued) bytes queued on a stream"
-      )
-    }
-    // Each may hold a frame besides, and what is put together last is put together whole.
-    let slack = node.streams.count * FrameKind.sizeLimit
-    let limit = configuration.streamMemoryLimit
-    try require(held <= max(limit, messageLimit) + slack, "\(held) bytes of unfinished messages")
-    try require(unsent <= limit + messageLimit + slack, "\(unsent) bytes unsent")
+    try node.streams.verifyMemory()
+    let staged = antiEntropy.stagedSize
     try require(staged <= configuration.remoteStateLimit, "\(staged) bytes of partial snapshots")
   }
 

@@ -17,12 +17,14 @@ extension Engine {
     }
     detector.rings.invalidate(&node)
     joins.endAll(.closed, &node)
-    for session in node.streams where session.isUnansweredJoin {
-      node.streams.drop(session.id, aborting: true)
-    }
+    node.streams.abortAll(where: \.isUnansweredJoin)
     joins.leaving = Leaving()
     pushStatus(of: node.key)
     advanceLeave()
+  }
+
+  mutating func finishLeaveStream(_ id: StreamID) {
+    if joins.leaving?.noteEnded(id) == true { advanceLeave() }
   }
 
   /// Tells others that this node leaves, until enough have acknowledged it.

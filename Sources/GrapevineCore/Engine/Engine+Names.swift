@@ -50,6 +50,18 @@ extension Engine {
     carryOut(names.begin(check, after: pause, &node))
   }
 
+  /// Goes on with the name check after its stream has failed.
+  mutating func handleNameCheck(_ failure: JoinFailure) {
+    switch failure {
+    case .busy: carryOut(names.putOffCheck(&node))
+    case .closed where names.check?.hasAnswered == true:
+      // The rival had the name a moment ago, and says itself that it stops.
+      names.outliveRival()
+      joins.resume(at: node.clock.advanced(by: node.shortPause))
+    default: carryOut(names.finishCheck(isAlive: false, &node))
+    }
+  }
+
   mutating func carryOut(_ decision: Names.Decision?) {
     switch decision {
     case .raise(let generation): raiseGeneration(above: generation)
@@ -88,7 +100,8 @@ extension Engine {
   private mutating func endWaits() {
     queries.endAll(&node)
     messaging.endCalls(&node)
-    for session in node.streams { node.streams.drop(session.id, aborting: true) }
+    node.streams.abortAll { _ in true }
+    antiEntropy.syncs = []
     heartbeats.fallSilent()
   }
 

@@ -34,7 +34,7 @@ extension Engine {
   }
 
   package mutating func nextStreamAction() -> StreamAction? {
-    node.streams.actions.next()
+    node.streams.nextAction()
   }
 
   package mutating func nextEvent() -> EngineEvent? {

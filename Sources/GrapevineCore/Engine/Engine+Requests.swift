@@ -91,7 +91,11 @@ extension Engine {
   /// Gives up a join that has not finished; its outcome is `.failed(.closed)`.
   package mutating func cancelJoin(_ ticket: JoinTicket, now: Instant) {
     tick(now)
-    joins.cancel(ticket, &node)
+    for session in node.streams where session.owner == .join(ticket) {
+      node.streams.close(session.id, .abort)
+      antiEntropy.endSync(on: session.id)
+    }
+    joins.finish(ticket, .failed(.closed), &node)
   }
 }
 

@@ -1,39 +1,23 @@
-// Streams: opening, bytes in and out, and their end.
+// Streams: what the driver reports, and who gets the outcome.
 extension Engine {
-  // MARK: Accepting
-
   /// Takes an inbound connection, whose bytes come by `streamReceived`.
   package mutating func streamAccepted(from source: Endpoint, now: Instant) -> StreamID {
     tick(now)
     node.metrics.streamsIn += 1
-    let id = node.streams.takeID()
-    guard !node.isSilent else {
-      node.streams.actions.append(.abort(id))
-      return id
-    }
+    guard !node.isSilent else { return node.streams.turnAway(as: nil) }
     guard node.streams.inboundCount < node.configuration.inboundStreamLimit,
       !node.quirks.act(at: .busyListener)
     else {
       node.metrics.streamsRefused += 1
-      var session = node.makeSession(id, .inbound, source, .sync)
-      session.say(.refusal, [RefusalCode.busy.rawValue])
-      if let frame = session.outgoing.nextFrame() { node.streams.actions.append(.send(id, frame)) }
-      node.streams.actions.append(.finish(id))
-      return id
+      return node.streams.turnAway(as: .busy)
     }
-    node.streams.append(node.makeSession(id, .inbound, source, .sync))
-    return id
+    return node.streams.add(.sync, with: source, for: .peer, now: node.clock)
   }
-
-  // MARK: What the driver reports
 
   package mutating func streamOpened(_ id: StreamID, now: Instant) {
     tick(now)
-    guard let index = node.streams.index(of: id), node.streams[index].phase == .connecting else {
-      return
-    }
-    node.streams[index].phase = .greeting
-    node.streams[index].outgoing.greet(hello(node.streams[index].purpose))
+    guard let session = node.streams.find(id), session.phase == .connecting else { return }
+    node.streams.greet(hello(session.purpose), on: id)
     produce(id)
   }
 
@@ -41,93 +25,119 @@ extension Engine {
     tick(now)
     node.metrics.streamBytesIn += bytes.count
     var offset = 0
-    while let index = node.streams.index(of: id) {
-      do throws(MalformedDatagram) {
-        let start = offset
-        let message = try node.streams[index].incoming.assembler.next(bytes, &offset)
-        node.streams[index].incoming.readSinceProgress += offset - start
-        // A byte now and then does not keep a stream, nor does all that is said by one that does
-        // not read: what waits for it takes the place of what waits for others.
-        let isRead =
-          node.streams[index].outgoing.queued == 0
-          || node.streams[index].outgoing.writtenSinceProgress > 0
-        if isRead, message != nil || node.streams[index].incoming.readSinceProgress >= 16_384 {
-          extendDeadline(index)
-        }
-        guard let message else { break }
-        node.streams[index].incoming.unfinishedSince = nil
-        try take(message.kind, message.payload, index)
-      } catch {
-        node.metrics.drops[error.reason] += 1
-        fail(id, .notGrapevine, aborting: true)
+    do throws(MalformedDatagram) {
+      while let message = try node.streams.read(bytes, &offset, on: id, now: node.clock) {
+        try handle(message.kind, message.payload, on: id)
+      }
+    } catch {
+      node.metrics.drops[error.reason] += 1
+      fail(id, .notGrapevine, .abort)
+    }
+    if node.streams.recordUnfinished(on: id, now: node.clock) {
+      while let oldest = node.streams.oldestInExcess {
+        node.metrics.drops[.limit] += 1
+        fail(oldest, .interrupted, .abort)
       }
     }
-    boundUnfinished(id)
     produce(id)
     resumeHeldBack()
-  }
-
-  /// Breaks off the messages that have been unfinished for longest, while all together hold too
-  /// much.
-  private mutating func boundUnfinished(_ id: StreamID) {
-    guard let index = node.streams.index(of: id),
-      node.streams[index].incoming.assembler.heldSize > FrameKind.sizeLimit
-    else {
-      return
-    }
-    if node.streams[index].incoming.unfinishedSince == nil {
-      node.streams[index].incoming.unfinishedSince = node.clock
-    }
-    let limit = max(node.configuration.streamMemoryLimit, node.streams[index].incoming.messageLimit)
-    while node.streams.reduce(0, { $0 + $1.incoming.assembler.heldSize }) > limit {
-      let oldest = node.streams.min {
-        ($0.incoming.unfinishedSince ?? .never) < ($1.incoming.unfinishedSince ?? .never)
-      }
-      guard let oldest, oldest.incoming.unfinishedSince != nil else { return }
-      node.metrics.drops[.limit] += 1
-      fail(oldest.id, .interrupted, aborting: true)
-    }
-  }
-
-  /// Lets those say more that waited while too much was unsent.
-  private mutating func resumeHeldBack() {
-    for session in node.streams where session.outgoing.isHeldBack { produce(session.id) }
   }
 
   /// Says that the socket took `count` of the bytes queued.
   package mutating func streamWrote(_ id: StreamID, _ count: Int, now: Instant) {
     tick(now)
-    guard let index = node.streams.index(of: id) else { return }
-    precondition(
-      count <= node.streams[index].outgoing.queued,
-      "\(count) of \(node.streams[index].outgoing.queued) written"
-    )
-    node.streams[index].outgoing.queued -= count
-    node.streams[index].outgoing.writtenSinceProgress += count
-    // A peer that reads a byte now and then does not keep a stream.
-    if node.streams[index].outgoing.queued == 0
-      || node.streams[index].outgoing.writtenSinceProgress >= 16_384
-    {
-      extendDeadline(index)
-    }
+    guard node.streams.isOpen(id) else { return }
+    node.streams.recordWritten(count, on: id, now: node.clock)
     produce(id)
     resumeHeldBack()
   }
 
-  package mutating func streamClosed(
-    _ id: StreamID,
-    _ closure: StreamClosure,
-    now: Instant
-  ) {
+  package mutating func streamClosed(_ id: StreamID, _ closure: StreamClosure, now: Instant) {
     tick(now)
     defer { resumeHeldBack() }
-    guard let index = node.streams.index(of: id) else { return }
-    let session = node.streams[index]
-    if session.direction == .inbound, session.sync.hasReceivedDone || session.purpose != .sync {
-      node.streams.drop(id, aborting: false, tellsDriver: false)
-      return
+    guard let session = node.streams.find(id) else { return }
+    guard session.isInbound, session.purpose != .sync || hasReceivedDone(id) else {
+      return fail(id, JoinFailure(closure), .reported)
     }
-    let failure: JoinFailure =
+    node.streams.close(id, .reported)
+    antiEntropy.endSync(on: id)
+  }
+
+  // MARK: Time
+
+  var streamDeadline: Instant {
+    PlantedFault.neverCloseStream.isPlanted ? .never : node.streams.nextDue
+  }
+
+  mutating func expireStreams() {
+    guard !PlantedFault.neverCloseStream.isPlanted else { return }
+    for session in node.streams where node.clock >= session.deadline {
+      fail(session.id, .timedOut, .abort)
+    }
+    resumeHeldBack()
+  }
+
+  // MARK: Bytes out
+
+  /// Sends what a stream has to send, up to the queue limit.
+  mutating func produce(_ id: StreamID) {
+    while node.flush(id), let index = antiEntropy.indexOfSync(on: id),
+      antiEntropy.syncs[index].prepareMessage(&node)
+    {
+      // Drawn for each message and not for each piece, so that large states come through.
+      if node.quirks.act(at: .brokenStream) { return fail(id, .interrupted, .abort) }
+    }
+    finishSyncIfDone(id)
+  }
+
+  private mutating func resumeHeldBack() {
+    for id in node.streams.heldBack { produce(id) }
+  }
+
+  // MARK: Outcomes
+
+  /// Ends a stream that did not do its work, and notifies its owner.
+  mutating func fail(_ id: StreamID, _ failure: JoinFailure, _ end: Streams.End) {
+    guard let session = node.streams.close(id, end) else { return }
+    node.metrics.streamsFailed += 1
+    if antiEntropy.endSync(on: id) { noteUpdate() }
+    switch session.owner {
+    case .join(let ticket): joins.finish(ticket, .failed(failure), &node)
+    case .leave: finishLeaveStream(id)
+    case .nameCheck: handleNameCheck(failure)
+    case .takeover:
+      let isConnected = session.phase != .connecting
+      answer(names.takeAnswer(by: id, .failure(failure), isConnected: isConnected, &node))
+    case .peer, .antiEntropy, .inquiries, .courier, .probe, .reach, .nobody: break
+    }
+    if failure == .busy, session.purpose == .sync, let peer = session.peer {
+      antiEntropy.noteBusy(peer, &node)
+    }
+  }
+
+  /// Ends a ping stream that `peer` has answered, and notifies its owner.
+  mutating func finishPing(_ session: StreamSession, by peer: MemberID, isSelf: Bool) {
+    let key = MemberKey(peer)
+    node.streams.close(session.id, .finish)
+    push(detector.noteAnswer(by: key, &node))
+    // A packet of this node's own came back by another of its addresses.
+    if isSelf { heartbeats.removeSeeds { $0 == session.endpoint } }
+    switch session.owner {
+    case .reach: queries.reaches.takeAnswer(by: session.id, of: key, &node)
+    case .probe: handleProbeAnswer(on: session.id, by: key)
+    case .takeover where !isSelf: answer(names.takeAnswer(by: session.id, .success(key), &node))
+    case .nameCheck:
+      let isTwin = !isSelf && peer.name.hasSameBytes(as: node.id.name)
+      if isTwin { names.noteRival(peer) }
+      carryOut(names.finishCheck(isAlive: isTwin, &node))
+    default: break
+    }
+  }
+}
+
+extension JoinFailure {
+  fileprivate init(_ closure: StreamClosure) {
+    self =
       switch closure {
       case .refused: .refused
       case .unreachable: .unreachable
@@ -135,78 +145,5 @@ extension Engine {
       case .ended, .reset: .interrupted
       case .exhausted: .busy
       }
-    fail(id, failure, aborting: false, tellsDriver: false)
-  }
-
-  // MARK: Time
-
-  var streamDeadline: Instant {
-    guard !PlantedFault.neverCloseStream.isPlanted else { return .never }
-    return node.streams.reduce(.never) { min($0, $1.deadline) }
-  }
-
-  mutating func expireStreams() {
-    guard !PlantedFault.neverCloseStream.isPlanted else { return }
-    for session in node.streams where node.clock >= session.deadline {
-      fail(session.id, .timedOut, aborting: true)
-    }
-    resumeHeldBack()
-  }
-
-  private mutating func extendDeadline(_ index: Int) {
-    node.streams[index].outgoing.writtenSinceProgress = 0
-    node.streams[index].incoming.readSinceProgress = 0
-    guard ![.ping, .inquiry].contains(node.streams[index].purpose) else { return }
-    node.streams[index].deadline = node.clock + node.configuration.streamTimeout
-  }
-
-  // MARK: Bytes out
-
-  /// Says what there is to say on a stream, as far as the queue's limit lets it.
-  mutating func produce(_ id: StreamID) {
-    while let index = node.streams.index(of: id), node.sendFrames(index),
-      AntiEntropy.prepareMessage(index, &node)
-    {
-      // Drawn for each message and not for each piece, so that large states come through.
-      if node.quirks.act(at: .brokenStream) { return fail(id, .interrupted, aborting: true) }
-    }
-    finishSyncIfDone(id)
-  }
-
-  // MARK: The end
-
-  /// Ends a stream that did not do its work, and lets what waited for it know.
-  mutating func fail(
-    _ id: StreamID,
-    _ failure: JoinFailure,
-    aborting: Bool,
-    tellsDriver: Bool = true
-  ) {
-    guard let index = node.streams.index(of: id) else { return }
-    let session = node.streams[index]
-    node.metrics.streamsFailed += 1
-    node.streams.drop(id, aborting: aborting, tellsDriver: tellsDriver)
-    if session.sync.hasProgress { noteUpdate() }
-    if let ticket = session.ticket { joins.finish(ticket, .failed(failure), &node) }
-    if failure == .busy, session.purpose == .sync, let peer = session.peer {
-      antiEntropy.noteBusy(peer, &node)
-    }
-    let isConnected = session.phase != .connecting
-    if let check = names.check, check.stream == id {
-      if failure == .busy { return carryOut(names.putOffCheck(&node)) }
-      if failure == .closed, check.hasAnswered {
-        // It had the name a moment ago, and says itself that it stops.
-        names.outliveRival()
-        return joins.resume(at: node.clock.advanced(by: node.shortPause))
-      }
-    }
-    answer(names.takeAnswer(by: id, .failure(failure), isConnected: isConnected, &node))
-    finishPurpose(of: id, isAlive: false)
-  }
-
-  /// Lets a name check or a leave go on after one of its streams.
-  mutating func finishPurpose(of id: StreamID, isAlive: Bool) {
-    if names.check?.stream == id { carryOut(names.finishCheck(isAlive: isAlive, &node)) }
-    if joins.leaving?.noteEnded(id) == true { advanceLeave() }
   }
 }

@@ -392,9 +392,9 @@ extension FailureDetector {
     // Where packets have failed to reach a member that lives, the stream's answer is waited for.
     guard let streamAnswerAt,
       node.clock.since(streamAnswerAt) < Self.streamMemory * node.interval,
-      let session = verification.stream.flatMap({ node.streams.index(of: $0) })
+      let session = verification.stream.flatMap({ node.streams.find($0) })
     else { return allowedAt }
-    return max(allowedAt, node.streams[session].deadline)
+    return max(allowedAt, session.deadline)
   }
 
   /// Suspects an observed member; returns it if that is new.

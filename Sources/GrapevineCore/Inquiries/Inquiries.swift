@@ -10,6 +10,9 @@ struct Inquiries: Sendable {
   /// The members that have not answered a question yet, or not directly.
   private var detours: [MemberKey: Detour] = [:]
 
+  /// The most questions on one stream.
+  static let streamQuestionLimit = 256
+
   init(_ node: LocalNode) {
     relayBudget = TokenBucket(
       capacity: node.configuration.relayLimit,
@@ -112,26 +115,24 @@ extension Inquiries {
   ) {
     let key = node.members.key(inSlot: slot)
     let purpose: StreamPurpose = request == .version ? .sync : .inquiry
-    var index = node.streams.lastIndex {
-      $0.direction == .outbound && $0.purpose == purpose && $0.peer == key
-        && $0.questionCount < StreamSession.questionLimit
-    }
-    if index == nil {
+    var stream = node.streams.last {
+      !$0.isInbound && $0.purpose == purpose && $0.peer == key
+        && (purpose == .sync || $0.sentCount < streamQuestionLimit)
+    }?.id
+    if stream == nil {
       // Half of the streams are for what a node needs itself.
       guard node.streams.outboundCount < node.configuration.reachLimit,
         purpose != .sync || node.clock >= detour.syncAllowedAt
       else { return }
-      node.open(node.members.endpoint(inSlot: slot), purpose, peer: key)
-      index = node.streams.count - 1
+      stream = node.open(purpose, to: slot, for: .inquiries)
       if purpose == .sync { detour.syncAllowedAt = node.clock.advanced(by: node.interval / 2) }
     }
-    guard purpose == .inquiry, let index else { return }
+    guard purpose == .inquiry, let stream else { return }
     var question: [UInt8] = []
     Inquiry.write(request, sequence, to: &question)
     node.metrics.requestsOut += 1
-    node.streams[index].questionCount += 1
-    node.streams[index].say(.inquiry, question)
-    if node.streams[index].phase != .connecting { _ = node.sendFrames(index) }
+    node.streams.enqueue(.inquiry, question, on: stream)
+    node.flush(stream)
   }
 }
 

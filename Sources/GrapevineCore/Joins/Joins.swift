@@ -24,15 +24,6 @@ struct Joins: Sendable {
     advance(&node)
   }
 
-  /// Gives up a join that has not finished.
-  mutating func cancel(_ ticket: JoinTicket, _ node: inout LocalNode) {
-    guard index(of: ticket) != nil else { return }
-    for session in node.streams where session.ticket == ticket {
-      node.streams.drop(session.id, aborting: true)
-    }
-    finish(ticket, .failed(.closed), &node)
-  }
-
   /// Ends all joins: the node takes part no more.
   mutating func endAll(_ failure: JoinFailure, _ node: inout LocalNode) {
     for join in pending { node.tell(.joinFinished(join.ticket, .failed(failure))) }
@@ -70,7 +61,7 @@ extension Joins {
     var index = 0
     while index < pending.count {
       let join = pending[index]
-      if node.clock >= join.deadline, !node.streams.contains(where: { $0.ticket == join.ticket }) {
+      if node.clock >= join.deadline, !node.streams.contains(where: { $0.owner == join.owner }) {
         pending.remove(at: index)
         let hasTried = join.isHeld || join.turnCount > 0
         node.tell(.joinFinished(join.ticket, .failed(hasTried ? .timedOut : .busy)))
@@ -79,14 +70,11 @@ extension Joins {
       if node.clock >= join.dueAt, node.streams.outboundCount < node.configuration.joinStreamLimit {
         pending[index].dueAt = .never
         pending[index].deadline = min(join.deadline, node.clock + node.configuration.streamTimeout)
-        node.open(join.endpoint, .sync, ticket: join.ticket)
-        let stream = node.streams.count - 1
-        node.streams[stream].turnEndsAt = node.clock.advanced(by: join.turnLength)
-        if join.turnCount > 0 {
-          node.streams[stream].deadline = join.deadline
-          // Members that have much to exchange do not wait for an address that is silent.
-          node.streams[stream].sync.progressAt = .zero
-        }
+        pending[index].turnEndsAt = node.clock.advanced(by: join.turnLength)
+        let deadline = join.turnCount > 0 ? join.deadline : nil
+        let stream = node.open(.sync, to: join.endpoint, for: join.owner, deadline: deadline)
+        // Members that have much to exchange do not wait for an address that is silent.
+        if join.turnCount > 0 { node.streams.recordProgress(at: .zero, on: stream) }
       }
       index += 1
     }
@@ -98,9 +86,10 @@ extension Joins {
     var lackingCount =
       pending.count { node.clock >= $0.dueAt } + node.streams.outboundCount
       - node.configuration.joinStreamLimit
-    for session in node.streams where lackingCount > 0 && node.clock >= session.turnEndsAt {
-      guard session.isUnansweredJoin, let index = index(of: session.ticket) else { continue }
-      node.streams.drop(session.id, aborting: true)
+    for session in node.streams where lackingCount > 0 && session.isUnansweredJoin {
+      guard let index = index(of: session.owner.joinTicket), node.clock >= pending[index].turnEndsAt
+      else { continue }
+      node.streams.close(session.id, .abort)
       var join = pending.remove(at: index)
       join.dueAt = node.clock.advanced(by: join.turnLength)
       join.turnCount += 1
@@ -110,7 +99,7 @@ extension Joins {
   }
 
   /// When joins are to be looked at again without an input.
-  func nextDue(_ streams: StreamTable, streamLimit: Int) -> Instant {
+  func nextDue(_ streams: Streams, streamLimit: Int) -> Instant {
     var (deadline, dueAt) = (Instant.never, Instant.never)
     // One with a stream under way ends with that.
     for join in pending where join.isHeld || join.dueAt < .never {
@@ -118,8 +107,10 @@ extension Joins {
       dueAt = min(dueAt, join.dueAt)
     }
     guard streams.outboundCount >= streamLimit else { return min(deadline, dueAt) }
-    let turnEndsAt = streams.reduce(Instant.never) {
-      $1.isUnansweredJoin ? min($0, $1.turnEndsAt) : $0
+    var turnEndsAt = Instant.never
+    for session in streams where session.isUnansweredJoin {
+      guard let index = index(of: session.owner.joinTicket) else { continue }
+      turnEndsAt = min(turnEndsAt, pending[index].turnEndsAt)
     }
     return min(deadline, max(dueAt, turnEndsAt))
   }
@@ -137,6 +128,10 @@ struct PendingJoin: Sendable {
   var isHeld = false
   /// How often it gave its stream to another join, since nobody had answered.
   var turnCount = 0
+  /// Until when it keeps its stream if nobody answers.
+  var turnEndsAt = Instant.never
+
+  var owner: StreamOwner { .join(ticket) }
 
   /// For how long it keeps a stream without an answer while others wait: 250 ms, and twice as long
   /// each time, for peers that are far away.

@@ -42,7 +42,7 @@ struct Leaving: Sendable {
       guard acknowledged.count + awaitedCount < Self.goal, let slot = nextToTell(&node)
       else { break }
       let record = node.members[slot]
-      let stream = node.open(record.endpoint, .leave, peer: record.key)
+      let stream = node.open(.leave, to: slot, for: .leave)
       let patience = node.configuration.streamTimeout.wholeNanoseconds / 8
       asked.append(record.id)
       unanswered.append(

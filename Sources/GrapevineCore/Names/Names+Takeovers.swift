@@ -90,7 +90,7 @@ extension Names {
     guard takeovers[index].stream == nil,
       node.streams.outboundCount < node.configuration.reachLimit
     else { return }
-    takeovers[index].stream = node.open(node.members.endpoint(inSlot: slot), .ping, peer: key)
+    takeovers[index].stream = node.open(.ping, to: slot, for: .takeover)
     takeovers[index].isStreamMissing = false
   }
 
@@ -156,7 +156,7 @@ extension Names {
 
   private mutating func putOff(_ index: Int, _ node: inout LocalNode) -> Answer {
     let takeover = takeovers.remove(at: index)
-    if let stream = takeover.stream { node.streams.drop(stream, aborting: true) }
+    if let stream = takeover.stream { node.streams.close(stream, .abort) }
     return Answer(holder: takeover.holder, content: .busy, streams: takeover.waiting)
   }
 
@@ -176,7 +176,7 @@ extension Names {
     takeovers[index].askAt = .never
     takeovers[index].stream = nil
     takeovers[index].waiting = []
-    if let stream = takeover.stream { node.streams.drop(stream, aborting: true) }
+    if let stream = takeover.stream { node.streams.close(stream, .abort) }
     return Answer(
       holder: takeover.holder,
       content: stage == .vacant ? .vacant : .held,

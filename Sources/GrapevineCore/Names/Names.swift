@@ -81,16 +81,14 @@ extension Names {
 
   private mutating func askRival(_ node: inout LocalNode) {
     guard let check else { return }
-    let stream = node.open(check.rivalEndpoint, .ping, peer: MemberKey(check.rival))
+    node.open(.ping, to: check.rivalEndpoint, peer: MemberKey(check.rival), for: .nameCheck)
     self.check?.retryAt = .never
-    self.check?.stream = stream
   }
 
   /// Asks again in a moment, as the rival had no room for a stream, or this node had none; a rival
   /// that had none for as long as it was asked is taken to live.
   mutating func putOffCheck(_ node: inout LocalNode) -> Decision? {
     guard let check else { return nil }
-    self.check?.stream = nil
     let retryAt = node.clock.advanced(by: node.shortPause)
     guard retryAt < check.until else { return finishCheck(isAlive: true, &node) }
     self.check?.retryAt = retryAt
@@ -101,9 +99,7 @@ extension Names {
   mutating func outliveRival() { check = nil }
 
   /// The rival may have begun a later instance since, by which others tell the two apart.
-  mutating func noteRival(_ rival: MemberID, by stream: StreamID) {
-    if check?.stream == stream { check?.rival = rival }
-  }
+  mutating func noteRival(_ rival: MemberID) { check?.rival = rival }
 
   mutating func finishCheck(isAlive: Bool, _ node: inout LocalNode) -> Decision? {
     guard let done = check else { return nil }
@@ -138,5 +134,4 @@ struct NameCheck: Sendable {
   /// A rival that was too busy to answer is asked again until then.
   let until: Instant
   var retryAt: Instant = .never
-  var stream: StreamID?
 }

@@ -26,7 +26,7 @@ package struct LocalNode: Sendable {
 
   var members: MemberTable
   var tombstones: MemberTombstones
-  var streams = StreamTable()
+  var streams: Streams
   package internal(set) var outbox: Outbox
 
   enum Phase: Sendable, Hashable {
@@ -55,6 +55,7 @@ package struct LocalNode: Sendable {
       // Others may list a member for about as long after it has expired here.
       lifetime: max(configuration.graveLifetime, configuration.memberExpiry)
     )
+    streams = Streams(configuration)
     outbox = Outbox(configuration)
     clock = now
     startedAt = now

@@ -33,12 +33,8 @@ struct Reaches: Sendable {
     )
     node.ping(slot, reach.sequence)
     for relay in relays { node.requestPing(of: key, by: relay, reach.sequence) }
-    let stream = node.open(node.members.endpoint(inSlot: slot), .ping, peer: key)
-    if let session = node.streams.index(of: stream) {
-      let longest = node.clock.advanced(by: configuration.streamTimeout.wholeNanoseconds)
-      node.streams[session].deadline = min(reach.deadline, longest)
-    }
-    reach.stream = stream
+    let longest = node.clock + configuration.streamTimeout
+    reach.stream = node.open(.ping, to: slot, for: .reach, deadline: min(reach.deadline, longest))
     attempts.append(reach)
     return ticket
   }
@@ -51,7 +47,7 @@ struct Reaches: Sendable {
 
   private static func endStream(of reach: Reach, _ node: inout LocalNode) {
     if reach.found.stream == nil, let stream = reach.stream {
-      node.streams.drop(stream, aborting: true)
+      node.streams.close(stream, .abort)
     }
   }
 

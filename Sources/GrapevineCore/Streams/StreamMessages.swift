@@ -1,15 +1,9 @@
 /// What comes in on a stream, until messages are whole.
 struct IncomingMessages: Sendable {
   var assembler = FrameAssembler(messageLimit: FrameKind.payloadLimit)
-  /// The most bytes of a message once both have greeted; a greeting fits in a frame.
-  let messageLimit: Int
   var readSinceProgress = 0
   /// Since when a message has been under way that is larger than a frame; nil while none is.
   var unfinishedSince: Instant?
-
-  init(messageLimit: Int) {
-    self.messageLimit = messageLimit
-  }
 }
 
 /// What is said on a stream, until the socket takes it.
@@ -36,7 +30,7 @@ struct OutgoingMessages: Sendable {
     messages.insert(Message(kind: .hello, payload: payload), at: 0)
   }
 
-  mutating func say(_ kind: FrameKind, _ payload: [UInt8]) {
+  mutating func append(_ kind: FrameKind, _ payload: [UInt8]) {
     messages.append(Message(kind: kind, payload: payload))
   }
 

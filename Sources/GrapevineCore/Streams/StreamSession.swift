@@ -1,67 +1,36 @@
-/// One stream as the engine sees it.
+/// What the parts of the engine may read of an open stream.
 struct StreamSession: Sendable {
-  enum Direction: Sendable, Hashable {
-    case inbound
-    case outbound
-  }
-
   enum Phase: Sendable, Hashable {
     /// Waiting for the connection.
     case connecting
     /// Waiting for the other side's first message.
     case greeting
+    /// Both sides compare and exchange state.
     case exchanging
     /// Questions and answers pass, or the records of channels.
     case asking
   }
 
   let id: StreamID
-  let direction: Direction
+  let owner: StreamOwner
   let endpoint: Endpoint
-  /// Known of an inbound stream when its first message has come.
+  /// For an inbound stream, `sync` until its hello has come.
   var purpose: StreamPurpose
-  var ticket: JoinTicket?
   var phase: Phase
+  /// The member that the stream is meant for; after the hello, the one that sent it.
   var peer: MemberKey?
   var peerID: MemberID?
-  /// When the stream is given up for silence.
+  /// When the stream times out.
   var deadline: Instant
-  /// Until when a join has the stream to itself if nobody answers.
-  var turnEndsAt = Instant.never
-  /// Questions asked, and answers to this node's.
-  var questionCount = 0
-  var answerCount = 0
+  /// When the stream began or last brought an update.
+  var progressAt: Instant
+  /// Messages queued, without this node's opening hello.
+  var sentCount = 0
+  /// Messages received after the hello.
+  var receivedCount = 0
 
-  var incoming: IncomingMessages
-  var outgoing = OutgoingMessages()
-  var sync: StreamSync
+  var isInbound: Bool { owner == .peer }
 
-  /// The most questions of one stream.
-  static let questionLimit = 256
-
-  init(
-    id: StreamID,
-    direction: Direction,
-    endpoint: Endpoint,
-    purpose: StreamPurpose,
-    deadline: Instant,
-    messageLimit: Int,
-    now: Instant
-  ) {
-    self.id = id
-    self.direction = direction
-    self.endpoint = endpoint
-    self.purpose = purpose
-    self.deadline = deadline
-    phase = direction == .inbound ? .greeting : .connecting
-    incoming = IncomingMessages(messageLimit: messageLimit)
-    sync = StreamSync(progressAt: now)
-  }
-
-  /// Says that a join opened it and the peer has not said anything yet.
-  var isUnansweredJoin: Bool { ticket != nil && phase != .exchanging }
-
-  mutating func say(_ kind: FrameKind, _ payload: [UInt8] = []) {
-    outgoing.say(kind, payload)
-  }
+  /// Whether a join opened the stream, and the peer hasn't answered yet.
+  var isUnansweredJoin: Bool { owner.joinTicket != nil && phase != .exchanging }
 }

@@ -1,0 +1,82 @@
+// The incoming half of an exchange: the peer's digest, and snapshots in pieces.
+extension StreamSync {
+  /// Handles a piece of the peer's digest, which must begin where the last one ended.
+  ///
+  /// Returns the version of this node's state that the peer has, if the piece says so.
+  mutating func handleDigest(
+    _ bytes: Span<UInt8>,
+    _ start: WireReader,
+    _ node: inout LocalNode
+  ) throws(MalformedDatagram) -> Version? {
+    let rangeCount = try DigestRange.validate(bytes, start)
+    var reader = start
+    let range = try DigestRange.read(bytes, &reader)
+    guard rangeCount == 1, case .entries(let count) = range.body, range.lower == expectedFrom else {
+      throw .malformed
+    }
+    // A peer that knows many members is no newcomer to them.
+    if count > node.configuration.crowdSize { isPeerNew = false }
+    var answer = DigestAnswer()
+    AntiEntropy.compare(bytes, start, &answer, &node)
+    owed += answer.owed
+    // Replicas that make no progress always end in a stream. One member is asked per piece.
+    if !answer.incomplete.isEmpty {
+      node.verifyHighestVersion(answer.incomplete[node.random.index(answer.incomplete.count)])
+    }
+    if !answer.tombstones.isEmpty { sendTombstones(answer.tombstones, &node) }
+    expectedFrom = range.upper < .highest ? MemberKey(rawValue: range.upper.rawValue + 1) : nil
+    return answer.confirmed
+  }
+
+  /// Adds a piece to the snapshot that is on its way; applies it when it is whole.
+  ///
+  /// `othersSize` is the memory that partial snapshots of other streams take.
+  mutating func stage(
+    _ section: Section,
+    _ bytes: Span<UInt8>,
+    beside othersSize: Int,
+    _ node: inout LocalNode
+  ) throws(MalformedDatagram) -> Bool {
+    guard let state = section.state else { return false }
+    guard state.isContinued || beginSnapshot(of: section.key) else {
+      throw .malformed
+    }
+    guard section.key != node.key, let slot = node.members.slot(of: section.key) else {
+      // What was staged would lack this piece if the member were known again by the next.
+      staged = nil
+      return true
+    }
+    var snapshot = StagedSnapshot(state)
+    if state.isContinued {
+      // Of one whose beginning was not taken the rest is of no use: the member was not known then.
+      guard let staged, staged.key == section.key,
+        staged.snapshot.isContinued(by: state)
+      else {
+        self.staged = nil
+        return false
+      }
+      snapshot = staged.snapshot
+    }
+    staged = nil
+    if let runs = section.retained {
+      guard snapshot.retain(runs, bytes),
+        snapshot.retainedCount <= UInt64(node.configuration.entryLimits.entryCount)
+      else { throw .malformed }
+    }
+    guard snapshot.add(state, bytes, limits: node.configuration.entryLimits) else {
+      throw .malformed
+    }
+    guard node.hasRoom(for: othersSize + snapshot.footprint, slot) else { return false }
+    guard state.isComplete else {
+      staged = (section.key, snapshot)
+      return true
+    }
+    guard let outcome = node.apply(snapshot, to: slot) else { return false }
+    if outcome.isForeign, node.members.isLive(slot), !hasMetForeignState {
+      // No exchange mends what two processes wrote under one identity; a later instance does.
+      hasMetForeignState = true
+      node.retire(slot)
+    }
+    return outcome.isNew
+  }
+}

@@ -1,0 +1,129 @@
+// The outgoing half of an exchange: this node's digest, then what the peer lacks.
+extension StreamSync {
+  /// Queues the next message; returns false if there is none for now.
+  mutating func prepareMessage(_ node: inout LocalNode) -> Bool {
+    guard !hasSentDone else { return false }
+    if let from = digestFrom {
+      digestFrom = sendDigest(from: from, &node)
+      return true
+    }
+    guard node.streams.requestRoom(on: stream) else { return false }
+    if let payload = nextSections(&node) {
+      node.metrics.deltasOut += 1
+      node.streams.enqueue(.delta, payload, on: stream)
+      return true
+    }
+    guard hasSaidAll else { return false }
+    node.streams.enqueue(.done, on: stream)
+    hasSentDone = true
+    return true
+  }
+
+  /// Sends how far this node has got with some thousand members; returns where to go on.
+  private func sendDigest(from lower: MemberKey, _ node: inout LocalNode)
+    -> MemberKey?
+  {
+    let all = node.members.positions(from: lower, through: .highest)
+    let part = all.prefix(1_500)
+    let isLast = part.count == all.count
+    let upper = isLast ? MemberKey.highest : node.members.key(at: part.upperBound - 1)
+    var payload: [UInt8] = []
+    DigestRange(lower: lower, upper: upper, body: .entries(count: part.count))
+      .write(to: &payload)
+    node.members.writeDigestEntries(at: part, to: &payload)
+    node.streams.enqueue(.digest, payload, on: stream)
+    return isLast ? nil : MemberKey(rawValue: upper.rawValue + 1)
+  }
+
+  /// The next sections that the peer lacks, about a frame of them; nil when there are none for now.
+  private mutating func nextSections(_ node: inout LocalNode) -> [UInt8]? {
+    let limit = FrameKind.payloadLimit
+    var payload: [UInt8] = []
+    payload.reserveCapacity(limit)
+    while payload.count + 4_096 <= limit {
+      if var writer = snapshot {
+        let isDone = writer.write(to: &payload, size: limit - payload.count - 1_024)
+        snapshot = isDone ? nil : writer
+        if isDone { owed[owedIndex].replica = writer.progress }
+        continue
+      }
+      guard owedIndex < owed.count,
+        writeOwed(to: &payload, limit: limit, &node)
+      else { break }
+    }
+    return payload.isEmpty ? nil : payload
+  }
+
+  /// Writes the first of what is owed; false if it must wait for a message of its own.
+  private mutating func writeOwed(
+    to payload: inout [UInt8],
+    limit: Int,
+    _ node: inout LocalNode
+  ) -> Bool {
+    let position = owedIndex
+    var item = owed[position]
+    guard let slot = node.members.slot(of: item.key),
+      !(item.needsIdentity && node.members.writeIfPacked(slot, key: item.key, to: &payload))
+    else {
+      advanceOwed()
+      return true
+    }
+    if mayBeSnapshot(item, slot, node), node.quirks.act(at: .eagerSnapshot) {
+      snapshot = SnapshotWriter(
+        key: item.key,
+        state: node.members.state(slot),
+        replica: item.replica
+      )
+      return true
+    }
+    var outcome = node.members[slot].write(
+      &item,
+      to: &payload,
+      limit: limit,
+      share: limit,
+      entryLimit: .max,
+      now: node.clock
+    )
+    let isStopped = outcome == .noRoom || (outcome == .partial && item.sentCount == 0)
+    if isStopped, payload.count < 4_096 {
+      // The next entry alone is larger than a frame: it goes in several.
+      outcome = node.members[slot].write(
+        &item,
+        to: &payload,
+        limit: .max,
+        share: 0,
+        entryLimit: .max,
+        now: node.clock
+      )
+    }
+    node.metrics.entriesOut += item.sentCount
+    item.sentCount = 0
+    if outcome == .needsStream {
+      snapshot = SnapshotWriter(
+        key: item.key,
+        state: node.members.state(slot),
+        replica: item.replica
+      )
+    } else if outcome == .complete {
+      advanceOwed()
+    }
+    if outcome != .complete { owed[position] = item }
+    return !isStopped
+  }
+
+  /// Says whether a replica that would take the missing entries would also take a snapshot.
+  private func mayBeSnapshot(_ item: Owed, _ slot: Int, _ node: LocalNode) -> Bool {
+    guard !item.needsIdentity, !item.needsStatus else { return false }
+    let state = node.members.state(slot)
+    return state.isWhole
+      && state.progress.isAhead(of: item.replica) && state.offer(to: item.replica) == .plain
+      && state.version >= state.compacted && state.compacted >= item.replica.compacted
+  }
+
+  /// Sends the statuses in some members' tombstones.
+  func sendTombstones(_ keys: [MemberKey], _ node: inout LocalNode) {
+    var payload: [UInt8] = []
+    for key in keys.prefix(500) { node.tombstones.write(key, to: &payload, now: node.clock) }
+    node.streams.enqueue(.delta, payload, on: stream)
+  }
+}

@@ -1,0 +1,294 @@
+/// A node's streams: their buffers, deadlines and limits, and the driver's next actions.
+///
+/// It knows nothing of what messages mean. As a collection it lists the open streams, oldest first.
+struct Streams: Sendable {
+  private struct Entry: Sendable {
+    var session: StreamSession
+    var incoming = IncomingMessages()
+    var outgoing = OutgoingMessages()
+  }
+
+  /// How a stream ends.
+  enum End: Sendable {
+    /// The driver sends what is queued, and closes the connection in order.
+    case finish
+    /// The driver resets the connection.
+    case abort
+    /// The driver has reported the end itself.
+    case reported
+  }
+
+  private var entries: [Entry] = []
+  private var actions = Queue<StreamAction>()
+  private var lastNumber: UInt64 = 0
+  private let timeout: UInt64
+  private let queueLimit: Int
+  private let memoryLimit: Int
+  /// The most bytes of a message in an exchange; all other messages fit in a frame.
+  private let messageLimit: Int
+
+  /// The bytes that count as progress without a whole message.
+  private static let progressSize = 16_384
+
+  init(_ configuration: GossipConfiguration) {
+    timeout = configuration.streamTimeout.wholeNanoseconds
+    queueLimit = configuration.streamQueueLimit
+    memoryLimit = configuration.streamMemoryLimit
+    messageLimit = FrameKind.sizeLimit + configuration.valueSizeLimit + configuration.keySizeLimit
+  }
+
+  var inboundCount: Int { count(where: \.isInbound) }
+  var outboundCount: Int { count { !$0.isInbound } }
+
+  var nextDue: Instant { entries.reduce(.never) { Swift.min($0, $1.session.deadline) } }
+
+  func find(_ id: StreamID) -> StreamSession? { index(of: id).map { entries[$0].session } }
+
+  func isOpen(_ id: StreamID) -> Bool { index(of: id) != nil }
+
+  mutating func nextAction() -> StreamAction? { actions.next() }
+
+  private func index(of id: StreamID) -> Int? { entries.lastIndex { $0.session.id == id } }
+
+  private mutating func update(_ id: StreamID, _ change: (inout Entry) -> Void) {
+    if let index = index(of: id) { change(&entries[index]) }
+  }
+}
+
+extension Streams: RandomAccessCollection {
+  var startIndex: Int { entries.startIndex }
+  var endIndex: Int { entries.endIndex }
+
+  subscript(index: Int) -> StreamSession {
+    @inline(__always) _read { yield entries[index].session }
+  }
+}
+
+// MARK: From start to end
+
+extension Streams {
+  /// Adds a stream, and has the driver connect unless it is inbound.
+  mutating func add(
+    _ purpose: StreamPurpose,
+    with endpoint: Endpoint,
+    peer: MemberKey? = nil,
+    for owner: StreamOwner,
+    deadline: Instant? = nil,
+    now: Instant
+  ) -> StreamID {
+    let session = StreamSession(
+      id: makeID(),
+      owner: owner,
+      endpoint: endpoint,
+      purpose: purpose,
+      phase: owner == .peer ? .greeting : .connecting,
+      peer: peer,
+      deadline: deadline ?? now.advanced(by: timeout),
+      progressAt: now
+    )
+    entries.append(Entry(session: session))
+    if !session.isInbound { actions.append(.open(session.id, endpoint)) }
+    return session.id
+  }
+
+  /// Ends an inbound connection without keeping anything for it; without a reason it is reset.
+  mutating func turnAway(as reason: RefusalCode?) -> StreamID {
+    let id = makeID()
+    if let reason {
+      actions.append(.send(id, FrameKind.refusal.frame([reason.rawValue], isContinued: false)))
+    }
+    actions.append(reason == nil ? .abort(id) : .finish(id))
+    return id
+  }
+
+  private mutating func makeID() -> StreamID {
+    lastNumber += 1
+    return StreamID(rawValue: lastNumber)
+  }
+
+  /// Queues the hello of an outbound stream, ahead of all that waited for the connection.
+  mutating func greet(_ hello: [UInt8], on id: StreamID) {
+    update(id) {
+      $0.session.phase = .greeting
+      $0.outgoing.greet(hello)
+    }
+  }
+
+  /// Records what the peer's hello says.
+  mutating func identify(_ peer: MemberID, _ purpose: StreamPurpose, on id: StreamID) {
+    update(id) {
+      $0.session.peer = MemberKey(peer)
+      $0.session.peerID = peer
+      if $0.session.isInbound { $0.session.purpose = purpose }
+    }
+  }
+
+  mutating func begin(_ phase: StreamSession.Phase, on id: StreamID) {
+    update(id) { [messageLimit] in
+      $0.session.phase = phase
+      if phase == .exchanging { $0.incoming.assembler.messageLimit = messageLimit }
+    }
+  }
+
+  mutating func recordProgress(at time: Instant, on id: StreamID) {
+    update(id) { $0.session.progressAt = time }
+  }
+
+  /// Ends a stream; returns it unless it had ended before.
+  @discardableResult
+  mutating func close(_ id: StreamID, _ end: End) -> StreamSession? {
+    guard let index = index(of: id) else { return nil }
+    switch end {
+    case .finish: actions.append(.finish(id))
+    case .abort: actions.append(.abort(id))
+    case .reported: break
+    }
+    return entries.remove(at: index).session
+  }
+
+  mutating func abortAll(where isMeant: (StreamSession) -> Bool) {
+    for session in self where isMeant(session) { close(session.id, .abort) }
+  }
+
+  private mutating func extendDeadline(_ index: Int, now: Instant) {
+    entries[index].outgoing.writtenSinceProgress = 0
+    entries[index].incoming.readSinceProgress = 0
+    guard !entries[index].session.purpose.hasFixedDeadline else { return }
+    entries[index].session.deadline = now.advanced(by: timeout)
+  }
+}
+
+// MARK: Bytes in
+
+extension Streams {
+  /// The bytes of all incomplete messages.
+  var heldSize: Int { entries.reduce(0) { $0 + $1.incoming.assembler.heldSize } }
+
+  /// Takes `bytes` from `offset` on, up to the end of the next message, and returns that message.
+  mutating func read(
+    _ bytes: Span<UInt8>,
+    _ offset: inout Int,
+    on id: StreamID,
+    now: Instant
+  ) throws(MalformedDatagram) -> (kind: FrameKind, payload: [UInt8])? {
+    guard let index = index(of: id) else { return nil }
+    let start = offset
+    let message = try entries[index].incoming.assembler.next(bytes, &offset)
+    entries[index].incoming.readSinceProgress += offset - start
+    // A trickle of bytes doesn't keep a stream. Nor does a peer that talks and never reads: its
+    // queue takes the room of others.
+    let outgoing = entries[index].outgoing
+    if outgoing.queued == 0 || outgoing.writtenSinceProgress > 0,
+      message != nil || entries[index].incoming.readSinceProgress >= Self.progressSize
+    {
+      extendDeadline(index, now: now)
+    }
+    guard let message else { return nil }
+    entries[index].incoming.unfinishedSince = nil
+    if entries[index].session.peerID != nil { entries[index].session.receivedCount += 1 }
+    return message
+  }
+
+  /// Records that a stream may hold an incomplete message; returns whether that exceeds a frame.
+  mutating func recordUnfinished(on id: StreamID, now: Instant) -> Bool {
+    guard let index = index(of: id),
+      entries[index].incoming.assembler.heldSize > FrameKind.sizeLimit
+    else { return false }
+    entries[index].incoming.unfinishedSince = entries[index].incoming.unfinishedSince ?? now
+    return true
+  }
+
+  /// While over the memory limit, the stream whose large message has been incomplete for longest.
+  var oldestInExcess: StreamID? {
+    guard heldSize > Swift.max(memoryLimit, messageLimit) else { return nil }
+    let oldest = entries.min {
+      ($0.incoming.unfinishedSince ?? .never) < ($1.incoming.unfinishedSince ?? .never)
+    }
+    return oldest?.incoming.unfinishedSince == nil ? nil : oldest?.session.id
+  }
+}
+
+// MARK: Bytes out
+
+extension Streams {
+  /// The bytes that wait to be sent on all streams.
+  var unsentSize: Int { entries.reduce(0) { $0 + $1.outgoing.unsentSize } }
+
+  /// The streams that wait until less is unsent.
+  var heldBack: [StreamID] { entries.compactMap { $0.outgoing.isHeldBack ? $0.session.id : nil } }
+
+  /// Whether the driver has bytes of a stream that the socket hasn't taken.
+  func isBlocked(_ id: StreamID) -> Bool { index(of: id).map { entries[$0].outgoing.queued } != 0 }
+
+  /// Whether a stream's queue, and all queues together, are less than half full.
+  func hasAmpleRoom(on id: StreamID) -> Bool {
+    guard let index = index(of: id) else { return false }
+    return entries[index].outgoing.unsentSize < queueLimit / 2 && unsentSize < memoryLimit / 2
+  }
+
+  /// Returns whether another large message may be queued; if not, the stream is held back.
+  ///
+  /// Peers that don't read could otherwise fill the memory.
+  mutating func requestRoom(on id: StreamID) -> Bool {
+    let hasRoom = unsentSize < memoryLimit
+    update(id) { $0.outgoing.isHeldBack = !hasRoom }
+    return hasRoom
+  }
+
+  mutating func enqueue(_ kind: FrameKind, _ payload: [UInt8] = [], on id: StreamID) {
+    update(id) {
+      $0.session.sentCount += 1
+      $0.outgoing.append(kind, payload)
+    }
+  }
+
+  /// Hands queued messages to the driver, up to the queue limit; returns whether there is room for
+  /// more.
+  mutating func flush(_ id: StreamID, _ metrics: inout GossipMetrics) -> Bool {
+    guard let index = index(of: id), entries[index].session.phase != .connecting else {
+      return false
+    }
+    while entries[index].outgoing.queued + FrameKind.sizeLimit <= queueLimit {
+      guard let frame = entries[index].outgoing.nextFrame() else { return true }
+      entries[index].outgoing.queued += frame.count
+      metrics.streamQueuePeak = Swift.max(metrics.streamQueuePeak, entries[index].outgoing.queued)
+      metrics.streamBytesOut += frame.count
+      actions.append(.send(id, frame))
+    }
+    return false
+  }
+
+  /// Records that the socket took `count` bytes.
+  mutating func recordWritten(_ count: Int, on id: StreamID, now: Instant) {
+    guard let index = index(of: id) else { return }
+    let queued = entries[index].outgoing.queued
+    precondition(count <= queued, "\(count) of \(queued) written")
+    entries[index].outgoing.queued -= count
+    entries[index].outgoing.writtenSinceProgress += count
+    // A peer that reads a byte now and then doesn't keep a stream.
+    if count == queued || entries[index].outgoing.writtenSinceProgress >= Self.progressSize {
+      extendDeadline(index, now: now)
+    }
+  }
+}
+
+extension Streams {
+  func verifyMemory() throws(BrokenInvariant) {
+    for entry in entries {
+      let queued = entry.outgoing.queued
+      try require(queued <= queueLimit, "\(queued) bytes queued on a stream")
+    }
+    // Each stream may hold a frame besides, and the last message is prepared whole.
+    let slack = count * FrameKind.sizeLimit
+    try require(
+      heldSize <= Swift.max(memoryLimit, messageLimit) + slack,
+      "\(heldSize) bytes of unfinished messages"
+    )
+    try require(unsentSize <= memoryLimit + messageLimit + slack, "\(unsentSize) bytes unsent")
+  }
+}
+
+extension StreamPurpose {
+  /// Whether traffic doesn't extend the stream's deadline.
+  var hasFixedDeadline: Bool { self == .ping || self == .inquiry }
+}
