@@ -1,0 +1,245 @@
+// Silence: an overdue member is pinged, then probed.
+extension FailureDetector {
+  /// Notes a packet of a member itself.
+  mutating func noteHeard(
+    _ key: MemberKey,
+    isScheduled: Bool = false,
+    _ node: inout LocalNode
+  ) {
+    guard let slot = node.members.slot(of: key) else { return }
+    heardAnyAt = node.clock
+    silenceExcusedUntil = nil
+    node.members.noteHeard(slot, at: node.clock)
+    guard let index = observations.index(of: key) else { return }
+    if isScheduled {
+      observations[index].rhythm.noteArrival(at: node.clock)
+      observations[index].hasToldStreamOnly = false
+    }
+    noteLife(index, &node)
+  }
+
+  /// Notes that an observed member lives, however that was found out.
+  mutating func noteLife(_ index: Int, _ node: inout LocalNode) {
+    observations[index].heardAt = node.clock
+    observations[index].isInherited = false
+    observations[index].verification = nil
+    if observations[index].isSuspected { return }
+    guard !observations[index].isSample else {
+      observations[index].dueAt = .never
+      return
+    }
+    let caution =
+      node.clock < observations[index].cautionEndsAt ? observations[index].caution : 1
+    let phi = node.configuration.suspicionThreshold * health.multiplier * caution
+    let deadlines = observations[index].rhythm.deadlines(heardAt: node.clock, phi: phi)
+    observations[index].dueAt = deadlines.ping
+    observations[index].probeAt = deadlines.probe
+  }
+
+  /// The process was not run, or had more to do than time: what it takes for silence was its own.
+  mutating func notePause(
+    lateness: UInt64,
+    since before: Instant,
+    _ node: inout LocalNode
+  ) {
+    health.notePause(interval: node.interval, now: node.clock)
+    guard lateness >= node.interval else { return }
+    node.metrics.pauses += 1
+    node.tell(.wasPaused(.nanoseconds(Int64(clamping: lateness))))
+    heardAnyAt = node.clock
+    // From the last time that it surely ran; what was open then goes on as if no time had passed.
+    let length = node.clock.since(before)
+    node.members.shiftHeard(by: length)
+    for index in observations.indices {
+      observations[index].rhythm.skipGap()
+      noteLife(index, &node)
+    }
+    suspicions.shift(by: length)
+    challenges.shift(by: length)
+  }
+
+  /// The others have declared this node down: it was cut off, and what it took for their silence is
+  /// as old as that; so they get the time to be heard anew before it judges.
+  mutating func distrustSilence(_ node: inout LocalNode) {
+    for index in observations.indices { noteLife(index, &node) }
+    for index in suspicions.indices {
+      suspicions[index].restart(at: node.clock, askAt: Self.timeToAsk(node))
+      suspicions[index].dueAt = node.clock.advanced(by: Self.grace(node))
+    }
+    suspicions.findNextDue()
+  }
+
+  // MARK: Probes
+
+  /// Probes an observed member that has been silent for long, and suspects it if it answered no
+  /// probe; returns it if others are to be told.
+  mutating func lookInto(_ index: Int, _ node: inout LocalNode) -> MemberKey? {
+    guard observations[index].dueAt <= node.clock else { return nil }
+    guard node.phase == .active, !observations[index].isSuspected,
+      let slot = node.members.slot(of: observations[index].key), node.members.isLive(slot)
+    else {
+      observations[index].verification = nil
+      observations[index].dueAt = .never
+      return nil
+    }
+    guard !PlantedFault.accuseUnasked.isPlanted else { return suspect(index, slot, &node) }
+    guard let verification = observations[index].verification else {
+      if node.clock < observations[index].probeAt {
+        pingOverdue(index, slot, &node)
+      } else {
+        beginProbing(index, slot, &node)
+      }
+      return nil
+    }
+    guard verification.round > 1 else {
+      probeAgain(index, slot, verification, &node)
+      return nil
+    }
+    guard node.members.status(slot).suspectedBy.count < 2 else {
+      // Two are enough; what comes of it is seen soon.
+      observations[index].verification = nil
+      observations[index].dueAt = node.clock.advanced(by: Self.grace(node))
+      return nil
+    }
+    let allowedAt = suspicionAllowedAt(verification, observations[index], &node)
+    guard node.clock >= allowedAt else {
+      observations[index].dueAt = allowedAt
+      return nil
+    }
+    return suspect(index, slot, &node)
+  }
+
+  /// Pings a member whose heartbeat is overdue; any packet of it is an answer.
+  private mutating func pingOverdue(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
+    node.ping(slot, node.takeSequence())
+    let next = node.clock.advanced(by: node.patience / 2)
+    observations[index].dueAt = min(next, observations[index].probeAt)
+  }
+
+  /// Says whether so many members are being probed; looks no further than it takes to tell.
+  func isProbing(_ count: Int) -> Bool {
+    var missing = count
+    for observation in observations where observation.verification != nil {
+      missing -= 1
+      if missing <= 0 { return true }
+    }
+    return false
+  }
+
+  private mutating func beginProbing(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
+    guard !isProbing(node.configuration.verificationLimit) else {
+      observations[index].dueAt = node.clock.advanced(by: node.interval / 4)
+      return
+    }
+    let first = Observation.Verification(
+      sequence: node.takeSequence(),
+      startedAt: node.clock,
+      isInherited: observations[index].isInherited
+    )
+    guard probe(index, slot, first, &node) else { return }
+    if !observations[index].isSample { node.metrics.suspicions += 1 }
+    observations[index].dueAt = node.clock.advanced(by: node.patience / 2)
+    guard !observations[index].isInherited else { return }
+    probeByStream(index, slot, &node)
+    if observations[index].rhythm.isInTurn { pingWitness(besides: slot, &node) }
+  }
+
+  /// Finds out whether this node hears anyone at all: where members are heard in turn, two
+  /// intervals without a packet don't tell.
+  private func pingWitness(besides slot: Int, _ node: inout LocalNode) {
+    guard node.clock.since(heardAnyAt) >= node.interval / 2, !isProbing(2),
+      let witness = node.members.lastHeard(since: .zero).last(where: { $0 != slot })
+    else { return }
+    node.ping(witness, node.takeSequence())
+  }
+
+  private mutating func probeAgain(
+    _ index: Int,
+    _ slot: Int,
+    _ first: Observation.Verification,
+    _ node: inout LocalNode
+  ) {
+    var second = first
+    second.round = 2
+    guard probe(index, slot, second, &node) else { return }
+    observations[index].dueAt = max(
+      first.startedAt.advanced(by: node.patience),
+      node.clock.advanced(by: 1)
+    )
+    if first.isInherited { probeByStream(index, slot, &node) }
+    if lossAt(node.members) != nil { rings.noteLoss(node) }
+  }
+
+  private mutating func probeByStream(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
+    guard let stream = node.pingByStream(slot) else { return }
+    observations[index].verification?.stream = stream
+  }
+
+  /// Pings a silent member, and asks others to ping it; where no packet can be queued, says no, and
+  /// the member is probed a moment later: what was never sent is not to be answered.
+  private mutating func probe(
+    _ index: Int,
+    _ slot: Int,
+    _ verification: Observation.Verification,
+    _ node: inout LocalNode
+  ) -> Bool {
+    guard node.ping(slot, verification.sequence) else {
+      observations[index].dueAt = node.clock.advanced(by: node.interval / 4)
+      return false
+    }
+    observations[index].verification = verification
+    for relay in relays(for: observations[index], &node) {
+      node.requestPing(of: observations[index].key, by: relay, verification.sequence)
+    }
+    return true
+  }
+
+  // MARK: Answers
+
+  /// Takes an answer to a probe, from the member itself or from one that has reached it.
+  mutating func take(_ ack: Ping, from peer: MemberKey, _ node: inout LocalNode) {
+    guard let index = observations.index(of: ack.target),
+      let verification = observations[index].verification,
+      verification.sequence == ack.sequence
+    else { return }
+    if peer == ack.target {
+      if verification.round == 1 {
+        let elapsed = node.clock.since(verification.startedAt)
+        node.noteRoundTrip(elapsed)
+        if let slot = node.members.slot(of: peer) {
+          node.members.noteRoundTrip(slot, nanoseconds: elapsed)
+        }
+      }
+      observations[index].relay = nil
+    } else {
+      node.metrics.relayAnswers += 1
+      observations[index].relay = peer
+    }
+    noteLife(index, &node)
+  }
+
+  /// Takes an answer by stream; says whether the two are to compare all that they hold by stream,
+  /// too: no heartbeat tells whether the member has updates, or misses some.
+  mutating func takeAnswer(
+    by stream: StreamID,
+    of peer: MemberKey,
+    _ node: inout LocalNode
+  ) -> Bool {
+    guard let index = observations.firstIndex(where: { $0.verification?.stream == stream }),
+      observations[index].key == peer
+    else { return false }
+    node.metrics.streamAnswers += 1
+    streamAnswerAt = node.clock
+    // It lives, and could judge others: who hears it is not the last one.
+    noteHeard(peer, &node)
+    // Its observers see to it; not each who probes a random member.
+    guard !observations[index].isSample, let slot = node.members.slot(of: peer) else {
+      return false
+    }
+    if !observations[index].hasToldStreamOnly {
+      node.tell(.answersByStreamOnly(node.members.id(inSlot: slot)))
+    }
+    observations[index].hasToldStreamOnly = true
+    return true
+  }
+}
