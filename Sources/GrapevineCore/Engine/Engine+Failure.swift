@@ -57,22 +57,27 @@ extension Engine {
     at source: Endpoint
   ) {
     node.metrics.acksIn += 1
-    if peer == ack.target {
-      if detector.damping.check?.sequence == ack.sequence {
-        push(detector.noteAnswer(by: peer, &node))
-      }
-      inquiries.take(ack, &node)
-      queries.roundTrips.take(ack, &node)
-      // Who is asked about a report may concede it.
-      let path = detector.challenges.expects(ack.sequence, from: peer) ? Path.challenge : .push
-      if let section = ack.section, apply(section, bytes, by: path, from: peer).isBehind {
-        // One that had a member tombstone here has refuted that.
+    let owner = node.acks.owner(of: ack.sequence)
+    let isDirect = peer == ack.target
+    if isDirect, let section = ack.section {
+      // A member that is asked about a report may concede it.
+      let isAsked = owner == .challenge && detector.challenges.expects(ack.sequence, from: peer)
+      if apply(section, bytes, by: isAsked ? .challenge : .push, from: peer).isBehind {
+        // A member that had a tombstone here has refuted that.
         AntiEntropy.pull([peer], from: source, &node)
       }
     }
-    queries.reaches.take(ack, from: peer, &node)
-    answer(names.take(ack, from: peer, &node))
-    detector.take(ack, from: peer, &node)
+    switch owner {
+    case .probe: detector.take(ack, from: peer, &node)
+    case .reach: queries.reaches.take(ack, from: peer, &node)
+    case .takeover: answer(names.take(ack, &node))
+    case .addressDoubt: names.doubts.noteAnswered(ack.sequence, by: peer)
+    case .relay where isDirect: inquiries.take(ack, &node)
+    case .roundTrips where isDirect: queries.roundTrips.take(ack, &node)
+    case .damping where isDirect && detector.damping.check?.sequence == ack.sequence:
+      push(detector.noteAnswer(by: peer, &node))
+    default: break
+    }
   }
 
   /// Compares state over a stream with a member that answers only probes by stream.

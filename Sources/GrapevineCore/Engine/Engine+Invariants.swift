@@ -101,6 +101,19 @@ extension Engine: SelfVerifying {
     )
     try messaging.verifyLimits(configuration.messages)
     try verifyStreams(of: configuration)
+    try verifyAcks()
+  }
+
+  /// Checks that the owners who remove their entries leave none behind.
+  private func verifyAcks() throws(BrokenInvariant) {
+    let awaited: [(AckTable.Owner, Int)] = [
+      (.challenge, detector.challenges.open.count), (.relay, inquiries.relays.count),
+      (.reach, queries.reaches.attempts.count),
+      (.takeover, names.takeovers.count { $0.stage == .asking }),
+    ]
+    for (owner, count) in awaited {
+      try require(node.acks.count(of: owner) == count, "\(count) pings of \(owner) await no ack")
+    }
   }
 
   private func verifyStreams(

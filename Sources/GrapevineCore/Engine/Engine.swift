@@ -119,7 +119,8 @@ extension Engine {
     node.roundTrip -= node.roundTrip / 64
     for key in node.expireMembers() { forgetMember(key) }
     heartbeats.noteMemberCount(node.members.count)
-    inquiries.forgetLateRelays(now: node.clock)
+    inquiries.forgetLateRelays(&node)
+    node.acks.expire(interval: node.interval, now: node.clock)
     if node.phase == .left {
       let lifetime = node.configuration.memberExpiry.wholeNanoseconds
       if node.clock.since(node.members[node.slot].verdictSince) >= lifetime {

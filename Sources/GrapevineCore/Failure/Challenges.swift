@@ -30,7 +30,7 @@ struct Challenges: Sendable {
       open.count < node.configuration.verificationLimit
     else { return false }
     let end = node.clock.advanced(by: grace)
-    let sequence = node.takeSequence()
+    let sequence = node.expectAck(for: .challenge)
     open.append(
       Challenge(
         key: key,
@@ -53,9 +53,11 @@ struct Challenges: Sendable {
 
   /// A member has a new incarnation, which refutes the reports about earlier ones.
   mutating func noteIncarnation(_ incarnation: UInt64, of key: MemberKey, _ node: inout LocalNode) {
-    let openCount = open.count
-    open.removeAll { $0.key == key && $0.claim.status.incarnation < incarnation }
-    node.metrics.challengesRefuted += openCount - open.count
+    guard let index = open.firstIndex(where: { $0.key == key }),
+      open[index].claim.status.incarnation < incarnation
+    else { return }
+    node.acks.remove(open.remove(at: index).sequence)
+    node.metrics.challengesRefuted += 1
   }
 
   /// Lets all go on as if a time had not passed.
@@ -80,7 +82,7 @@ struct Challenges: Sendable {
         if let slot { node.ping(slot, challenge.sequence, claim: challenge.claim) }
         continue
       }
-      open.remove(at: index)
+      node.acks.remove(open.remove(at: index).sequence)
       if let slot, node.members.heardAt(slot) <= challenge.startedAt {
         return (challenge.claim, slot)
       }

@@ -132,7 +132,7 @@ extension FailureDetector {
       return
     }
     let first = Observation.Verification(
-      sequence: node.takeSequence(),
+      sequence: node.expectAck(for: .probe),
       startedAt: node.clock,
       isInherited: observations[index].isInherited
     )

@@ -70,7 +70,7 @@ extension FailureDetector {
       lossAt(node.members) == nil || damping.isActive ? Self.membersToAsk(&node) : []
     guard !asked.isEmpty else { return endDamping(&node) }
     let check = FlapDamping.Check(
-      sequence: node.takeSequence(),
+      sequence: node.expectAck(for: .damping),
       endsAt: node.clock.advanced(
         by: max(node.patience, UInt64(FlapDamping.length) * node.interval)
       ),

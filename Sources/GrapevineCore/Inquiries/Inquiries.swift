@@ -149,20 +149,26 @@ extension Inquiries {
   ) -> Bool {
     node.metrics.repliesIn += 1
     noteAnswer(of: peer, at: source, &node)
-    guard let relay = takeRelay(sequence, peer) else { return true }
+    guard let relay = takeRelay(sequence, peer, &node) else { return true }
     node.send(reply, relay.askerSequence, as: peer, to: relay.asker)
     return false
   }
 
   /// Passes on that a member has answered the ping of another.
   mutating func take(_ ack: Ping, _ node: inout LocalNode) {
-    guard let relay = takeRelay(ack.sequence, ack.target) else { return }
+    guard let relay = takeRelay(ack.sequence, ack.target, &node) else { return }
     node.acknowledge(relay.askerSequence, relay.target, to: relay.asker)
   }
 
-  private mutating func takeRelay(_ sequence: SequenceNumber, _ target: MemberKey) -> Relay? {
-    relays.firstIndex { $0.sequence == sequence && $0.target == target }
-      .map { relays.remove(at: $0) }
+  private mutating func takeRelay(
+    _ sequence: SequenceNumber,
+    _ target: MemberKey,
+    _ node: inout LocalNode
+  ) -> Relay? {
+    guard let index = relays.firstIndex(where: { $0.sequence == sequence && $0.target == target })
+    else { return nil }
+    node.acks.remove(sequence)
+    return relays.remove(at: index)
   }
 
   /// Notes by what way a member's answer came: the next question takes it at once.
@@ -247,7 +253,7 @@ extension Inquiries {
   }
 
   private mutating func hasRoomForRelay(_ node: inout LocalNode) -> Bool {
-    forgetLateRelays(now: node.clock)
+    forgetLateRelays(&node)
     guard relays.count >= node.configuration.relayLimit, !PlantedFault.keepRelays.isPlanted else {
       return true
     }
@@ -263,7 +269,7 @@ extension Inquiries {
     _ node: inout LocalNode
   ) -> SequenceNumber {
     let relay = Relay(
-      sequence: node.takeSequence(),
+      sequence: node.expectAck(for: .relay),
       target: target,
       asker: asker,
       askerSequence: askerSequence,
@@ -274,8 +280,10 @@ extension Inquiries {
   }
 
   /// Lets go of the places for answers to others' questions that are not to come any more.
-  mutating func forgetLateRelays(now: Instant) {
+  mutating func forgetLateRelays(_ node: inout LocalNode) {
     guard !relays.isEmpty, !PlantedFault.keepRelays.isPlanted else { return }
+    let now = node.clock
+    for relay in relays where relay.endsAt <= now { node.acks.remove(relay.sequence) }
     relays.removeAll { $0.endsAt <= now }
   }
 }

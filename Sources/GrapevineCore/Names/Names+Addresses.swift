@@ -36,7 +36,7 @@ extension Names {
     switch doubts.note(key, told, now: node.clock, interval: node.interval) {
     case .nothing: break
     case .ask:
-      let sequence = node.takeSequence()
+      let sequence = node.expectAck(for: .addressDoubt)
       if node.ping(slot, sequence) { doubts.noteAsked(key, sequence) }
     case .tell:
       node.tell(.heardButNotReached(node.members.id(inSlot: slot), at: told, heardFrom: source))

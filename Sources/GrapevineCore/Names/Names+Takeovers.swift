@@ -64,7 +64,7 @@ extension Names {
     takeovers.append(
       Takeover(
         holder: key,
-        sequence: node.takeSequence(),
+        sequence: node.expectAck(for: .takeover),
         endsAt: node.clock.advanced(by: node.namePatience),
         askAt: node.clock
       )
@@ -115,12 +115,7 @@ extension Names {
   }
 
   /// Takes an answer to a ping, if it is that of a holder, be it by way of another member.
-  mutating func take(
-    _ ack: Ping,
-    from peer: MemberKey,
-    _ node: inout LocalNode
-  ) -> Answer? {
-    doubts.noteAnswered(ack.sequence, by: peer)
+  mutating func take(_ ack: Ping, _ node: inout LocalNode) -> Answer? {
     let index = takeovers.firstIndex {
       $0.sequence == ack.sequence && $0.holder == ack.target && $0.stage == .asking
     }
@@ -156,6 +151,7 @@ extension Names {
 
   private mutating func putOff(_ index: Int, _ node: inout LocalNode) -> Answer {
     let takeover = takeovers.remove(at: index)
+    node.acks.remove(takeover.sequence)
     if let stream = takeover.stream { node.streams.close(stream, .abort) }
     return Answer(holder: takeover.holder, content: .busy, streams: takeover.waiting)
   }
@@ -176,6 +172,7 @@ extension Names {
     takeovers[index].askAt = .never
     takeovers[index].stream = nil
     takeovers[index].waiting = []
+    node.acks.remove(takeover.sequence)
     if let stream = takeover.stream { node.streams.close(stream, .abort) }
     return Answer(
       holder: takeover.holder,

@@ -20,13 +20,13 @@ package struct LocalNode: Sendable {
   var random: Xoshiro256
   /// The time that a ping and its answer take: rises at once, falls slowly with answers and time.
   var roundTrip: UInt64 = 0
-  private var sequence: SequenceNumber
   /// What a simulation makes the node do besides; nothing elsewhere.
   var quirks = Quirks()
 
   var members: MemberTable
   var tombstones: MemberTombstones
   var streams: Streams
+  var acks: AckTable
   package internal(set) var outbox: Outbox
 
   enum Phase: Sendable, Hashable {
@@ -49,7 +49,7 @@ package struct LocalNode: Sendable {
     random = Xoshiro256(seed: seed)
     members = MemberTable(hash: SipHash(key0: random.next(), key1: random.next()))
     instance = random.next()
-    sequence = SequenceNumber(truncatingIfNeeded: random.next())
+    acks = AckTable(after: SequenceNumber(truncatingIfNeeded: random.next()))
     tombstones = MemberTombstones(
       limit: configuration.graveLimit,
       // Others may list a member for about as long after it has expired here.
@@ -165,10 +165,7 @@ extension LocalNode {
   }
 
   /// The number of the next question, by which its answer is found.
-  mutating func takeSequence() -> SequenceNumber {
-    sequence &+= 1
-    return sequence
-  }
+  mutating func takeSequence() -> SequenceNumber { acks.takeSequence() }
 }
 
 // Whom it may turn to.

@@ -23,7 +23,7 @@ struct Reaches: Sendable {
     var reach = Reach(
       ticket: ticket,
       key: key,
-      sequence: node.takeSequence(),
+      sequence: node.expectAck(for: .reach),
       startedAt: node.clock,
       deadline: max(deadline, node.clock.advanced(by: 1)),
       found: Reachability(
@@ -42,10 +42,11 @@ struct Reaches: Sendable {
   /// Gives up an attempt; no event follows.
   mutating func cancel(_ ticket: ReachTicket, _ node: inout LocalNode) {
     guard let index = attempts.firstIndex(where: { $0.ticket == ticket }) else { return }
-    Self.endStream(of: attempts.remove(at: index), &node)
+    Self.end(attempts.remove(at: index), &node)
   }
 
-  private static func endStream(of reach: Reach, _ node: inout LocalNode) {
+  private static func end(_ reach: Reach, _ node: inout LocalNode) {
+    node.acks.remove(reach.sequence)
     if reach.found.stream == nil, let stream = reach.stream {
       node.streams.close(stream, .abort)
     }
@@ -102,7 +103,7 @@ struct Reaches: Sendable {
 
   private mutating func finish(_ index: Int, _ node: inout LocalNode) {
     var reach = attempts.remove(at: index)
-    Self.endStream(of: reach, &node)
+    Self.end(reach, &node)
     if let slot = node.members.slot(of: reach.key), node.members.heardAt(slot) > .zero {
       let silence = node.clock.since(node.members.heardAt(slot))
       reach.found.silence = .nanoseconds(Int64(clamping: silence))

@@ -9,7 +9,7 @@ struct RoundTrips: Sendable {
   mutating func measure(_ node: inout LocalNode) {
     guard node.phase == .active, last.map({ node.clock.since($0.sentAt) >= node.patience }) ?? true
     else { return }
-    let sequence = node.takeSequence()
+    let sequence = node.expectAck(for: .roundTrips)
     last = (sequence, node.clock)
     for _ in 0..<min(Self.batchSize, node.members.liveCount) {
       cursor = (cursor + 1) % node.members.liveCount
