@@ -4,6 +4,9 @@ source .ci/lib/builds.sh
 
 needs_namespaces
 needs dnsmasq dnsmasq-base
+needs nft nftables
+needs conntrack conntrack
+needs socat socat
 needs promtool prometheus
 build_debug
 tested_slowly --skip "$engine_tests"

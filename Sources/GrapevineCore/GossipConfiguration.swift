@@ -70,6 +70,12 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// cut off.
   public var observerCount = 3
 
+  /// Whether a member whose process ends is found within milliseconds, not by its silence.
+  ///
+  /// Each observer then keeps a silent TCP connection to the member, which takes about twice
+  /// ``observerCount`` descriptors on each node.
+  public var fastDetection = true
+
   /// Whether changes are pushed along a tree at once, or travel with heartbeats and pulls alone.
   public var push = PushMode.tree
 

@@ -37,6 +37,8 @@ final class SimulatedNode {
   @exclusivity(unchecked) var clock: NodeClock
   @exclusivity(unchecked) var state = NodeState.running
   @exclusivity(unchecked) var hasLeft = false
+  /// Whether connections to it pass a proxy.
+  @exclusivity(unchecked) var isProxied = false
   /// Its engine gave its name up to another process.
   @exclusivity(unchecked) var isSuperseded = false
   /// What the engine named as its deadline after its last input.

@@ -64,7 +64,7 @@ extension Simulation {
       traceStream(handle, "accepts")
       absorb(receiver, code: 4)
       connections[handle.connection]?.openerIsConnected = true
-      nodes[receiver].engine.streamOpened(id, now: reading)
+      nodes[receiver].engine.streamOpened(id, from: connection.source.port, now: reading)
       _ = pump(handle.reversed)
     case .bytes(let bytes):
       traceStream(handle, "brings", size: bytes.count)
@@ -90,14 +90,16 @@ extension Simulation {
     isAnswered: Bool
   ) -> Int? {
     guard nodes[acceptor].state == .running, nodes[acceptor].endpoint == connection.target else {
-      if nodes[acceptor].state != .hostDead { sendClosure(.refused, handle.reversed) }
+      // A proxy accepts the connection, and ends it when it finds no process.
+      let closure: StreamClosure = connection.isProxied ? .ended : .refused
+      if nodes[acceptor].state != .hostDead { sendClosure(closure, handle.reversed) }
       return nil
     }
     guard connection.openerStream != nil || connection.forward.flight.count > 1 else { return nil }
     absorb(acceptor, code: 3)
     nodes[acceptor].traffic.streamsIn += 1
     let id = nodes[acceptor].engine
-      .streamAccepted(from: connection.source, now: clockReading(of: acceptor))
+      .streamAccepted(from: connection.seenSource, now: clockReading(of: acceptor))
     nodes[acceptor].streams[id] = handle.reversed
     connections[handle.connection]?.acceptorStream = id
     connections[handle.connection]?.acceptorIsConnected = true
@@ -203,14 +205,28 @@ extension Simulation {
       if kind == .host {
         updateStall(outward.connection)
       } else if hadStream {
-        sendClosure(.reset, outward)
+        // The kernel ends a connection in order, unless the process has left bytes unread.
+        let isRead = connections[outward.connection]?[!outward.isForward].flight.isEmpty == true
+        sendClosure(isRead ? .ended : .reset, outward)
       }
       sweep(outward)
     }
   }
 
-  /// A host that is back knows nothing of the connections that it had, and says so.
-  func resetStreams(of node: Int) {
+  /// Puts a proxy in front of a node's port for all later connections, or restarts that proxy.
+  ///
+  /// A proxy that stops ends its connections in order.
+  package func restartProxy(of node: Int) {
+    trace?.fault(at: now, node, "its proxy starts")
+    nodes[node].isProxied = true
+    for outward in directions(from: node)
+    where !outward.isForward && connections[outward.connection]?.isProxied == true {
+      breakOff(outward, .ended)
+    }
+  }
+
+  /// Resets all connections of a node, as a restarted host, `ss -K` or a firewall does.
+  package func resetStreams(of node: Int) {
     for outward in directions(from: node) { breakOff(outward, .reset) }
   }
 

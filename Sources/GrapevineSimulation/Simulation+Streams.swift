@@ -18,6 +18,7 @@ extension Simulation {
       case .send(let id, let bytes): toldEngine = send(bytes, on: id, of: node) || toldEngine
       case .finish(let id): finishStream(id, of: node)
       case .abort(let id): abortStream(id, of: node)
+      case .keep: break
       }
     }
     return toldEngine
@@ -36,6 +37,7 @@ extension Simulation {
         source: source,
         openedAt: time,
         acceptor: acceptor,
+        isProxied: acceptor.map { nodes[$0].isProxied } ?? false,
         openerStream: id
       )
     }
@@ -45,6 +47,9 @@ extension Simulation {
     guard let acceptor else {
       launch(.closed(.unreachable), handle.reversed, isLocal: true, after: conditions.latency.mean)
       return
+    }
+    guard rules[Link(source: node, target: acceptor)]?.rejectsStreams != true else {
+      return launch(.closed(.refused), handle.reversed, isLocal: true, after: 0)
     }
     updateStall(handle.connection)
     launch(.connect, handle, after: travelTime(from: node, to: acceptor, size: 0))

@@ -114,6 +114,12 @@ extension StreamConnection {
     return try? System.boundEndpoint(of: descriptor).with(port: 0)
   }
 
+  /// The port from which this machine has connected; nil if the connection is over.
+  package var localPort: UInt16? {
+    if let substitute { return substitute.openerPort }
+    return try? System.boundEndpoint(of: descriptor).port
+  }
+
   /// Throws why the connection could not be made; to be asked once it is writable.
   package func checkConnected() throws(SystemError) {
     if let substitute { return try substitute.checkConnected() }

@@ -25,6 +25,8 @@ package protocol SubstituteListener: AnyObject, Sendable {
 /// What a ``StreamConnection`` uses in place of the kernel.
 package protocol SubstituteStream: AnyObject, Sendable {
   var readiness: Readiness { get }
+  /// The port of the end that opened the connection.
+  var openerPort: UInt16? { get }
   /// Sets what makes the descriptor readable.
   func watch(_ interest: Interest)
   func checkConnected() throws(SystemError)

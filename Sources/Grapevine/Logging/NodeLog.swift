@@ -151,6 +151,8 @@ extension NodeLog {
     case .damped(false): append(.info, "others reach this node again", [:])
     case .message(.missed(let count, let topic, let id)):
       append(.info, "missed broadcasts", ["member": "\(id)", "topic": topic, "missed": "\(count)"])
+    case .detail(.down(let id, let detection)):
+      append(.warning, "member is down", ["member": "\(id)", "by": detection.rawValue])
     case .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail, .message: break
     case .stateRefused(let id, let limit):
       append(.warning, "state was refused", ["member": "\(id)", "limit": limit])
@@ -162,7 +164,8 @@ extension NodeLog {
     case .joined(let id): append(.info, "member joined", ["member": "\(id)"])
     case .leaving(let id): append(.info, "member is leaving", ["member": "\(id)"])
     case .left(let id): append(.info, "member left", ["member": "\(id)"])
-    case .down(let id): append(.warning, "member is down", ["member": "\(id)"])
+    // Its detail is logged, which says how it was found.
+    case .down: break
     case .up(let id): append(.info, "member is up", ["member": "\(id)"])
     case .expired(let id): append(.info, "member expired", ["member": "\(id)"])
     case .replaced(let old, by: let new):

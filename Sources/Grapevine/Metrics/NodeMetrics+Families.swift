@@ -63,6 +63,13 @@ extension NodeMetrics {
       healthMultiplier
     )
     list.gauge("grapevine_locks_held", "Locks that this node holds.", heldLockCount)
+    if let livenessConnectionCount {
+      list.gauge(
+        "grapevine_liveness_connections",
+        "Observed members to which this node has a liveness connection.",
+        livenessConnectionCount
+      )
+    }
     list.gauge("grapevine_subscribers", "Watchers and event streams.", subscriberCount)
     list.gauge("grapevine_peer_observers", "Observers of the shard members.", peerObserverCount)
   }
@@ -276,6 +283,14 @@ extension NodeMetrics {
       "Members declared down on a single observer's suspicion.",
       counters.loneVerdicts
     )
+    if let detections {
+      list.family("grapevine_downs_total", .counter, "Members that went down, by how it was found.")
+      {
+        $0.add(detections.exit, (.by, "exit"))
+        $0.add(detections.silence, (.by, "silence"))
+        $0.add(detections.report, (.by, "report"))
+      }
+    }
     list.counter(
       "grapevine_refutations_total",
       "Suspicions that this node refuted.",

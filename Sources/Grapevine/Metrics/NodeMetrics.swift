@@ -36,6 +36,12 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   /// How often a typed key or message was skipped because it didn't decode; nil only in metrics
   /// decoded from a release without this counter.
   public let undecodableValueCount: Int?
+  /// The members that went down, by how the node found out; nil only in metrics decoded from a
+  /// release without fast detection.
+  public let detections: DetectionCounts?
+  /// The number of observed members to which the node has a liveness connection; nil only in
+  /// metrics decoded from a release without fast detection.
+  public let livenessConnectionCount: Int?
   /// The number of watchers and event streams.
   public let subscriberCount: Int
   /// The number of observers of the node's shard members.
@@ -107,6 +113,8 @@ extension Node {
       heldLockCount: report.heldLockCount,
       drainOverrunCount: hub.drainOverrunCount,
       undecodableValueCount: hub.decodingFailures.count,
+      detections: report.detections,
+      livenessConnectionCount: report.livenessConnectionCount,
       subscriberCount: hub.subscriberCount,
       peerObserverCount: board.observerCount,
       counters: report.metrics,

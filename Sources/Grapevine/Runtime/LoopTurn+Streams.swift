@@ -91,6 +91,12 @@ extension LoopTurn {
       guard let stream = table.streams[id] else { return }
       stream.connection.resetOnClose()
       remove(stream)
+    case .keep(let id):
+      guard let stream = table.streams[id] else { return }
+      stream.share = DescriptorShare.take()
+      guard stream.share == nil else { return }
+      stream.connection.resetOnClose()
+      close(stream, .exhausted)
     }
   }
 
@@ -167,7 +173,8 @@ extension LoopTurn {
     table.noteUnflushed(stream)
     guard stream.end == .none else { return }
     noteConnected(stream.connection)
-    feed { engine, now in engine.streamOpened(stream.id, now: now) }
+    let port = stream.connection.localPort ?? 0
+    feed { engine, now in engine.streamOpened(stream.id, from: port, now: now) }
   }
 
   /// Reads one buffer: what is left makes the socket ready again, after others had their turn.

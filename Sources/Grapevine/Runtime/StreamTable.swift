@@ -102,6 +102,8 @@ final class OpenStream {
   var seal: SealedStream
   /// Why writing failed; the stream ends with that once all that the peer sent is read.
   var writeError: SystemError?
+  /// Set for a liveness connection.
+  var share: DescriptorShare?
   var end = End.none
   /// When a finished stream is given up; `never` for others, which the engine watches.
   var expiry = Instant.never

@@ -9,6 +9,7 @@ final class ChangeJournal: Sendable {
     let kind: String
     let member: MemberID
     let entry: EntryPreview?
+    var detection: Detection?
   }
 
   private struct State {
@@ -31,7 +32,8 @@ final class ChangeJournal: Sendable {
     let preview = entry.map { EntryPreview($0, limit: Self.textSizeLimit) }
     state.withLock { state in
       state.last += 1
-      let line = Line(number: state.last, time: now, kind: kind, member: member, entry: preview)
+      var line = Line(number: state.last, time: now, kind: kind, member: member, entry: preview)
+      if case .detail(.down(_, let detection)) = event { line.detection = detection }
       let ring = entry == nil ? 0 : 1
       if state.counts[ring] < Self.ringSize {
         state.rings[ring].append(line)
@@ -57,6 +59,7 @@ final class ChangeJournal: Sendable {
       json.add("kind", line.kind)
       json.add("member", line.member.name)
       json.add("generation", line.member.generation)
+      if let detection = line.detection { json.add("by", detection.rawValue) }
       guard let entry = line.entry else { return }
       guard line.kind == "keyDeleted" else {
         return entry.write(to: &json, keySizeLimit: Self.textSizeLimit)
@@ -73,7 +76,7 @@ extension EngineEvent {
     case .member(.joined(let id)): ("joined", id, nil)
     case .member(.leaving(let id)): ("leaving", id, nil)
     case .member(.left(let id)): ("left", id, nil)
-    case .member(.down(let id)): ("down", id, nil)
+    case .detail(.down(let id, _)): ("down", id, nil)
     case .member(.up(let id)): ("up", id, nil)
     case .member(.expired(let id)): ("expired", id, nil)
     case .member(.replaced(_, let id)): ("replaced", id, nil)

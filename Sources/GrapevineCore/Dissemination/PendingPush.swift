@@ -4,6 +4,8 @@ package struct PendingPush: Sendable {
   var ownBase: Version?
   /// Members whose status has changed.
   package var statuses: [MemberKey] = []
+  /// Those of `statuses` whose liveness connection this node has seen end.
+  var exits: [MemberKey] = []
   /// Members that nobody else may know yet.
   package var newcomers: [MemberKey] = []
   var dueAt = Instant.never
@@ -27,6 +29,7 @@ package struct PendingPush: Sendable {
 
   mutating func removeStatuses(but own: MemberKey) {
     statuses.removeAll { $0 != own }
+    exits = []
   }
 
   package mutating func add(status key: MemberKey) {

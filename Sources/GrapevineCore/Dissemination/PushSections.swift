@@ -18,6 +18,15 @@ struct PushSections: Sendable {
     self = PushSections(limit: limit + PacketHeader.size + PushHead.size, own: own)
   }
 
+  /// Marks this node's suspicion of a member, if there is room and the member hasn't refuted it.
+  mutating func addExitMark(for record: MemberRecord) {
+    guard bytes.count + ExitMark.sectionSize <= limit, record.status.suspectedBy.contains(own)
+    else { return }
+    let head = Section.begin(record.key, in: &bytes)
+    ExitMark(incarnation: record.status.incarnation, observer: own).write(to: &bytes)
+    Section.end(head, in: &bytes)
+  }
+
   /// Adds what is owed of a member if all of it fits; else nothing.
   ///
   /// - Returns: `.complete`, `.noRoom` if it may fit in a packet of its own, or `.needsStream`.

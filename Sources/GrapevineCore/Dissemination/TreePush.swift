@@ -71,6 +71,12 @@ extension TreePush {
     return schedule(notBefore: othersAllowedAt, outlook, &node)
   }
 
+  /// Pushes a member's status with this node's ``ExitMark``.
+  mutating func add(exit key: MemberKey, _ outlook: Outlook, _ node: inout LocalNode) -> Outcome {
+    if !pending.exits.contains(key) { pending.exits.append(key) }
+    return add(status: key, outlook, &node)
+  }
+
   /// Pushes a member that came to this node first.
   mutating func add(
     newcomer key: MemberKey,
@@ -155,6 +161,7 @@ extension TreePush {
         owed.replica = node.members.state(slot).progress
         _ = sections.add(owed, node.members[slot], now: node.clock)
       }
+      if news.exits.contains(key) { sections.addExitMark(for: node.members[slot]) }
       isComplete = isComplete && outcome == .complete
     }
     return (sections.isEmpty || begin(sections, outlook, &node)) && isComplete

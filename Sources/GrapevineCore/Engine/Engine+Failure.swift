@@ -21,6 +21,23 @@ extension Engine {
     }
   }
 
+  /// Handles the end of a liveness connection.
+  mutating func handleEnd(_ closure: StreamClosure, ofKept id: StreamID) {
+    guard let key = liveness.handleEnd(closure, of: id, &node), detector.handleExit(of: key, &node)
+    else { return }
+    noteUpdate(after: push.add(exit: key, outlook, &node))
+  }
+
+  /// Answers the hello of an observer's liveness connection, which came from `port`.
+  mutating func answerObserver(_ observer: MemberKey, from port: UInt16, _ session: StreamSession) {
+    if let code = Liveness.refusal(of: session, by: observer, from: port, &node) {
+      return refuse(session.id, [code.rawValue])
+    }
+    node.streams.enqueue(.hello, hello(.liveness), on: session.id)
+    node.flush(session.id)
+    liveness.hold(session.id, for: observer, &node)
+  }
+
   /// Tells others that this node has refuted, if it has.
   mutating func push(_ refutation: FailureDetector.Refutation?) {
     guard let refutation else { return }

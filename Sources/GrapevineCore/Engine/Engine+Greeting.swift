@@ -40,6 +40,7 @@ extension Engine {
       return
     }
     let section = try Section.read(bytes, &reader)
+    let port = isInbound && hello.purpose == .liveness ? try reader.fixed(bytes, size: 2) : nil
     guard reader.isAtEnd, let identity = section.identity, let claim = section.claim else {
       throw .malformed
     }
@@ -49,7 +50,9 @@ extension Engine {
     )
     guard MemberKey(peer) == section.key else { throw .malformed }
     node.streams.identify(peer, hello.purpose, on: id)
-    if isInbound {
+    if let port {
+      answerObserver(section.key, from: UInt16(truncatingIfNeeded: port), session)
+    } else if isInbound {
       answer(hello, peer, claim, section, bytes, id)
     } else {
       greet(hello, peer, claim, session)
@@ -186,6 +189,8 @@ extension Engine {
       fail(id, .closed, .finish)
     case .ping:
       finishPing(session, by: peer, isSelf: hello.instance == node.instance)
+    case .liveness:
+      liveness.handleAnswer(by: MemberKey(peer), on: id, &node)
     case .leave:
       fail(id, .notGrapevine, .abort)
     case .inquiry, .messages:

@@ -28,6 +28,11 @@ extension Engine {
   /// Members whose rhythm is kept, each of which may cost a packet when its time comes.
   package var observedCount: Int { detector.observations.count }
   package var suspectedCount: Int { detector.suspicions.count }
+  package var exitCheckCount: Int { detector.exits.count }
+  /// Liveness connections to the members that this node observes, and from its observers.
+  package var livenessCounts: (watched: Int, held: Int) {
+    (liveness.watchedCount, liveness.heldCount)
+  }
   package var spreadCount: Int { queries.spreads.waits.count }
   /// Names of live members that newcomers want.
   package var takeoverCount: Int { names.takeovers.count }
@@ -53,6 +58,7 @@ extension Engine {
       let turnAt = node.clock.advanced(by: max(node.interval / 16, 1))
       earliest = min(earliest, askAt > node.clock ? askAt : turnAt)
     }
+    earliest = min(earliest, detector.exits.nextDue)
     for challenge in detector.challenges.open { earliest = min(earliest, challenge.dueAt) }
     for spread in queries.spreads.waits { earliest = min(earliest, spread.dueAt) }
     for reach in queries.reaches.attempts { earliest = min(earliest, reach.deadline) }

@@ -133,6 +133,10 @@ extension Engine: SelfVerifying {
       node.streams.outboundCount <= configuration.outboundStreamLimit + Leaving.askedLimit + 1,
       "\(node.streams.outboundCount) outbound streams"
     )
+    let checkCount = node.streams.count { $0.owner == .exitCheck }
+    try require(checkCount <= detector.exits.count, "\(checkCount) streams check exits")
+    let attemptCount = node.streams.count { $0.owner == .liveness }
+    try require(attemptCount <= Liveness.limit, "\(attemptCount) liveness connections are opened")
     try node.streams.verifyMemory()
     let staged = antiEntropy.stagedSize
     try require(staged <= configuration.remoteStateLimit, "\(staged) bytes of partial snapshots")

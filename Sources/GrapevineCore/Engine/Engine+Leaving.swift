@@ -16,6 +16,7 @@ extension Engine {
       $0.verdictSince = time
     }
     detector.rings.invalidate(&node)
+    liveness.abortAll(&node)
     joins.endAll(.closed, &node)
     node.streams.abortAll(where: \.isUnansweredJoin)
     joins.leaving = Leaving()

@@ -164,7 +164,7 @@ extension Engine {
 
   /// A member is none any more.
   mutating func forgetMember(_ key: MemberKey) {
-    detector.forget(key)
+    detector.forget(key, &node)
     inquiries.forget(key)
     locks.forget(key, &node)
     names.forget(key)

@@ -100,6 +100,7 @@ extension Engine {
   private mutating func endWaits() {
     queries.endAll(&node)
     messaging.endCalls(&node)
+    liveness.abortAll(&node)
     node.streams.abortAll { _ in true }
     antiEntropy.syncs = []
     heartbeats.fallSilent()
@@ -125,6 +126,7 @@ extension Engine {
     names.noteRaised()
     // Whoever took the previous instance for dead may have taken what it held.
     locks.lose(&node)
+    liveness.abortAll(&node)
     guard let old = node.members.remove(node.key) else { return }
     node.tombstones.add(old, isReplaced: true, now: node.clock)
     let record = MemberRecord(

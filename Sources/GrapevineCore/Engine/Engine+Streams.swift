@@ -14,16 +14,20 @@ extension Engine {
     return node.streams.add(.sync, with: source, for: .peer, now: node.clock)
   }
 
-  package mutating func streamOpened(_ id: StreamID, now: Instant) {
+  /// Takes an outbound connection that is established, from the local port `port`.
+  package mutating func streamOpened(_ id: StreamID, from port: UInt16 = 0, now: Instant) {
     tick(now)
     guard let session = node.streams.find(id), session.phase == .connecting else { return }
-    node.streams.greet(hello(session.purpose), on: id)
+    var greeting = hello(session.purpose)
+    if session.purpose == .liveness { greeting.appendFixed(UInt64(port), size: 2) }
+    node.streams.greet(greeting, on: id)
     produce(id)
   }
 
   package mutating func streamReceived(_ id: StreamID, _ bytes: Span<UInt8>, now: Instant) {
     tick(now)
     node.metrics.streamBytesIn += bytes.count
+    if !node.streams.isOpen(id) { liveness.handleBytes(on: id, &node) }
     var offset = 0
     do throws(MalformedDatagram) {
       while let message = try node.streams.read(bytes, &offset, on: id, now: node.clock) {
@@ -55,7 +59,7 @@ extension Engine {
   package mutating func streamClosed(_ id: StreamID, _ closure: StreamClosure, now: Instant) {
     tick(now)
     defer { resumeHeldBack() }
-    guard let session = node.streams.find(id) else { return }
+    guard let session = node.streams.find(id) else { return handleEnd(closure, ofKept: id) }
     guard session.isInbound, session.purpose != .sync || hasReceivedDone(id) else {
       return fail(id, JoinFailure(closure), .reported)
     }
@@ -103,6 +107,8 @@ extension Engine {
     if antiEntropy.endSync(on: id) { noteUpdate() }
     switch session.owner {
     case .join(let ticket): joins.finish(ticket, .failed(failure), &node)
+    case .liveness: liveness.handleFailure(failure, of: session, &node)
+    case .exitCheck: detector.exits.handle(.failure(failure), of: id, &node)
     case .leave: finishLeaveStream(id)
     case .nameCheck: handleNameCheck(failure)
     case .takeover:
@@ -125,6 +131,7 @@ extension Engine {
     switch session.owner {
     case .reach: queries.reaches.takeAnswer(by: session.id, of: key, &node)
     case .probe: handleProbeAnswer(on: session.id, by: key)
+    case .exitCheck: detector.exits.handle(.success(key), of: session.id, &node)
     case .takeover where !isSelf: answer(names.takeAnswer(by: session.id, .success(key), &node))
     case .nameCheck:
       let isTwin = !isSelf && peer.name.hasSameBytes(as: node.id.name)

@@ -50,7 +50,8 @@ extension Engine {
   ) {
     node.metrics.pushPacketsIn += 1
     // Who is known of nobody here must not make this node send to many.
-    if node.members.contains(peer) {
+    let isFromMember = node.members.contains(peer)
+    if isFromMember {
       push.forward(head, bytes, start, lossAt: detector.lossAt(node.members), &node)
     }
     var reader = start
@@ -59,6 +60,7 @@ extension Engine {
     while !reader.isAtEnd {
       guard let section = try? Section.reread(bytes, &reader) else { break }
       let outcome = apply(section, bytes, by: .push, from: peer)
+      if let mark = section.exit, isFromMember { detector.record(mark, of: section.key, &node) }
       hasProgress = hasProgress || outcome.hasProgress
       let end = section.state?.end ?? 0
       if outcome.isBehind, antiEntropy.pulls.mayPull(section.key, end: end, now: node.clock) {

@@ -14,6 +14,7 @@ package struct Engine: Sendable {
 
   // Who is there.
   var detector: FailureDetector
+  var liveness = Liveness()
   var joins = Joins()
   var names = Names()
 
@@ -137,6 +138,7 @@ extension Engine {
     let reachesFurther = push.isFlooded(outlook, node) || detector.damping.isActive
     heartbeats.beat(to: observers, outlook, reachesFurther: reachesFurther, &node)
     detector.probeRandomMember(inRound: heartbeats.roundCount, &node)
+    liveness.runRound(observing: detector.observations, &node)
     heartbeats.contactLost(&node)
     if messaging.hasChannels { messaging.runRound(isLossy: outlook.isLossy, &node) }
   }

@@ -13,7 +13,9 @@ extension FailureDetector {
         isDown(pass.judged, slot, &pass.witnessed, &node)
       {
         // The last suspicion takes the place of this one, and is looked at next.
-        return declareDown(slot, &node)
+        let observers = node.members.status(slot).suspectedBy
+        declareDown(slot, by: .silence, &node)
+        return Self.isSpeaker(among: observers, node) ? .update(suspicion.key) : .known
       }
       pass.judged += 1
     }
@@ -84,7 +86,7 @@ extension FailureDetector {
     return time.advanced(by: (step - time.nanoseconds % step) % step)
   }
 
-  mutating func declareDown(_ slot: Int, _ node: inout LocalNode) -> Finding {
+  mutating func declareDown(_ slot: Int, by detection: Detection, _ node: inout LocalNode) {
     let before = node.members.status(slot)
     let now = PastInstant(node.clock)
     node.members.update(slot) {
@@ -92,15 +94,18 @@ extension FailureDetector {
       $0.verdictSince = now
     }
     node.metrics.verdictsOut += 1
-    node.tell(.member(.down(node.members.id(inSlot: slot))))
+    node.emitDown(node.members.id(inSlot: slot), by: detection)
     note(slot, before: before, &node)
-    // All who know of the suspicion conclude the same, and the first suspecting observer tells the
-    // others.
-    let speaker = before.suspectedBy.first { key in
+  }
+
+  /// Whether this node is the first unsuspected observer, which tells the others that a member is
+  /// down.
+  private static func isSpeaker(among observers: [MemberKey], _ node: LocalNode) -> Bool {
+    let speaker = observers.first { key in
       guard let slot = node.members.slot(of: key) else { return false }
       return key == node.key || (node.members.isLive(slot) && !node.members.isSuspected(slot))
     }
-    return speaker == node.key ? .update(node.members.key(inSlot: slot)) : .known
+    return speaker == node.key
   }
 
   // MARK: Reports from elsewhere

@@ -56,6 +56,7 @@ extension FailureDetector {
     }
     suspicions.shift(by: length)
     challenges.shift(by: length)
+    exits.removeAll(&node)
   }
 
   /// The others have declared this node down: it was cut off, and what it took for their silence is

@@ -73,7 +73,7 @@ extension FailureDetector {
     if isLive, !after.suspectedBy.isEmpty {
       noteSuspicion(of: key, after, &node)
     } else {
-      suspicions.remove(key)
+      endSuspicion(of: key, &node)
     }
     guard let before else { return }
     if node.outbox.reportsDetails { node.tellSuspicion(of: slot, before: before) }
@@ -89,6 +89,11 @@ extension FailureDetector {
     if after.incarnation > before.incarnation { noteRefutation(index, &node) }
   }
 
+  mutating func endSuspicion(of key: MemberKey, _ node: inout LocalNode) {
+    suspicions.remove(key)
+    exits.remove(key, &node)
+  }
+
   private mutating func noteSuspicion(
     of key: MemberKey,
     _ status: MemberStatus,
@@ -100,7 +105,7 @@ extension FailureDetector {
     {
       index = known
     } else {
-      suspicions.remove(key)
+      endSuspicion(of: key, &node)
       index = suspicions.append(
         Suspicion(
           key: key,

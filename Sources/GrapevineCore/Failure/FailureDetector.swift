@@ -4,6 +4,8 @@
 /// longer than its ``Rhythm`` explains (`+Probes`). If it answers no probe, they suspect it
 /// (`+Suspicion`), and each node declares it down unless it refutes that (`+Down`).
 ///
+/// `+Exits` is the fast way, for a process that has ended on a running host.
+///
 /// `+Observers` computes who observes whom, and `+Relays` who is asked for indirect probes.
 /// `+Refutation` has what this node does when it is suspected itself.
 struct FailureDetector: Sendable {
@@ -13,6 +15,7 @@ struct FailureDetector: Sendable {
 
   var suspicions = SuspicionList()
   var challenges = Challenges()
+  var exits = ExitChecks()
 
   var health: LocalHealth
   var damping: FlapDamping
@@ -34,7 +37,7 @@ struct FailureDetector: Sendable {
     var deadline = min(rings.dueAt, damping.dueAt)
     guard !PlantedFault.sleepLate.isPlanted else { return deadline }
     for observation in observations { deadline = min(deadline, observation.dueAt) }
-    return min(deadline, suspicions.dueAt, suspicions.askAt, challenges.nextDue)
+    return min(deadline, suspicions.dueAt, suspicions.askAt, min(challenges.nextDue, exits.nextDue))
   }
 
   /// What the silence of members says about the network.
@@ -70,8 +73,8 @@ struct FailureDetector: Sendable {
   }
 
   /// A member is none any more: nobody suspects or observes it.
-  mutating func forget(_ key: MemberKey) {
-    suspicions.remove(key)
+  mutating func forget(_ key: MemberKey, _ node: inout LocalNode) {
+    endSuspicion(of: key, &node)
     if let index = observations.index(of: key) { observations.remove(at: index) }
   }
 }
@@ -102,6 +105,11 @@ extension FailureDetector {
 
   /// Goes on with what is due, up to the next finding.
   mutating func next(_ pass: inout Pass, _ node: inout LocalNode) -> Finding? {
+    if let slot = exits.nextGone(&node) {
+      // Each node checks for itself, so none needs to be told.
+      declareDown(slot, by: .exit, &node)
+      return .known
+    }
     while let index = pass.observed.popFirst() {
       if let suspected = lookInto(index, &node) { return .update(suspected) }
     }

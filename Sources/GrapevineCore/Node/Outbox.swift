@@ -9,6 +9,7 @@ package struct Outbox: Sendable {
   /// Says whether anyone wants to hear of a ``Detail``.
   var reportsDetails = false
   package internal(set) var metrics = GossipMetrics()
+  package internal(set) var detections = DetectionCounts()
   private var lastTicket: UInt64 = 0
 
   init(_ configuration: GossipConfiguration) {

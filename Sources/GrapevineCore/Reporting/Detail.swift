@@ -2,6 +2,8 @@
 package enum Detail: Sendable, Hashable {
   case suspected(MemberID)
   case refuted(MemberID)
+  /// It precedes each ``Event/down(_:)``, whether details were asked for or not.
+  case down(MemberID, by: Detection)
   /// The node has set or deleted a key of its own.
   case changed(MemberID, Entry)
 }

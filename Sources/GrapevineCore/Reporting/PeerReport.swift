@@ -80,5 +80,7 @@ package struct EngineReport: Sendable {
   package var state: StateCounts
   package var peers: [PeerReport]
   package var heldLockCount: Int
+  package var detections: DetectionCounts
+  package var livenessConnectionCount: Int
   package var metrics: GossipMetrics
 }

@@ -44,7 +44,7 @@ extension LocalNode {
         members.update(slot) { $0.flapCount = min($0.flapCount, .max - 1) + 1 }
       }
       tell(.member(.up(id)))
-    case .down: tell(.member(.down(id)))
+    case .down: emitDown(id, by: .report)
     case .left: tell(.member(.left(id)))
     }
   }

@@ -21,6 +21,8 @@ package enum StreamAction: Sendable, Hashable {
   case finish(StreamID)
   /// End the connection at once and forget what is queued; nothing more is reported about it.
   case abort(StreamID)
+  /// Expect the connection to stay open for good; close it as `exhausted` if descriptors are short.
+  case keep(StreamID)
 }
 
 /// Why a stream ended that the engine did not end itself.

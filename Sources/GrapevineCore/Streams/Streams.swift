@@ -16,6 +16,8 @@ struct Streams: Sendable {
     case abort
     /// The driver has reported the end itself.
     case reported
+    /// The connection stays open, but is silent and needs no buffers or deadline.
+    case keep
   }
 
   private var entries: [Entry] = []
@@ -38,7 +40,7 @@ struct Streams: Sendable {
   }
 
   var inboundCount: Int { count(where: \.isInbound) }
-  var outboundCount: Int { count { !$0.isInbound } }
+  var outboundCount: Int { count(where: \.owner.sharesOutboundLimit) }
 
   var nextDue: Instant { entries.reduce(.never) { Swift.min($0, $1.session.deadline) } }
 
@@ -141,10 +143,13 @@ extension Streams {
     switch end {
     case .finish: actions.append(.finish(id))
     case .abort: actions.append(.abort(id))
+    case .keep: actions.append(.keep(id))
     case .reported: break
     }
     return entries.remove(at: index).session
   }
+
+  mutating func abort(kept id: StreamID) { actions.append(.abort(id)) }
 
   mutating func abortAll(where isMeant: (StreamSession) -> Bool) {
     for session in self where isMeant(session) { close(session.id, .abort) }
@@ -290,5 +295,5 @@ extension Streams {
 
 extension StreamPurpose {
   /// Whether traffic doesn't extend the stream's deadline.
-  var hasFixedDeadline: Bool { self == .ping || self == .inquiry }
+  var hasFixedDeadline: Bool { self == .ping || self == .inquiry || self == .liveness }
 }

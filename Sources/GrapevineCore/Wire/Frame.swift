@@ -44,6 +44,8 @@ package enum StreamPurpose: UInt8, Sendable, CaseIterable {
   case inquiry = 4
   /// To carry large messages, and those that packets don't bring.
   case messages = 5
+  /// To stay silent until the process at the other end is gone.
+  case liveness = 6
 }
 
 /// The first message in each direction.

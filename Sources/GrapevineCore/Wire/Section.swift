@@ -6,6 +6,7 @@ package struct Section: Sendable {
   package var claim: Claim?
   package var retained: Range<Int>?
   package var state: State?
+  package var exit: ExitMark?
 
   package struct Identity: Sendable {
     package var name: Range<Int>
@@ -46,6 +47,7 @@ package struct Section: Sendable {
     package static let retained: UInt8 = 4
     /// See ``ChannelSection``.
     package static let channel: UInt8 = 5
+    package static let exit: UInt8 = 6
   }
 
   package static let completeFlag: UInt8 = 1
@@ -87,6 +89,7 @@ package struct Section: Sendable {
     var claim: Claim?
     var retained: Range<Int>?
     var state: State?
+    var exit: ExitMark?
     var fields = WireReader(try reader.skip(Int(try reader.fixed(bytes, size: 3))))
     while !fields.isAtEnd {
       let tag = try fields.byte(bytes)
@@ -107,11 +110,21 @@ package struct Section: Sendable {
         guard contents == .unchecked else { break }
         var last: Version = 0
         while !field.isAtEnd { last = try readRun(bytes, &field, after: last).upperBound }
+      case Tag.exit:
+        guard case nil = exit else { throw .malformed }
+        exit = try ExitMark.read(bytes, &field)
       default:
         break
       }
     }
-    return Section(key: key, identity: identity, claim: claim, retained: retained, state: state)
+    return Section(
+      key: key,
+      identity: identity,
+      claim: claim,
+      retained: retained,
+      state: state,
+      exit: exit
+    )
   }
 
   private static func readIdentity(

@@ -9,7 +9,7 @@ package final class AccusationCheck: Check {
   package override class var name: String { "accusations" }
   package override class var reason: String {
     "a node suspects only members that it has pinged twice since it last heard from them, the "
-      + "first time at least an interval ago"
+      + "first time at least an interval ago, or whose process has ended"
   }
 
   private struct Question {
@@ -42,7 +42,7 @@ package final class AccusationCheck: Check {
   override func took(_ input: Input, _ engine: Engine, at node: Int) {
     if engine.node.outbox.metrics.accusationsOut != states[node].accusationCount {
       states[node].accusationCount = engine.node.outbox.metrics.accusationsOut
-      verify(engine, at: node)
+      verify(engine, after: input, at: node)
     }
     guard !pinged.isEmpty else { return }
     let reading = simulation.clockReading(of: node)
@@ -57,7 +57,7 @@ package final class AccusationCheck: Check {
     pinged.removeAll(keepingCapacity: true)
   }
 
-  private func verify(_ engine: Engine, at node: Int) {
+  private func verify(_ engine: Engine, after input: Input, at node: Int) {
     let reading = simulation.clockReading(of: node)
     let interval = simulation.nodes[node].configuration.interval.wholeNanoseconds
     for suspicion in engine.openSuspicions {
@@ -69,13 +69,15 @@ package final class AccusationCheck: Check {
       states[node].accused[key] = suspicion.incarnation
       // Some runs let engines accuse on a whim.
       guard !simulation.quirkSites.contains(.hastyAccusation) else { continue }
+      let member = simulation.ledger.history.id(of: key)
+      if case .stream = input, member.map(simulation.faults.hasEnded) == true { continue }
       let question = states[node].questions[key]
       if let question, question.count > 1, question.firstAt >= engine.heardAt(key),
         reading.since(question.firstAt) >= interval
       {
         continue
       }
-      let id = simulation.ledger.history.id(of: key).map { "\($0)" } ?? "\(key.rawValue)"
+      let id = member.map { "\($0)" } ?? "\(key.rawValue)"
       fail(
         node,
         "suspects \(id), but has pinged it \(question?.count ?? 0) times since it heard from it"

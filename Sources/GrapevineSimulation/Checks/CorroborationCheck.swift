@@ -8,7 +8,7 @@ import GrapevineCore
 package final class CorroborationCheck: Check {
   package override class var name: String { "corroboration" }
   package override class var reason: String {
-    "a node declares down only members that stay silent, after two observers have suspected them "
+    "a node declares a silent member down only after two observers have suspected it "
       + "for suspicionGrace, or one for loneAccuserGrace, or one for suspicionGrace if no other "
       + "member could confirm it"
   }
@@ -39,7 +39,7 @@ package final class CorroborationCheck: Check {
   }
 
   override func took(_ input: Input, _ engine: Engine, at node: Int) {
-    let count = engine.node.outbox.metrics.verdictsOut
+    let count = engine.node.outbox.detections.silence
     if count != states[node].verdictCount {
       judge(input, engine, at: node, verdictCount: count - states[node].verdictCount)
       states[node].verdictCount = count

@@ -48,7 +48,7 @@ package final class ExchangeCheck: Check {
     /// Pushes that it began with this input.
     var begunCount: Int
     var observedCount: Int
-    /// Suspected members that it may have asked.
+    /// Suspected members that it may have asked, in turn or to check an exit.
     var suspectedCount: Int
     var spreadCount: Int
     var lockPacketLimit: Int
@@ -81,7 +81,7 @@ package final class ExchangeCheck: Check {
       let load = Load(
         begunCount: begunCount,
         observedCount: max(states[node].observedCount, engine.observedCount),
-        suspectedCount: min(engine.suspectedCount, SuspicionList.askLimit),
+        suspectedCount: min(engine.suspectedCount, SuspicionList.askLimit) + engine.exitCheckCount,
         spreadCount: engine.spreadCount,
         lockPacketLimit: engine.lockPacketLimit,
         takeoverCount: max(states[node].takeoverCount, engine.takeoverCount)

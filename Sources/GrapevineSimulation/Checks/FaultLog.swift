@@ -34,6 +34,9 @@ struct FaultLog {
 
   func life(of id: MemberID) -> Life? { lives[id] }
 
+  /// Whether a process with this identity has ended; another may have it now.
+  func hasEnded(_ id: MemberID) -> Bool { lives[id].map { $0.ended != nil || $0.isReused } ?? true }
+
   /// What the node's process of now, or its last one, goes by.
   func identity(of node: Int) -> MemberID { identities[node] }
 

@@ -73,6 +73,7 @@ private func rewriteSection(
   }
   if let claim = section.claim { Section.write(claim, to: &output) }
   if let state = section.state { try rewriteState(state, packet, to: &output) }
+  section.exit?.write(to: &output)
   Section.end(mark, in: &output)
 }
 

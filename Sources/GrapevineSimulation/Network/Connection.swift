@@ -19,11 +19,13 @@ struct Connection {
   let opener: Int
   /// The address that the opener dialled.
   let target: Endpoint
-  /// The address that the acceptor sees: the opener's, with a port of the moment.
+  /// The opener's address, with a port of the moment.
   let source: Endpoint
   let openedAt: UInt64
   /// The node that had the address when it was dialled; nil if none had.
   let acceptor: Int?
+  /// Whether it passes a proxy in front of the acceptor.
+  let isProxied: Bool
   var openerStream: StreamID?
   var acceptorStream: StreamID?
   /// The ends that may write: the opener once it is answered, the acceptor once it is asked.
@@ -68,6 +70,9 @@ struct Connection {
     get { isForward ? forward : backward }
     _modify { if isForward { yield &forward } else { yield &backward } }
   }
+
+  /// The address that the acceptor sees: a proxy connects from a port of its own.
+  var seenSource: Endpoint { isProxied ? source.with(port: source.port - 20_000) : source }
 
   /// The node that sends in a direction; nil for an address without node.
   func sender(_ isForward: Bool) -> Int? { isForward ? opener : acceptor }

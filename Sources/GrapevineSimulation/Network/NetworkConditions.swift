@@ -40,17 +40,21 @@ package struct LinkRule: Sendable, Hashable {
   /// The largest datagram's payload that passes: a black hole for larger ones.
   package var datagramSizeLimit: Int?
   package var bandwidth: UInt64?
+  /// Whether a REJECT rule refuses new connections.
+  package var rejectsStreams: Bool
 
   package init(
     latency: Latency? = nil,
     loss: Ratio? = nil,
     datagramSizeLimit: Int? = nil,
-    bandwidth: UInt64? = nil
+    bandwidth: UInt64? = nil,
+    rejectsStreams: Bool = false
   ) {
     self.latency = latency
     self.loss = loss
     self.datagramSizeLimit = datagramSizeLimit
     self.bandwidth = bandwidth
+    self.rejectsStreams = rejectsStreams
   }
 }
 

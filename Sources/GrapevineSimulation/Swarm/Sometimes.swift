@@ -79,6 +79,9 @@ extension Sometimes {
     seen("link cut", "one direction of a link was cut") { $0.cuts },
     seen("link rule", "a link got its own latency, loss, rate or size limit") { $0.linkRules },
     seen("black hole", "a node lost all datagrams, but its streams worked") { $0.blackHoles },
+    seen("reset", "all connections of a running node were reset") { $0.resets },
+    seen("proxy", "a proxy in front of a node was started or restarted") { $0.proxies },
+    seen("reject rule", "a firewall refused all connections of a running node") { $0.rejections },
     seen("weather", "the conditions of the whole network changed") { $0.weatherChanges },
   ]
 
@@ -148,6 +151,7 @@ extension Sometimes {
       $0.refutations
     },
     metric("verdict", "a node declared a member down") { $0.verdictsOut },
+    seen("exit", "a node found out that a member's process had ended") { $0.exits },
     metric("lone accuser's verdict", "a long suspicion by one observer was enough") {
       $0.loneVerdicts
     },

@@ -28,6 +28,11 @@ extension Swarm {
     }
     var far = Xoshiro256(seed: seed ^ 0x4661_7200)
     if options.profile == .usual, far.chance(1, outOf: 6) { putFarApart(&options, &far) }
+    var boxes = Xoshiro256(seed: seed ^ 0x426F_7800)
+    if boxes.chance(1, outOf: 2) {
+      options.faults.middlebox = Ratio(boxes.magnitude(in: 2...60), outOf: 1_000)
+    }
+    options.configuration.fastDetection = boxes.chance(7, outOf: 8)
     options.core = [.everyone, .everyone, .living, .part][random.index(4)]
     if random.chance(1, outOf: 3) { options.lastDeathCount = 1 + random.index(options.nodeCount) }
     setNameLimit(&options, more: random.index(3 + options.nodeCount / 2))

@@ -93,6 +93,8 @@ extension Swarm {
     /// One direction of one link is cut, or gets a rule of its own; or all datagrams of a node
     /// vanish while its streams go on.
     package var link = Ratio.never
+    /// A firewall or a proxy interferes with the connections of a node.
+    package var middlebox = Ratio.never
     /// What holds everywhere changes.
     package var weather = Ratio.never
     /// A fault of the calm profile begins while no other is in force.

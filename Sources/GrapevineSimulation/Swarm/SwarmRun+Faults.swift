@@ -18,6 +18,7 @@ extension SwarmRun {
     causePartitions()
     if faults.link.isHit(&random), let fault = harmLink() { linkFaults.append(fault) }
     if faults.link.isHit(&random), !linkFaults.isEmpty { mend(linkFaults.removeFirst()) }
+    if faults.middlebox.isHit(&random) { interfere() }
     if faults.weather.isHit(&random) { changeWeather() }
     causeEpisode()
   }

@@ -113,3 +113,27 @@ extension SwarmRun {
     }
   }
 }
+
+// Firewalls and proxies, which make a running process look as if it had ended.
+extension SwarmRun {
+  mutating func interfere() {
+    guard rejected == nil else { return endRejection() }
+    guard let node = pick(where: { $0.state(of: $1).isAlive }) else { return }
+    if random.chance(1, outOf: 2) {
+      witness.coverage.resets += 1
+      simulation.resetStreams(of: node)
+    } else {
+      witness.coverage.proxies += 1
+      simulation.restartProxy(of: node)
+    }
+    guard random.chance(1, outOf: 2) else { return }
+    witness.coverage.rejections += 1
+    rejected = node
+    let sizeLimit = random.chance(1, outOf: 2) ? 0 : nil
+    simulation.setLinks(of: node, LinkRule(datagramSizeLimit: sizeLimit, rejectsStreams: true))
+  }
+
+  mutating func endRejection() {
+    if let node = rejected.take() { simulation.setLinks(of: node, nil) }
+  }
+}

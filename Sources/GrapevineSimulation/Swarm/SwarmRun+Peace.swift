@@ -49,6 +49,7 @@ extension SwarmRun {
   private mutating func endFaults() {
     simulation.healAll()
     for fault in linkFaults { mend(fault) }
+    endRejection()
     if let repair, case .mend(let fault) = repair.1 { mend(fault) }
     var calm = NetworkConditions()
     calm.latency = options.conditions.latency

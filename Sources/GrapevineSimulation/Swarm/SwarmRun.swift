@@ -17,6 +17,8 @@ struct SwarmRun {
   var wholeUntil = Instant.zero
   var swizzle: Swizzle?
   var linkFaults: [LinkFault] = []
+  /// The node that is behind a REJECT rule.
+  var rejected: Int?
   /// The end of the fault in force in a calm run.
   var repair: (at: Instant, Repair)?
   /// Who must agree once the faults have ended, be it alive or not.

@@ -23,6 +23,9 @@ extension Swarm {
     var cuts = 0
     var linkRules = 0
     var blackHoles = 0
+    var resets = 0
+    var proxies = 0
+    var rejections = 0
     var weatherChanges = 0
     var lastDeaths = 0
     /// Spans of peace in which nothing was told.
@@ -42,6 +45,7 @@ extension Swarm {
     var spreads = 0
     var unfinishedSpreads = 0
     var streamOnly = 0
+    var exits = 0
     var failedJoins = 0
     var unheardLeaves = 0
   }
@@ -88,6 +92,7 @@ final class SwarmWitness {
     switch observed.event {
     case .generationRaised: coverage.raisedGenerations += 1
     case .superseded: coverage.supersessions += 1
+    case .detail(.down(_, by: .exit)): coverage.exits += 1
     case .answersByStreamOnly: coverage.streamOnly += 1
     case .member(.nameConflict): coverage.nameConflicts += 1
     case .member(.keyDeleted): coverage.deletions += 1

@@ -132,6 +132,7 @@ extension Trace {
   static func words(_ rule: LinkRule?) -> String {
     guard let rule else { return "default conditions" }
     var words: [String] = []
+    if rule.rejectsStreams { words.append("rejects connections") }
     if let latency = rule.latency { words.append("latency \(latency)") }
     if let loss = rule.loss { words.append("loss \(loss)") }
     if let limit = rule.datagramSizeLimit { words.append("datagrams up to \(limit) B") }

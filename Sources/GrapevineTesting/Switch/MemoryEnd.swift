@@ -36,6 +36,8 @@ extension MemoryEnd {
 
 // What a node's connection asks of its end.
 extension MemoryEnd: SubstituteStream {
+  package var openerPort: UInt16? { pipe.addresses?.opener.port }
+
   func attach(_ signal: MemorySignal) {
     pipe.change { $0[side].signal = signal }
   }

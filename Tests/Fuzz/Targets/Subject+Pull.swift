@@ -66,6 +66,7 @@ extension Subject {
       case .abort(let id):
         guard let index = socketIndex(id) else { continue }
         if let peer = sockets.remove(at: index).peer { severed.append(peer) }
+      case .keep: break
       }
     }
   }

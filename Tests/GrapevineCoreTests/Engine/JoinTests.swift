@@ -67,7 +67,7 @@ struct JoinTests {
             continue
           }
           longest[endpoint] = max(longest[endpoint] ?? 0, now.since(start))
-        case .send: break
+        case .send, .keep: break
         }
       }
       // One stream stays free for members that have much to exchange.

@@ -159,16 +159,21 @@ struct Pump {
       let accepted = engines[peer].streamAccepted(from: engines[index].localEndpoint, now: now)
       links.append(Link(engine: index, stream: stream, peer: (peer, accepted)))
       links.append(Link(engine: peer, stream: accepted, peer: (index, stream)))
-      engines[index].streamOpened(stream, now: now)
+      engines[index].streamOpened(stream, from: engines[index].localEndpoint.port, now: now)
     case .send(let stream, let bytes):
       engines[index].streamWrote(stream, bytes.count, now: now)
       guard let peer = peer(of: index, stream) else { return }
       engines[peer.engine].streamReceived(peer.stream, bytes.span, now: now)
+    case .keep: break
     case .finish(let stream), .abort(let stream):
       guard let peer = peer(of: index, stream) else { return }
       links.removeAll { $0.engine == index && $0.stream == stream }
       links.removeAll { $0.engine == peer.engine && $0.stream == peer.stream }
-      engines[peer.engine].streamClosed(peer.stream, .ended, now: now)
+      engines[peer.engine].streamClosed(
+        peer.stream,
+        action == .abort(stream) ? .reset : .ended,
+        now: now
+      )
     }
   }
 

@@ -22,6 +22,8 @@ struct Stage {
   var deaf: Set<Int> = []
   /// Members that answer streams.
   var streaming: Set<Int> = []
+  /// Members whose port refuses connections.
+  var refusing: Set<Int> = []
   /// Members by way of which a member can be reached, by that member.
   var relays: [Int: Set<Int>] = [:]
   private(set) var packets: [Packet] = []
@@ -35,10 +37,12 @@ struct Stage {
   /// When the node's last round began.
   private var roundAt = Engine.start
 
-  /// A configuration with which the node observes all of up to eight members.
+  /// A configuration with which the node observes all of up to eight members, by their
+  /// silence alone.
   static var wide: GossipConfiguration {
     var configuration = GossipConfiguration()
     configuration.observerCount = 8
+    configuration.fastDetection = false
     return configuration
   }
 
@@ -246,6 +250,7 @@ struct Stage {
   private mutating func take(_ stream: StreamID, to target: Endpoint) {
     let member = members.indices.first { Self.endpoint($0) == target }
     opened.append((now, member))
+    if let member, refusing.contains(member) { engine.streamClosed(stream, .refused, now: now) }
     guard let member, streaming.contains(member) else { return }
     engine.streamOpened(stream, now: now)
     let answer = members[member].hello(.ping)

@@ -6,7 +6,8 @@ struct StreamInputTests {
   private let stranger = Stranger()
 
   @Test func `a second greeting ends the stream`() {
-    for purpose in StreamPurpose.allCases {
+    // A stranger gets no liveness connection.
+    for purpose in StreamPurpose.allCases where purpose != .liveness {
       var engine = Engine.alone()
       let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
       engine.hear(stream, stranger.hello(purpose))

@@ -112,6 +112,7 @@ private let durations: [Limit<Duration>] = [
     #expect(configuration.suspicionGrace == 2)
     #expect(configuration.loneAccuserGrace == 20)
     #expect(configuration.healthLimit == 8)
+    #expect(configuration.fastDetection)
     #expect(configuration.compactThreshold == 500)
     #expect(configuration.tombstoneAge == .seconds(60))
     #expect(configuration.memberExpiry == .seconds(60))

@@ -60,7 +60,7 @@ struct StreamTests {
         bytes += part
         engine.streamWrote(id, part.count, now: now)
       case .open(let id, _): engine.streamClosed(id, .refused, now: now)
-      case .finish, .abort: break
+      case .finish, .abort, .keep: break
       }
     }
     var datagram: [UInt8] = []

@@ -12,7 +12,7 @@ enum Vectors {
       ("label", labelBytes), ("key", keyBytes), ("varint", varints), ("heartbeat", heartbeat),
       ("digest-entries", digestOfEntries), ("digest-fingerprint", digestOfSums),
       ("digest-wanted", digestOfWanted), ("delta", delta), ("delta-accused", accused),
-      ("push", push), ("ping", ping), ("ping-accused", pingOfAccused),
+      ("push", push), ("section-exit", exit), ("ping", ping), ("ping-accused", pingOfAccused),
       ("ping-request", pingRequest), ("ack", ack), ("ack-refuted", ackOfRefuted),
       ("request", request), ("request-relayed", relayedRequest), ("reply", reply),
       ("request-locks", lockRequests), ("reply-locks", lockReplies),
@@ -20,6 +20,14 @@ enum Vectors {
       ("frame-continued", continued), ("frame-inquiry", inquiry), ("snapshot", snapshot),
       ("push-segment", segment),
     ]
+  }
+
+  private static var exit: [UInt8] {
+    var bytes: [UInt8] = []
+    let head = Section.begin(MemberKey(bob), in: &bytes)
+    ExitMark(incarnation: 4, observer: MemberKey(alice)).write(to: &bytes)
+    Section.end(head, in: &bytes)
+    return bytes
   }
 
   private static var segment: [UInt8] {

@@ -96,7 +96,7 @@ import Testing
   @Test func `measuring runs verify limits, deadlines and verdicts alone`() throws {
     let measuring = allChecks.filter { $0.isForMeasuring }.map { $0.name }
     let expected: [Check.Type] = [
-      LimitCheck.self, DeadlineCheck.self, VerdictCheck.self, ConvergenceCheck.self,
+      LimitCheck.self, DeadlineCheck.self, VerdictCheck.self, ExitCheck.self, ConvergenceCheck.self,
       GhostCheck.self, AccordCheck.self, LockCheck.self,
     ]
     #expect(measuring == expected.map { $0.name })

@@ -158,6 +158,9 @@ extension Lie {
   ]
 
   static let verdicts = [
+    Lie(ExitCheck.self, "a running process is said to have ended") { simulation in
+      simulation.pretend(.detail(.down(simulation.engine(at: 2).localID, by: .exit)), at: 1)
+    },
     Lie(VerdictCheck.self, "one that runs is called down") { simulation in
       simulation.pretend(.member(.down(simulation.engine(at: 1).localID)), at: 0)
     },

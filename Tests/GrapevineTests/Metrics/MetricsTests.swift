@@ -181,7 +181,7 @@ import Testing
   }
 
   /// The figures of `docs/metrics.md` and of ``NodeMetrics/withoutPeers``.
-  @Test func `of 1,000 members there are 8,100 samples, or 120 without peers`() async throws {
+  @Test func `of 1,000 members there are 8,100 samples, or 124 without peers`() async throws {
     let nodes = try await makeCluster("web-1", "web-2", "web-3", "web-4", "web-5", "web-6")
     // A node observes about three others, and hears of the rest now and then. The rings are random,
     // so one node may observe all five, or none.
@@ -202,10 +202,10 @@ import Testing
     let few = metrics.withoutPeers.prometheusText()
     let counts = try [all, few].map { try samples($0).count }
     // It has a sample more of each member that has answered a ping.
-    #expect((8_100...9_124).contains(counts[0]) && counts[1] == 120, "\(counts)")
+    #expect((8_100...9_124).contains(counts[0]) && counts[1] == 124, "\(counts)")
     let sizes = [all, few].map(\.utf8.count)
     #expect((370_000...460_000).contains(sizes[0]), "\(sizes)")
-    #expect((11_500...12_500).contains(sizes[1]), "\(sizes)")
+    #expect((12_000...13_000).contains(sizes[1]), "\(sizes)")
   }
 
   @Test func `several nodes make one page`() async throws {

@@ -107,7 +107,8 @@ enum NodeProcess {
       relayAnswers \(metrics.relayAnswers) streamAnswers \(metrics.streamAnswers) \
       streamsIn \(metrics.streamsIn) streamsOut \(metrics.streamsOut) \
       streamsFailed \(metrics.streamsFailed) streamFallbacks \(metrics.streamFallbacks) \
-      streamBytesIn \(metrics.streamBytesIn)
+      streamBytesIn \(metrics.streamBytesIn) \
+      liveness \(node.metrics.livenessConnectionCount ?? 0)
       """
   }
 }

@@ -18,6 +18,10 @@ extension PageFiles {
       replaced: ["leaving", "was replaced by a new instance"],
       nameConflict: ["down", "is also the name of another process"],
     };
+    const ways = {
+      exit: ": its process has ended", silence: ": it stayed silent",
+      report: ": another node reported it",
+    };
     const endings = { left: "has left", nameTaken: "stopped: its name is taken", closed: "closed" };
     const columns = [
       { id: "name", title: "Name", rank: () => 0 },
@@ -319,7 +323,8 @@ extension PageFiles {
       const link = change.note ? ""
         : write(html("a", { href: linkTo(change.member), tabindex: -1 }), cut(change.member, 24));
       const time = html("time", { title: new Date(change.time) }, clock(change.time));
-      return html("li", {}, time, state ? icon(state) : "", link, " ", write(html("span"), text));
+      const words = write(html("span"), text + (ways[change.by] ?? ""));
+      return html("li", {}, time, state ? icon(state) : "", link, " ", words);
     }
 
     // One member. Its name is in the address, so that a link to it can be passed on.

@@ -1,0 +1,157 @@
+/// Silent connections from observers to the members that they observe.
+///
+/// When a process ends, its kernel closes them in order. Nothing else does: a node resets the
+/// connections that it no longer wants, firewalls reset or drop them, and a connection through a
+/// proxy is not kept.
+struct Liveness: Sendable {
+  /// This node's connection to a member that it observes.
+  private struct Watch: Sendable {
+    enum State: Sendable, Hashable {
+      case waiting(until: Instant)
+      case connecting(StreamID)
+      case open(StreamID, since: Instant)
+    }
+
+    let key: MemberKey
+    var state: State
+    /// The intervals to wait after the next failure.
+    var pause: UInt64 = 1
+  }
+
+  private var watches: [Watch] = []
+  /// The connections of this node's observers, oldest first.
+  private var held: [(observer: MemberKey, stream: StreamID)] = []
+
+  /// The most connections in each direction.
+  static let limit = 32
+  /// The longest back-off, in intervals.
+  static let pauseLimit: UInt64 = 128
+
+  /// The open connections to observed members.
+  var watchedCount: Int { watches.count { if case .open = $0.state { true } else { false } } }
+  var heldCount: Int { held.count }
+
+  /// Connects to members that have been observed for a round, and drops connections of no more use.
+  mutating func runRound(observing observations: [Observation], _ node: inout LocalNode) {
+    guard node.configuration.fastDetection, node.phase == .active else { return }
+    for index in held.indices.reversed() where !node.members.isLive(held[index].observer) {
+      node.streams.abort(kept: held.remove(at: index).stream)
+    }
+    for index in watches.indices.reversed() {
+      let key = watches[index].key
+      guard let slot = node.members.slot(of: key), node.members.isLive(slot),
+        observations.index(of: key).map({ observations[$0].isSample }) == false
+      else {
+        Self.abort(watches.remove(at: index), &node)
+        continue
+      }
+      guard case .waiting(let time) = watches[index].state, time <= node.clock else { continue }
+      watches[index].state = .connecting(node.open(.liveness, to: slot, for: .liveness))
+    }
+    for observation in observations where !observation.isSample && watches.count < Self.limit {
+      guard !watches.contains(where: { $0.key == observation.key }) else { continue }
+      watches.append(Watch(key: observation.key, state: .waiting(until: node.clock)))
+    }
+  }
+
+  /// Resets all connections: this instance ends, but its process does not.
+  mutating func abortAll(_ node: inout LocalNode) {
+    for watch in watches { Self.abort(watch, &node) }
+    for connection in held { node.streams.abort(kept: connection.stream) }
+    self = Liveness()
+  }
+
+  private static func abort(_ watch: Watch, _ node: inout LocalNode) {
+    switch watch.state {
+    case .waiting: break
+    case .connecting(let stream): node.streams.close(stream, .abort)
+    case .open(let stream, _): node.streams.abort(kept: stream)
+    }
+  }
+}
+
+// MARK: The observer's end
+
+extension Liveness {
+  /// Keeps a connection that `peer` has accepted, if that is the member that it was meant for.
+  mutating func handleAnswer(by peer: MemberKey, on stream: StreamID, _ node: inout LocalNode) {
+    guard let index = watches.firstIndex(where: { $0.state == .connecting(stream) }) else { return }
+    let isMeant = watches[index].key == peer
+    node.streams.close(stream, isMeant ? .keep : .abort)
+    guard isMeant else { return backOff(index, node) }
+    watches[index].state = .open(stream, since: node.clock)
+  }
+
+  /// Handles a connection that failed before its hello was answered.
+  mutating func handleFailure(
+    _ failure: JoinFailure,
+    of session: StreamSession,
+    _ node: inout LocalNode
+  ) {
+    guard let index = watches.firstIndex(where: { $0.state == .connecting(session.id) }) else {
+      return
+    }
+    // An earlier release resets the connection, and counts the hello as malformed.
+    let isDeclined = failure == .closed || (failure == .interrupted && session.phase == .greeting)
+    guard isDeclined else { return backOff(index, node) }
+    watches[index].state = .waiting(until: .never)
+  }
+
+  /// Handles the end of a kept connection; returns the member whose process has ended, if any.
+  mutating func handleEnd(
+    _ closure: StreamClosure,
+    of stream: StreamID,
+    _ node: inout LocalNode
+  ) -> MemberKey? {
+    held.removeAll { $0.stream == stream }
+    for index in watches.indices {
+      guard case .open(stream, let since) = watches[index].state else { continue }
+      if node.clock.since(since) >= watches[index].pause * node.interval {
+        watches[index].pause = 1
+      }
+      backOff(index, node)
+      let isExit = closure == .ended || PlantedFault.trustReset.isPlanted
+      return isExit ? watches[index].key : nil
+    }
+    return nil
+  }
+
+  /// Resets a kept connection on which bytes have come: it must be silent.
+  mutating func handleBytes(on stream: StreamID, _ node: inout LocalNode) {
+    let before = (watchedCount, heldCount)
+    _ = handleEnd(.reset, of: stream, &node)
+    if (watchedCount, heldCount) != before { node.streams.abort(kept: stream) }
+  }
+
+  private mutating func backOff(_ index: Int, _ node: LocalNode) {
+    let pause = watches[index].pause
+    watches[index].state = .waiting(until: node.clock.advanced(by: pause * node.interval))
+    watches[index].pause = min(2 * pause, Self.pauseLimit)
+  }
+}
+
+// MARK: The member's end
+
+extension Liveness {
+  /// Why an observer's connection is refused; nil if it is to be kept.
+  ///
+  /// `port` is the one that the observer connected from. A proxy would show another.
+  static func refusal(
+    of session: StreamSession,
+    by observer: MemberKey,
+    from port: UInt16,
+    _ node: inout LocalNode
+  ) -> RefusalCode? {
+    let isDirect = port == session.endpoint.port || PlantedFault.trustProxy.isPlanted
+    guard node.configuration.fastDetection, node.phase == .active, isDirect else { return .closing }
+    return node.members.isLive(observer) ? nil : .busy
+  }
+
+  /// Keeps an observer's connection, in place of its earlier one or, at the limit, of the oldest.
+  mutating func hold(_ stream: StreamID, for observer: MemberKey, _ node: inout LocalNode) {
+    let former = held.firstIndex { $0.observer == observer } ?? (held.count < Self.limit ? nil : 0)
+    if let former { node.streams.abort(kept: held.remove(at: former).stream) }
+    node.streams.close(stream, .keep)
+    held.append((observer, stream))
+  }
+}

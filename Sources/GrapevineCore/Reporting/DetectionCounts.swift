@@ -1,0 +1,29 @@
+/// How many members went down on a node, by the way in which it found out.
+public struct DetectionCounts: Sendable, Hashable, Codable {
+  /// Members whose process had ended, as their host's kernel showed.
+  public internal(set) var exit = 0
+  /// Members that stayed silent, and didn't refute the suspicion.
+  public internal(set) var silence = 0
+  /// Members that another node reported as down.
+  public internal(set) var report = 0
+}
+
+/// How a node found out that a member is down; logs and JSON show the raw value.
+package enum Detection: String, Sendable {
+  case exit
+  case silence
+  case report
+}
+
+extension LocalNode {
+  /// Counts and emits that a member is down.
+  mutating func emitDown(_ id: MemberID, by detection: Detection) {
+    switch detection {
+    case .exit: outbox.detections.exit += 1
+    case .silence: outbox.detections.silence += 1
+    case .report: outbox.detections.report += 1
+    }
+    tell(.detail(.down(id, by: detection)))
+    tell(.member(.down(id)))
+  }
+}

@@ -1,0 +1,33 @@
+/// An observer's report that its liveness connection to a suspected member has ended in order.
+///
+/// It travels only in pushes, and is no part of the member's status.
+package struct ExitMark: Sendable, Hashable {
+  package var incarnation: UInt64
+  package var observer: MemberKey
+
+  /// The most bytes of a section with only a mark.
+  static let sectionSize = Section.overhead + 10 + 8
+
+  package init(incarnation: UInt64, observer: MemberKey) {
+    self.incarnation = incarnation
+    self.observer = observer
+  }
+
+  /// Writes the field, with its tag.
+  package func write(to bytes: inout [UInt8]) {
+    let field = Section.begin(tag: Section.Tag.exit, in: &bytes)
+    bytes.appendVarint(incarnation)
+    bytes.appendFixed(observer.rawValue, size: 8)
+    Section.end(field, in: &bytes)
+  }
+
+  static func read(
+    _ bytes: Span<UInt8>,
+    _ reader: inout WireReader
+  ) throws(MalformedDatagram) -> ExitMark {
+    let incarnation = try reader.varint(bytes)
+    let observer = MemberKey(rawValue: try reader.fixed(bytes, size: 8))
+    guard reader.isAtEnd else { throw .malformed }
+    return ExitMark(incarnation: incarnation, observer: observer)
+  }
+}

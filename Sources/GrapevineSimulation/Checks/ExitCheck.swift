@@ -1,0 +1,19 @@
+import GrapevineCore
+
+/// Holds what nodes say about ended processes against what happened to those.
+///
+/// No fault excuses a mistake: not a firewall, a proxy, a pause or a partition.
+package final class ExitCheck: Check {
+  package override class var name: String { "exits" }
+  package override class var reason: String {
+    "a member is declared down by the fast way only if its process has ended"
+  }
+  package override class var isForMeasuring: Bool { true }
+
+  override func told(_ event: EngineEvent, by node: Int) {
+    guard case .detail(.down(let id, by: .exit)) = event, !simulation.faults.hasEnded(id) else {
+      return
+    }
+    fail(node, "reports that the process of \(id) has ended, but it runs")
+  }
+}

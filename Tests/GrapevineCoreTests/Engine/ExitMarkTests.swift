@@ -1,0 +1,98 @@
+import GrapevineCore
+import Testing
+
+/// What a node does about marks that claim the end of a member's process.
+struct ExitMarkTests {
+  /// A node that observes nobody by a connection, and whose connections are all refused.
+  private static func stage(_ count: Int = 4) -> Stage {
+    var configuration = Stage.wide
+    configuration.fastDetection = true
+    var stage = Stage(count, configuration, warmUp: .seconds(1))
+    stage.refusing = Set(0..<count)
+    return stage
+  }
+
+  @Test func `two marks, a refusal and silence bring a member down`() {
+    var stage = Self.stage()
+    stage.mute(0)
+    for observer in [1, 2] { stage.pushExit(of: 0, by: observer) }
+    stage.run(for: .milliseconds(4))
+    #expect(stage.isDown(0) == false)
+    stage.run(for: .milliseconds(2))
+    #expect(stage.isDown(0) == true)
+  }
+
+  enum Gap: CaseIterable {
+    case oneObserver, oldIncarnation, noRefusal, answersPings, switchedOff
+  }
+
+  @Test(arguments: Gap.allCases)
+  func `less than that does not`(gap: Gap) {
+    var stage = gap == .switchedOff ? Stage(4, warmUp: .seconds(1)) : Self.stage()
+    stage.refusing = gap == .noRefusal ? [] : [0]
+    if gap != .answersPings { stage.mute(0) }
+    if gap == .oldIncarnation {
+      stage.push(1, about: 0, MemberStatus(incarnation: 1, suspectedBy: [stage.key(1)]))
+    }
+    for observer in [1, gap == .oneObserver ? 1 : 2] { stage.pushExit(of: 0, by: observer) }
+    stage.run(for: .milliseconds(500))
+    #expect(stage.isDown(0) == false)
+  }
+
+  @Test func `repeated marks cause four connections at most`() {
+    var stage = Self.stage()
+    for _ in 0..<20 {
+      for observer in [1, 2] { stage.pushExit(of: 0, by: observer) }
+      stage.run(for: .milliseconds(10))
+    }
+    #expect(stage.opened.count { $0.member == 0 } == 4)
+  }
+
+  @Test func `at most 64 members are checked at a time`() {
+    var stage = Self.stage(70)
+    for member in 1..<70 { stage.pushExit(of: member, by: 0) }
+    #expect(stage.engine.exitCheckCount == 64)
+  }
+
+  private static func connect(_ stranger: Stranger, to engine: inout Engine) -> StreamID {
+    engine.hear(stranger.packet(.delta, [0] + stranger.section()))
+    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    var hello = Array(stranger.hello(.liveness).dropFirst(FrameKind.headerSize))
+    hello.appendFixed(UInt64(Stranger.endpoint.port), size: 2)
+    engine.hear(stream, stranger.frame(.hello, hello))
+    return stream
+  }
+
+  @Test func `a node holds one connection for each observer, and 32 in all`() {
+    var engine = Engine.alone()
+    for _ in 0..<3 { _ = Self.connect(Stranger(), to: &engine) }
+    #expect(engine.livenessCounts.held == 1)
+    for index in 0..<40 {
+      _ = Self.connect(Stranger(id: MemberID(name: "\(index)", generation: 1)), to: &engine)
+    }
+    #expect(engine.livenessCounts.held == 32)
+    let aborted = engine.streamActions().count { if case .abort = $0 { true } else { false } }
+    #expect(aborted == 43 - 32)
+  }
+
+  @Test func `a liveness connection that brings bytes is reset`() {
+    var engine = Engine.alone()
+    let stream = Self.connect(Stranger(), to: &engine)
+    #expect(engine.streamActions().last == .keep(stream))
+    engine.hear(stream, [0])
+    #expect(engine.streamActions() == [.abort(stream)])
+  }
+}
+
+extension Stage {
+  /// Lets an observer push its marked suspicion of a member.
+  fileprivate mutating func pushExit(of index: Int, by observer: Int) {
+    var body: [UInt8] = []
+    PushHead(hops: 1, arc: Arc(lower: key(observer), upper: key(observer))).write(to: &body)
+    body += Self.section(of: members[index].id, index, MemberStatus(suspectedBy: [key(observer)]))
+    let head = Section.begin(key(index), in: &body)
+    ExitMark(incarnation: 0, observer: key(observer)).write(to: &body)
+    Section.end(head, in: &body)
+    say(observer, .push, body)
+  }
+}

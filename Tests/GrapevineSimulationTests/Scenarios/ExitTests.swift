@@ -1,0 +1,115 @@
+import GrapevineCore
+import GrapevineSimulation
+import Pacing
+import Testing
+
+/// A process that ends on a running host, and what only looks like it.
+@Suite(.computing) struct ExitTests {
+  private static func settled(
+    _ count: Int,
+    _ change: (inout GossipConfiguration) -> Void = { _ in },
+    before: (Simulation) -> Void = { _ in }
+  ) throws -> Simulation {
+    var configuration = GossipConfiguration()
+    change(&configuration)
+    let simulation = Simulation.cluster(count, seed: 7, configuration: configuration)
+    before(simulation)
+    try simulation.run(for: .seconds(4))
+    return simulation
+  }
+
+  /// How each running node has found out that members are down.
+  private static func detections(_ simulation: Simulation) -> [[Detection]] {
+    simulation.liveNodes.map { node in
+      simulation.events(of: node).compactMap {
+        if case .detail(.down(_, let detection)) = $0.event { detection } else { nil }
+      }
+    }
+  }
+
+  @Test(arguments: [(2, 3), (3, 3), (12, 3), (6, 1)])
+  func `all know of a killed process within 10 ms`(count: Int, observerCount: Int) throws {
+    let simulation = try Self.settled(count) { $0.observerCount = observerCount }
+    simulation.crash(1, .process)
+    try simulation.run(for: .milliseconds(10))
+    #expect(Self.detections(simulation).allSatisfy { $0 == [.exit] })
+  }
+
+  @Test func `the last survivor needs no second observer`() throws {
+    let simulation = try Self.settled(3)
+    simulation.crash(1, .process)
+    simulation.crash(2, .process)
+    try simulation.run(for: .milliseconds(10))
+    #expect(Self.detections(simulation) == [[.exit, .exit]])
+  }
+
+  @Test func `a lock moves right after its holder is killed`() throws {
+    let simulation = try Self.settled(5)
+    let lock = LockID(prefix: "test", key: "key")
+    for node in [1, 2] {
+      simulation.mutate(node) { engine, now in engine.claimLock(lock, now: now) }
+      try simulation.run(for: .seconds(1))
+    }
+    try #require(simulation.holders(of: lock) == [1])
+    simulation.crash(1, .process)
+    try simulation.run(for: .milliseconds(20))
+    #expect(simulation.holders(of: lock) == [2])
+  }
+
+  enum Hindrance: CaseIterable {
+    case deadHost, proxy, switchedOff
+  }
+
+  @Test(arguments: Hindrance.allCases)
+  func `without the kernel's word a crash is found by silence`(hindrance: Hindrance) throws {
+    let simulation = try Self.settled(5) {
+      $0.fastDetection = hindrance != .switchedOff
+    } before: {
+      if hindrance == .proxy { $0.restartProxy(of: 1) }
+    }
+    simulation.crash(1, hindrance == .deadHost ? .host : .process)
+    try simulation.run(for: .seconds(1))
+    #expect(Self.detections(simulation).allSatisfy { $0.isEmpty })
+    try simulation.run(for: .seconds(5))
+    #expect(Self.detections(simulation).allSatisfy { $0 == [.silence] || $0 == [.report] })
+  }
+
+  @Test func `resets and refusals raise no suspicion, and observers connect again`() throws {
+    let simulation = try Self.settled(4)
+    simulation.setLinks(of: 1, LinkRule(rejectsStreams: true))
+    simulation.resetStreams(of: 1)
+    try simulation.run(for: .seconds(5))
+    #expect(simulation.engine(at: 1).livenessCounts == (0, 0))
+    #expect(simulation.sum(\.accusationsOut) == 0)
+    simulation.setLinks(of: 1, nil)
+    try simulation.run(for: .seconds(10))
+    #expect(simulation.engine(at: 1).livenessCounts == (3, 3))
+  }
+
+  @Test func `a member behind a proxy is tried once, and may restart that proxy`() throws {
+    let simulation = try Self.settled(4, before: { $0.restartProxy(of: 1) })
+    simulation.restartProxy(of: 1)
+    try simulation.run(for: .seconds(5))
+    #expect(simulation.engine(at: 1).livenessCounts == (3, 0))
+    #expect(simulation.engine(at: 1).metrics.streamsRefused == 3)
+    #expect(simulation.sum(\.accusationsOut) == 0)
+  }
+
+  @Test func `a member that leaves and exits is never suspected`() throws {
+    let simulation = try Self.settled(5)
+    simulation.setLinks(of: 1, LinkRule(datagramSizeLimit: 0))
+    simulation.leave(1)
+    try simulation.run(for: .milliseconds(1))
+    simulation.crash(1, .process)
+    try simulation.run(for: .milliseconds(200))
+    #expect(simulation.sum(\.accusationsOut) == 0)
+  }
+
+  @Test func `a process that restarts at once is down by the answer of its successor`() throws {
+    let simulation = try Self.settled(5)
+    simulation.crash(1, .process)
+    simulation.restart(1, generation: 2)
+    try simulation.run(for: .milliseconds(20))
+    #expect(Self.detections(simulation) == [[.exit], [], [.exit], [.exit], [.exit]])
+  }
+}
