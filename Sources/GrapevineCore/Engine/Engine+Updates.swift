@@ -73,6 +73,8 @@ extension Engine {
       node.metrics.pushesNew += 1
       node.metrics.pushHopsLast = Int(head.hops)
       noteUpdate()
+    } else if behind.isEmpty {
+      heartbeats.recordRepeatedPush()
     }
     if !behind.isEmpty { AntiEntropy.pull(behind, from: source, &node) }
   }

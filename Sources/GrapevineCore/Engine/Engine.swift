@@ -84,7 +84,8 @@ extension Engine {
     if node.clock >= heartbeats.roundAt { runRound() }
     guard !node.isSilent else { return }
     if node.clock >= heartbeats.earlyAt {
-      heartbeats.beatEarly(to: detector.currentObservers(&node), isFlooded: isFlooded, &node)
+      let observers = detector.currentObservers(&node)
+      heartbeats.beatEarly(to: observers, outlook, isFlooded: isFlooded, &node)
     }
     detectFailures()
     if node.clock >= push.pending.dueAt { noteUpdate(after: push.flush(outlook, &node)) }

@@ -11,6 +11,8 @@ struct Heartbeats: Sendable {
   private var earlyCount = 0
   /// How often the early heartbeats that come next are to be sent again.
   private var earlyRepeats = 0
+  /// Updates since the last early heartbeats that no second push has confirmed.
+  private var unconfirmedCount = 0
   /// Says that too many packets are lost for the observers to take turns.
   private var isVeryLossy = false
 
@@ -127,6 +129,7 @@ extension Heartbeats {
     isFlooded: Bool,
     _ node: inout LocalNode
   ) {
+    unconfirmedCount += 1
     earlyRepeats = isVeryLossy ? 3 : isLossy ? 2 : 0
     planEarly(within: milliseconds, isFlooded: isFlooded, &node)
   }
@@ -144,19 +147,29 @@ extension Heartbeats {
     earlyAt = min(earlyAt, node.clock.advanced(by: min(delay, node.interval)))
   }
 
+  /// Records a push that brought nothing new: its update has come along a second tree.
+  mutating func recordRepeatedPush() { unconfirmedCount = max(0, unconfirmedCount - 1) }
+
+  /// Sends the early heartbeats.
+  ///
+  /// Without a sign of loss, one to the first observer is enough: each member is the first observer
+  /// of one other. Otherwise all observers and a random member get one.
   mutating func beatEarly(
     to observers: [MemberKey],
+    _ outlook: Outlook,
     isFlooded: Bool,
     _ node: inout LocalNode
   ) {
+    let suspectsLoss = unconfirmedCount > 0 || outlook.missed > 0 || earlyRepeats > 0
+    unconfirmedCount = 0
     earlyAt = .never
     earlyCount += 1
     if earlyRepeats > 0 {
       earlyRepeats -= 1
       planEarly(isFlooded: isFlooded, &node)
     }
-    Self.send(to: observers, isScheduled: false, &node)
-    Self.sendToRandomMember(&node)
+    Self.send(to: suspectsLoss ? observers[...] : observers.prefix(1), isScheduled: false, &node)
+    if suspectsLoss { Self.sendToRandomMember(&node) }
   }
 
   /// Says nothing more early.

@@ -6,7 +6,9 @@ import Testing
 struct TurnRuleTests {
   /// Four nodes, of which each observes all others.
   private static func quartet(pace: UInt64 = 3) -> Stage {
-    Stage(3, GossipConfiguration(), pace: pace)
+    var configuration = GossipConfiguration()
+    configuration.fastDetection = false
+    return Stage(3, configuration, pace: pace)
   }
 
   @Test func `each round one observer gets a heartbeat, and nothing else is needed`() {

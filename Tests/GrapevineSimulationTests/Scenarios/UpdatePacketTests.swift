@@ -1,0 +1,28 @@
+import GrapevineCore
+import GrapevineSimulation
+import Pacing
+import Testing
+
+/// The packets that one update causes.
+@Suite(.computing) struct UpdatePacketTests {
+  /// The heartbeats of each node in the 100 ms after an update, in which a fifth of a round passes.
+  private static func heartbeats(pushRedundancy: Int) throws -> Double {
+    var configuration = GossipConfiguration()
+    configuration.pushRedundancy = pushRedundancy
+    let simulation = Simulation.cluster(20, seed: 3, configuration: configuration)
+    try simulation.run(for: .seconds(3))
+    let before = simulation.sum(\.heartbeatsOut)
+    try simulation.set(1, "key", "value")
+    try simulation.run(for: .milliseconds(100))
+    #expect(simulation.isConverged())
+    return Double(simulation.sum(\.heartbeatsOut) - before) / 20
+  }
+
+  @Test func `an update that comes along two trees causes one early heartbeat`() throws {
+    #expect((1...1.5).contains(try Self.heartbeats(pushRedundancy: 2)))
+  }
+
+  @Test func `an update that comes only once causes four`() throws {
+    #expect((4...4.5).contains(try Self.heartbeats(pushRedundancy: 1)))
+  }
+}
