@@ -35,8 +35,9 @@ enum Program {
     if options.scenario == .simulate { return try Simulate.run(options) }
     if [.simulateMessages, .simulateLocks].contains(options.scenario) { TrapReport.install() }
     if options.scenario == .bench { try Bench.check(options) }
+    if let seed = options.exitSeed { try ExitMember.run(joining: seed) }
     // A process that callgrind counts must have no second thread.
-    if [.processes, .report, .bench].contains(options.scenario), options.operations == nil {
+    if [.processes, .exits, .report, .bench].contains(options.scenario), options.operations == nil {
       try TemporaryFolder.removeAtSignals()
     }
     return try Evaluation.run(options, cluster, measure)
@@ -56,6 +57,7 @@ enum Program {
     case .simulateLocks: try RingTrials.run(measurement)
     case .bench: try Bench.run(measurement)
     case .processes: try Processes.run(measurement)
+    case .exits: try Exits.run(measurement)
     case .report: try Report.run(measurement)
     default: try Evaluation.measure(measurement)
     }

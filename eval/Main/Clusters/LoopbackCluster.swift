@@ -20,6 +20,7 @@ final class LoopbackCluster: Cluster {
   /// What the watchers' threads have reported, if that is kept.
   private var downLog: Locked<[DownReport]>?
   private var meter: PeakMeter?
+  private var tree: PacketTree?
   private(set) var latenesses: [Double] = []
 
   /// One node's processes, one after the other.
@@ -36,8 +37,10 @@ final class LoopbackCluster: Cluster {
   init(_ options: Options, seed: UInt64) throws {
     // A node has two sockets, and there is a stream or two between it and others now and then.
     // Without UDP it has a connection to each of the others, and one from each, too.
+    // Its six liveness connections may take only a quarter of the limit.
     let tunnels = options.hasStreamsOnly ? 2 * min(options.nodes, 256) : 0
-    try DescriptorLimit.require(options.nodes * (4 + tunnels) + options.loops * 8 + 256)
+    let count = options.nodes * (4 + tunnels) + options.loops * 8 + 256
+    try DescriptorLimit.require(count, wanting: count + options.nodes * 4 * 7)
     self.options = options
     seeds = Xoshiro256(seed: seed)
     loops = try CommandError.explaining("an event loop could not be started") {
@@ -143,6 +146,12 @@ extension LoopbackCluster {
   }
 
   func exposition(of node: Int) -> String? { running(node).metrics.prometheusText() }
+
+  func bareTreeTime() throws -> Duration? {
+    guard !options.hasStreamsOnly else { return nil }
+    tree = try tree ?? PacketTree(socketCount: options.nodes)
+    return tree?.measure()
+  }
 
   func keepDownReports() { downLog = Locked([]) }
 

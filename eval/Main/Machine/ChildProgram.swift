@@ -49,6 +49,18 @@ final class ChildProgram {
   var output: String { (try? readFile("\(folder.path)/output")) ?? "" }
   var lines: [String] { output.split(separator: "\n").map(String.init) }
 
+  /// How many files the process has open.
+  var descriptorCount: Int {
+    guard let folder = opendir("/proc/\(process)/fd") else { return 0 }
+    defer { closedir(folder) }
+    // The folder also lists itself and its parent.
+    return sequence(state: folder) { readdir($0) }.count { _ in true } - 2
+  }
+
+  func send(_ signal: CInt) {
+    if isRunning { Glibc.kill(process, signal) }
+  }
+
   /// Ends the process as kill -9 does.
   func kill() {
     if isRunning, Glibc.kill(process, SIGKILL) == 0 { _ = wait() }

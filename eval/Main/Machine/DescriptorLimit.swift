@@ -4,13 +4,13 @@ internal import GrapevineCommandLine
 
 /// How many files this process may have open.
 enum DescriptorLimit {
-  /// Raises the limit as far as is needed.
+  /// Raises the limit to `count`, and on to `wanted` as far as the system allows.
   ///
-  /// - Throws: ``CommandError`` with the limit that the system sets, if that is lower.
-  static func require(_ count: Int) throws {
+  /// - Throws: ``CommandError`` with the limit that the system sets, if that is below `count`.
+  static func require(_ count: Int, wanting wanted: Int = 0) throws {
     var limit = rlimit()
     guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0,
-      limit.rlim_cur < rlim_t(count)
+      limit.rlim_cur < rlim_t(max(count, wanted))
     else { return }
     guard limit.rlim_max >= rlim_t(count) else {
       throw CommandError(
@@ -18,7 +18,7 @@ enum DescriptorLimit {
           + "use fewer --nodes or raise the limit (ulimit -n)"
       )
     }
-    limit.rlim_cur = rlim_t(count)
+    limit.rlim_cur = min(rlim_t(max(count, wanted)), limit.rlim_max)
     _ = setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
   }
 }

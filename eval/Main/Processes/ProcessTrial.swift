@@ -1,4 +1,5 @@
 internal import EvalScenarios
+internal import Glibc
 internal import GrapevineCommand
 internal import GrapevineCommandLine
 internal import GrapevineCore
@@ -30,7 +31,7 @@ final class ProcessTrial {
     }
   }
 
-  /// Watches the idle cluster, then kills a process; returns the figures.
+  /// Watches the idle cluster, then stops a process; returns the figures.
   func measure() throws -> JSON {
     let (options, victim) = (others.options, processes[0])
     defer { others.stopCluster() }
@@ -42,7 +43,8 @@ final class ProcessTrial {
     // What the processes say of it until then is wrong as well.
     var falseDown = reportedDown.joined().count { $0 == victim.name }
     let killed = cluster.now
-    victim.program.kill()
+    // ckit finds a crash by silence. A killed process would be known at once.
+    victim.program.send(SIGSTOP)
     let times = try others.detection(of: [victim.name], since: killed)
     var isKnown: Bool { reportedDown.dropFirst().allSatisfy { $0.contains(victim.name) } }
     while !isKnown, cluster.now < killed + others.patience { MachineClock.sleep(.milliseconds(10)) }

@@ -3,7 +3,7 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 
 /// Some nodes in processes of their own, in a cluster whose other nodes share this process: what
-/// one of them takes, and how soon all know that one was killed.
+/// one of them takes, and how soon all know that one has fallen silent.
 ///
 /// All of it is measured twice: at an interval, and at a slow one.
 enum Processes {
@@ -19,7 +19,7 @@ enum Processes {
     (Column("bytes sent per node and second", "bytes_per_node_per_s", digits: 1), "50"),
     (Column("packets sent per node and second", "packets_per_node_per_s", digits: 2), ""),
     (Column("stream bytes per node and second", "stream_bytes_per_node_per_s", digits: 1), ""),
-    (Column("s until one node reports a kill", "detection_first_s", digits: 1), "45–55"),
+    (Column("s until one node reports a crash", "detection_first_s", digits: 1), "45–55"),
     (Column("s until all nodes do", "detection_all_s", digits: 1), "45–56"),
     (Column("live members reported down", "false_down"), ""),
   ]

@@ -24,6 +24,8 @@ package protocol Cluster: AnyObject {
   func read<Result>(_ node: Int, _ body: (borrowing Engine, Instant) -> Result) -> Result
   /// What the node would tell a monitoring system; nil where there is no such text.
   func exposition(of node: Int) -> String?
+  /// The time that one bare packet for each node takes along a tree; nil without UDP sockets.
+  func bareTreeTime() throws -> Duration?
   /// Begins to keep ``downReports``, of nodes that are started from now on.
   func keepDownReports()
   /// Each time that a node was told that a member is down.
@@ -83,6 +85,8 @@ enum Agreement {
 package typealias DownReport = (time: Instant, node: Int, member: MemberID)
 
 extension Cluster {
+  package func bareTreeTime() throws -> Duration? { nil }
+
   package func stop(_ node: Int) { kill(node, .close) }
 
   package func name(of node: Int) -> String { id(of: node).name }

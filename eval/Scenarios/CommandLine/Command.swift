@@ -149,6 +149,7 @@ extension Options {
     // A run with 1,024 nodes takes some 20 s and 150 MB.
     case .compareDetection where nodes > 1_024: "at most 1024"
     case .processes where nodes < Options.processCount + 2: "at least \(Options.processCount + 2)"
+    case .exits where nodes > 1_000: "at most 1000"
     case .messages where hasProbes && nodes < 4: "at least 4 with --probes, which kills nodes"
     // Memory grows with the square of the number.
     case .scale where !(64...10_000 ~= nodes): "at least 64 and at most 10000, which takes 5 GB"

@@ -41,7 +41,7 @@ extension Options {
         $0.givenSeed = try ValueText.seed($1.text()).taken()
       }
       .otherwise { $0.scenario == .simulate ? "0, or random with --seeds" : "\($0.seed)" }
-      .of(Scenario.allCases.filter { !(Scenario.fixed + [.ring]).contains($0) }),
+      .of(Scenario.allCases.filter { !(Scenario.fixed + [.ring, .exits]).contains($0) }),
     Row("--interval TIME", "The gossip interval of all nodes.")
       .duration(\.interval, "10ms..60min", "500ms or 2s").of(Scenario.ofOptions + [.processes]),
     Row(
@@ -91,6 +91,9 @@ extension Options {
     .of([.idle, .churn, .throughput, .simulate, .processes, .compare, .messages]),
     Row("--slow-interval TIME", "The gossip interval of the second measurement.")
       .duration(\.slowInterval, "10ms..60min", "10s").of([.processes]),
+    Row("--member-of ADDRESS", "Runs as one process of exits, which starts it.")
+      .takes("the address of another process", or: "none") { $0.exitSeed = try $1.text() }
+      .of([.exits]),
     Row("--keys N", "The number of keys.")
       .count(\.keyCount, 1...1_000_000).of([.sync, .throughput, .shard, .ring]),
     Row("--value-size BYTES", "The size of each value.")

@@ -30,6 +30,8 @@ package struct Options: Sendable, Equatable {
   package var comparesWithTCP = false
   /// The address of the process for which this one is the receiver of that comparison.
   package var speedSender: String?
+  /// The address that this process joins as a member of `exits`.
+  package var exitSeed: String?
   package var oneWayCuts = 0
   package var checks = false
   package var expiry: Duration = .seconds(60)
@@ -52,7 +54,8 @@ package struct Options: Sendable, Equatable {
 
   package init(scenario: Scenario) {
     self.scenario = scenario
-    network = [.processes, .handover, .ring, .messages].contains(scenario) ? .loopback : .simulated
+    let isReal = [.processes, .exits, .handover, .ring, .messages].contains(scenario)
+    network = isReal ? .loopback : .simulated
     keyCount =
       [Scenario.throughput: 1_000, .shard: 100_000, .ring: 4_096, .messages: 1][scenario] ?? 10_000
     rate = scenario == .messages ? 100 : 5_000

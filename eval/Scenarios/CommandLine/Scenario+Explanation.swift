@@ -8,7 +8,8 @@ extension Scenario {
     Starts a cluster and waits until it is idle. In each run a random node sets one key, and the \
     result is the time until each node has that version. Bytes and packets are what the cluster \
     sends above its idle rate, from the update until 1 s after the last node has it. The idle \
-    rate is measured before the first run.
+    rate is measured before the first run. On loopback, each run also times the floor: one bare \
+    packet for each other node, along a tree of sockets on one event loop.
     """,
     .discover: """
     Starts a cluster and waits until it is idle. In each run a new node joins through a random \
@@ -141,13 +142,21 @@ extension Scenario {
     Runs a cluster on 127.0.0.1 in which \(Options.processCount) nodes are separate processes \
     (eval node) and all others share this one. While the cluster is idle, for --duration or 6 \
     intervals, whichever is longer, it reads the memory of the processes and counts what the \
-    other nodes send, with 28 bytes of IP and UDP headers per packet. Then it kills one process \
-    and takes the time until all nodes report it as down. It does all this at --interval and \
-    again at --slow-interval, beside what ckit claims for 151 nodes. A run fails if a process \
-    takes 20 MB of memory, if a live member is reported as down, or if a node doesn't report the \
-    killed one within 56 s. At a slow interval of 10s it also fails if a node sends more than 50 \
-    bytes/s, or if crashes are found much sooner than ckit's 45 s, since the comparison would be \
-    unfair.
+    other nodes send, with 28 bytes of IP and UDP headers per packet. Then it stops one process, \
+    so that it is silent as a dead host is, and takes the time until all nodes report it as down. \
+    It does all this at --interval and again at --slow-interval, beside what ckit claims for 151 \
+    nodes. A run fails if a process takes 20 MB of memory, if a live member is reported as down, \
+    or if a node doesn't report the stopped one within 56 s. At a slow interval of 10s it also \
+    fails if a node sends more than 50 bytes/s, or if crashes are found much sooner than ckit's \
+    45 s, since the comparison would be unfair.
+    """,
+    .exits: """
+    Runs each node in a process of its own, on 127.0.0.1; all stand for one election. Each run \
+    ends four processes, and replaces each: it kills a follower, the leader, and a process that \
+    has filled 1 GiB, and lets one trap. The result is the time from the signal until the last \
+    member reports it, or until the next leader's closure runs. SWIFT_BACKTRACE is passed on. \
+    Then as many Erlang nodes form a full mesh, and one is killed in each run. A run fails if a \
+    live member is reported as down.
     """,
     .compare: """
     Runs propagate, idle and detect with each configuration of a set, and prints one table. The \

@@ -3,6 +3,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput
   case compareDetection = "compare-detection"
   case simulate, shard, locks, handover, ring, bench, processes, compare, report, scale, messages
+  case exits
   case simulateMessages = "simulate-messages"
   case simulateLocks = "simulate-locks"
 
@@ -40,7 +41,8 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .handover: ("waits for locks, and gaps between holders, as members change", 8, nil)
     case .ring: ("time, traffic and memory of a lock ring with many keys", 20, nil)
     case .bench: ("microbenchmarks: instructions, allocations and time", 2, nil)
-    case .processes: ("nodes in separate processes: memory, traffic and a kill -9", 151, nil)
+    case .processes: ("nodes in separate processes: memory, traffic and a crash", 151, nil)
+    case .exits: ("time until all know of a killed process, beside Erlang", 12, 5)
     case .compare: ("configurations side by side: updates, idle traffic, crashes", 64, 30)
     case .report: ("an HTML page with plots, beside figures of other systems", 1_024, 100)
     case .scale: ("clusters from 64 to many nodes, beside a model's predictions", 1_000, 10)
@@ -64,7 +66,7 @@ package enum Scenario: String, Sendable, CaseIterable {
 
   /// The scenarios of clusters that do what the options say; another one draws it.
   static let ofOptions = allCases.filter {
-    !(fixed + ofTrials + [.simulate, .shard, .ring, .processes, .report]).contains($0)
+    !(fixed + ofTrials + [.simulate, .shard, .ring, .processes, .exits, .report]).contains($0)
   }
 }
 

@@ -19,7 +19,9 @@ package struct Percentiles: Sendable, Equatable, Figure {
     (p50, p95, p99, max) = (rank(50), rank(95), rank(99), last)
   }
 
-  func text(digits: Int) -> String { "median \(p50.fixed(digits)), at most \(max.fixed(digits))" }
+  package func text(digits: Int) -> String {
+    "median \(p50.fixed(digits)), at most \(max.fixed(digits))"
+  }
 
   package var json: JSON { ["p50": p50, "p95": p95, "p99": p99, "max": max] }
 }

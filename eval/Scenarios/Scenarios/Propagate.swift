@@ -10,6 +10,8 @@ final class Propagate: Experiment {
   private var hops: [Double] = []
   /// Nodes that got an update otherwise than by a push.
   private var pulledCount = 0
+  /// The milliseconds that bare packets took along a tree, after each run.
+  private var floors: [Double] = []
 
   override func measure() throws {
     try startSteady()
@@ -39,6 +41,7 @@ final class Propagate: Experiment {
     if let most { hops.append(Double(most)) }
     try sleep(.seconds(1))
     peak.note(cluster.packetPeak(of: nodes))
+    if let floor = try cluster.bareTreeTime() { floors.append(floor.milliseconds) }
     guard !reached.contains(nil) else { return }
     let seconds = cluster.now.passed(since: begin).seconds
     spent.append(cluster.traffic(of: nodes) - before - idle * seconds)
@@ -59,6 +62,11 @@ final class Propagate: Experiment {
     let pulledShare = Double(pulledCount) / Double((nodes.count - 1) * options.runs)
 
     outcome.lines = times.lines(until: "have the update")
+    if let floor = Percentiles(floors), let median = Percentiles(times.completions)?.p50 {
+      let (tree, factor) = ("\(nodes.count - 1) bare packets along a tree", median / floor.p50)
+      show("\(tree): \(floor.p50.fixed(2)) ms; an update takes \(factor.fixed(1)) times that")
+      outcome.add(["floor_ms": floor])
+    }
     if let pushed, let repairs, let bytes, let pulls {
       func text(_ packets: Double) -> String {
         "\(packets.fixed(1)), \((packets / Double(nodes.count)).fixed(2)) per node"

@@ -1,0 +1,47 @@
+internal import Glibc
+internal import GrapevineCore
+internal import GrapevineTransport
+
+/// Erlang nodes for a ``Mesh``.
+///
+/// They need no epmd, which would outlive them: all listen on one port, each at its own loopback
+/// address.
+enum ErlangMember {
+  /// Nil if Erlang isn't installed.
+  static func launcher() throws -> Mesh.Launcher? {
+    guard let program = ChildProgram.find("erl") else { return nil }
+    let port = try StreamListener(bind: Endpoint(ipv4: 0x7F00_0001, port: 0)).boundEndpoint.port
+    let cookie = "c\(UInt64.random(in: 0 ... .max))"
+    return { number, seed in
+      let host = [127, 1, number / 250, number % 250 + 1].map { "\($0)" }
+      let name = "node@" + host.joined(separator: ".")
+      let words = [
+        program, "+S", "1", "+sbwt", "none", "-noshell", "-name", name, "-setcookie", cookie,
+        "-start_epmd", "false", "-erl_epmd_port", "\(port)",
+        "-kernel", "inet_dist_use_interface", "{\(host.joined(separator: ","))}",
+        "-kernel", "prevent_overlapping_partitions", "false", "-eval", script(joining: seed),
+      ]
+      let environment = ["PATH=/usr/bin:/bin", "HOME=/nonexistent", "ERL_CRASH_DUMP_SECONDS=0"]
+      return try ChildProgram(words, environment: environment)
+    }
+  }
+
+  /// The node halts when this process is gone.
+  private static func script(joining seed: String?) -> String {
+    """
+    Say = fun(Format, Words) ->
+      io:format("~b " ++ Format ++ "~n", [os:system_time(microsecond) | Words]) end,
+    net_kernel:monitor_nodes(true),
+    \(seed.map { "pong = net_adm:ping('\($0)'), global:sync()," } ?? "")
+    Say("ready ~s ~s", [node(), node()]),
+    (fun Loop() ->
+      receive
+        {nodeup, Node} -> Say("joined ~s", [Node]);
+        {nodedown, Node} -> Say("down ~s", [Node])
+      after 5000 -> filelib:is_dir("/proc/\(getpid())") orelse halt()
+      end,
+      Loop()
+    end)().
+    """
+  }
+}

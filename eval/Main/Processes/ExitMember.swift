@@ -1,0 +1,42 @@
+internal import Glibc
+internal import Grapevine
+internal import GrapevineCommandLine
+
+/// One process of ``Exits``: a node that stands for election, and prints what it learns.
+enum ExitMember {
+  /// Makes the process fill 1 GiB of memory.
+  static let growSignal = SIGUSR1
+  static let trapSignal = SIGUSR2
+
+  /// Runs until the process is killed. `seed` is an address to join, or `none`.
+  static func run(joining seed: String) throws -> Never {
+    var signals = sigset_t()
+    sigemptyset(&signals)
+    sigaddset(&signals, growSignal)
+    sigaddset(&signals, trapSignal)
+    pthread_sigmask(SIG_BLOCK, &signals, nil)
+    var configuration = Node.Configuration()
+    (configuration.name, configuration.bind) = ("process-\(getpid())", "127.0.0.1:0")
+    let node = try Node(configuration)
+    node.watch(.joined) { say("joined \($0.name)") }
+    node.watch(.down) { say("down \($0.name)") }
+    Task {
+      if seed != "none" { try await node.join([seed]) }
+      say("ready \(node.id.name) \(node.address)")
+      try await node.lead("exits") { _ in
+        say("leads \(node.id.name)")
+        try await Task.sleep(for: .seconds(86_400))
+      }
+    }
+    var ballast: [UInt8] = []
+    while true {
+      var signal: CInt = 0
+      sigwait(&signals, &signal)
+      precondition(signal != trapSignal, "the measurement asked for a trap")
+      ballast = [UInt8](repeating: 1, count: 1 << 30)
+      say("grown \(ballast.count)")
+    }
+  }
+
+  private static func say(_ text: String) { StandardOutput.write("\(Mesh.now) \(text)\n") }
+}

@@ -1,0 +1,76 @@
+internal import EvalScenarios
+internal import Glibc
+internal import GrapevineCommandLine
+
+/// Real processes end, and all others find out; the same for Erlang, if it is installed.
+enum Exits {
+  private static let rows = [
+    ("kill_ms", "kill -9, known to all"), ("leader_ms", "… of the leader, until the next leads"),
+    ("large_ms", "… of a process of 1 GiB"), ("trap_ms", "a Swift trap, known to all"),
+    ("erlang_ms", "Erlang: kill -9, known to all"),
+  ]
+
+  static func run(_ measurement: Measurement) throws -> Outcome {
+    var times: [String: [Double]] = [:]
+    var outcome = try measureGrapevine(measurement, &times)
+    if let launcher = try ErlangMember.launcher() {
+      let mesh = Mesh(launcher)
+      for run in 1...measurement.options.runs {
+        measurement.progress.report("Erlang, run \(run) of \(measurement.options.runs)")
+        try mesh.fill(to: measurement.options.nodes)
+        times["erlang_ms", default: []].append(try mesh.end(0, by: SIGKILL).known)
+      }
+    } else {
+      outcome.lines.append("Erlang was not measured: erl is not installed (Debian: erlang-base).")
+    }
+    outcome.figures += rows.map { ($0.0, Percentiles(times[$0.0] ?? []).json) }
+    let table = TextTable.times(rows.map { ($1, Percentiles(times[$0] ?? [])) })
+    outcome.lines = table + [""] + outcome.lines
+    return outcome
+  }
+
+  private static func measureGrapevine(
+    _ measurement: Measurement,
+    _ times: inout [String: [Double]]
+  ) throws -> Outcome {
+    let options = measurement.options
+    let backtrace = getenv("SWIFT_BACKTRACE").map { ["SWIFT_BACKTRACE=\(String(cString: $0))"] }
+    let mesh = Mesh { _, seed in
+      try ChildProgram(
+        ["/proc/self/exe", "exits", "--member-of", seed ?? "none"],
+        environment: ChildProgram.environment() + (backtrace ?? [])
+      )
+    }
+    /// Completes the cluster, and returns a member that doesn't lead.
+    func follower() throws -> Int {
+      try mesh.fill(to: options.nodes)
+      return try mesh.leader().index == 0 ? 1 : 0
+    }
+    var descriptors: [Double] = []
+    for run in 1...options.runs {
+      measurement.progress.report("run \(run) of \(options.runs)")
+      var victim = try follower()
+      descriptors += mesh.members.map { Double($0.program.descriptorCount) }
+      times["kill_ms", default: []].append(try mesh.end(victim, by: SIGKILL).known)
+      try mesh.fill(to: options.nodes)
+      let killed = try mesh.end(try mesh.leader().index, by: SIGKILL).at
+      let gap = try mesh.leader(after: killed).since - killed
+      times["leader_ms", default: []].append(Double(gap) / 1_000)
+      victim = try follower()
+      mesh.members[victim].program.send(ExitMember.growSignal)
+      try mesh.wait(for: "grown", in: mesh.members[victim].program, after: 0)
+      times["large_ms", default: []].append(try mesh.end(victim, by: SIGKILL).known)
+      victim = try follower()
+      times["trap_ms", default: []].append(try mesh.end(victim, by: ExitMember.trapSignal).known)
+    }
+    var outcome = Outcome()
+    let (counts, falseDown) = (Percentiles(descriptors), mesh.falseDownCount)
+    outcome.add(["descriptors": counts, "false_down": falseDown])
+    outcome.lines = [
+      "descriptors of a process: \(counts?.text(digits: 0) ?? "-")",
+      "live members reported down: \(falseDown)",
+    ]
+    if falseDown > 0 { outcome.failures = ["live members reported down: \(falseDown)"] }
+    return outcome
+  }
+}
