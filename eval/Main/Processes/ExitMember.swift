@@ -8,7 +8,7 @@ enum ExitMember {
   static let growSignal = SIGUSR1
   static let trapSignal = SIGUSR2
 
-  /// Runs until the process is killed. `seed` is an address to join, or `none`.
+  /// Runs until the process is killed, after joining `seed` unless that is `none`.
   static func run(joining seed: String) throws -> Never {
     var signals = sigset_t()
     sigemptyset(&signals)
