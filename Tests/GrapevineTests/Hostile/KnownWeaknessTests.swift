@@ -59,7 +59,8 @@ extension HostileTests {
     }
 
     @Test func `A crash is hidden by heartbeats in the name of the dead`() async throws {
-      let arena = try await Arena()
+      // Like a dead host, the member then gives no sign of its end.
+      let arena = try await Arena(fastDetection: false)
       let socket = RawDatagrams()
       let dead = arena.honest[1]
       let ghost = Forger(dead.id)

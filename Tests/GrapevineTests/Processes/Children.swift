@@ -20,10 +20,11 @@ func makeChildren(
   _ count: Int,
   bind: String = "127.0.0.1:0",
   interval: Duration,
-  expiry: Duration = .seconds(60)
+  expiry: Duration = .seconds(60),
+  options: [String] = []
 ) async throws -> [ChildNode] {
   let nodes = try "abcdefgh".prefix(count).map { letter in
-    try ChildNode(String(letter), bind: bind, interval: interval, expiry: expiry)
+    try ChildNode(String(letter), bind: bind, interval: interval, expiry: expiry, options: options)
   }
   try await gather(nodes, interval: interval)
   return nodes

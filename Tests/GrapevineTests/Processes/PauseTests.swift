@@ -148,7 +148,9 @@ private struct Scale {
   ) async throws {
     // On an address of its own no other test takes the port while it is free.
     let bind = "127.0.0.8:0"
-    let nodes = try await makeChildren(3, bind: bind, interval: interval)
+    // With fast detection no process starts again before it is down.
+    let options = isDownFirst ? [] : ["slow-detection"]
+    let nodes = try await makeChildren(3, bind: bind, interval: interval, options: options)
     let killed = MonotonicClock.now()
     nodes[2].end()
     if isDownFirst {

@@ -56,6 +56,7 @@ enum NodeProcess {
         configuration.sealer = key.flatMap { try? Keyring($0) }
     #endif
     case "tcp-only": configuration.transport = .streams
+    case "slow-detection": configuration.gossip.fastDetection = false
     case "no-netlink": refuseNetlink()
     case "activated":
       // activated=PORT:NAME:NAME:NAME

@@ -37,11 +37,12 @@ struct Arena: Sendable {
   /// What went wrong on an attacker's thread, which no test is known on.
   private let complaints = Locked<[String]>([])
 
-  /// The sealer is that of the honest ones, where the options give the victim the same keys.
+  /// The sealer and `fastDetection` are those of the honest ones; the options are the victim's.
   init(
     options: [String] = [],
     sealer: (any PacketSealer)? = nil,
     transport: Node.Transport = .datagramsAndStreams,
+    fastDetection: Bool = true,
     interval: Duration = Self.interval,
     expiry: Duration = .seconds(1),
     newsLimit: Duration = .seconds(40)
@@ -67,6 +68,7 @@ struct Arena: Sendable {
       let node = try makeNode(name) {
         $0.gossip.interval = interval
         $0.gossip.memberExpiry = expiry
+        $0.gossip.fastDetection = fastDetection
         $0.sealer = sealer
         $0.transport = transport
       }
