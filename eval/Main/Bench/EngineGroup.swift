@@ -15,6 +15,13 @@ struct EngineGroup {
   private var busy: [Int] = []
   /// Kept for its room.
   private var packet: [UInt8] = []
+  /// The other end of each open stream.
+  private var farEnds: [StreamEnd: StreamEnd] = [:]
+
+  private struct StreamEnd: Hashable {
+    let engine: Int
+    let id: StreamID
+  }
 
   /// Makes engines that have known one another for a while.
   init(memberCount: Int, _ configuration: GossipConfiguration = GossipConfiguration()) throws {
@@ -25,6 +32,9 @@ struct EngineGroup {
     guard engines.allSatisfy({ $0.fingerprint == engines[0].fingerprint }),
       engines.allSatisfy({ $0.liveMemberCount == memberCount })
     else { throw CommandError("\(memberCount) engines did not come to agree") }
+    guard engines.allSatisfy({ $0.livenessCounts.watched > 0 }) else {
+      throw CommandError("an engine has no liveness connection")
+    }
   }
 
   /// Makes two engines that send nothing but heartbeats, and what these lead to; all entries fit in
@@ -86,8 +96,39 @@ struct EngineGroup {
       packet.removeAll(keepingCapacity: true)
     }
     swap(&packet, &self.packet)
+    while let action = engines[index].nextStreamAction() { perform(action, for: index) }
     while engines[index].nextEvent() != nil {}
     deadlines[index] = EngineGroup.deadline(of: &engines[index])
+  }
+
+  private mutating func perform(_ action: StreamAction, for index: Int) {
+    switch action {
+    case .open(let id, let endpoint):
+      let (source, target) = (Sample.endpoint(index), Sample.index(of: endpoint))
+      let near = StreamEnd(engine: index, id: id)
+      let far = StreamEnd(
+        engine: target,
+        id: engines[target].streamAccepted(from: source, now: now)
+      )
+      (farEnds[near], farEnds[far]) = (far, near)
+      engines[index].streamOpened(id, from: source.port, now: now)
+      busy.append(target)
+    case .send(let id, let bytes):
+      guard let far = farEnds[StreamEnd(engine: index, id: id)] else { return }
+      engines[index].streamWrote(id, bytes.count, now: now)
+      engines[far.engine].streamReceived(far.id, bytes.span, now: now)
+      busy.append(far.engine)
+    case .finish(let id): close(StreamEnd(engine: index, id: id), .ended)
+    case .abort(let id): close(StreamEnd(engine: index, id: id), .reset)
+    case .keep: break
+    }
+  }
+
+  private mutating func close(_ near: StreamEnd, _ closure: StreamClosure) {
+    guard let far = farEnds.removeValue(forKey: near) else { return }
+    farEnds[far] = nil
+    engines[far.engine].streamClosed(far.id, closure, now: now)
+    busy.append(far.engine)
   }
 
   // They ask the engine where it lies: as an element's property it would be copied before.
