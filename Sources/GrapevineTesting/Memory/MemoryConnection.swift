@@ -35,12 +35,12 @@ extension MemoryConnection {
     bufferSize: Int = 1_024
   ) throws(MemoryNetworkError) -> (MemoryConnection, MemoryConnection) {
     try checkBufferSize(bufferSize)
-    let pipe = MemoryPipe(id: 0, addresses: nil, capacity: bufferSize)
+    let pipe = MemoryPipe(addresses: nil, capacity: bufferSize)
     pipe.enqueue(capacity: bufferSize)
     _ = pipe.accept()
     return (
-      MemoryConnection(MemoryEnd(pipe, .opener, on: nil)),
-      MemoryConnection(MemoryEnd(pipe, .acceptor, on: nil))
+      MemoryConnection(MemoryEnd(pipe, .opener)),
+      MemoryConnection(MemoryEnd(pipe, .acceptor))
     )
   }
 

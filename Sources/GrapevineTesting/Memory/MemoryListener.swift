@@ -46,7 +46,7 @@ extension MemoryListener {
           "listener closed: “\(address)” accepts nobody any more"
         )
       }
-      let end = MemoryEnd(pipe, .acceptor, on: listening.network)
+      let end = MemoryEnd(pipe, .acceptor)
       // Who has given up meanwhile is not worth a connection.
       if pipe.accept() { return MemoryConnection(end) }
     }

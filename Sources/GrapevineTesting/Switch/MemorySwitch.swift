@@ -1,6 +1,6 @@
 internal import Glibc
 package import GrapevineCore
-internal import GrapevineTransport
+package import GrapevineTransport
 
 /// A network inside of the process: who is bound where, and what can't pass.
 ///
@@ -105,13 +105,7 @@ extension MemorySwitch {
       return true
     }
     guard wasBound else { return false }
-    for pipe in backlog.close() {
-      pipe.change { state in
-        state[.acceptor].isResettingOnClose = true
-        state.close(.acceptor)
-      }
-      release(pipe)
-    }
+    backlog.close()
     return true
   }
 }
@@ -194,17 +188,17 @@ extension MemorySwitch {
         id: state.lastID,
         addresses: (opener: source.with(port: state.nextPort()), acceptor: target),
         capacity: 0
-      )
+      ) { [weak self] pipe, _ in self?.release(pipe) }
       let connection = Connection(pipe: pipe, source: source, target: target)
       state.connections[pipe.id] = connection
       state.route(connection)
       return pipe
     }
-    return MemoryEnd(pipe, .opener, on: self)
+    return MemoryEnd(pipe, .opener)
   }
 
   /// Forgets a connection if it is over.
-  func release(_ pipe: MemoryPipe) {
+  private func release(_ pipe: MemoryPipe) {
     guard pipe.isOver else { return }
     state.withLock { state in
       state.connections[pipe.id] = nil

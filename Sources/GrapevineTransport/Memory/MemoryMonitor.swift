@@ -1,5 +1,3 @@
-internal import GrapevineTransport
-
 /// A value under a lock whose changes tasks can wait for.
 package final class MemoryMonitor<Value>: Sendable {
   private let state: Locked<State>

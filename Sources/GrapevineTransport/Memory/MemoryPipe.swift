@@ -1,5 +1,4 @@
 package import GrapevineCore
-internal import GrapevineTransport
 
 /// A connection in memory: two ends, and a bounded buffer each way.
 package final class MemoryPipe: Sendable {
@@ -13,12 +12,20 @@ package final class MemoryPipe: Sendable {
     package var other: Side { self == .opener ? .acceptor : .opener }
   }
 
-  let id: UInt64
+  package let id: UInt64
   /// The addresses of the ends, where the connection has a network.
   package let addresses: (opener: Endpoint, acceptor: Endpoint)?
   package let monitor: MemoryMonitor<State>
+  /// Called when an end is closed, outside the pipe's lock; it can come twice for one end.
+  let onClose: @Sendable (MemoryPipe, Side) -> Void
 
-  package init(id: UInt64, addresses: (opener: Endpoint, acceptor: Endpoint)?, capacity: Int) {
+  package init(
+    id: UInt64 = 0,
+    addresses: (opener: Endpoint, acceptor: Endpoint)?,
+    capacity: Int,
+    onClose: @escaping @Sendable (MemoryPipe, Side) -> Void = { _, _ in }
+  ) {
+    self.onClose = onClose
     self.id = id
     self.addresses = addresses
     monitor = MemoryMonitor(State(capacity: capacity))
@@ -255,14 +262,14 @@ extension MemoryPipe {
     monitor.read { $0.stage == .abandoned }
   }
 
-  func refuse() {
+  package func refuse() {
     change { state in
       if state.stage == .connecting { state.stage = .refused }
     }
   }
 
   /// Lets nothing arrive, or everything again, either way.
-  func setCut(fromOpener: Bool, fromAcceptor: Bool) {
+  package func setCut(fromOpener: Bool, fromAcceptor: Bool) {
     change { state in
       state[.opener].lane.isCut = fromOpener
       state[.opener].lane.arrive()
@@ -272,7 +279,7 @@ extension MemoryPipe {
   }
 
   /// Says whether nobody holds an end, or will.
-  var isOver: Bool {
+  package var isOver: Bool {
     monitor.read { state in
       state.isClosed(.opener) && (state.isClosed(.acceptor) || !state.isEstablished)
     }

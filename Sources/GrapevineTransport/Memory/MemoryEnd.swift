@@ -1,18 +1,13 @@
 internal import Glibc
-internal import GrapevineCore
-package import GrapevineTransport
 
 /// What somebody holds of one end of a pipe; it is closed when this goes.
 package final class MemoryEnd: Sendable {
   package let pipe: MemoryPipe
   package let side: MemoryPipe.Side
-  /// Whom to tell when it is over; nil for a pipe by itself.
-  private let network: MemorySwitch?
 
-  package init(_ pipe: MemoryPipe, _ side: MemoryPipe.Side, on network: MemorySwitch?) {
+  package init(_ pipe: MemoryPipe, _ side: MemoryPipe.Side) {
     self.pipe = pipe
     self.side = side
-    self.network = network
   }
 
   deinit {
@@ -24,13 +19,13 @@ extension MemoryEnd {
   /// Closes the end; closing twice is harmless.
   package func close() {
     pipe.change { $0.close(side) }
-    network?.release(pipe)
+    pipe.onClose(pipe, side)
   }
 
   /// Gives up a connection that nobody has accepted.
   package func abandon() {
     pipe.change { $0.abandon() }
-    network?.release(pipe)
+    pipe.onClose(pipe, side)
   }
 }
 
@@ -38,7 +33,7 @@ extension MemoryEnd {
 extension MemoryEnd: SubstituteStream {
   package var openerPort: UInt16? { pipe.addresses?.opener.port }
 
-  func attach(_ signal: MemorySignal) {
+  package func attach(_ signal: MemorySignal) {
     pipe.change { $0[side].signal = signal }
   }
 

@@ -1,4 +1,3 @@
-internal import GrapevineTransport
 internal import Synchronization
 
 /// A descriptor that epoll finds readable for as long as a condition holds.
@@ -10,17 +9,17 @@ package final class MemorySignal: Sendable {
   /// What was set last, so that the system is called for a change only.
   private let isRaised = Atomic<Bool>(false)
 
-  init() throws(SystemError) {
+  package init() throws(SystemError) {
     counter = try System.makeEventCounter()
   }
 
   /// Another descriptor of the same counter, for whoever watches it.
-  func makeDescriptor() throws(SystemError) -> Descriptor {
+  package func makeDescriptor() throws(SystemError) -> Descriptor {
     try System.duplicate(counter)
   }
 
   /// Raises or lowers the signal.
-  func set(_ isRaised: Bool) {
+  package func set(_ isRaised: Bool) {
     guard self.isRaised.exchange(isRaised, ordering: .relaxed) != isRaised else { return }
     do {
       if isRaised {
