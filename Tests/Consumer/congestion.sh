@@ -31,7 +31,8 @@ ip netns exec 2 iperf3 --server >/dev/null &
 flood() {
   local receivers
   tc qdisc add dev port2 root tbf rate "$1mbit" burst "$(($1 > 10 ? 32 : 4))kb" latency 50ms
-  ip netns exec 2 "$program" receive 10.0.0.2 5 >"$log" 2>&1 &
+  : >"$log"
+  ip netns exec 2 "$program" receive 10.0.0.2 5 >>"$log" 2>&1 &
   receivers=$!
   sleep 0.5
   ip netns exec 1 "$program" "$2" 10.0.0.1 5 10.0.0.2 "$seconds" >>"$log" 2>&1 &
@@ -41,7 +42,8 @@ flood() {
   )
   wait $! || { echo "a member is down, or a send failed" && status=1; }
   counts=$(tc -s qdisc show dev port2 | grep Sent)
-  ! grep 'member is down' "$log" || status=1
+  # The sender exits without leaving, so it is rightly down after its last line.
+  ! sed '/^the flood is over/q' "$log" | grep 'member is down' || status=1
   kill "$receivers"
   wait "$receivers" 2>/dev/null || true
   tc qdisc del dev port2 root

@@ -38,4 +38,5 @@ if words[1] == "broadcast" {
 }
 try await Task.sleep(for: .seconds(Int(words[5]) ?? 1))
 let isHealthy = node.members.allSatisfy(\.isLive) && node.messageMetrics.callsFailed == 0
+print("the flood is over")
 exit(isHealthy ? 0 : 1)
