@@ -6,6 +6,8 @@ final class Idle: Experiment {
   override func measure() throws {
     let emptyProcess = ProcessMemory.resident
     try startSteady(keepingDownReports: true)
+    // Observers connect once, up to three rounds after the last change of the members.
+    try sleep(options.interval * 3, "waiting for the liveness connections")
     cluster.resetPacketPeaks()
     let kernelBefore = KernelCounters.current
     let before = cluster.traffic(of: nodes)
