@@ -40,6 +40,9 @@ public final class Node: Sendable {
   let watcherQueueLimit: Int
   let watcherQueueByteLimit: Int
   let sealing: NodeSealing?
+  /// The streams from the program's server; nil without a dialer.
+  let backlog: MemoryBacklog?
+  let statusRoutes: StatusRoutes?
 
   /// Starts a node, which is alone until it joins others or they join it.
   ///
@@ -62,6 +65,7 @@ public final class Node: Sendable {
       log: log
     )
     let journal = configuration.statusPage.isOn ? ChangeJournal() : nil
+    statusRoutes = journal.map { StatusRoutes(journal: $0, isReady: configuration.isReady) }
     hub = NodeHub(name: name, log: log, board: board, journal: journal) { [seedKeeper] in
       seedKeeper.peerWasLost()
     }
@@ -77,15 +81,21 @@ public final class Node: Sendable {
         log: log
       )
     }
+    let network = try configuration.makeDialerNetwork(log: log)
+    backlog = network?.backlog
     runtime = try configuration.makeRuntime(
       for: id,
       on: loop,
+      network: network ?? configuration.memoryNetwork,
       delegate: hub,
       sealing: sealing
     )
     hub.messages.start(runtime: runtime)
+    if journal != nil { runtime.withEngine { engine, _ in engine.reportDetails() } }
     do {
-      if let journal { try StatusServer.start(for: self, configuration, journal: journal) }
+      if configuration.statusPage.isOnGossipPort {
+        try StatusServer.start(for: self, configuration)
+      }
       try runtime.start()
     } catch {
       throw NodeError(error, value: configuration.bind)

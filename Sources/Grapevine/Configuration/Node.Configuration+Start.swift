@@ -7,6 +7,7 @@ extension Node.Configuration {
   func makeRuntime(
     for id: MemberID,
     on loop: Node.Loop,
+    network: (any SubstituteNetwork)?,
     delegate: NodeHub,
     sealing: NodeSealing?
   ) throws(NodeError) -> NodeRuntime {
@@ -18,7 +19,7 @@ extension Node.Configuration {
         loop: loop.eventLoop,
         delegate: delegate,
         sendLoss: sendLoss,
-        network: memoryNetwork,
+        network: network,
         streamTimeout: gossip.streamTimeout,
         sealing: sealing,
         advertise: advertisedEndpoint,
@@ -53,10 +54,25 @@ extension Node.Configuration {
     }
   }
 
-  /// The limits of packets over TCP; nil if packets go over UDP.
+  /// Makes what stands for the sockets of a node with a dialer; nil for other nodes.
+  func makeDialerNetwork(log: NodeLog) throws(NodeError) -> DialerNetwork? {
+    guard let dialer, let endpoint = try? bindEndpoint() else { return nil }
+    do {
+      return try DialerNetwork(dialer, at: endpoint, log: log)
+    } catch {
+      throw NodeError(error, value: bind)
+    }
+  }
+
+  /// The limits of packets over streams; nil if packets go over UDP.
   private var usedTunnelLimits: TunnelLimits? {
-    guard transport == .streams else { return nil }
+    guard transport == .streams || dialer != nil else { return nil }
     var limits = tunnelLimits
+    if dialer != nil {
+      // A dialer's stream may cost a TLS handshake, so it is kept for longer.
+      limits.idleTime *= 10
+      limits.inboundIdleTime *= 10
+    }
     limits.preambleTimeout = min(limits.preambleTimeout, gossip.streamTimeout)
     return limits
   }
@@ -68,6 +84,8 @@ extension Node.Configuration {
   ) throws(StateError) -> Engine {
     var gossip = gossip
     if sealing != nil { gossip.maximumPacketSize -= Seal.packetOverhead }
+    // The end of a dialer's stream doesn't show that a process has ended.
+    if dialer != nil { gossip.fastDetection = false }
     let now = MonotonicClock.now()
     var engine = Engine(
       id: id,

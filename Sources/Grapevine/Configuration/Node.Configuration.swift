@@ -9,6 +9,13 @@ extension Node {
     /// All nodes of a cluster need the same transport.
     public var transport = Transport.datagramsAndStreams
 
+    /// Opens the node's streams with the program's own client; nil to use the node's sockets.
+    ///
+    /// A node with a dialer binds no port, and ``bind`` says where the program's server listens.
+    /// That server passes its streams to ``Node/accept(_:from:)``. Packets go over streams whatever
+    /// ``transport`` says, and crashes are found by silence alone.
+    public var dialer: (any StreamDialer)?
+
     /// The address and port to bind, for both UDP and TCP.
     ///
     /// `:7000` binds all addresses; `127.0.0.1:7000` or `[::1]:7000` binds one. Port 0 takes a free
@@ -164,6 +171,7 @@ extension Node.Configuration {
       sockets.map { "\($0)" } ?? "",
       "nil on a memory network"
     )
+    if dialer != nil { try checkDialer() }
     if sealer != nil { try checkSealing() }
     try check(
       sockets == nil || sockets?.datagrams != nil || transport == .streams,
@@ -174,6 +182,18 @@ extension Node.Configuration {
     try check(watcherQueueLimit, 1...(1 << 24), "watcherQueueLimit")
     try check(watcherQueueByteLimit, 1...(1 << 40), "watcherQueueByteLimit")
     try checkStatusPage()
+  }
+
+  private func checkDialer() throws(InvalidConfiguration) {
+    try check(sockets == nil, "sockets", sockets?.description ?? "", "nil with a dialer")
+    let hasPort = try bindEndpoint().port != 0
+    try check(hasPort, "bind", bind, "the address and port of your server, with a dialer")
+    try check(
+      !statusPage.isOnGossipPort,
+      "statusPage",
+      "on the gossip port",
+      "`.off` or `.embedded` with a dialer, because the node has no port"
+    )
   }
 
   private func checkStatusPage() throws(InvalidConfiguration) {

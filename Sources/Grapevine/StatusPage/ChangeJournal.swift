@@ -44,6 +44,12 @@ final class ChangeJournal: Sendable {
     }
   }
 
+  /// How the node found out that a member is down; nil if the journal no longer has that line.
+  func detection(of member: MemberID) -> Detection? {
+    let lines = state.withLock { $0.rings[0].filter { $0.member == member && $0.detection != nil } }
+    return lines.max { $0.number < $1.number }?.detection
+  }
+
   /// Writes what came after the change with this number.
   func write(after number: Int, to json: inout JSONObject) {
     let (last, lines) = state.withLock {

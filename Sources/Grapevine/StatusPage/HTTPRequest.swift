@@ -2,7 +2,7 @@ import GrapevineCore
 
 /// The line and the headers of a GET or HEAD request.
 struct HTTPRequest {
-  let wantsBody: Bool
+  private(set) var wantsBody = true
   /// Without percent escapes, as the query's names and values are.
   let path: String
   private(set) var query: [String: String] = [:]
@@ -26,22 +26,28 @@ struct HTTPRequest {
     let words = lines.first?.split(separator: UInt8(ascii: " ")) ?? []
     guard words.count == 3, words[1].starts(with: "/".utf8), words[2].starts(with: "HTTP/1.".utf8)
     else { throw .error(.badRequest, "a request must begin like “GET /status HTTP/1.1”") }
-    wantsBody = words[0].elementsEqual("GET".utf8)
-    guard wantsBody || words[0].elementsEqual("HEAD".utf8) else {
+    let isGet = words[0].elementsEqual("GET".utf8)
+    guard isGet || words[0].elementsEqual("HEAD".utf8) else {
       throw .error(.methodNotAllowed, "the status page can only be read: use GET or HEAD")
     }
-    let (path, parameters) = words[1].cut(at: "?")
-    self.path = try path.unescaped()
-    let spaced = parameters.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
-    for parameter in spaced.split(separator: UInt8(ascii: "&")) {
-      let (name, value) = parameter.cut(at: "=")
-      query[try name.unescaped()] = try value.unescaped()
-    }
+    try self.init(target: words[1])
+    wantsBody = isGet
     for line in lines.dropFirst() {
       let (name, value) = line.cut(at: ":")
       let key = String(decoding: name, as: UTF8.self).lowercased()
       headers[key]?.append(",")
       headers[key, default: ""] += String(decoding: value, as: UTF8.self).trimmed
+    }
+  }
+
+  /// Creates a GET request without headers from a path and its query.
+  init(target: ArraySlice<UInt8>) throws(HTTPResponse) {
+    let (path, parameters) = target.cut(at: "?")
+    self.path = try path.unescaped()
+    let spaced = parameters.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
+    for parameter in spaced.split(separator: UInt8(ascii: "&")) {
+      let (name, value) = parameter.cut(at: "=")
+      query[try name.unescaped()] = try value.unescaped()
     }
   }
 }

@@ -8,6 +8,8 @@ struct HTTPResponse: Error {
     case methodNotAllowed = "405 Method Not Allowed"
     case tooLarge = "431 Request Header Fields Too Large"
     case unavailable = "503 Service Unavailable"
+
+    var code: Int { Int(rawValue.prefix(3)) ?? 500 }
   }
 
   var status = Status.ok
@@ -26,19 +28,24 @@ struct HTTPResponse: Error {
     json(status) { $0.add("error", sentence) }
   }
 
-  /// The status line and the headers, which let a browser run only the page's own files, and let no
+  /// The content type, and headers that let a browser run only the page's own files, and let no
   /// other site embed a response.
-  var head: [UInt8] {
-    let lines = [
-      "HTTP/1.1 \(status.rawValue)", "Content-Type: \(type); charset=utf-8",
-      "Content-Length: \(body.count)", "Connection: close", "Allow: GET, HEAD",
-      "Cache-Control: no-store", "X-Content-Type-Options: nosniff",
-      "Cross-Origin-Resource-Policy: same-origin",
-      "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
-        + "connect-src 'self'; img-src data:; frame-ancestors 'none'; base-uri 'none'; "
-        + "form-action 'none'",
-      "", "",
+  var headers: [(name: String, value: String)] {
+    [
+      ("Content-Type", "\(type); charset=utf-8"), ("Cache-Control", "no-store"),
+      ("X-Content-Type-Options", "nosniff"), ("Cross-Origin-Resource-Policy", "same-origin"),
+      (
+        "Content-Security-Policy",
+        "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+          + "img-src data:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
+      ),
     ]
+  }
+
+  /// The status line and all headers, for a connection that ends after the response.
+  var head: [UInt8] {
+    var lines = ["HTTP/1.1 \(status.rawValue)"] + headers.map { "\($0.name): \($0.value)" }
+    lines += ["Content-Length: \(body.count)", "Connection: close", "Allow: GET, HEAD", "", ""]
     return Array(lines.joined(separator: "\r\n").utf8)
   }
 }

@@ -9,6 +9,7 @@ extension Node {
   public struct StatusPage: Sendable, Hashable {
     private enum Audience {
       case nobody
+      case program
       case machine
       case network
     }
@@ -40,6 +41,9 @@ extension Node {
 
     /// The port doesn't answer HTTP.
     public static let off = StatusPage(audience: .nobody)
+    /// The port doesn't answer HTTP, but the program can serve the page on its own routes, with
+    /// ``Node/statusPageResponse(for:)``.
+    public static let embedded = StatusPage(audience: .program)
     /// It answers connections from a loopback address that ask for `localhost` or such an address.
     public static let local = StatusPage(audience: .machine)
     /// It answers whoever reaches the port.
@@ -49,6 +53,7 @@ extension Node {
 
 extension Node.StatusPage {
   var isOn: Bool { audience != .nobody }
+  var isOnGossipPort: Bool { audience == .machine || audience == .network }
 
   /// Why a request isn't answered; nil if it is.
   func objection(to request: HTTPRequest, from source: Endpoint, isEncrypted: Bool) -> String? {

@@ -3,13 +3,11 @@ import GrapevineTransport
 
 /// What the status page answers for each path.
 struct StatusRoutes: Sendable {
-  weak let node: Node?
   let journal: ChangeJournal
   let isReady: (@Sendable (Node) -> Bool)?
   let startedAt = MonotonicClock.now()
 
-  func respond(to request: HTTPRequest) -> HTTPResponse {
-    guard let node else { return .error(.unavailable, "the node is closed") }
+  func respond(to request: HTTPRequest, for node: Node) -> HTTPResponse {
     switch request.path {
     case "/": return .text(PageFiles.html, type: "text/html")
     case "/page.css": return .text(PageFiles.style, type: "text/css")

@@ -13,23 +13,17 @@ final class StatusServer: EventLoopClient {
   private let visits: Locked<VisitTable>
 
   /// Starts the status page of a node, which has not started yet.
-  static func start(
-    for node: Node,
-    _ configuration: Node.Configuration,
-    journal: ChangeJournal
-  ) throws(SystemError) {
-    let routes = StatusRoutes(node: node, journal: journal, isReady: configuration.isReady)
-    let server = StatusServer(on: try node.loop.pageLoop(), configuration, routes)
+  static func start(for node: Node, _ configuration: Node.Configuration) throws(SystemError) {
+    let server = StatusServer(on: try node.loop.pageLoop(), configuration, node)
     _ = try server.loop.add(server)
-    node.runtime.withEngine { engine, _ in engine.reportDetails() }
     node.runtime.driver.table.withLock { $0.statusServer = server }
   }
 
-  private init(on loop: EventLoop, _ configuration: Node.Configuration, _ routes: StatusRoutes) {
+  private init(on loop: EventLoop, _ configuration: Node.Configuration, _ node: Node) {
     self.loop = loop
     arrivalLimit = configuration.statusPage.connectionLimit
     let isEncrypted = configuration.sealer != nil
-    visits = Locked(VisitTable(configuration.statusPage, isEncrypted: isEncrypted, routes))
+    visits = Locked(VisitTable(configuration.statusPage, isEncrypted: isEncrypted, node: node))
   }
 
   /// Takes a connection that no loop watches any more.

@@ -37,7 +37,7 @@ struct VisitTable {
 
   private let page: Node.StatusPage
   private let isEncrypted: Bool
-  private let routes: StatusRoutes
+  private weak let node: Node?
   /// From the oldest on.
   private var visits: [Visit] = []
   private var lastNumber: UInt64 = 0
@@ -50,10 +50,10 @@ struct VisitTable {
   /// core.
   private static var restFactor: UInt64 { 3 }
 
-  init(_ page: Node.StatusPage, isEncrypted: Bool, _ routes: StatusRoutes) {
+  init(_ page: Node.StatusPage, isEncrypted: Bool, node: Node) {
     self.page = page
     self.isEncrypted = isEncrypted
-    self.routes = routes
+    self.node = node
   }
 
   var nextDeadline: Instant {
@@ -107,7 +107,7 @@ extension VisitTable {
       let visit = waiting.first(where: { $0.host != lastHost }) ?? waiting.first,
       let request = visit.request
     else { return }
-    send(routes.respond(to: request), for: request, to: visit, in: context)
+    send(response(to: request), for: request, to: visit, in: context)
     lastHost = visit.host
     let end = MonotonicClock.now()
     // A process that was stopped meanwhile must not rest for even longer.
@@ -152,11 +152,15 @@ extension VisitTable {
     if let objection = page.objection(to: request, from: visit.host, isEncrypted: isEncrypted) {
       send(.error(.forbidden, objection), for: request, to: visit, in: context)
     } else if request.isProbe {
-      send(routes.respond(to: request), for: request, to: visit, in: context)
+      send(response(to: request), for: request, to: visit, in: context)
     } else {
       visit.stage = .waiting(request)
       context.setInterest([], of: visit.connection, visit.registration)
     }
+  }
+
+  private func response(to request: HTTPRequest) -> HTTPResponse {
+    node?.respond(to: request) ?? .error(.unavailable, "the node is closed")
   }
 
   private mutating func send(

@@ -1,4 +1,5 @@
 internal import Glibc
+internal import GrapevineCore
 
 /// What somebody holds of one end of a pipe; it is closed when this goes.
 package final class MemoryEnd: Sendable {

@@ -1,0 +1,51 @@
+import GrapevineCore
+import GrapevineTransport
+
+/// Takes the place of a node's sockets when its streams go over the program's own transport.
+///
+/// The node's listener holds it. When that closes, the backlog refuses further streams.
+final class DialerNetwork: SubstituteNetwork, SubstituteListener {
+  /// The streams that the program has passed to the node, until the event loop takes them.
+  let backlog: MemoryBacklog
+  private let signal: MemorySignal
+  private let dialer: any StreamDialer
+  private let failures: DialFailures
+
+  init(_ dialer: any StreamDialer, at endpoint: Endpoint, log: NodeLog) throws(SystemError) {
+    self.dialer = dialer
+    failures = DialFailures(log: log)
+    signal = try MemorySignal()
+    backlog = MemoryBacklog(endpoint: endpoint, capacity: StreamBridge.capacity, signal: signal)
+  }
+
+  deinit {
+    backlog.close()
+  }
+
+  func bind(_ endpoint: Endpoint) throws(SystemError) -> PortPair {
+    PortPair(listener: StreamListener(self, try signal.makeDescriptor(), boundTo: endpoint))
+  }
+
+  func accept() throws(SystemError) -> (connection: StreamConnection, source: Endpoint)? {
+    try backlog.accept()
+  }
+
+  /// Returns a connection that counts as established at once; a failed dial ends it.
+  func connect(to address: Endpoint) throws(SystemError) -> StreamConnection {
+    let signal = try MemorySignal()
+    let descriptor = try signal.makeDescriptor()
+    let bridge = StreamBridge(nodeIs: .opener, addresses: (backlog.endpoint, address))
+    bridge.pipe.enqueue(capacity: StreamBridge.capacity)
+    let end = MemoryEnd(bridge.pipe, .opener)
+    end.attach(signal)
+    Task { [dialer, failures] in
+      do {
+        try await bridge.dial(address, with: dialer)
+      } catch {
+        if !bridge.hasAnswer { failures.report(error, at: address) }
+      }
+      if bridge.hasAnswer { failures.forget(address) }
+    }
+    return StreamConnection(end, descriptor, target: address)
+  }
+}

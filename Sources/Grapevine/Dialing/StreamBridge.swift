@@ -1,0 +1,92 @@
+package import GrapevineCore
+package import GrapevineTransport
+
+/// The tasks' end of a bounded pipe whose other end is a connection on a node's event loop.
+package final class StreamBridge: Sendable {
+  /// The most bytes that wait in each direction.
+  package static let capacity = 65_536
+
+  private let end: MemoryEnd
+  private let nodeClosed = Promise<Void>()
+  private let isAnswered = Locked(false)
+
+  package init(nodeIs side: MemoryPipe.Side, addresses: (opener: Endpoint, acceptor: Endpoint)?) {
+    let pipe = MemoryPipe(addresses: addresses, capacity: Self.capacity) { [nodeClosed] _, closed in
+      if closed == side { nodeClosed.fulfil(()) }
+    }
+    end = MemoryEnd(pipe, side.other)
+  }
+
+  package var pipe: MemoryPipe { end.pipe }
+
+  /// Whether the peer has sent a byte.
+  var hasAnswer: Bool { isAnswered.withLock { $0 } }
+
+  /// Has `dialer` carry the stream until it is over.
+  package func dial(_ address: Endpoint, with dialer: any StreamDialer) async throws {
+    let stream = ByteStream(reading: AsyncThrowingStream { await self.read() }) { bytes in
+      self.isAnswered.withLock { $0 = true }
+      guard await self.write(bytes) else { throw CancellationError() }
+    }
+    try await run { try await dialer.dial(address, carrying: stream) }
+  }
+
+  /// Carries a stream from the program's server until it is over.
+  package func accept(_ stream: ByteStream) async throws {
+    try await run { try await self.exchange(with: stream) }
+  }
+
+  /// Runs `body`, cancels it when the node closes its end, and then closes this one.
+  private func run(_ body: @escaping @Sendable () async throws -> Void) async throws {
+    defer { end.close() }
+    try await withThrowingTaskGroup { group in
+      group.addTask { try await body() }
+      group.addTask { [nodeClosed] in await nodeClosed.value { nodeClosed.fulfil(()) } }
+      defer { group.cancelAll() }
+      try await group.next()
+    }
+  }
+
+  /// Copies bytes both ways, until the node has sent everything.
+  private func exchange(with stream: ByteStream) async throws {
+    try await withThrowingTaskGroup { group in
+      group.addTask { [self] in
+        for try await bytes in stream { guard await write(bytes) else { break } }
+        // This fails only if the node has closed its end.
+        try? end.finishWriting()
+        return false
+      }
+      group.addTask { [self] in
+        while let bytes = await read() { try await stream.write(bytes) }
+        return true
+      }
+      defer { group.cancelAll() }
+      for try await isOver in group where isOver { return }
+    }
+  }
+
+  /// Waits for the node's next bytes; nil at their end, or if the task is cancelled.
+  private func read() async -> [UInt8]? {
+    let bytes: [UInt8]?? = await pipe.attempt { state in
+      switch state.read(atMost: Self.capacity, by: end.side, { Array($0) }) {
+      case .bytes(let bytes): (.done(bytes), true)
+      case .nothing: (.wait(until: nil), false)
+      case .ended, .reset: (.done(nil), false)
+      }
+    }
+    return bytes ?? nil
+  }
+
+  /// Passes `bytes` to the node; false if it has closed its end, or the task is cancelled.
+  private func write(_ bytes: [UInt8]) async -> Bool {
+    var rest = bytes[...]
+    let isWritten: Bool? = await pipe.attempt { state in
+      guard case .taken(let count) = state.write(rest, from: end.side) else {
+        return (.done(false), false)
+      }
+      rest.removeFirst(count)
+      return (rest.isEmpty ? .done(true) : .wait(until: nil), count > 0)
+    }
+    return isWritten == true
+  }
+}

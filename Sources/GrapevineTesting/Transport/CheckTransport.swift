@@ -1,0 +1,92 @@
+public import Grapevine
+import GrapevineTransport
+
+/// Checks that a ``/Grapevine/StreamDialer`` and a server carry streams as a node needs it.
+///
+/// It checks that bytes arrive at once and in order, that each side sees the other's end, that a
+/// slow reader slows its own writer and no other, and that a cancelled or failed dial ends.
+///
+/// - Parameters:
+///   - dialer: The client half of your transport.
+///   - timeout: How long each check may take.
+///   - withServer: Starts your server, which passes its streams to `acceptor`. It then calls
+///     `runChecks` with the server's address, and stops the server before it returns.
+/// - Throws: ``TransportCheckError`` for the first check that fails; or what `withServer` throws.
+public func checkTransport(
+  _ dialer: some StreamDialer,
+  timeout: Duration = .seconds(30),
+  withServer: (_ acceptor: any StreamAcceptor, _ runChecks: TransportChecks) async throws -> Void
+) async throws {
+  let checks = TransportChecks(dialer: dialer, timeout: timeout)
+  try await withServer(checks.acceptor, checks)
+  try await checks.finish()
+}
+
+/// The checks of ``checkTransport(_:timeout:withServer:)``; call it like a function.
+public final class TransportChecks: Sendable {
+  let acceptor = TestAcceptor()
+  private let dialer: any StreamDialer
+  private let timeout: Duration
+  private let checked = Locked<Endpoint?>(nil)
+
+  init(dialer: any StreamDialer, timeout: Duration) {
+    self.dialer = dialer
+    self.timeout = timeout
+  }
+
+  /// Runs the checks against the server at `address`.
+  ///
+  /// - Throws: ``TransportCheckError`` for the first check that fails.
+  public func callAsFunction(_ address: Endpoint) async throws {
+    let link = TransportLink(dialer: dialer, address: address, acceptor: acceptor)
+    for rule in TransportRule.all { try await check(rule, on: link) }
+    checked.withLock { $0 = address }
+  }
+
+  /// Runs the check that needs a stopped server.
+  func finish() async throws {
+    guard let address = checked.withLock({ $0 }) else {
+      throw TransportCheckError(rule: "withServer calls runChecks", finding: "it didn't")
+    }
+    try await check(
+      .failure,
+      on: TransportLink(dialer: dialer, address: address, acceptor: acceptor)
+    )
+  }
+
+  /// Runs a check in a task of its own, because a faulty transport may ignore cancellation.
+  private func check(_ rule: TransportRule, on link: TransportLink) async throws {
+    let (outcomes, report) = AsyncStream<String?>.makeStream()
+    let tasks = [
+      Task {
+        do {
+          try await rule.check(link)
+          report.yield(nil)
+        } catch {
+          report.yield("\(error)")
+        }
+      },
+      Task { [timeout] in
+        try? await Task.sleep(for: timeout.clamped)
+        report.yield("it didn't happen within \(timeout)")
+      },
+    ]
+    defer { for task in tasks { task.cancel() } }
+    for await finding in outcomes {
+      guard let finding else { return }
+      throw TransportCheckError(rule: rule.text, finding: finding)
+    }
+    throw CancellationError()
+  }
+}
+
+/// Why a transport failed ``checkTransport(_:timeout:withServer:)``.
+public struct TransportCheckError: Error, CustomStringConvertible {
+  /// What a transport must do.
+  public let rule: String
+  /// What happened instead.
+  public let finding: String
+
+  /// The rule and the finding.
+  public var description: String { "the transport breaks the rule “\(rule)”: \(finding)" }
+}

@@ -1,0 +1,93 @@
+import Grapevine
+
+/// Something that a node needs from a transport, and how it is checked.
+struct TransportRule: Sendable {
+  let text: String
+  let check: @Sendable (TransportLink) async throws -> Void
+
+  private typealias End = TransportLink.End
+  private typealias Finding = TransportLink.Finding
+
+  /// The most bytes that a transport may take while nobody reads them.
+  private static let bufferLimit = 64 << 20
+  /// More than a proxy or a server takes as one request body by default.
+  private static let large = Array(repeatElement(UInt8(0)..<251, count: 8_400).joined())
+
+  /// The rules for a running server.
+  static let all = [
+    TransportRule(text: "each byte arrives at once, in both directions") { link in
+      let (client, server, _) = try await link.open()
+      try await takeTurns(client, server)
+    },
+    TransportRule(text: "the server gets all bytes in order, and then the end") { link in
+      let (client, server, dial) = try await link.open()
+      try await sendAll(from: client, to: server)
+      server.connection.close()
+      try await dial.value
+    },
+    TransportRule(text: "the client gets all bytes in order, and then the dial returns") { link in
+      let (client, server, _) = try await link.open()
+      try await sendAll(from: server, to: client)
+    },
+    TransportRule(text: "a cancelled dial returns, and its stream ends at the server") { link in
+      let (client, server, dial) = try await link.open()
+      try await takeTurns(client, server)
+      client.connection.close()
+      _ = await dial.result
+      try await server.expectEnd()
+    },
+    TransportRule(text: "a reader that stalls stops its writer, and no other stream") { link in
+      let (client, server, dial) = try await link.open()
+      async let upstream: Void = fill(client)
+      try await fill(server)
+      try await upstream
+      let (otherClient, otherServer, _) = try await link.open()
+      try await takeTurns(otherClient, otherServer)
+      client.connection.close()
+      _ = await dial.result
+      server.connection.close()
+    },
+  ]
+
+  /// The rule for a server that has stopped.
+  static let failure = TransportRule(text: "a dial throws if no server listens") { link in
+    let (client, dial) = await link.dial()
+    defer { client.connection.close() }
+    if case .success = await dial.result { throw Finding(description: "it returned") }
+  }
+
+  private static func takeTurns(_ client: End, _ server: End) async throws {
+    for byte in UInt8(1)...10 {
+      for (writer, reader) in [(server, client), (client, server)] {
+        try await writer.connection.write([byte])
+        try await reader.expect([byte])
+      }
+    }
+  }
+
+  private static func sendAll(from writer: End, to reader: End) async throws {
+    try await withThrowingTaskGroup { group in
+      group.addTask {
+        // If the stream breaks, the reader says where.
+        try? await writer.connection.write(large)
+        try? writer.finishWriting()
+      }
+      try await reader.expect(large)
+      try await reader.expectEnd()
+    }
+  }
+
+  /// Writes until the transport has taken nothing for half a second.
+  private static func fill(_ writer: End) async throws {
+    let piece = [UInt8](repeating: 0, count: StreamBridge.capacity)
+    for _ in 0..<bufferLimit / piece.count {
+      do {
+        try await writer.connection.write(piece, timeout: .milliseconds(500))
+      } catch {
+        guard error.code == .deadlineExceeded else { throw error }
+        if error.writtenCount == 0 { return }
+      }
+    }
+    throw Finding(description: "it took \(bufferLimit >> 20) MiB that nobody read")
+  }
+}

@@ -1,0 +1,126 @@
+import Grapevine
+import GrapevineTesting
+import GrapevineTransport
+import Pacing
+import Testing
+
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct DialerTests {
+  private let transport = DirectTransport()
+
+  private func cluster(
+    of count: Int,
+    _ adjust: (inout Node.Configuration) -> Void = { _ in }
+  ) async throws -> [Node] {
+    let nodes = try (1...count).map { try transport.start($0, adjust) }
+    for node in nodes.dropFirst() { try await node.join(["\(nodes[0].address)"]) }
+    try await eventually("all know all") { nodes.allSatisfy { $0.liveMemberCount == count } }
+    return nodes
+  }
+
+  /// Keeps the reasons of failed dials.
+  private final class FailureLog: LogSink {
+    let minimumLevel = LogLevel.warning
+    let reasons = Locked<[String]>([])
+
+    func log(_ record: LogRecord) {
+      guard record.message == "could not open a stream" else { return }
+      reasons.withLock { $0 += record.fields.filter { $0.name == "reason" }.map(\.value) }
+    }
+  }
+
+  @Test func `State and questions of any size go over a program's transport`() async throws {
+    let nodes = try await cluster(of: 3) { $0.gossip.suspicionGrace = 100 }
+    defer { for node in nodes { node.close() } }
+    let large = (0..<300_000).map { UInt8(truncatingIfNeeded: $0 / 7) }
+    try nodes[0].update((0..<5).map { .set(key: "\($0)", value: Array(large.prefix(60_000))) })
+    try await eventually("all hold it") {
+      nodes.allSatisfy { $0.fingerprint == nodes[0].fingerprint }
+    }
+    #expect(nodes[2].value(of: "4", member: "node-1") == Array(large.prefix(60_000)))
+
+    let question = ClusterQuestion<[UInt8], [UInt8]>("reverse")
+    _ = try nodes[1].answer(question) { bytes, _ in bytes.reversed() }
+    let answer = try await nodes[0].ask(question, large, to: "node-2", timeout: patience)
+    #expect(answer == large.reversed())
+  }
+
+  @Test func `A leave is acknowledged, a crash is found, and no dial outlives its node`()
+    async throws
+  {
+    let nodes = try await cluster(of: 3)
+    #expect(try await !nodes[2].leave().acknowledged.isEmpty)
+    nodes[1].close()
+    try await eventually("it is down") { nodes[0].member(named: "node-2")?.isDown == true }
+    #expect(nodes[0].metrics.detections?.exit == 0)
+    for node in nodes { node.close() }
+    try await eventually("all dials have ended") { transport.openCount == 0 }
+    let stream = ByteStream(reading: AsyncThrowingStream { nil }) { _ in }
+    let error = await #expect(throws: NodeError.self) { try await nodes[0].accept(stream) }
+    #expect(error?.code == .closed)
+  }
+
+  @Test func `A dial that never returns delays no other`() async throws {
+    struct Stalling: StreamAcceptor {
+      func accept(_ stream: ByteStream, from source: Endpoint?) async throws {
+        try await Task.sleep(for: .seconds(3_600))
+      }
+    }
+    let nodes = try await cluster(of: 2)
+    defer { for node in nodes { node.close() } }
+    transport.serve(Stalling(), at: try #require(Endpoint("192.0.2.9:443")))
+    let late = try transport.start(3)
+    defer { late.close() }
+    try await late.join(["192.0.2.9:443", "\(nodes[0].address)"])
+    try await eventually("it knows all") { late.liveMemberCount == 3 }
+  }
+
+  @Test func `A failing dial is logged once for each reason, in 300 characters`() async throws {
+    struct Refusing: StreamAcceptor, Error, CustomStringConvertible {
+      let description = String(repeating: "x", count: 1_000)
+      func accept(_ stream: ByteStream, from source: Endpoint?) throws { throw self }
+    }
+    let log = FailureLog()
+    let node = try transport.start(1) {
+      $0.logSink = log
+      $0.seedAddresses = ["192.0.2.9:443"]
+    }
+    defer { node.close() }
+    try await eventually("it tries again") { transport.dialCount >= 3 }
+    transport.serve(Refusing(), at: try #require(Endpoint("192.0.2.9:443")))
+    try await eventually("it logs the next") { log.reasons.withLock { $0.count >= 2 } }
+    #expect(log.reasons.withLock { $0 } == ["NobodyListens()", String(repeating: "x", count: 300)])
+  }
+
+  @Test func `Settings that need a port are refused`() async throws {
+    let port = #expect(throws: NodeError.self) { try transport.start(1) { $0.bind = ":0" } }
+    #expect(port?.description.contains("your server") == true)
+    let page = #expect(throws: NodeError.self) { try transport.start(1) { $0.statusPage = .local } }
+    #expect(page?.description.contains(".embedded") == true)
+
+    let plain = try makeNode("plain", on: MemoryNetwork())
+    defer { plain.close() }
+    let stream = ByteStream(reading: AsyncThrowingStream { nil }) { _ in }
+    let error = await #expect(throws: NodeError.self) { try await plain.accept(stream) }
+    #expect(error?.code == .invalidConfiguration)
+  }
+
+  @Test func `The program can serve the status page`() throws {
+    let node = try transport.start(1) { $0.statusPage = .embedded }
+    let off = try transport.start(2)
+    defer { for node in [node, off] { node.close() } }
+    try node.set("a b", "seen")
+    func text(_ target: String) -> String {
+      String(decoding: node.statusPageResponse(for: target).body, as: UTF8.self)
+    }
+    #expect(text("/members/node-1?key=a%20b").contains("seen"))
+    #expect(text("/changes?after=0").contains("keySet"))
+    let page = node.statusPageResponse(for: "/")
+    #expect(page.status == 200)
+    #expect(page.headers.contains { $0 == ("Content-Type", "text/html; charset=utf-8") })
+    #expect(page.headers.contains { $0.name == "Content-Security-Policy" })
+    #expect(
+      ["/%zz", "/none", ""].map { node.statusPageResponse(for: $0).status } == [400, 404, 404]
+    )
+    #expect(off.statusPageResponse(for: "/").status == 404)
+  }
+}
