@@ -42,6 +42,8 @@ extension NodeOptions {
     ) { $0.advertise = try $1.text() },
     Row("--tcp-only", "Uses no UDP, for networks that drop it. Set it on all nodes.")
       .sets(\.hasStreamsOnly),
+    Row("--no-fast-detection", "Keeps no liveness connections, and finds crashes by silence.")
+      .sets(\.detectsBySilenceOnly),
     Row(
       "--name NAME",
       "The node's name. A restarted node with the same name replaces the previous instance."

@@ -17,6 +17,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var state = PeerState.viewer
   var isJSON = false
   var hasStreamsOnly = false
+  var detectsBySilenceOnly = false
   var statusPage = Node.StatusPage.local
 
   /// The network that the gossip settings are for.
@@ -76,6 +77,7 @@ extension NodeOptions {
     configuration.gossip = preset.gossip
     configuration.gossip.label = label
     configuration.gossip.interval = interval
+    configuration.gossip.fastDetection = !detectsBySilenceOnly
     // The session tells what happens.
     configuration.logSink = nil
     return configuration

@@ -52,8 +52,11 @@ final class NodeSession {
     self.options = options
     lastTime = start
     mailbox = try Mailbox()
+    var configuration = options.configuration
+    // Even without a page on the port, the page's journal says how each crash was found.
+    if configuration.statusPage == .off { configuration.statusPage = .embedded }
     do throws(NodeError) {
-      node = try Node(options.configuration)
+      node = try Node(configuration)
     } catch {
       throw CommandError("the node can't be started: \(error)\(Self.advice(error))")
     }

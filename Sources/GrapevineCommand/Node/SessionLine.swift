@@ -44,7 +44,9 @@ extension SessionLine {
     case .down:
       let silence = node.metrics.peers.first { $0.id == id }?.silence
       let heard = silence.map { ", last heard \($0.seconds.fixed(1)) s ago" } ?? ""
-      self.init("down", name + heard, fields.adding(["silence": silence.map(Self.rounded)]))
+      let way = node.detection(of: id)
+      let fields = fields.adding(["silence": silence.map(Self.rounded), "by": way?.rawValue])
+      self.init("down", name + (way == .exit ? ", its process has ended" : heard), fields)
     case .up: self.init("up", "\(name) is live again", fields)
     case .expired: self.init("expired", "\(name) is no longer listed", fields)
     case .replaced(let old, by: _):

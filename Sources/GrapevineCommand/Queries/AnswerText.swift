@@ -58,6 +58,7 @@ enum AnswerText {
     let kind = change.word("kind")
     var text = change.string("note").map { ByteText.shown(Array($0.utf8)) } ?? change.word("member")
     if change.member("key") != nil { text += "  \(change.word("key"))" }
+    if change.member("by") != nil { text += "  by \(change.word("by"))" }
     if kind == "keySet" { text += " = \(value(of: change, limit: 100))" }
     return "\(time)  \((verbs[kind] ?? kind).padded(to: 11))  \(text)"
   }

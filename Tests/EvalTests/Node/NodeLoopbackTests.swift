@@ -69,6 +69,19 @@ import Testing
     #expect(one.errors.isEmpty && two.errors.isEmpty)
   }
 
+  @Test(arguments: [false, true])
+  func `a crash is told with the way in which it was found`(isFast: Bool) async throws {
+    let options = ["--bind=127.0.0.1:0", "--name=web-1", "--interval=50ms", "--status-page=off"]
+    let one = try NodeTerminal(options + (isFast ? [] : ["--no-fast-detection"]))
+    let two = try await second(joining: one.address())
+    while isFast, !one.output.contains("grapevine_liveness_connections 1") {
+      one.type("prometheus")
+      try await Task.sleep(for: .milliseconds(100))
+    }
+    two.signal(SIGKILL)
+    try await one.line(isFast ? "DOWN web-2, its process has ended" : "DOWN web-2, last heard ")
+  }
+
   @Test func `a killed node is told as down, and its next life as restarted`() async throws {
     let (one, address) = try await first()
     // No other test takes the port of this address while it is free.
@@ -78,8 +91,7 @@ import Testing
     try await one.line("set web-2 life = first")
     two.signal(SIGKILL)
     #expect(try await two.status() == 256 + SIGKILL)
-    let down = try await one.line("DOWN web-2, last heard ")
-    #expect(down.hasSuffix(" s ago"))
+    try await one.line("DOWN web-2, ")
     one.type("members")
     try await one.line("members 2 known, 1 live")
     try await one.line("web-2 127.0.0.22:17946 down viewer 1 1 ")
