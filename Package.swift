@@ -28,6 +28,7 @@ let package = Package(
     .library(name: "GrapevineSwiftMetrics", targets: ["GrapevineSwiftMetrics"]),
     .library(name: "GrapevineServiceLifecycle", targets: ["GrapevineServiceLifecycle"]),
     .library(name: "GrapevineEtcd", targets: ["GrapevineEtcd"]),
+    .library(name: "GrapevineGRPC", targets: ["GrapevineGRPC"]),
   ],
   traits: [
     .trait(
@@ -43,6 +44,7 @@ let package = Package(
     .trait(name: "SwiftMetrics", description: "Brings MetricsPublisher; see docs/integrations.md."),
     .trait(name: "ServiceLifecycle", description: "Brings NodeService; see docs/integrations.md."),
     .trait(name: "Etcd", description: "Brings EtcdLockStore; see docs/integrations.md."),
+    .trait(name: "GRPC", description: "Brings GossipService; see docs/transports.md."),
     .default(enabledTraits: []),
   ],
   dependencies: [
@@ -53,6 +55,7 @@ let package = Package(
     .package(url: "https://github.com/swift-server/swift-service-lifecycle.git", from: "2.13.0"),
     .package(url: "https://github.com/grpc/grpc-swift-2.git", from: "2.4.0"),
     .package(url: "https://github.com/grpc/grpc-swift-nio-transport.git", from: "2.9.0"),
+    .package(url: "https://github.com/apple/swift-certificates.git", from: "1.14.0"),
   ],
   targets: [
     .target(name: "GrapevineHashing", swiftSettings: strict),
@@ -139,6 +142,20 @@ let package = Package(
           package: "grpc-swift-nio-transport",
           condition: .when(traits: ["Etcd"])
         ),
+      ],
+      swiftSettings: strict
+    ),
+    .target(
+      name: "GrapevineGRPC",
+      dependencies: [
+        "Grapevine",
+        .product(name: "GRPCCore", package: "grpc-swift-2", condition: .when(traits: ["GRPC"])),
+        .product(
+          name: "GRPCNIOTransportHTTP2Posix",
+          package: "grpc-swift-nio-transport",
+          condition: .when(traits: ["GRPC"])
+        ),
+        .product(name: "X509", package: "swift-certificates", condition: .when(traits: ["GRPC"])),
       ],
       swiftSettings: strict
     ),

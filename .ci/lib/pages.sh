@@ -22,7 +22,7 @@ c_modules=()
 # Makes an archive in .build/ci/archives of the documentation of each of the modules that follow,
 # from what was compiled to the folder $1. A link that leads nowhere is an error, and so is a
 # public type that is not among the topics of its module's page, where that has any. Links to other
-# modules lead to those before. A caller can set `c_modules` to the search paths of more C modules.
+# modules lead to those before.
 documented() {
   local folder=$1 module page known=()
   shift
@@ -43,4 +43,13 @@ documented() {
       ! grep -q '"generated":true' "$page" || fail "the topics of $module.md are not all"
     known+=(--dependency "$results/archives/$module.doccarchive")
   done
+}
+
+# The same for the scratch folder $1, whose packages have C modules.
+documented_with_c() {
+  local folder
+  for folder in "$1"/{debug/*.build,checkouts/*/Sources/*/include}; do
+    [[ ! -e $folder/module.modulemap ]] || c_modules+=(-I "$folder")
+  done
+  documented "$1/debug" "${@:2}"
 }

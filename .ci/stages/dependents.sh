@@ -2,7 +2,7 @@
 # target name that clashes, an unsafe flag, or a file that is not committed.
 source .ci/lib/dependent.sh
 
-traits=(Encryption SwiftLog SwiftMetrics ServiceLifecycle Etcd)
+traits=(Encryption SwiftLog SwiftMetrics ServiceLifecycle Etcd GRPC)
 
 needs_namespaces
 needs /usr/include/zlib.h zlib1g-dev

@@ -2,12 +2,11 @@
 # site in .build/ci/docs. The parts that need a trait are checked in the stage of that trait.
 source .ci/lib/pages.sh
 
-for module in Grapevine{Foundation,Testing,Encryption,SwiftLog,SwiftMetrics,ServiceLifecycle,Etcd}; do
+modules=(Grapevine{Foundation,Testing,Encryption,SwiftLog,SwiftMetrics,ServiceLifecycle,Etcd,GRPC})
+for module in "${modules[@]}"; do
   built --target "$module"
 done
-documented .build/debug \
-  GrapevineCore GrapevineSharding Grapevine GrapevineFoundation GrapevineTesting \
-  GrapevineEncryption GrapevineSwiftLog GrapevineSwiftMetrics GrapevineServiceLifecycle GrapevineEtcd
+documented .build/debug GrapevineCore GrapevineSharding Grapevine "${modules[@]}"
 rm -rf "$results/docs"
 docc merge "$results"/archives/*.doccarchive --output-path "$results/docs" \
   --synthesized-landing-page-name Grapevine

@@ -20,8 +20,5 @@ tested_slowly "${flags[@]}" --skip ChaosTests
 draw_fresh_seed
 SEED=$fresh patience=$((1800 + 30 * ${RUNS:-0})) tested_slowly "${flags[@]}" --filter ChaosTests
 
-for folder in .build-etcd/{debug/*.build,checkouts/*/Sources/*/include}; do
-  [[ ! -e $folder/module.modulemap ]] || c_modules+=(-I "$folder")
-done
-documented .build-etcd/debug GrapevineCore GrapevineSharding Grapevine GrapevineEtcd
+documented_with_c .build-etcd GrapevineCore GrapevineSharding Grapevine GrapevineEtcd
 snippets_of_trait Etcd --scratch-path .build-etcd "${lean[@]}"

@@ -1,9 +1,10 @@
 # Catches code that is not formatted, and mistakes in shell scripts.
 source .ci/lib/common.sh
 
-swift format lint --strict --recursive --parallel Sources Tests eval docs/examples Package.swift
+swift format lint --strict --recursive --parallel Sources Tests eval Package.swift \
+  docs/examples docs/hummingbird-node/{Package.swift,Sources}
 needs shellcheck shellcheck
 shellcheck --shell=bash --severity=warning --external-sources \
-  .ci/{run,commands,snippets} .ci/stages/*.sh Tests/Consumer/*.sh docs/examples/*.sh
+  .ci/{run,commands,snippets} .ci/stages/*.sh Tests/*/*.sh docs/examples/*.sh
 # The stages use what these define.
 shellcheck --shell=bash --severity=warning --external-sources --exclude=SC2034 .ci/lib/*.sh

@@ -26,7 +26,7 @@ let programs = [
 
 let package = Package(
   name: "Consumer",
-  traits: ["Encryption", "SwiftLog", "SwiftMetrics", "ServiceLifecycle", "Etcd"],
+  traits: ["Encryption", "SwiftLog", "SwiftMetrics", "ServiceLifecycle", "Etcd", "GRPC"],
   dependencies: [
     .package(
       name: "Grapevine",
@@ -37,10 +37,13 @@ let package = Package(
         .trait(name: "SwiftMetrics", condition: .when(traits: ["SwiftMetrics"])),
         .trait(name: "ServiceLifecycle", condition: .when(traits: ["ServiceLifecycle"])),
         .trait(name: "Etcd", condition: .when(traits: ["Etcd"])),
+        .trait(name: "GRPC", condition: .when(traits: ["GRPC"])),
       ]
     ),
     .package(url: "https://github.com/apple/swift-log.git", from: "1.16.0"),
     .package(url: "https://github.com/swift-server/swift-service-lifecycle.git", from: "2.13.0"),
+    .package(url: "https://github.com/grpc/grpc-swift-2.git", from: "2.4.0"),
+    .package(url: "https://github.com/grpc/grpc-swift-nio-transport.git", from: "2.9.0"),
   ],
   targets: programs.map { name, file in
     .executableTarget(
@@ -64,6 +67,13 @@ let package = Package(
         .product(name: "GrapevineSwiftMetrics", package: "Grapevine"),
         .product(name: "GrapevineServiceLifecycle", package: "Grapevine"),
         .product(name: "GrapevineEtcd", package: "Grapevine"),
+        .product(name: "GrapevineGRPC", package: "Grapevine"),
+        .product(name: "GRPCCore", package: "grpc-swift-2", condition: .when(traits: ["GRPC"])),
+        .product(
+          name: "GRPCNIOTransportHTTP2Posix",
+          package: "grpc-swift-nio-transport",
+          condition: .when(traits: ["GRPC"])
+        ),
         .product(
           name: "Logging",
           package: "swift-log",

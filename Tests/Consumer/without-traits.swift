@@ -1,6 +1,7 @@
 import Grapevine
 import GrapevineEncryption
 import GrapevineEtcd
+import GrapevineGRPC
 import GrapevineServiceLifecycle
 import GrapevineSwiftLog
 import GrapevineSwiftMetrics
@@ -26,6 +27,10 @@ func serve(_ node: Node, beside server: any Service) {
 func publish(_ node: Node) async {
   let publisher = MetricsPublisher(node)  // expected-error {{enable the trait "SwiftMetrics"}}
   await publisher.run()
+}
+
+func gossip(_ node: Node) {
+  _ = GossipService(node)  // expected-error {{enable the trait "GRPC"}}
 }
 
 func lock(_ node: Node) async throws {

@@ -57,6 +57,7 @@ private let arrows = [
     "Sources/GrapevineEtcd",
     ["Grapevine", "GrapevineTransport", "GRPCCore", "GRPCNIOTransportHTTP2Posix"]
   ),
+  Arrow("Sources/GrapevineGRPC", ["Grapevine", "GRPCCore", "GRPCNIOTransportHTTP2Posix", "X509"]),
   Arrow("Sources/GrapevineCommandLine", ["GrapevineCore", "GrapevineHashing", "Glibc"]),
   Arrow(
     "Sources/GrapevineCommand",

@@ -1,0 +1,69 @@
+#if GRPC
+  public import GRPCCore
+  import GRPCNIOTransportHTTP2Posix
+  public import Grapevine
+  public import X509
+
+  /// The gRPC service that takes a node's streams; register it on your server beside your own.
+  ///
+  /// Whoever can call it can join the cluster and read its state. Require client certificates on
+  /// the server.
+  public struct GossipService: RegistrableRPCService {
+    private let acceptor: any StreamAcceptor
+    private let admits: (@Sendable (Certificate) -> Bool)?
+
+    /// Creates the service of a node.
+    ///
+    /// - Parameters:
+    ///   - node: A node whose dialer is a ``GRPCDialer``.
+    ///   - admits: Decides by a client's certificate, which TLS has verified, whether it can open a
+    ///     stream. Clients without one are refused. If nil, the service takes all of the server's
+    ///     clients.
+    public init(_ node: any StreamAcceptor, admits: (@Sendable (Certificate) -> Bool)? = nil) {
+      acceptor = node
+      self.admits = admits
+    }
+
+    /// Registers the method `grapevine.v1.Gossip/Stream`; the server calls this.
+    public func registerMethods<Transport: ServerTransport>(
+      with router: inout RPCRouter<Transport>
+    ) {
+      router.registerHandler(
+        forMethod: .gossip,
+        deserializer: ChunkCoder(),
+        serializer: ChunkCoder()
+      ) { request, context in
+        try authorize(context)
+        return StreamingServerResponse { writer in
+          let stream = ByteStream(reading: request.messages) { try await writer.write($0) }
+          try await accept(stream, context)
+          return [:]
+        }
+      }
+    }
+
+    private func authorize(_ context: ServerContext) throws {
+      guard let admits else { return }
+      let details = context.transportSpecific as? HTTP2ServerTransport.Posix.Context
+      guard let certificate = details?.peerCertificate else {
+        throw RPCError(code: .unauthenticated, message: "the server needs a client certificate")
+      }
+      guard admits(certificate) else {
+        let message = "the server doesn't admit the certificate of \(certificate.subject)"
+        throw RPCError(code: .permissionDenied, message: message)
+      }
+    }
+
+    /// Ends the stream when the server shuts down, which would otherwise wait for it for ever.
+    private func accept(_ stream: ByteStream, _ context: ServerContext) async throws {
+      // The peer is given as `ipv4:10.0.0.1:7000` or `ipv6:[::1]:7000`.
+      let source = Grapevine.Endpoint(String(context.remotePeer.dropFirst("ipv4:".count)))
+      try await withThrowingTaskGroup { group in
+        group.addTask { try await acceptor.accept(stream, from: source) }
+        group.addTask { try await context.cancellation.cancelled }
+        defer { group.cancelAll() }
+        try await group.next()
+      }
+    }
+  }
+#endif
