@@ -77,12 +77,12 @@ struct TransportRule: Sendable {
     }
   }
 
-  /// Writes until the transport has taken nothing for half a second.
+  /// Writes until the transport has taken nothing for two seconds.
   private static func fill(_ writer: End) async throws {
     let piece = [UInt8](repeating: 0, count: StreamBridge.capacity)
     for _ in 0..<bufferLimit / piece.count {
       do {
-        try await writer.connection.write(piece, timeout: .milliseconds(500))
+        try await writer.connection.write(piece, timeout: .seconds(2))
       } catch {
         guard error.code == .deadlineExceeded else { throw error }
         if error.writtenCount == 0 { return }

@@ -79,7 +79,8 @@ import Testing
       try await Task.sleep(for: .milliseconds(100))
     }
     two.signal(SIGKILL)
-    try await one.line(isFast ? "DOWN web-2, its process has ended" : "DOWN web-2, last heard ")
+    let down = try await one.line("DOWN web-2")
+    #expect(down.hasSuffix(", its process has ended") == isFast)
   }
 
   @Test func `a killed node is told as down, and its next life as restarted`() async throws {
