@@ -126,7 +126,9 @@ struct FirewallTests {
   }
 
   @Test func `Liveness connections take a quarter of the descriptors at most`() async throws {
-    let launcher = ["prlimit", "--nofile=16"]
+    // The child would inherit descriptors from `swift test`.
+    let script = #"for n in {3..15}; do exec {n}>&-; done; exec prlimit --nofile=16 "$@""#
+    let launcher = ["bash", "-c", script, "bash"]
     let short = try ChildNode("short", interval: Self.interval, launcher: launcher)
     let others = try ["a", "b", "c"].map { try ChildNode($0, interval: Self.interval) }
     try await gather(others + [short], interval: Self.interval)
