@@ -86,6 +86,7 @@ extension Engine {
     }
     switch owner {
     case .probe: detector.take(ack, from: peer, &node)
+    case .timedPing where isDirect: detector.timedPing.receive(ack, &node)
     case .reach: queries.reaches.take(ack, from: peer, &node)
     case .takeover: answer(names.take(ack, &node))
     case .addressDoubt: names.doubts.noteAnswered(ack.sequence, by: peer)

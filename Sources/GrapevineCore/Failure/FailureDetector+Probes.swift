@@ -43,6 +43,7 @@ extension FailureDetector {
     _ node: inout LocalNode
   ) {
     health.notePause(interval: node.interval, now: node.clock)
+    timedPing = TimedPing()
     guard lateness >= node.interval else { return }
     node.metrics.pauses += 1
     node.tell(.wasPaused(.nanoseconds(Int64(clamping: lateness))))
@@ -202,14 +203,15 @@ extension FailureDetector {
     guard let index = observations.index(of: ack.target),
       let verification = observations[index].verification,
       verification.sequence == ack.sequence
-    else { return }
+    else {
+      if peer == ack.target { measureRoundTrip(to: peer, &node) }
+      return
+    }
     if peer == ack.target {
       if verification.round == 1 {
-        let elapsed = node.clock.since(verification.startedAt)
-        node.noteRoundTrip(elapsed)
-        if let slot = node.members.slot(of: peer) {
-          node.members.noteRoundTrip(slot, nanoseconds: elapsed)
-        }
+        node.noteRoundTrip(node.clock.since(verification.startedAt), to: peer)
+      } else {
+        measureRoundTrip(to: peer, &node)
       }
       observations[index].relay = nil
     } else {
@@ -217,6 +219,11 @@ extension FailureDetector {
       observations[index].relay = peer
     }
     noteLife(index, &node)
+  }
+
+  private mutating func measureRoundTrip(to peer: MemberKey, _ node: inout LocalNode) {
+    guard node.phase == .active, let slot = node.members.slot(of: peer) else { return }
+    timedPing.send(to: slot, &node)
   }
 
   /// Takes an answer by stream; says whether the two are to compare all that they hold by stream,

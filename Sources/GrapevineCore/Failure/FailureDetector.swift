@@ -16,6 +16,7 @@ struct FailureDetector: Sendable {
   var suspicions = SuspicionList()
   var challenges = Challenges()
   var exits = ExitChecks()
+  var timedPing = TimedPing()
 
   var health: LocalHealth
   var damping: FlapDamping

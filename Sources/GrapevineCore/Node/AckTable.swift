@@ -3,6 +3,8 @@ struct AckTable: Sendable {
   enum Owner: Sendable {
     /// The failure detector probes a silent member.
     case probe
+    /// The failure detector measures a long round trip.
+    case timedPing
     /// This node asks members whether they hear it.
     case damping
     /// A member is asked about a report that it is down.
@@ -21,7 +23,7 @@ struct AckTable: Sendable {
     fileprivate var removesEntries: Bool {
       switch self {
       case .challenge, .relay, .reach, .takeover: true
-      case .probe, .damping, .roundTrips, .addressDoubt: false
+      case .probe, .timedPing, .damping, .roundTrips, .addressDoubt: false
       }
     }
   }

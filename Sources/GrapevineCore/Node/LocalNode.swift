@@ -118,11 +118,12 @@ extension LocalNode {
   var patience: UInt64 { max(interval, 4 * min(roundTrip, Self.roundTripLimit * interval)) }
 
   /// The longest round trip that is believed, in intervals.
-  private static var roundTripLimit: UInt64 { 8 }
+  static var roundTripLimit: UInt64 { 8 }
 
   /// Notes how long a ping and its answer took.
-  mutating func noteRoundTrip(_ elapsed: UInt64) {
+  mutating func noteRoundTrip(_ elapsed: UInt64, to peer: MemberKey) {
     roundTrip = max(elapsed, roundTrip / 8 * 7 + elapsed / 8)
+    if let slot = members.slot(of: peer) { members.noteRoundTrip(slot, nanoseconds: elapsed) }
   }
 
   /// How long one that may have a name is asked: `nameCheckTimeout`, or more where a stream and its

@@ -26,6 +26,9 @@ struct Stage {
   var refusing: Set<Int> = []
   /// Members by way of which a member can be reached, by that member.
   var relays: [Int: Set<Int>] = [:]
+  /// The nanoseconds that an answer to a ping takes.
+  var answerDelay: UInt64 = 0
+  private var delayedAnswers: [(at: Instant, bytes: [UInt8], source: Endpoint)] = []
   private(set) var packets: [Packet] = []
   private(set) var opened: [(at: Instant, member: Int?)] = []
   private(set) var events: [(at: Instant, event: EngineEvent)] = []
@@ -111,12 +114,16 @@ struct Stage {
   mutating func run(until end: Instant) {
     while true {
       let beat = beatsAt.indices.filter { !silent.contains($0) }.map { beatsAt[$0] }.min() ?? .never
-      let next = min(engine.nextDeadline, beat)
+      let next = min(engine.nextDeadline, beat, delayedAnswers.first?.at ?? .never)
       guard next <= end else { break }
       now = max(now, next)
       for index in members.indices where beatsAt[index] <= now {
         beatsAt[index] = beatsAt[index].advanced(by: gap)
         if !silent.contains(index) { self.beat(index) }
+      }
+      while let answer = delayedAnswers.first, answer.at <= now {
+        delayedAnswers.removeFirst()
+        engine.receive(answer.bytes.span, from: answer.source, now: now)
       }
       engine.advance(to: now)
       precondition(engine.nextDeadline > now, "a deadline in the past")
@@ -244,6 +251,9 @@ struct Stage {
     var body: [UInt8] = []
     Ping(sequence: ping.sequence, target: ping.target).writeHead(to: &body)
     let packet = members[member].packet(.ack, body)
+    guard answerDelay == 0 else {
+      return delayedAnswers.append((now.advanced(by: answerDelay), packet, target))
+    }
     engine.receive(packet.span, from: target, now: now)
   }
 

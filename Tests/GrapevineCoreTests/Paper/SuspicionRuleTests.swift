@@ -32,6 +32,26 @@ struct SuspicionRuleTests {
     #expect(stage.engine.metrics.suspicions == 1 && stage.engine.metrics.accusationsOut == 1)
   }
 
+  @Test(arguments: [3, 4, 6] as [UInt64])
+  func `a round trip that outlasts a probe is measured`(quarters: UInt64) {
+    var stage = Stage(4)
+    stage.answerDelay = Stage.interval * quarters / 4
+    stage.silent = [0]
+    stage.run(for: .seconds(10))
+    #expect(stage.engine.report(now: stage.now).peers[0].roundTrip == .milliseconds(125 * quarters))
+    #expect(stage.engine.metrics.accusationsOut <= 1)
+  }
+
+  @Test func `the late answer of a paused member is no round trip`() {
+    var stage = Stage(4)
+    stage.answerDelay = 6 * Stage.interval
+    stage.silent = [0]
+    stage.run(for: .seconds(3))
+    stage.answerDelay = 0
+    stage.run(for: .seconds(3))
+    #expect(stage.engine.report(now: stage.now).peers[0].roundTrip == .microseconds(1))
+  }
+
   @Test func `a ping that a full queue dropped is sent a moment later, and does not count`() throws
   {
     var configuration = Stage.wide
