@@ -8,6 +8,9 @@
   /// Each stream has a connection of its own, so a large transfer or a stalled peer delays no other
   /// stream. The node decides when to try again, and waits five seconds at most.
   public struct GRPCDialer: StreamDialer {
+    /// The bytes that a server may send before the dialer has read them.
+    private static let windowSize = 1 << 20
+
     private let security: HTTP2ClientTransport.Posix.TransportSecurity
     private let configuration: HTTP2ClientTransport.Posix.Config
 
@@ -26,7 +29,7 @@
       self.security = security
       configuration = .defaults {
         $0.http2.authority = serverName
-        $0.http2.targetWindowSize = 1 << 20
+        $0.http2.targetWindowSize = Self.windowSize
         // The node has already joined what can be sent together.
         $0.connection.flushCoalescing = nil
         configure(&$0)

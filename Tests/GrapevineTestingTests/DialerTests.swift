@@ -91,6 +91,44 @@ import Testing
     #expect(log.reasons.withLock { $0 } == ["NobodyListens()", String(repeating: "x", count: 300)])
   }
 
+  @Test func `Failures are remembered for 1,024 addresses`() {
+    var failures = DialFailures()
+    func isLogged(_ number: UInt32) -> Bool {
+      failures.record(CancellationError(), at: Endpoint(ipv4: number, port: 443)) != nil
+    }
+    #expect((1...1_024).allSatisfy(isLogged))
+    #expect([1, 1_024, 1_025, 1].map(isLogged) == [false, false, true, true])
+  }
+
+  @Test func `Beyond 1,024 waiting streams a node is busy`() async throws {
+    let node = try transport.start(1)
+    // From now on its event loop takes no stream.
+    node.fallSilent()
+    let codes = await withTaskGroup(of: NodeError.Code?.self) { group in
+      for _ in 0...1_024 {
+        group.addTask {
+          do {
+            try await node.accept(ByteStream(reading: AsyncThrowingStream { nil }) { _ in })
+            return nil
+          } catch {
+            return (error as? NodeError)?.code
+          }
+        }
+      }
+      let first = await group.next() ?? nil
+      node.close()
+      return await group.reduce(into: [first]) { $0.append($1) }
+    }
+    #expect(codes == [.busy] + Array(repeating: nil, count: 1_024))
+  }
+
+  @Test func `A dialer's idle streams stay open for five minutes`() {
+    var configuration = Node.Configuration()
+    configuration.dialer = transport
+    #expect(configuration.usedTunnelLimits?.idleTime == .seconds(300))
+    #expect(configuration.usedTunnelLimits?.inboundIdleTime == .seconds(600))
+  }
+
   @Test func `Settings that need a port are refused`() async throws {
     let port = #expect(throws: NodeError.self) { try transport.start(1) { $0.bind = ":0" } }
     #expect(port?.description.contains("your server") == true)

@@ -65,7 +65,7 @@ extension Node.Configuration {
   }
 
   /// The limits of packets over streams; nil if packets go over UDP.
-  private var usedTunnelLimits: TunnelLimits? {
+  package var usedTunnelLimits: TunnelLimits? {
     guard transport == .streams || dialer != nil else { return nil }
     var limits = tunnelLimits
     if dialer != nil {

@@ -1,31 +1,24 @@
-import GrapevineCore
-import GrapevineTransport
+package import GrapevineCore
 
-/// Logs why a dialer fails, once for each address and reason although the node keeps trying.
-final class DialFailures: Sendable {
+/// Remembers why dials failed, so that a reason is logged once although the node keeps trying.
+package struct DialFailures: Sendable {
   /// The most addresses whose last failure is remembered.
   private static let addressLimit = 1_024
   /// The most characters of a reason, which a peer may have written.
   private static let reasonLengthLimit = 300
 
-  private let log: NodeLog
-  private let reasons = Locked<[Endpoint: String]>([:])
+  private var reasons: [Endpoint: String] = [:]
 
-  init(log: NodeLog) {
-    self.log = log
-  }
+  package init() {}
 
-  func report(_ error: any Error, at address: Endpoint) {
+  /// Returns the reason to log; nil if the last dial to `address` failed for the same one.
+  package mutating func record(_ error: any Error, at address: Endpoint) -> String? {
     let reason = String("\(error)".unicodeScalars.prefix(Self.reasonLengthLimit))
-    let last = reasons.withLock { reasons in
-      if reasons.count >= Self.addressLimit, reasons[address] == nil { reasons = [:] }
-      return reasons.updateValue(reason, forKey: address)
-    }
-    guard reason != last else { return }
-    log.write(.warning, "could not open a stream", ["address": "\(address)", "reason": reason])
+    if reasons.count >= Self.addressLimit, reasons[address] == nil { reasons = [:] }
+    return reasons.updateValue(reason, forKey: address) == reason ? nil : reason
   }
 
-  func forget(_ address: Endpoint) {
-    reasons.withLock { $0[address] = nil }
+  mutating func forget(_ address: Endpoint) {
+    reasons[address] = nil
   }
 }

@@ -9,11 +9,12 @@ final class DialerNetwork: SubstituteNetwork, SubstituteListener {
   let backlog: MemoryBacklog
   private let signal: MemorySignal
   private let dialer: any StreamDialer
-  private let failures: DialFailures
+  private let log: NodeLog
+  private let failures = Locked(DialFailures())
 
   init(_ dialer: any StreamDialer, at endpoint: Endpoint, log: NodeLog) throws(SystemError) {
     self.dialer = dialer
-    failures = DialFailures(log: log)
+    self.log = log
     signal = try MemorySignal()
     backlog = MemoryBacklog(endpoint: endpoint, capacity: StreamBridge.capacity, signal: signal)
   }
@@ -38,13 +39,16 @@ final class DialerNetwork: SubstituteNetwork, SubstituteListener {
     bridge.pipe.enqueue(capacity: StreamBridge.capacity)
     let end = MemoryEnd(bridge.pipe, .opener)
     end.attach(signal)
-    Task { [dialer, failures] in
+    Task { [dialer, failures, log] in
       do {
         try await bridge.dial(address, with: dialer)
       } catch {
-        if !bridge.hasAnswer { failures.report(error, at: address) }
+        if !bridge.hasAnswer, let reason = failures.withLock({ $0.record(error, at: address) }) {
+          let fields: KeyValuePairs = ["address": "\(address)", "reason": reason]
+          log.write(.warning, "could not open a stream", fields)
+        }
       }
-      if bridge.hasAnswer { failures.forget(address) }
+      if bridge.hasAnswer { failures.withLock { $0.forget(address) } }
     }
     return StreamConnection(end, descriptor, target: address)
   }
