@@ -29,6 +29,9 @@ let package = Package(
     .package(url: "https://github.com/grpc/grpc-swift-nio-transport.git", from: "2.9.0"),
     .package(url: "https://github.com/apple/swift-certificates.git", from: "1.14.0"),
     .package(url: "https://github.com/apple/swift-nio-extras.git", from: "1.30.0"),
+    .package(url: "https://github.com/apple/swift-async-algorithms.git", from: "1.0.0"),
+    .package(url: "https://github.com/hummingbird-project/hummingbird.git", from: "2.20.0"),
+    .package(url: "https://github.com/swift-server/async-http-client.git", from: "1.30.0"),
   ],
   targets: [
     .executableTarget(
@@ -42,6 +45,19 @@ let package = Package(
       dependencies: libraries + [.product(name: "GrapevineTesting", package: "Grapevine")],
       path: "Tests",
       swiftSettings: strict + indexed
+    ),
+    .testTarget(
+      name: "HummingbirdExampleTests",
+      dependencies: [
+        .product(name: "Grapevine", package: "Grapevine"),
+        .product(name: "GrapevineTesting", package: "Grapevine"),
+        .product(name: "Hummingbird", package: "hummingbird"),
+        .product(name: "HummingbirdHTTP2", package: "hummingbird"),
+        .product(name: "AsyncAlgorithms", package: "swift-async-algorithms"),
+        .product(name: "AsyncHTTPClient", package: "async-http-client"),
+      ],
+      path: "Hummingbird",
+      swiftSettings: indexed
     ),
   ],
   swiftLanguageModes: [.v6]

@@ -69,6 +69,66 @@ import Testing
     #expect(seen == ["leaving", "left"])
   }
 
+  @Test func `A cancelled server ends running calls after its timeout`() async throws {
+    /// Takes calls that only cancellation of their task ends.
+    struct Endless: RegistrableRPCService {
+      let called: AsyncStream<Void>.Continuation
+
+      func registerMethods<Transport: ServerTransport>(with router: inout RPCRouter<Transport>) {
+        let coder = ChunkCoder()
+        router.registerHandler(forMethod: .gossip, deserializer: coder, serializer: coder) { _, _ in
+          called.yield()
+          try await Task.sleep(for: .seconds(3_600))
+          throw CancellationError()
+        }
+      }
+    }
+    let (node, base) = (try node(port: 17_104), transport())
+    defer { node.close() }
+    let (calls, called) = AsyncStream<Void>.makeStream()
+    let server = GRPCServer(
+      transport: base.leavingFirst(node, timeout: .seconds(1)),
+      services: [Endless(called: called)]
+    )
+    let serving = Task { try await server.serve() }
+    let stream = ByteStream(reading: AsyncThrowingStream { nil }) { _ in }
+    let call = Task { try await dialer.dial(address(of: base), carrying: stream) }
+    for await _ in calls { break }
+    let drained = await ContinuousClock().measure {
+      serving.cancel()
+      _ = await (serving.result, call.result)
+    }
+    #expect(drained >= .seconds(1) && node.status == .left)
+  }
+
+  @Test func `Large state, views, messages and metrics work`() async throws {
+    let (one, other) = (try node(port: 17_105), try node(port: 17_106))
+    defer { for node in [one, other] { node.close() } }
+    let large = (0..<300_000).map { UInt8(truncatingIfNeeded: $0 / 7) }
+    let question = ClusterQuestion<[UInt8], [UInt8]>("reverse")
+    _ = try other.answer(question) { bytes, _ in bytes.reversed() }
+    let key = ClusterKey<Int>("load")
+    try one.update((0..<100).map { .set(key: "\($0)", value: Array(large.prefix(60_000))) })
+    try one.set(key, 7)
+
+    try await withGRPCServer(transport: transport(port: 17_105), services: [GossipService(one)]) {
+      _ in
+      try await withGRPCServer(transport: transport(port: 17_106), services: [GossipService(other)])
+      { _ in
+        try await other.join(["127.0.0.1:17105"])
+        for await loads in other.view(of: key) where loads.values.contains(7) { break }
+        #expect(other.value(of: "99", member: one.id.name) == Array(large.prefix(60_000)))
+        let answer = try await one.ask(question, large, to: other.id.name, timeout: .seconds(60))
+        #expect(answer == large.reversed())
+        let line = try #require(
+          one.metrics.prometheusText().split(separator: "\n")
+            .first { $0.hasPrefix("grapevine_stream_bytes_total{direction=\"out\"} ") }
+        )
+        #expect(Int(line.drop { $0 != " " }.dropFirst()) ?? 0 > 6_000_000)
+      }
+    }
+  }
+
   @Test func `A dial says what the server lacks`() async throws {
     let node = try node(port: 17_103)
     defer { node.close() }
