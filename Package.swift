@@ -197,7 +197,8 @@ let package = Package(
       name: "eval",
       dependencies: [
         "CAllocations", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
-        "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport",
+        "GrapevineCore", "GrapevineGRPC", "GrapevineSharding", "GrapevineSimulation",
+        "GrapevineTransport",
       ],
       path: "eval/Main",
       swiftSettings: strict

@@ -72,7 +72,7 @@ private let arrows = [
     [
       "CAllocations", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
       "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport", "Glibc",
-      "Synchronization",
+      "Synchronization", "GrapevineGRPC", "GRPCCore", "GRPCNIOTransportHTTP2Posix",
     ]
   ),
 ]

@@ -31,6 +31,7 @@ final class LoopbackCluster: Cluster {
     /// What the last process was, once it is gone.
     var id: MemberID
     let address: Endpoint
+    var host: GRPCHost?
   }
 
   /// Starts the loops and makes sure that the process may open as many files as the nodes need.
@@ -38,9 +39,11 @@ final class LoopbackCluster: Cluster {
     // A node has two sockets, and there is a stream or two between it and others now and then.
     // Without UDP it has a connection to each of the others, and one from each, too.
     // Its six liveness connections may take only a quarter of the limit.
-    let tunnels = options.hasStreamsOnly ? 2 * min(options.nodes, 256) : 0
+    let tunnels = options.usesUDP ? 0 : 2 * min(options.nodes, 256)
     let count = options.nodes * (4 + tunnels) + options.loops * 8 + 256
-    try DescriptorLimit.require(count, wanting: count + options.nodes * 4 * 7)
+    // Over gRPC each end of a connection takes three, but not all pairs of nodes are connected.
+    let factor = options.grpcFolder == nil ? 1 : 3
+    try DescriptorLimit.require(count, wanting: factor * count + options.nodes * 4 * 7)
     self.options = options
     seeds = Xoshiro256(seed: seed)
     loops = try CommandError.explaining("an event loop could not be started") {
@@ -78,7 +81,9 @@ extension LoopbackCluster {
 
   private func makeSlot(_ name: String, _ index: Int, _ port: UInt16 = 0) throws -> Slot {
     var configuration = Node.Configuration()
-    configuration.bind = "127.0.0.1:\(port)"
+    let host = try options.grpcFolder.map { try GRPCHost(port: port, certificates: $0) }
+    configuration.bind = "127.0.0.1:\(host?.port ?? port)"
+    configuration.dialer = host?.dialer
     configuration.name = name
     configuration.gossip = GossipConfiguration(options)
     // What goes wrong here is made to, and measured.
@@ -91,15 +96,21 @@ extension LoopbackCluster {
     let node = try CommandError.explaining("\(name) could not be started") {
       try Node(configuration)
     }
+    host?.serve(node)
     if let downLog {
       node.watch(.down) { id in downLog.withLock { $0.append((MachineClock.now, index, id)) } }
     }
-    return Slot(node: node, id: node.id, address: node.address)
+    return Slot(node: node, id: node.id, address: node.address, host: host)
   }
 
   func kill(_ node: Int, _ kind: Kill) {
     slots[node].id = id(of: node)
-    if kind == .silence { running(node).fallSilent() } else { slots[node].node.take()?.close() }
+    if kind == .silence {
+      running(node).fallSilent()
+    } else {
+      slots[node].node.take()?.close()
+      slots[node].host = nil
+    }
     slots[node].isRunning = false
   }
 
@@ -148,7 +159,7 @@ extension LoopbackCluster {
   func exposition(of node: Int) -> String? { running(node).metrics.prometheusText() }
 
   func bareTreeTime() throws -> Duration? {
-    guard !options.hasStreamsOnly else { return nil }
+    guard options.usesUDP else { return nil }
     tree = try tree ?? PacketTree(socketCount: options.nodes)
     return tree?.measure()
   }

@@ -70,6 +70,12 @@ extension Options {
     )
     .sets(\.hasStreamsOnly).of(Scenario.ofClusters, on: .loopback),
     Row(
+      "--grpc FOLDER",
+      "Gives each node a gRPC server under mutual TLS. FOLDER has ca.pem, and node.pem with "
+        + "node.key for 127.0.0.1. The nodes join one by one. Needs a build with the trait GRPC."
+    )
+    .file(\.grpcFolder, "the name of a folder").of(Scenario.ofClusters, on: .loopback),
+    Row(
       "--push on|off",
       "on: sends each change along a tree of nodes at once. off: leaves it to heartbeats and pulls."
     )

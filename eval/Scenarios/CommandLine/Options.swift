@@ -16,6 +16,8 @@ package struct Options: Sendable, Equatable {
   package var loops = 1
   package var push = PushMode.tree
   package var hasStreamsOnly = false
+  /// The folder with the certificates, if the nodes gossip over gRPC.
+  package var grpcFolder: String?
   package var keyCount: Int
   package var valueSize = 100
   package var bigValueSize: Int?
@@ -63,6 +65,7 @@ package struct Options: Sendable, Equatable {
   }
 
   package var seed: UInt64 { givenSeed ?? (scenario == .simulate ? 0 : 1) }
+  package var usesUDP: Bool { !hasStreamsOnly && grpcFolder == nil }
   package var seeds: Int { givenSeeds ?? 1 }
   /// The number of nodes; a sync without `--live` needs only a holder and a new node.
   package var nodes: Int { givenNodes ?? (isLive ? 64 : scenario.outline.nodes) }

@@ -31,7 +31,7 @@ extension Scenario {
     headers. Processor time and memory are this process's, divided by the number of nodes, so \
     they are measured on loopback only. No node dies, so a run fails if any member is reported \
     as down. It also fails if streams carry more than 1 % as many bytes as packets do, except \
-    with --loss or --tcp-only.
+    with --loss, --tcp-only or --grpc.
     """,
     .sync: """
     In each run a new node joins a member that has many keys with random values, and the result \

@@ -49,7 +49,8 @@ extension Evaluation {
       let way = options.network == .loopback ? loops : "latency \(ValueText.text(options.latency))"
       let loss = "loss \(NumberText.trimmed(options.loss, 6))"
       let push = options.push == .tree ? [] : ["push off"]
-      return [nodes, options.network.rawValue, way, loss] + push + [interval, extent, seed]
+      let network = options.grpcFolder == nil ? options.network.rawValue : "gRPC on loopback"
+      return [nodes, network, way, loss] + push + [interval, extent, seed]
     }
   }
 

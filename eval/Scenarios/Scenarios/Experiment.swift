@@ -99,8 +99,20 @@ extension Experiment {
     title = "starting"
     defer { title = outerTitle }
     try start(count ?? options.nodes, keepingDownReports: keepingDownReports)
-    try requireBootstrap()
+    if options.grpcFolder == nil { try requireBootstrap() } else { try joinOneByOne() }
     try settle()
+  }
+
+  /// Spreads out the TLS handshakes, since all nodes share this machine's processors.
+  private func joinOneByOne() throws {
+    for (index, node) in nodes.enumerated().dropFirst() {
+      cluster.join([node], through: nodes[index - 1])
+      title = "starting node \(index + 1) of \(nodes.count)"
+      try settle()
+    }
+    guard try agreement(on: .living) != nil else {
+      throw CommandError("the cluster did not start: the nodes did not agree \(inTime)")
+    }
   }
 
   /// Lets all nodes join; returns the milliseconds until all knew all.

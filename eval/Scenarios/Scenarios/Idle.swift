@@ -68,7 +68,7 @@ final class Idle: Experiment {
   /// What is wrong if streams carry more than a hundredth of what packets do, though nothing has to
   /// go by them.
   static func streamFailures(_ traffic: TrafficCount, _ options: Options) -> [String] {
-    guard !options.hasStreamsOnly, options.loss == 0,
+    guard options.usesUDP, options.loss == 0,
       traffic.streamBytes > traffic.wireBytes / 100
     else { return [] }
     let bytes = traffic.streamBytes.fixed(1)

@@ -1,0 +1,77 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+
+#if GRPC
+  internal import GRPCCore
+  internal import GRPCNIOTransportHTTP2Posix
+  internal import GrapevineGRPC
+  internal import GrapevineTransport
+
+  /// The gRPC server and dialer of one node, under mutual TLS; the server stops with this object.
+  final class GRPCHost {
+    let port: UInt16
+    let dialer: any StreamDialer
+    private let acceptor = LateAcceptor()
+    private let serving: Task<Void, any Error>
+
+    /// The server starts first, because the node needs to know its port.
+    private struct LateAcceptor: StreamAcceptor {
+      let node = Locked<Node?>(nil)
+
+      func accept(_ stream: ByteStream, from source: Grapevine.Endpoint?) async throws {
+        try await node.withLock { $0 }?.accept(stream, from: source)
+      }
+    }
+
+    /// Listens on `port` of 127.0.0.1, with `ca.pem`, `node.pem` and `node.key` from `folder`.
+    init(port: UInt16, certificates folder: String) throws {
+      let chain = [TLSConfig.CertificateSource.file(path: "\(folder)/node.pem", format: .pem)]
+      let key = TLSConfig.PrivateKeySource.file(path: "\(folder)/node.key", format: .pem)
+      let roots = [TLSConfig.CertificateSource.file(path: "\(folder)/ca.pem", format: .pem)]
+      for name in ["ca.pem", "node.pem", "node.key"] { _ = try readFile("\(folder)/\(name)") }
+      dialer = GRPCDialer(
+        security: .mTLS(certificateChain: chain, privateKey: key) {
+          $0.trustRoots = .certificates(roots)
+        }
+      )
+      let transport = HTTP2ServerTransport.Posix(
+        address: .ipv4(host: "127.0.0.1", port: Int(port)),
+        transportSecurity: .mTLS(certificateChain: chain, privateKey: key) {
+          $0.trustRoots = .certificates(roots)
+        }
+      )
+      let server = GRPCServer(transport: transport, services: [GossipService(acceptor)])
+      serving = Task { try await server.serve() }
+      self.port = try Self.port(of: transport)
+    }
+
+    deinit { serving.cancel() }
+
+    func serve(_ node: Node) { acceptor.node.withLock { $0 = node } }
+
+    /// Blocks until the server listens.
+    private static func port(of transport: HTTP2ServerTransport.Posix) throws -> UInt16 {
+      let port = Locked<Int??>(nil)
+      Task {
+        let found = try? await transport.listeningAddress
+        port.withLockNotifying { $0 = .some(found?.ipv4?.port) }
+      }
+      guard let port = port.wait(until: { $0 }) else {
+        throw CommandError("a gRPC server could not start: check the certificates of --grpc")
+      }
+      return UInt16(port)
+    }
+  }
+#else
+  /// Takes the place of the gRPC server in a build without the trait.
+  struct GRPCHost {
+    let port: UInt16
+    let dialer: any StreamDialer
+
+    init(port: UInt16, certificates folder: String) throws {
+      throw UsageError("--grpc needs a build with the trait: swift run --traits GRPC eval …")
+    }
+
+    func serve(_ node: Node) {}
+  }
+#endif
