@@ -102,6 +102,9 @@ public final class Node: Sendable {
     }
     board.start(runtime: runtime, thread: loop.delivery)
     followKeys()
+    if let rings = hub.rings {
+      Task { [runtime, hub, board, loop] in await rings.follow(runtime, hub, board, on: loop) }
+    }
     do {
       try seedKeeper.start(runtime: runtime, hub: hub)
     } catch {

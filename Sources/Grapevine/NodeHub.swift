@@ -36,11 +36,13 @@ final class NodeHub: Sendable {
   private let peerWasLost: @Sendable () -> Void
   let log: NodeLog
   let requests: RequestTable
-  let messages = MessageRouter()
+  let messages: MessageRouter
   let views = ViewRouter()
   let decodingFailures: DecodingFailures
   /// Nil without a status page.
   let journal: ChangeJournal?
+  /// Nil without a status page.
+  let rings: RingMonitor?
   /// Who waits for the time before leaving to be over.
   let handOvers = Waiters()
   private let board: PeerBoard
@@ -60,6 +62,8 @@ final class NodeHub: Sendable {
     requests = RequestTable(name: name)
     self.board = board
     self.journal = journal
+    rings = journal == nil ? nil : RingMonitor()
+    messages = MessageRouter(topics: journal == nil ? nil : TopicTable())
     self.peerWasLost = peerWasLost
   }
 
@@ -119,7 +123,7 @@ extension NodeHub {
 extension NodeHub: NodeRuntimeDelegate {
   func collect(_ event: EngineEvent, now: Instant) {
     if case .message(let event) = event {
-      messages.collect(event)
+      messages.collect(event, now: now)
       // The other kinds concern no watcher and no log, so they wake none.
       guard case .missed = event else { return }
     }
@@ -155,6 +159,7 @@ extension NodeHub: NodeRuntimeDelegate {
       case .generationRaised:
         views.collectStatus(of: name)
         board.noteChange()
+      case .detail(.announced(let scope)): rings?.add(scope)
       case .peerChanged, .moved: board.noteChange()
       case .answersByStreamOnly, .wasPaused, .stateRefused, .addressShared, .heardButNotReached,
         .damped, .detail, .message:

@@ -6,6 +6,7 @@ struct Announcer: Sendable {
     didSet { if header != oldValue { (isPending, needsWhole) = (true, true) } }
   }
 
+  private let ringName: String
   private let sizeLimit: Int
   private var states: [LockID: ListedLock.State] = [:]
   private(set) var declinedCount = 0
@@ -28,8 +29,9 @@ struct Announcer: Sendable {
   /// In larger clusters the copies come from other members.
   private static let copyLimit = 40
 
-  init(_ header: RingAnnouncement.Header, sizeLimit: Int) {
+  init(_ header: RingAnnouncement.Header, ringName: String, sizeLimit: Int) {
     self.header = header
+    self.ringName = ringName
     self.sizeLimit = sizeLimit
   }
 
@@ -72,7 +74,7 @@ struct Announcer: Sendable {
     // Changes can't complete a list that was cut off.
     needsWhole = RingAnnouncement.size(listing: states.count) > sizeLimit
     let locks = states.map { ListedLock($0.key, $0.value) }.sortedByID()
-    return RingAnnouncement(header, locks: locks).value(sizeLimit: sizeLimit)
+    return RingAnnouncement(header, locks: locks, name: ringName).value(sizeLimit: sizeLimit)
   }
 
   private mutating func changes() -> [UInt8] {

@@ -41,7 +41,7 @@ package struct HandOver: Sendable {
     self.readyAt = readyAt
     self.now = now
     let header = RingAnnouncement.Header(rules: rules.fingerprint, isReady: false)
-    announcer = Announcer(header, sizeLimit: valueSizeLimit)
+    announcer = Announcer(header, ringName: rules.prefix, sizeLimit: valueSizeLimit)
     finishInput()
   }
 }
@@ -253,6 +253,9 @@ extension HandOver {
 
   /// The value with which the node enters the ring.
   package mutating func firstAnnouncement() -> [UInt8] { announcer.whole() }
+
+  /// The keys that the node holds, serves or waits for, in no order.
+  package var keysInUse: [RingKey] { entries.map(\.value.key) }
 
   /// Whether an acquisition or its lock is still under way.
   package func isCurrent(_ ticket: LockTicket) -> Bool { entries[ticket.lock]?.ticket == ticket }

@@ -75,6 +75,11 @@ extension RingDirectory {
 
   func state(of lock: LockID, at member: Int) -> ListedLock.State { lists[member].state(of: lock) }
 
+  func locks(at member: Int) -> [ListedLock] { lists[member].locks }
+
+  /// The names that the members give the ring.
+  var names: [String] { lists.compactMap(\.name) }
+
   func hasHolder(_ lock: LockID) -> Bool { holders.first[lock] != nil }
 
   /// The first member that lists a lock as held and that `isAccepted`.
@@ -88,6 +93,7 @@ extension RingDirectory {
 /// What one member lists: its announcement, and the changes since.
 private struct LockList: Sendable {
   private(set) var header: RingAnnouncement.Header?
+  private(set) var name: String?
   private var announced: [ListedLock] = []
   private var changes: [ListedLock] = []
   private var announcedVersion: Version?
@@ -97,16 +103,18 @@ private struct LockList: Sendable {
     changes.state(of: lock) ?? announced.state(of: lock) ?? .unlisted
   }
 
-  var heldLocks: [LockID] {
-    (announced.filter { changes.state(of: $0.id) == nil } + changes)
-      .compactMap { $0.state == .held ? $0.id : nil }
+  var locks: [ListedLock] {
+    announced.filter { changes.state(of: $0.id) == nil } + changes.filter { $0.state != .unlisted }
   }
+
+  var heldLocks: [LockID] { locks.compactMap { $0.state == .held ? $0.id : nil } }
 
   func updated(_ entries: RingSnapshot.Entries) -> LockList {
     var list = self
     if entries.announcement.version != announcedVersion {
       let announcement = RingAnnouncement(entries.announcement.value)
       (list.header, list.announced) = (announcement?.header, announcement?.locks ?? [])
+      list.name = announcement?.name
       list.announcedVersion = entries.announcement.version
     }
     if entries.changes?.version != changesVersion {

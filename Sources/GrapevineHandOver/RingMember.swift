@@ -7,10 +7,10 @@ package struct RingMember: Hashable, Sendable {
   let address: Endpoint
   /// Nil for a viewer.
   let weight: Int?
-  let isLeaving: Bool
+  package let isLeaving: Bool
   package let isSelf: Bool
   /// Nil for a release without hand-overs.
-  let header: RingAnnouncement.Header?
+  package let header: RingAnnouncement.Header?
 
   init(_ member: Member, header: RingAnnouncement.Header?) {
     id = member.id

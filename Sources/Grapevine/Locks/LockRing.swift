@@ -193,11 +193,13 @@ extension LockRing {
     } catch {
       throw NodeError(error, ring: prefix, node: name)
     }
+    hub.rings?.set(.init(prefix: prefix) { [driver] in driver.read { $0.keysInUse } }, in: scope)
     var tasks = [Task { await followMembers() }, Task { await driver.runTimer(on: loop) }]
     if !usesDefaultStore { tasks.append(Task { await followStore() }) }
     defer {
       for task in tasks { task.cancel() }
       driver.end(.closed(name))
+      hub.rings?.set(nil, in: scope)
       Self.publish(runtime, board) { engine, now in engine.close(scope, now: now) }
     }
     return try await withTaskCancellationHandler {

@@ -69,7 +69,15 @@ extension Node {
     holders(of: name, inRing: Self.ring(ofElection: name))
   }
 
-  private static func ring(ofElection name: String) -> String { "leader/\(name)" }
+  private static var electionPrefix: String { "leader/" }
+
+  private static func ring(ofElection name: String) -> String { electionPrefix + name }
+
+  /// The name of the election that a ring is for; nil for other rings.
+  static func election(ofRing prefix: String) -> String? {
+    guard prefix.utf8.starts(with: electionPrefix.utf8) else { return nil }
+    return String(decoding: prefix.utf8.dropFirst(electionPrefix.utf8.count), as: UTF8.self)
+  }
 }
 
 /// Ends the call of `serve` when the leader's work has returned.

@@ -18,14 +18,28 @@ package struct LogTime: Sendable {
 extension LogTime: CustomStringConvertible {
   /// The time in UTC by ISO 8601, such as `2026-12-19T19:12:21.007Z`.
   package var description: String {
-    var seconds = time_t(milliseconds / 1_000)
-    var parts = tm()
-    gmtime_r(&seconds, &parts)
+    let parts = parts
     let year = Self.padded(parts.tm_year + 1_900, 4)
     let date = [parts.tm_mon + 1, parts.tm_mday].map { "-" + Self.padded($0, 2) }.joined()
     let time = [parts.tm_hour, parts.tm_min, parts.tm_sec].map { Self.padded($0, 2) }
     let fraction = Self.padded(CInt(milliseconds % 1_000), 3)
     return "\(year)\(date)T\(time.joined(separator: ":")).\(fraction)Z"
+  }
+
+  /// The time as HTTP writes it, such as `Sat, 19 Dec 2026 19:12:21 GMT`.
+  package var httpDate: String {
+    let parts = parts
+    let day = "Sun Mon Tue Wed Thu Fri Sat".split(separator: " ")[Int(parts.tm_wday)]
+    let months = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(separator: " ")
+    let time = [parts.tm_hour, parts.tm_min, parts.tm_sec].map { Self.padded($0, 2) }
+    return "\(day), \(Self.padded(parts.tm_mday, 2)) \(months[Int(parts.tm_mon)]) "
+      + "\(parts.tm_year + 1_900) \(time.joined(separator: ":")) GMT"
+  }
+
+  private var parts: tm {
+    var (seconds, parts) = (time_t(milliseconds / 1_000), tm())
+    gmtime_r(&seconds, &parts)
+    return parts
   }
 
   private static func padded(_ number: CInt, _ width: Int) -> String {

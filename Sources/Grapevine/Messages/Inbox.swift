@@ -47,6 +47,8 @@ final class Inbox<Element: Sendable>: Sendable {
     self.byteLimit = byteLimit
   }
 
+  var count: Int { state.withLock { $0.count } }
+
   /// What has not been read; O(n).
   var elements: [Element] {
     var copy = state.withLock { $0 }

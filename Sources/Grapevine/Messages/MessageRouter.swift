@@ -19,7 +19,13 @@ final class MessageRouter: Sendable {
   let room = RoomQueue()
   /// Woken as receivers and the engine finish their work, for a node that leaves.
   let progress = Waiters()
+  /// Nil without a status page.
+  let topics: TopicTable?
   private let state = Locked(State())
+
+  init(topics: TopicTable?) {
+    self.topics = topics
+  }
 
   func start(runtime: NodeRuntime) {
     state.withLock { $0.runtime = runtime }
@@ -56,12 +62,17 @@ final class MessageRouter: Sendable {
 
 // What the hub calls.
 extension MessageRouter {
-  func collect(_ event: MessageEvent) {
+  func collect(_ event: MessageEvent, now: Instant) {
     state.withLock { state in
       switch event {
-      case .broadcast(let message): state.receivers.enqueue(message)
-      case .call(let call): state.receivers.enqueue(call, nodeIsCalling: !state.calls.isEmpty)
-      case .missed(let count, let topic, _): state.receivers.miss(count, on: topic)
+      case .broadcast(let message):
+        count(message, &state.receivers, now) { $0.enqueue(message) }
+      case .call(let call):
+        let isCalling = !state.calls.isEmpty
+        count(call.message, &state.receivers, now) { $0.enqueue(call, nodeIsCalling: isCalling) }
+      case .missed(let count, let topic, _):
+        state.receivers.miss(count, on: topic)
+        topics?.record(topic, isForeign: true) { $0.missed = min($0.missed + count, 1 << 62) }
       case .outcome(let id, let outcome):
         guard let call = state.calls[id] else { return }
         if call.take(outcome) { state.calls[id] = nil }
@@ -70,6 +81,22 @@ extension MessageRouter {
         state.hasRoom = true
         state.receivers.wake(progress)
       }
+    }
+  }
+
+  /// Counts a message that has arrived, and what `enqueue` does with it.
+  private func count(
+    _ message: ClusterMessage,
+    _ receivers: inout Receivers,
+    _ now: Instant,
+    enqueue: (inout Receivers) -> Void
+  ) {
+    let (unheard, overflows) = (receivers.unheardCount, receivers.overflowCount)
+    enqueue(&receivers)
+    topics?.record(message.topic, isForeign: receivers.unheardCount > unheard) { counts in
+      counts.received.add(1, now: now)
+      counts.unheard += receivers.unheardCount - unheard
+      counts.missed += receivers.overflowCount - overflows
     }
   }
 
@@ -124,6 +151,10 @@ extension MessageRouter {
       state.receivers.acceptSends(of: listener, nodeIsCalling: !state.calls.isEmpty)
     }
     return item
+  }
+
+  func countSent(on topic: String) {
+    topics?.record(topic) { $0.sent.add(1, now: MonotonicClock.now()) }
   }
 
   /// Keeps track of a handler's task.

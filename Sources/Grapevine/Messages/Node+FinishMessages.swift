@@ -24,10 +24,21 @@ extension Node {
     await wait(atMost: Self.finishLimit) { router.inspectReceivers(\.isIdle) }
     router.changeReceivers { $0.refuseQueuedCalls() }
     await finishAcceptedSends(readLimit: max(Self.readLimit, handOver))
-    await wait(atMost: Self.finishLimit) { [runtime] in
+    await waitForDelivery(atMost: Self.finishLimit)
+  }
+
+  /// Waits until all live members have acknowledged this node's messages; false if they haven't.
+  @discardableResult
+  package func waitForDelivery(atMost limit: Duration) async -> Bool {
+    let isDelivered: @Sendable () -> Bool = { [runtime] in
       runtime.withEngine { engine, _ in engine.hasDeliveredMessages() }
     }
+    await wait(atMost: limit, until: isDelivered)
+    return isDelivered()
   }
+
+  /// Cancels the handlers of `receive` and `answer`, and waits until they have returned.
+  package func endHandlers() async { await hub.messages.endHandlers() }
 
   private func finishAcceptedSends(readLimit: Duration) async {
     let router = hub.messages

@@ -22,6 +22,7 @@ extension Node {
     try sender.attempt(on: topic) { (engine, now) throws(MessageRefusal) in
       try engine.broadcast(bytes, on: topic, now: now)
     }
+    hub.messages.countSent(on: topic)
   }
 
   /// Broadcasts a message, and waits for room if this node is faster than the cluster.
@@ -38,6 +39,7 @@ extension Node {
     try await sender.attempt(in: lane, until: MonotonicClock.now() + timeout) {
       (engine, now) throws(MessageRefusal) in try engine.broadcast(bytes, on: topic, now: now)
     }
+    hub.messages.countSent(on: topic)
   }
 
   /// Sends a message to one member, and returns when a receiver in its program has accepted it.
@@ -122,6 +124,7 @@ extension Node {
       router.expect(call, &engine, now: now)
       return call
     }
+    hub.messages.countSent(on: topic)
     return Answers(call, router: hub.messages)
   }
 }

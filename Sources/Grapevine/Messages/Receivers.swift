@@ -22,6 +22,24 @@ struct Receivers {
   /// The sends that were accepted and that no receiver has read.
   var unreadCount: Int { listeners.values.joined().reduce(0) { $0 + $1.unreadCount } }
 
+  /// The receivers of a topic, and the messages that wait for them.
+  struct Queues {
+    var listenerCount = 0
+    var hasResponder = false
+    var messageCount = 0
+  }
+
+  var queues: [NameKey: Queues] {
+    var queues = listeners.mapValues {
+      Queues(listenerCount: $0.count, messageCount: $0.reduce(0) { $0 + $1.inbox.count })
+    }
+    for (topic, responder) in responders {
+      queues[topic, default: Queues()].hasResponder = true
+      queues[topic]?.messageCount += responder.inbox.count
+    }
+    return queues
+  }
+
   mutating func wake(_ readers: Waiters) {
     if woken.last !== readers { woken.append(readers) }
   }

@@ -35,12 +35,12 @@ extension LoopTurn {
       case .bytes(let count):
         guard let start = buffer.baseAddress else { return }
         let bytes = Span(_unsafeStart: UnsafePointer(start), count: count)
-        if tunnel.hasBegun || bytes[0] == TunnelFormat.magic && driver.mailbox != nil {
-          tunnel.hasBegun = true
-          take(bytes, from: tunnel)
-        } else if let server = table.statusServer, HTTPRequest.begins(with: bytes[0]) {
+        if !tunnel.hasBegun, let server = table.statusServer, HTTPRequest.begins(bytes) {
           close(tunnel)
           server.take((tunnel.connection, tunnel.source, Array(buffer[..<count])))
+        } else if tunnel.hasBegun || bytes[0] == TunnelFormat.magic && driver.mailbox != nil {
+          tunnel.hasBegun = true
+          take(bytes, from: tunnel)
         } else {
           close(tunnel)
           adopt(tunnel.connection, from: tunnel.source, saying: bytes)

@@ -31,6 +31,12 @@ final class ChangeJournal: Sendable {
     guard let (kind, member, entry) = event.change else { return }
     let preview = entry.map { EntryPreview($0, limit: Self.textSizeLimit) }
     state.withLock { state in
+      // Each stream between the two processes reveals the conflict again.
+      if kind == "nameConflict",
+        state.rings[0].contains(where: { $0.kind == kind && $0.member == member })
+      {
+        return
+      }
       state.last += 1
       var line = Line(number: state.last, time: now, kind: kind, member: member, entry: preview)
       if case .detail(.down(_, let detection)) = event { line.detection = detection }

@@ -10,12 +10,14 @@ struct ClusterView {
   let now: Instant
   private let report: EngineReport
   private let peers: [MemberID: PeerReport]
-  private let date = WallClock.millisecondsSince1970()
+  let rings: [RingMonitor.Ring]
+  let date = WallClock.millisecondsSince1970()
 
   /// Generations from 2020 on are taken for start times, which they are by default.
   private static var earliestStart: UInt64 { 1_577_836_800_000 }
 
   init(of node: Node) {
+    rings = node.hub.rings?.rings(at: node.board.changeCount, node.runtime) ?? []
     (engine, now) = node.runtime.inspectEngine { engine, now in (copy engine, now) }
     report = engine.report(now: now)
     peers = Dictionary(report.peers.map { ($0.id, $0) }) { first, _ in first }
@@ -43,11 +45,20 @@ struct ClusterView {
     json.add("bytesOut", report.metrics.packetBytesOut + report.metrics.streamBytesOut)
   }
 
-  func writeMembers(to json: inout JSONObject) {
+  func writeMembers(_ filter: MemberFilter, to json: inout JSONObject) {
+    let members = engine.memberSummaries(now: now)
+      .filter { filter.admits($0, inState: state(of: $0), engine) }
+    let holdings = Self.holdings(in: rings)
     json.add("node", report.id.name)
-    json.add("members", each: engine.memberSummaries(now: now)) { json, member in
-      write(member, keyLimit: 4, sizeLimit: 64, to: &json)
+    json.add("filtered", !filter.isEmpty)
+    json.add("members", each: members) { json, member in
+      write(member, keyLimit: 4, sizeLimit: 64, holdings: holdings, to: &json)
     }
+  }
+
+  private func state(of member: Member) -> String {
+    if !member.isLive { return member.hasLeft ? "left" : "down" }
+    return peers[member.id]?.isAccused == true ? "suspected" : member.isLeaving ? "leaving" : "live"
   }
 
   /// Writes a member with its first keys, cut to `sizeLimit` bytes, and then `entry`.
@@ -56,28 +67,37 @@ struct ClusterView {
     keyLimit: Int,
     sizeLimit: Int,
     entry: Entry? = nil,
+    holdings: [MemberID: Holdings]? = nil,
     to json: inout JSONObject
   ) {
     let peer = peers[member.id]
-    let liveState = peer?.isAccused == true ? "suspected" : member.isLeaving ? "leaving" : "live"
+    let held = (holdings ?? Self.holdings(in: rings))[member.id] ?? Holdings()
+    let roundTrip = member.isLive ? peer?.roundTrip : nil
     // Clocks differ a little from host to host.
     let hasAge = Self.earliestStart <= member.generation && member.generation <= date + 60_000
-    var (count, entries) = engine.preview(of: member.id, limit: keyLimit, sizeLimit: sizeLimit)
+    var (count, entries) = engine.preview(
+      of: member.id,
+      limit: keyLimit,
+      sizeLimit: sizeLimit,
+      rings: rings.map(\.scope)
+    )
     if let entry { entries.append(EntryPreview(entry, limit: sizeLimit)) }
     json.add("name", member.name)
     json.add("generation", member.generation)
     json.add("address", member.address.description)
     json.add("self", member.isSelf)
-    json.add("state", member.hasLeft ? "left" : member.isDown ? "down" : liveState)
+    json.add("state", state(of: member))
     json.add("role", member.shardState.description)
     json.add("weight", member.weight)
     json.add("ageSeconds", hasAge ? (date - min(date, member.generation)) / 1_000 : nil)
     json.add("version", member.version)
-    json.add("roundTripMilliseconds", peer?.roundTrip.map { Double($0.wholeNanoseconds) / 1e6 })
+    json.add("roundTripMilliseconds", roundTrip.map { Double($0.wholeNanoseconds) / 1e6 })
     json.add("lagVersions", peer?.versionLag ?? 0)
     json.add("unconfirmedVersions", peer?.unconfirmedVersions ?? 0)
     json.add("suspectedBy", texts: engine.suspectedBy(of: member.name).map(\.name))
     json.add("flaps", peer?.flaps ?? 0)
+    json.add("leads", texts: held.elections.sorted())
+    json.add("lockCount", held.lockCount)
     json.add("keyCount", count)
     json.add("keys", each: entries) { $1.write(to: &$0, keySizeLimit: sizeLimit) }
   }

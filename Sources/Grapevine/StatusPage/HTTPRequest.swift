@@ -5,39 +5,81 @@ struct HTTPRequest {
   private(set) var wantsBody = true
   /// Without percent escapes, as the query's names and values are.
   let path: String
-  private(set) var query: [String: String] = [:]
+  private var query: [(name: String, value: String)] = []
   /// By their names in lower case; repeated ones are joined by commas.
   private(set) var headers: [String: String] = [:]
+  /// The host that the client asks for; nil if a client of HTTP/1.0 names none.
+  private(set) var host: String?
 
-  var isProbe: Bool { path == "/live" || path == "/ready" }
+  /// The path without a slash at its end.
+  var route: String { path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path }
+  var isProbe: Bool { route == "/live" || route == "/ready" }
 
-  /// Says whether a connection's first byte is that of an HTTP method; no gossip begins so.
-  static func begins(with byte: UInt8) -> Bool { "CDGHOP".utf8.contains(byte) }
+  /// Says whether a connection begins with an empty line or a method; no gossip begins so.
+  static func begins(_ bytes: Span<UInt8>) -> Bool {
+    func isCapital(_ index: Int) -> Bool { index < bytes.count && 0x41...0x5A ~= bytes[index] }
+    // Tunnels and sealed streams begin with a capital too, but go on with a small number.
+    let isAmbiguous = bytes[0] == TunnelFormat.magic || bytes[0] == SealHead.magic
+    return isLineEnd(bytes[0]) || isCapital(isAmbiguous ? 1 : 0)
+  }
 
   /// Where the empty line after the headers ends, if that is from `start` on.
   static func end(in bytes: [UInt8], from start: Int) -> Int? {
-    bytes.indices.dropFirst(max(2, start)).first { index in
+    // A few empty lines before the request are ignored (RFC 9112, 2.2).
+    let first = bytes.prefix(8).prefix(while: isLineEnd).count
+    return bytes.indices.dropFirst(max(first + 2, start)).first { index in
       bytes[index] == 10 && bytes[index - (bytes[index - 1] == 13 ? 2 : 1)] == 10
     }
   }
 
+  private static func isLineEnd(_ byte: UInt8) -> Bool { byte == 10 || byte == 13 }
+
   init(_ head: ArraySlice<UInt8>) throws(HTTPResponse) {
-    let lines = head.split { $0 == 10 || $0 == 13 }
+    let lines = head.split(whereSeparator: Self.isLineEnd)
     let words = lines.first?.split(separator: UInt8(ascii: " ")) ?? []
-    guard words.count == 3, words[1].starts(with: "/".utf8), words[2].starts(with: "HTTP/1.".utf8)
-    else { throw .error(.badRequest, "a request must begin like “GET /status HTTP/1.1”") }
+    let malformed = HTTPResponse.error(
+      .badRequest,
+      "a request must begin like “GET /status HTTP/1.1”"
+    )
+    guard words.count == 3, words[2].starts(with: "HTTP/1.".utf8) else { throw malformed }
     let isGet = words[0].elementsEqual("GET".utf8)
     guard isGet || words[0].elementsEqual("HEAD".utf8) else {
       throw .error(.methodNotAllowed, "the status page can only be read: use GET or HEAD")
     }
-    try self.init(target: words[1])
+    guard let (authority, target) = Self.parts(ofTarget: words[1]) else { throw malformed }
+    try self.init(target: target)
     wantsBody = isGet
-    for line in lines.dropFirst() {
-      let (name, value) = line.cut(at: ":")
-      let key = String(decoding: name, as: UTF8.self).lowercased()
-      headers[key]?.append(",")
-      headers[key, default: ""] += String(decoding: value, as: UTF8.self).trimmed
+    for line in lines.dropFirst() { try addHeader(line) }
+    guard headers["host"] != nil || words[2].elementsEqual("HTTP/1.0".utf8) else {
+      throw .error(.badRequest, "a request of HTTP/1.1 must have a Host header")
     }
+    host = authority ?? headers["host"]
+  }
+
+  /// Splits a path or a whole URL (RFC 9112, 3.2); nil for anything else.
+  private static func parts(ofTarget target: ArraySlice<UInt8>) -> (String?, ArraySlice<UInt8>)? {
+    if target.starts(with: "/".utf8) { return (nil, target) }
+    let scheme = "http://"
+    guard String(decoding: target.prefix(scheme.count), as: UTF8.self).lowercased() == scheme else {
+      return nil
+    }
+    let authority = target.dropFirst(scheme.count).prefix { !"/?".utf8.contains($0) }
+    let rest = target[authority.endIndex...]
+    let path = rest.starts(with: "/".utf8) ? rest : ArraySlice("/".utf8) + rest
+    return (String(decoding: authority, as: UTF8.self), path)
+  }
+
+  private mutating func addHeader(_ line: ArraySlice<UInt8>) throws(HTTPResponse) {
+    let (name, value) = line.cut(at: ":")
+    guard 1..<line.count ~= name.count, name.allSatisfy({ 0x21...0x7E ~= $0 }) else {
+      throw .error(.badRequest, "a header must be like “Name: value”, with no space in its name")
+    }
+    let key = String(decoding: name, as: UTF8.self).lowercased()
+    guard key != "host" || headers[key] == nil else {
+      throw .error(.badRequest, "a request can have only one Host header")
+    }
+    headers[key]?.append(",")
+    headers[key, default: ""] += String(decoding: value, as: UTF8.self).trimmed
   }
 
   /// Creates a GET request without headers from a path and its query.
@@ -47,8 +89,22 @@ struct HTTPRequest {
     let spaced = parameters.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
     for parameter in spaced.split(separator: UInt8(ascii: "&")) {
       let (name, value) = parameter.cut(at: "=")
-      query[try name.unescaped()] = try value.unescaped()
+      query.append((try name.unescaped(), try value.unescaped()))
     }
+  }
+}
+
+// The query.
+extension HTTPRequest {
+  func values(of name: String) -> [String] { query.filter { $0.name == name }.map(\.value) }
+
+  func value(of name: String) -> String? { values(of: name).last }
+
+  func flag(_ name: String) throws(HTTPResponse) -> Bool? {
+    guard let value = value(of: name) else { return nil }
+    if ["true", "1", "yes", "on"].contains(value.lowercased()) { return true }
+    if ["false", "0", "no", "off"].contains(value.lowercased()) { return false }
+    throw .error(.badRequest, "“\(name)” is “\(value)”: it must be true or false")
   }
 }
 

@@ -45,6 +45,7 @@ struct HTTPResponse: Error {
   /// The status line and all headers, for a connection that ends after the response.
   var head: [UInt8] {
     var lines = ["HTTP/1.1 \(status.rawValue)"] + headers.map { "\($0.name): \($0.value)" }
+    lines.append("Date: \(LogTime.now().httpDate)")
     lines += ["Content-Length: \(body.count)", "Connection: close", "Allow: GET, HEAD", "", ""]
     return Array(lines.joined(separator: "\r\n").utf8)
   }

@@ -38,7 +38,11 @@ extension Node {
   }
 
   func respond(to request: HTTPRequest) -> HTTPResponse {
-    statusRoutes?.respond(to: request, for: self)
-      ?? .error(.notFound, "the status page is off: set statusPage to .embedded")
+    do {
+      return try statusRoutes?.respond(to: request, for: self)
+        ?? .error(.notFound, "the status page is off: set statusPage to .embedded")
+    } catch {
+      return error
+    }
   }
 }

@@ -3,9 +3,10 @@ import GrapevineCore
 extension Node {
   /// Who can look into a node by HTTP, on the TCP port that it gossips on.
   ///
-  /// `/` shows the cluster in a browser; `/members`, `/members/NAME`, `/status` and `/changes`
-  /// return JSON, `/metrics` the Prometheus text; `/live` and `/ready` answer probes. Nothing can
-  /// be changed this way, but all keys and values can be read, without a password or encryption.
+  /// `/` shows the cluster in a browser; `/members`, `/members/NAME`, `/locks`, `/topics`,
+  /// `/status` and `/changes` return JSON, `/metrics` the Prometheus text; `/live` and `/ready`
+  /// answer probes. Nothing can be changed this way, but all keys and values can be read, without a
+  /// password or encryption.
   public struct StatusPage: Sendable, Hashable {
     private enum Audience {
       case nobody
@@ -57,7 +58,9 @@ extension Node.StatusPage {
 
   /// Why a request isn't answered; nil if it is.
   func objection(to request: HTTPRequest, from source: Endpoint, isEncrypted: Bool) -> String? {
-    let host = request.headers["host"].flatMap { try? AddressText($0).host }
+    // A browser always names a host, so a request without one is from no other site.
+    let host: AddressText.Host? =
+      request.host.map { try? AddressText($0).host } ?? .name("localhost")
     if audience != .network {
       let isProxied = request.headers["forwarded"] ?? request.headers["x-forwarded-for"] != nil
       guard source.isLoopback, host?.isLoopback == true, !isProxied else {
@@ -73,14 +76,15 @@ extension Node.StatusPage {
     }
     guard !request.isProbe else { return nil }
     guard !isEncrypted || showsEncryptedCluster else {
-      return "the cluster is encrypted and this page is not: set statusPage.showsEncryptedCluster"
+      return "the cluster is encrypted and this page is not: use grapevine with --key-file, or set "
+        + "statusPage.showsEncryptedCluster (--show-encrypted)"
     }
     switch host {
     case .address?: return nil
     case .name(let name)? where name.isHost(among: hosts + ["localhost"]): return nil
     case .name?, nil:
-      return "the Host header is missing or unknown: use the node's IP address, or add the name to "
-        + "statusPage.hosts"
+      return "the Host header is unknown: use the node's IP address, or add the name to "
+        + "statusPage.hosts (--page-host)"
     }
   }
 }

@@ -7,8 +7,9 @@ struct StatusRoutes: Sendable {
   let isReady: (@Sendable (Node) -> Bool)?
   let startedAt = MonotonicClock.now()
 
-  func respond(to request: HTTPRequest, for node: Node) -> HTTPResponse {
-    switch request.path {
+  func respond(to request: HTTPRequest, for node: Node) throws(HTTPResponse) -> HTTPResponse {
+    let key = request.value(of: "key")
+    switch request.route {
     case "/": return .text(PageFiles.html, type: "text/html")
     case "/page.css": return .text(PageFiles.style, type: "text/css")
     case "/page.js": return .text(PageFiles.script, type: "text/javascript")
@@ -19,23 +20,32 @@ struct StatusRoutes: Sendable {
     case "/ready":
       return obstacle(node).map { .text("not ready: \($0)\n", .unavailable) } ?? .text("ready\n")
     case "/metrics":
-      let metrics = request.query["peers"] == "false" ? node.metrics.withoutPeers : node.metrics
+      let metrics = try request.flag("peers") ?? true ? node.metrics : node.metrics.withoutPeers
       return .text(metrics.prometheusText(), type: "text/plain; version=0.0.4")
     case "/status": return status(node)
     case "/changes":
-      guard let number = Int(request.query["after"] ?? "0"), number >= 0 else {
+      guard let number = Int(request.value(of: "after") ?? "0"), number >= 0 else {
         return .error(.badRequest, "“after” must be the number of a change, such as 0")
       }
       return .json { journal.write(after: number, to: &$0) }
-    case "/members", "/members/":
-      if let name = request.query["name"] { return member(name, request.query["key"], node) }
+    case "/locks": return .json(.ok, ClusterView(of: node).writeLocks)
+    case "/topics":
+      let queues = node.hub.messages.inspectReceivers(\.queues)
+      return .json { json in
+        json.add("node", node.name)
+        node.hub.messages.topics?.write(queues: queues, to: &json)
+      }
+    case "/members":
+      if let name = request.value(of: "name") { return member(name, key, node) }
+      let filter = try MemberFilter(request)
       node.runtime.withEngine { $0.measureRoundTrips(now: $1) }
-      return .json(.ok, ClusterView(of: node).writeMembers)
-    case let path where path.utf8.starts(with: "/members/".utf8):
-      let name = String(decoding: path.utf8.dropFirst("/members/".count), as: UTF8.self)
-      return member(name, request.query["key"], node)
+      return .json { ClusterView(of: node).writeMembers(filter, to: &$0) }
+    case _ where request.path.utf8.starts(with: "/members/".utf8):
+      let name = String(decoding: request.path.utf8.dropFirst("/members/".count), as: UTF8.self)
+      return member(name, key, node)
     default:
-      let paths = "/, /members, /members/NAME, /status, /changes, /metrics, /live and /ready"
+      let paths =
+        "/, /members, /members/NAME, /locks, /topics, /status, /changes, /metrics, /live and /ready"
       return .error(.notFound, "there is no “\(request.path)”: the paths are \(paths)")
     }
   }

@@ -13,10 +13,24 @@ package struct LockScope: Hashable, Sendable {
 
   package init(prefix: String) {
     let digits = String(XXH64.hash(prefix.utf8), radix: 16)
-    let hash = String(repeating: "0", count: 16 - digits.count) + digits
-    key = ReservedKeys.lockScope + hash
-    changesKey = ReservedKeys.lockChanges + hash
+    self.init(digits: String(repeating: "0", count: 16 - digits.count) + digits)
   }
+
+  /// The ring whose announcements have this key; nil for other keys.
+  init?(key: String) {
+    guard key.hasPrefix(ReservedKeys.lockScope), key.utf8.count == ReservedKeys.sizeLimit else {
+      return nil
+    }
+    self.init(digits: String(key.dropFirst(ReservedKeys.lockScope.count)))
+  }
+
+  private init(digits: String) {
+    key = ReservedKeys.lockScope + digits
+    changesKey = ReservedKeys.lockChanges + digits
+  }
+
+  /// The hash of the prefix, in hexadecimal digits.
+  package var digits: String { String(key.dropFirst(ReservedKeys.lockScope.count)) }
 }
 
 /// The value of one of a member's two entries for a ring.

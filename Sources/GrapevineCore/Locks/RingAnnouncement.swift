@@ -44,6 +44,8 @@ package struct RingAnnouncement: Hashable, Sendable {
   package var header: Header
   /// Sorted by ID, each once.
   package var locks: [ListedLock]
+  /// The ring's name, for people who look at it; left out if it has no room.
+  package var name: String?
 
   /// The most locks in each list before the extension.
   package static let lockLimit = 4_096
@@ -55,9 +57,10 @@ package struct RingAnnouncement: Hashable, Sendable {
   private static let withdrawnFlag: UInt8 = 1
   private static let holdsMoreFlag: UInt8 = 2
 
-  package init(_ header: Header, locks: [ListedLock]) {
+  package init(_ header: Header, locks: [ListedLock], name: String? = nil) {
     self.header = header
     self.locks = locks
+    self.name = name
   }
 
   /// How many locks each list before the extension can have in a value of `size` bytes.
@@ -92,6 +95,11 @@ extension RingAnnouncement {
     room -= Self.write(&queued, atMost: room, to: &value)
     Self.write(&held, atMost: room, to: &value)
     if !held.isEmpty { value[flags] |= Self.holdsMoreFlag }
+    if let name = name?.utf8, let size = UInt8(exactly: name.count),
+      value.count + name.count < sizeLimit
+    {
+      value += [size] + name
+    }
     return value
   }
 
@@ -141,6 +149,9 @@ extension RingAnnouncement {
     header.isWithdrawn = moreFlags & Self.withdrawnFlag != 0
     header.holdsMore = moreFlags & Self.holdsMoreFlag != 0
     locks = (listed + more).sortedByID()
+    guard let size = try? reader.byte(value.span) else { return }
+    let bytes = (0..<size).compactMap { _ in try? reader.byte(value.span) }
+    if bytes.count == size { name = String(validating: bytes, as: UTF8.self) }
   }
 
   /// Reads the changes since an announcement, sorted by ID; none if the value is malformed.

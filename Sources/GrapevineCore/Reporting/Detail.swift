@@ -6,6 +6,8 @@ package enum Detail: Sendable, Hashable {
   case down(MemberID, by: Detection)
   /// The node has set or deleted a key of its own.
   case changed(MemberID, Entry)
+  /// Another member has a new announcement in this lock ring.
+  case announced(LockScope)
 }
 
 extension LocalNode {
@@ -59,11 +61,12 @@ extension Engine {
 
   /// How many keys a member has, and the first `limit` of them with `sizeLimit` bytes of value.
   ///
-  /// A large state isn't counted key by key, so its count includes the member's lock rings.
+  /// A large state isn't counted key by key: its entries for `rings` are subtracted instead.
   package func preview(
     of member: MemberID,
     limit: Int,
-    sizeLimit: Int
+    sizeLimit: Int,
+    rings: [LockScope]
   ) -> (count: Int, entries: [EntryPreview]) {
     guard let slot = node.members.slot(of: MemberKey(member)) else { return (0, []) }
     let state = node.members.state(slot)
@@ -78,7 +81,9 @@ extension Engine {
       return true
     }
     guard isLarge, count > limit else { return (count, entries) }
-    let reserved = [ReservedKeys.leaving, ReservedKeys.participant, ReservedKeys.sealing]
+    let reserved =
+      [ReservedKeys.leaving, ReservedKeys.participant, ReservedKeys.sealing]
+      + rings.flatMap { [$0.key, $0.changesKey] }
     return (state.liveCount - reserved.count(where: state.has), entries)
   }
 }

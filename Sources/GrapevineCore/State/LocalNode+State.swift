@@ -44,6 +44,7 @@ extension LocalNode {
     if log.isLeaving, members.isLive(slot) {
       tell(.member(.leaving(members.id(inSlot: slot))))
     }
+    if outbox.reportsDetails { for ring in log.rings { tell(.detail(.announced(ring))) } }
     if log.hasOtherRole { tell(.peerChanged(members.id(inSlot: slot))) }
     guard !log.changes.isEmpty else { return }
     let id = members.id(inSlot: slot)

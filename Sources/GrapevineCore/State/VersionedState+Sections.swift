@@ -15,6 +15,8 @@ package struct ChangeLog: Sendable {
   /// Says that the member has changed what it says of itself to the library: that it owns keys, or
   /// shares locks.
   package var hasOtherRole = false
+  /// The lock rings in which the member has a new announcement.
+  var rings: [LockScope] = []
 
   package init(isRecording: Bool) {
     self.isRecording = isRecording
@@ -23,6 +25,7 @@ package struct ChangeLog: Sendable {
   package mutating func noteSet(_ entry: StoredEntry) {
     guard !entry.isReserved else {
       if entry.key == ReservedKeys.leaving { isLeaving = true } else { hasOtherRole = true }
+      if let ring = LockScope(key: entry.key) { rings.append(ring) }
       return
     }
     guard isRecording else { return }

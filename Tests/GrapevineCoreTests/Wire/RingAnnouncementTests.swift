@@ -21,6 +21,19 @@ struct RingAnnouncementTests {
     #expect(RingAnnouncement(value + [9]) == announcement)
   }
 
+  @Test func `the ring's name follows if it has room`() {
+    let plain = announcement([.held]).value(sizeLimit: 100)
+    var named = announcement([.held])
+    named.name = "é"
+    #expect(named.value(sizeLimit: 100) == plain + [2, 0xC3, 0xA9])
+    #expect(RingAnnouncement(plain + [2, 0xC3, 0xA9, 9]) == named)
+    #expect(RingAnnouncement(plain + [1, 0xC3]) == announcement([.held]))
+    for (size, limit) in [(256, 1_000), (100 - plain.count, 100)] {
+      named.name = String(repeating: "x", count: size)
+      #expect(named.value(sizeLimit: limit) == plain)
+    }
+  }
+
   @Test func `the first part alone is one of an earlier release, and none of it may be missing`() {
     var earlier = announcement([.held, .queued])
     earlier.header.isExtended = false

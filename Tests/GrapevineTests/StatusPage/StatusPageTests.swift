@@ -37,9 +37,17 @@ import Testing
     #expect(try await a.get("/members/b%2F%C3%A9%20%3F?key=k+%26%3D").has(#""hex":"ff01"}]}"#))
     #expect(try await a.get("/members/?name=a").has(#""self":true,"state":"live""#))
     #expect(try await a.get("/metrics").has("version=0.0.4", "grapevine_members{"))
-    #expect(try await !a.get("/metrics?peers=false").has("grapevine_peer_version"))
+    for word in ["false", "0", "False", "1"] {
+      #expect(
+        try await a.get("/metrics?peers=\(word)").has("grapevine_peer_version") == (word == "1")
+      )
+    }
+    #expect(try await a.get("/metrics?peers=few").code == 400)
+    #expect(try await a.get("/members?state=dead").code == 400)
     #expect(try await a.get("/").has("text/html", "default-src 'none'", "page.js"))
-    for path in ["/page.css", "/live", "/ready"] { #expect(try await a.get(path).code == 200) }
+    for path in ["/page.css", "/live", "/ready", "/ready/", "/metrics/", "/locks/", "/topics"] {
+      #expect(try await a.get(path).code == 200)
+    }
     for path in ["/nothing", "/members/c", "/members/a?key=x"] {
       #expect(try await a.get(path).code == 404)
     }
@@ -67,9 +75,11 @@ import Testing
     let (a, b) = try (makePage(), makeNode("b"))
     try await b.join([a.address.description])
     try await a.waitForSize(2)
+    while a.metrics.peers.first?.roundTrip == nil { _ = try await a.get("/members") }
     b.close()
     let answer = try await a.get("/changes", until: #""kind":"down","member":"b""#)
     #expect(answer.has(#""kind":"joined""#, #""kind":"suspected","member":"b""#))
+    #expect(try await a.get("/members/b").has(#""roundTripMilliseconds":null"#))
     for number in 0..<512 { try a.set("k", number) }
     try a.delete("k")
     let stream = RawStream(to: a.address)
@@ -95,10 +105,11 @@ import Testing
       makePage(), makePage("b", .network) { $0.statusPage.hosts = ["b.lan"] }
     )
     let cases: [([String], local: Int, network: Int)] = [
-      (["host:LOCALHOST:1"], 200, 200), (["Host: [::1]:7000"], 200, 200), ([], 403, 403),
+      (["host:LOCALHOST:1"], 200, 200), (["Host: [::1]:7000"], 200, 200), ([], 400, 400),
       (["Host: 10.0.0.1:7000"], 403, 200), (["Host: B.lan:7000"], 403, 200),
       (["Host: localhost.example"], 403, 403), (["Host: 127.0.0.1.example"], 403, 403),
-      (["Host: x.example", "Host: localhost"], 403, 403),
+      (["Host: x.example", "Host: localhost"], 400, 400), (["Host : localhost"], 400, 400),
+      (["Host: localhost", " folded: x"], 400, 400),
       (["Host: localhost", "X-Forwarded-For: 10.0.0.9"], 403, 200),
       (["Host: localhost", "Sec-Fetch-Site: cross-site"], 403, 403),
       (["Host: localhost", "Sec-Fetch-Site: same-origin"], 200, 200),
@@ -108,7 +119,7 @@ import Testing
       #expect(answers.map(\.code) == [first, second], "\(headers)")
       #expect(!answers.contains { $0.has("Access-Control") })
     }
-    #expect(try await open.get("/live", []).code == 200)
+    #expect(try await open.get("/live", ["Host: x.example"]).code == 200)
   }
 
   @Test(arguments: [false, true])
@@ -118,7 +129,9 @@ import Testing
       try makePage(name) { ($0.sealer, $0.statusPage.showsEncryptedCluster) = (keyring, shows) }
     }
     try await nodes[1].join([nodes[0].address.description])
-    for path in ["/", "/members", "/members/a", "/status", "/changes", "/metrics"] {
+    for path in [
+      "/", "/members", "/members/a", "/status", "/changes", "/metrics", "/locks", "/topics",
+    ] {
       #expect(try await nodes[0].get(path).code == (shows ? 200 : 403))
     }
     #expect(try await nodes[0].get("/ready").code == 200)
@@ -138,6 +151,32 @@ import Testing
       let filler = String(repeating: "x", count: size - start.count - 2)
       #expect(try await node.hear(start + filler + "\n\n").code == code)
     }
+  }
+
+  @Test(arguments: [Node.Transport.datagramsAndStreams, .streams])
+  func `Requests are read as RFC 9112 says`(transport: Node.Transport) async throws {
+    let node = try makePage { $0.transport = transport }
+    let host = "HTTP/1.1\r\nHost: localhost\r\n\r\n"
+    let cases = [
+      "GET http://localhost:7000/status HTTP/1.1\r\nHost: x.example\r\n\r\n": 200,
+      "GET HTTP://localhost?a \(host)": 200, "GET http://x.example/status \(host)": 403,
+      "GET /ready HTTP/1.0\r\n\r\n": 200, "\r\n\r\nGET /ready \(host)": 200,
+      "TRACE / \(host)": 405, "SEARCH / \(host)": 405, "MKCOL / \(host)": 405,
+      "OPTIONS * \(host)": 405,
+    ]
+    for (request, code) in cases {
+      let answer = try await node.hear(request)
+      #expect(answer.code == code && answer.has("\r\nDate: ", " GMT\r\n"), "\(request)")
+    }
+    let time = LogTime(millisecondsSince1970: 784_111_777_000)
+    #expect(time.httpDate == "Sun, 06 Nov 1994 08:49:37 GMT")
+  }
+
+  @Test func `A name conflict is listed once`() async throws {
+    let (holder, rival) = try (makePage(), makeNode("a"))
+    await #expect(throws: NodeError.self) { try await rival.join([holder.address.description]) }
+    let answer = try await holder.get("/changes", until: "nameConflict")
+    #expect(answer.body.ranges(of: "nameConflict").count == 1)
   }
 
   @Test(arguments: ["", "GET /mem"])

@@ -31,7 +31,7 @@ extension PageFiles {
     button:hover, #alone { border-color: var(--grape); }
     button[aria-pressed=true] { box-shadow: 0 0 0 2px var(--grape); }
     button[aria-disabled=true] { opacity: .45; pointer-events: none; }
-    button b { margin-right: 5px; font-size: 18px; }
+    button b { font-size: 18px; }
     input { flex: 0 1 290px; margin-right: auto; }
 
     main { display: grid; grid-template-columns: repeat(6, 1fr); gap: 12px; margin: 16px 0; }
@@ -54,19 +54,22 @@ extension PageFiles {
     #ready { padding: 1px 10px; border: 1px solid; border-radius: 1em; }
 
     svg { fill: currentColor; overflow: visible; }
-    .map, .chart { display: flex; flex-direction: column; justify-content: space-between;
-      gap: 8px; }
-    .map { grid-area: span 2 / span 4; }
-    #map { width: 100%; overflow: hidden; }
-    #spokes { stroke: var(--line); stroke-width: 1.5; }
-    #marks > g { cursor: pointer; }
-    #marks circle { fill: transparent; stroke-width: 2; vector-effect: non-scaling-stroke; }
-    #marks .self circle, #marks g:hover > circle { stroke: var(--grape); }
-    #marks text { fill: var(--text); stroke: var(--card); stroke-width: 4; paint-order: stroke;
-      stroke-linejoin: round; font-size: 11px; text-anchor: middle; }
+    #map { display: flex; flex-wrap: wrap; gap: 5px; margin-top: 8px; }
+    #map a { display: flex; align-items: center; max-width: 100%; padding: 2px 8px;
+      border: 1px solid var(--line); border-radius: 6px; font-size: 12px; text-decoration: none; }
+    #map a:hover, #map .self { border-color: var(--grape); }
+    #map .self { box-shadow: 0 0 0 1px var(--grape); }
+    #map .icon { flex: none; margin-bottom: 0; }
+    #map span { color: var(--text); }
+    #map small:not(:empty) { flex: none; margin-left: 6px; color: var(--grape); font-weight: 600; }
+    #map.crowd { gap: 0; }
+    #map.crowd a { padding: 1px; border-color: transparent; }
+    .crowd span, .crowd small { display: none; }
+    .crowd .icon { margin: 0; }
     .crowd .live path { opacity: .5; }
     .dimmed { opacity: .18; }
-    .chart { grid-column: span 2; }
+    .chart { display: flex; flex-direction: column; justify-content: space-between; gap: 8px;
+      grid-column: span 3; }
     .chart svg { flex: auto; width: 100%; height: 70px; border-bottom: 1px solid var(--line); }
     .axis { display: grid; grid-template-columns: repeat(5, 1fr); text-align: center; }
     #areaIn, #bins { fill: var(--grape); }
@@ -86,11 +89,32 @@ extension PageFiles {
     th button { width: 100%; border: 0; text-align: inherit; white-space: nowrap; }
     th[aria-sort=ascending] button::after { content: " ↑"; }
     th[aria-sort=descending] button::after { content: " ↓"; }
-    th.name, th.address { width: 16%; }
+    th.name, th.address, th.locks { width: 14%; }
     th.age, th.lag { width: 82px; }
     th.keys { width: auto; }
     tr .age, tr .trip, tr .lag { text-align: right; }
-    tbody tr:hover { background: var(--page); cursor: pointer; }
+    #rows tr:hover { background: var(--page); cursor: pointer; }
+    .plain th { width: auto; padding: 6px 8px; }
+    .plain th.wide { width: 25%; }
+    .plain th.flow { width: 16%; }
+    .plain .count { text-align: right; }
+
+    #rings { display: contents; }
+    .ring { display: grid; gap: 10px; }
+    .ring table { margin: 0; }
+    .shares { columns: 340px; column-gap: 28px; }
+    .shares div { display: grid; grid-template-columns: 30% 1fr 116px; align-items: center;
+      gap: 8px; break-inside: avoid; white-space: nowrap; }
+    .shares a, .shares span { overflow: hidden; text-overflow: ellipsis; }
+    .shares p { display: flex; background: var(--page); }
+    .ring i { width: 12px; height: 12px; background: currentColor; transition: width .5s; }
+    .legend i { margin-right: -4px; }
+    i.held { color: var(--grape); }
+    i.moving, b.moving, .moving .holder { color: var(--amber); }
+    b.unheld, .unheld .holder, .lossy .missed { color: var(--red); }
+    .ring i.arriving { box-shadow: inset 0 0 0 2px var(--amber); background: none; }
+    b[data-count="0"] { color: var(--quiet); font-weight: normal; }
+    @media (prefers-reduced-motion: reduce) { .ring i { transition: none; } }
 
     dialog { width: 720px; max-width: calc(100% - 16px); max-height: 88vh; margin: 6vh auto auto;
       overscroll-behavior: contain; }
@@ -104,12 +128,15 @@ extension PageFiles {
 
     @media (max-width: 900px) {
       body, section { padding: 12px; }
-      .map, .chart, .half { grid-column: 1 / -1; }
+      .chart, .half { grid-column: 1 / -1; }
       tr .role, tr .age, tr .keys { display: none; }
-      th.name, th.address { width: auto; }
+      th.name, th.address, th.locks { width: auto; }
     }
     @media (max-width: 600px) {
-      tr .address, tr .lag { display: none; }
+      tr .address, tr .lag, tr .trip, tr .extra { display: none; }
+      .plain th, .plain th.wide, .plain th.flow { width: auto; padding: 9px 2px; }
+      .plain { font-size: 12px; }
+      .plain td { white-space: normal; }
       td, th button { padding: 9px 2px; }
       th { width: 96px; }
       [role=group] button { padding: 6px; font-size: 12px; }

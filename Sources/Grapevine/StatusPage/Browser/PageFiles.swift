@@ -28,15 +28,35 @@ enum PageFiles {
       </section>
       <div class="whole bar spread">
         <div id="state" class="bar" role="group" aria-label="Filter by state"></div>
-        <div class="bar"><span class="quiet">Shard roles</span>
-          <div id="role" class="bar" role="group" aria-label="Filter by shard role"></div></div>
+        <div class="bar"><span class="quiet">Sharding</span>
+          <div id="role" class="bar" role="group" aria-label="Filter by sharding"></div></div>
       </div>
-      <section class="map">
+      <section class="whole">
         <h2>The cluster, as this node sees it</h2>
-        <svg id="map" role="img" aria-label="A map of the members in the table below">
-          <path id="spokes"/><g id="marks"/></svg>
-        <p class="quiet">This node is circled. Members pulse when they change.
-          Click one to see its keys.</p>
+        <div id="map" role="img" aria-label="A map of the members in the table below"></div>
+      </section>
+      <section class="whole">
+        <div class="bar spread">
+          <h2>Members</h2>
+          <input id="search" type="search" aria-label="Search members"
+            placeholder="Search name, address, first keys">
+          <div id="pager" class="bar"></div>
+        </div>
+        <table><thead><tr id="columns"></tr></thead><tbody id="rows"></tbody></table>
+      </section>
+      <section id="elections" class="whole" hidden>
+        <h2>Elections</h2>
+        <table class="plain"><thead><tr><th>Election<th class="holder">Leader<th>Since
+          <th class="wide extra">Candidates<tbody></table>
+      </section>
+      <div id="rings"></div>
+      <section id="topics" class="whole" hidden>
+        <div class="bar spread"><h2>Topics on this node</h2>
+          <div id="topicPager" class="bar"></div></div>
+        <table class="plain"><thead><tr><th class="wide">Topic<th class="flow extra">Handles
+          <th class="count flow">Sent<th class="count flow">Received<th class="count">Queued
+          <th class="count missed">Missed
+          <th class="count extra" title="Arrived while nobody listened">Unheard<tbody></table>
       </section>
       <section class="chart">
         <div class="bar spread"><h2>Traffic</h2><p><b id="in"></b> · <b id="out"></b></p></div>
@@ -55,19 +75,23 @@ enum PageFiles {
         <ol id="memberFeed" aria-label="Changes of members" tabindex="0"></ol></section>
       <section class="half"><h2>Changes of keys</h2>
         <ol id="keyFeed" aria-label="Changes of keys" tabindex="0"></ol></section>
-      <section class="whole">
-        <div class="bar spread">
-          <h2>Members</h2>
-          <input id="search" type="search" aria-label="Search members"
-            placeholder="Search name, address, first keys">
-          <div class="bar"><span id="range" class="quiet"></span>
-            <button id="previous">Previous</button><button id="next">Next</button></div>
-        </div>
-        <table><thead><tr id="columns"></tr></thead><tbody id="rows"></tbody></table>
-      </section>
     </main>
+    <template id="ring"><section class="whole ring">
+      <div class="bar spread"><h2></h2>
+        <p class="bar"><b class="held"></b><b class="moving"></b><b class="unheld"></b></p></div>
+      <div class="shares"></div>
+      <p class="bar quiet legend"><i class="held"></i>held <i class="moving"></i>handing over
+        <i class="arriving"></i>waiting for</p>
+      <div class="bar spread">
+        <input type="search" aria-label="Search keys" placeholder="Search key or holder">
+        <div class="bar pager"></div></div>
+      <table class="plain"><thead><tr><th>Key<th class="holder">Holder<th>Since<tbody></table>
+      <p class="quiet outside">This node isn't in the ring, so it knows keys only by their hashes.
+        The page of a member has their names.</p>
+    </section></template>
     <footer class="bar quiet">For programs:
       <a href="status">/status</a> <a href="members">/members</a>
+      <a href="locks">/locks</a> <a href="topics">/topics</a>
       <a href="changes">/changes</a> <a href="metrics">/metrics</a> <a href="live">/live</a>
       <a href="ready">/ready</a></footer>
     <dialog id="details" aria-labelledby="member" closedby="any">

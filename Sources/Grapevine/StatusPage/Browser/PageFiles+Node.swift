@@ -1,0 +1,73 @@
+extension PageFiles {
+  /// The part of the script for the node's own figures, and for the latest changes.
+  static let nodeScript = #"""
+    // The node.
+
+    function showStatus(status) {
+      const readiness = endings[status.status] ?? (status.ready ? "ready" : "not ready");
+      document.title = `${visible(status.name)} · Grapevine`;
+      write($("name"), status.name);
+      set(write($("ready"), readiness), { class: readiness === "ready" ? "live" : "suspected" });
+      const facts = [
+        status.address, status.label && `cluster ${status.label}`,
+        status.encrypted ? "gossip encrypted" : "gossip not encrypted",
+        `${size(status.stateBytes)} of state`, `running for ${age(status.uptimeSeconds)}`,
+      ].filter(Boolean);
+      showList($("about"), [...facts.keys()], index => index, () => html("span"),
+        (span, index) => write(span, (index ? " · " : "") + facts[index]));
+      const word = text => /^[\w.:-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+      $("alone").hidden = members.length > 1 || status.status !== "active";
+      write($("command"), `swift run grapevine node --bind :0 --join ${word(status.address)}`
+        + (status.intervalMilliseconds === 500
+          ? "" : ` --interval ${status.intervalMilliseconds}ms`)
+        + (status.tcpOnly ? " --tcp-only" : "")
+        + (status.label ? ` --label ${word(status.label)}` : ""));
+      write($("sameAs"), "Run this in Grapevine's folder."
+        + (status.encrypted ? " The new node also needs the cluster's encryption key." : ""));
+    }
+    function showTraffic(status, time) {
+      const rate = name => Math.max(0, status[name] - counters[name]) / (time - counters.time);
+      if (counters && time - counters.time < 0.9) return;
+      if (counters) traffic.push({ time, in: rate("bytesIn"), out: rate("bytesOut") });
+      if (traffic.length === 1) traffic.unshift({ ...traffic[0], time: counters.time });
+      counters = { ...status, time };
+      traffic = traffic.filter(sample => time - sample.time <= limits.trafficSeconds);
+      const span = Math.max(10, time - (traffic[0]?.time ?? time));
+      const peak = Math.max(0, ...traffic.flatMap(sample => [sample.in, sample.out]));
+      const x = sample => 120 - 120 * (time - sample.time) / span;
+      const points = way =>
+        traffic.map(sample => `${x(sample)},${50 - 48 * sample[way] / (peak || 1)}`).join(" ");
+      set($("areaIn"), { points: `${x(traffic[0] ?? counters)},50 ${points("in")} 120,50` });
+      set($("lineOut"), { points: points("out") });
+      for (const way of ["in", "out"]) {
+        write($(way), `${way} ${traffic.length ? size(traffic.at(-1)[way]) + "/s" : "–"}`);
+      }
+      write($("since"), `${age(span)} ago`);
+      write($("peak"), `peak ${size(peak)}/s`);
+    }
+
+    // Changes. Those of keys have their own list, or a busy key would push every suspicion away.
+
+    function showChanges(changes) {
+      for (const change of changes) {
+        feeds[change.feed ?? ("key" in change ? "keyFeed" : "memberFeed")].unshift(change);
+      }
+      for (const [id, feed] of Object.entries(feeds)) {
+        feed.splice(limits.changes);
+        const isBeingRead = $(id).scrollTop > 0 || isSelected($(id));
+        $(id).classList.toggle("paused", isBeingRead);
+        if (!isBeingRead) showList($(id), feed, change => change, createChange);
+      }
+    }
+    function createChange(change) {
+      const [state, text] = kinds[change.kind] ?? [null, change.note ?? (change.kind === "keySet"
+        ? `set ${change.key} = ${valueOf(change)}` : `deleted ${change.key}`)];
+      // The keyboard reaches members in the table, and need not pass two hundred links first.
+      const link = change.note ? ""
+        : write(html("a", { href: linkTo(change.member), tabindex: -1 }), cut(change.member, 24));
+      const time = html("time", { title: new Date(change.time) }, clock(change.time));
+      const words = write(html("span"), text + (ways[change.by] ?? ""));
+      return html("li", {}, time, state ? icon(state) : "", link, " ", words);
+    }
+    """#
+}

@@ -1,0 +1,79 @@
+import GrapevineCore
+import GrapevineHandOver
+
+// The JSON of `/locks`.
+extension ClusterView {
+  /// What a member holds in all rings.
+  struct Holdings {
+    /// The elections that it leads.
+    var elections: [String] = []
+    /// The number of its locks in other rings.
+    var lockCount = 0
+  }
+
+  static func holdings(in rings: [RingMonitor.Ring]) -> [MemberID: Holdings] {
+    var holdings: [MemberID: Holdings] = [:]
+    for ring in rings {
+      for (index, member) in ring.history.members.enumerated() {
+        let count = ring.history.heldCount(at: index)
+        if let election = ring.election, count > 0 {
+          holdings[member.id, default: Holdings()].elections.append(election)
+        } else {
+          holdings[member.id, default: Holdings()].lockCount += count
+        }
+      }
+    }
+    return holdings
+  }
+
+  func writeLocks(to json: inout JSONObject) {
+    let shown = rings.filter { !$0.history.members.isEmpty }
+      .sorted { ($0.name ?? "", $0.scope.digits) < ($1.name ?? "", $1.scope.digits) }
+    json.add("node", engine.localID.name)
+    json.add("time", date)
+    json.add("rings", each: shown) { write($1, to: &$0) }
+  }
+
+  private func write(_ ring: RingMonitor.Ring, to json: inout JSONObject) {
+    let members = ring.history.members
+    let names = Dictionary(ring.knownKeys.map { ($0.lock, $0.name) }) { first, _ in first }
+    let locks = ring.history.locks(including: names.map(\.key), now: now)
+    json.add("name", ring.name)
+    json.add("id", ring.scope.digits)
+    json.add("election", ring.election)
+    json.add("isMember", ring.membership != nil)
+    json.add("members", each: Array(members.indices)) { json, index in
+      json.add("name", members[index].id.name)
+      json.add("state", members[index].stateName)
+      json.add("lockCount", ring.history.heldCount(at: index))
+      json.add("listsAll", members[index].header?.holdsMore == false)
+    }
+    json.add("keys", each: locks) { json, lock in
+      let next = lock.holders.dropFirst().first ?? lock.next
+      json.add("key", names[lock.id])
+      json.add("id", String(lock.id.rawValue, radix: 16))
+      json.add("state", lock.holders.isEmpty ? "unheld" : next == nil ? "held" : "moving")
+      json.add("holder", lock.holders.first.map { members[$0].id.name })
+      json.add("next", next.map { members[$0].id.name })
+      json.add("since", lock.since.map { date - min(date, now.since($0) / 1_000_000) })
+    }
+  }
+}
+
+extension RingMonitor.Ring {
+  fileprivate var election: String? { name.flatMap(Node.election(ofRing:)) }
+
+  /// Announcements have only hashes of keys, but an election's one key is its name.
+  fileprivate var knownKeys: [RingKey] {
+    guard let name, let election else { return membership?.keys() ?? [] }
+    return [RingKey(election, prefix: name)]
+  }
+}
+
+extension RingMember {
+  fileprivate var stateName: String {
+    if isLeaving { return "leaving" }
+    if header?.isWithdrawn == true { return "stopped" }
+    return header?.isReady == false ? "waiting" : "ready"
+  }
+}

@@ -1,0 +1,87 @@
+import GrapevineCore
+import GrapevineHandOver
+import GrapevineTransport
+
+/// Follows all lock rings of the cluster for the status page, also those that the node isn't in.
+///
+/// `add` runs under the engine's lock, and so takes only a lock that is never held around another.
+final class RingMonitor: Sendable {
+  /// What only a member of a ring knows.
+  struct Membership: Sendable {
+    let prefix: String
+    /// The keys that this node holds, serves or waits for.
+    let keys: @Sendable () -> [RingKey]
+  }
+
+  struct Ring: Sendable {
+    let scope: LockScope
+    var history = RingHistory()
+    var membership: Membership?
+
+    var name: String? { membership?.prefix ?? history.name }
+  }
+
+  private struct State {
+    var rings: [LockScope: Ring] = [:]
+    var changeCount: UInt64?
+  }
+
+  /// The most rings that are followed; beyond it, a new ring replaces those without members.
+  private static let ringLimit = 256
+  /// The least time between two looks at the rings.
+  private static let pause = Duration.milliseconds(100)
+
+  private let state = Locked(State())
+  private let announced = Locked<Set<LockScope>>([])
+
+  /// Records that a member has an entry for this ring.
+  func add(_ scope: LockScope) {
+    announced.withLock { if $0.count < Self.ringLimit { $0.insert(scope) } }
+  }
+
+  /// Records that this node has entered a ring, or left it.
+  func set(_ membership: Membership?, in scope: LockScope) {
+    state.withLock { state in
+      state.rings[scope, default: Ring(scope: scope)].membership = membership
+      Self.makeRoom(&state)
+    }
+  }
+
+  /// Keeps the rings up to date, until the node is closed.
+  func follow(_ runtime: NodeRuntime, _ hub: NodeHub, _ board: PeerBoard, on loop: Node.Loop) async
+  {
+    while !hub.isClosed {
+      let count = board.changeCount
+      if !rings(at: count, runtime).isEmpty { await loop.sleep(for: Self.pause) }
+      await board.waitForChange(since: count)
+    }
+  }
+
+  /// The rings after `changeCount` changes of the peers, those without members included.
+  func rings(at changeCount: UInt64, _ runtime: NodeRuntime) -> [Ring] {
+    state.withLock { state in
+      if state.changeCount != changeCount { update(&state, runtime) }
+      state.changeCount = changeCount
+      return state.rings.map(\.value)
+    }
+  }
+
+  private func update(_ state: inout State, _ runtime: NodeRuntime) {
+    for scope in announced.withLock({ exchange(&$0, with: []) }) where state.rings[scope] == nil {
+      Self.makeRoom(&state)
+      if state.rings.count < Self.ringLimit { state.rings[scope] = Ring(scope: scope) }
+      refresh(scope, &state, runtime)
+    }
+    for scope in state.rings.map(\.key) { refresh(scope, &state, runtime) }
+  }
+
+  private func refresh(_ scope: LockScope, _ state: inout State, _ runtime: NodeRuntime) {
+    let (snapshot, now) = runtime.inspectEngine { ($0.snapshot(of: scope, now: $1), $1) }
+    state.rings[scope]?.history.update(snapshot, of: scope, now: now)
+  }
+
+  private static func makeRoom(_ state: inout State) {
+    guard state.rings.count >= ringLimit else { return }
+    state.rings = state.rings.filter { $1.membership != nil || !$1.history.members.isEmpty }
+  }
+}

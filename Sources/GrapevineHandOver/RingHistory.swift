@@ -1,0 +1,104 @@
+package import GrapevineCore
+
+/// Follows a lock ring from outside, and remembers since when each lock has had its holder.
+package struct RingHistory: Sendable {
+  /// A lock as the members' announcements show it.
+  package struct Lock: Sendable {
+    package let id: LockID
+    /// Indexes into ``members``; two of them list a lock for a moment while it moves.
+    package var holders: [Int] = []
+    /// A member that is queued for the lock.
+    package var next: Int?
+    /// When the lock got its holder, or lost its last one; nil if that was before it was followed.
+    package var since: Instant?
+  }
+
+  private struct Tenure: Sendable {
+    let holder: MemberID?
+    let since: Instant?
+  }
+
+  private var directory = RingDirectory()
+  private var tenures: [LockID: Tenure] = [:]
+  /// The number of tenures at which old vacancies are removed next.
+  private var pruningCount = 0
+  /// The ring's name, if a member has announced it.
+  package private(set) var name: String?
+
+  /// How long a lock that nobody lists any more is still shown, in nanoseconds.
+  private static let vacancyLifetime: UInt64 = 60_000_000_000
+  /// The number of such locks above which they are forgotten early.
+  private static let vacancyLimit = 16_384
+
+  package init() {}
+
+  /// The live members, sorted by name.
+  package var members: [RingMember] { directory.members }
+
+  /// Records the present announcements.
+  ///
+  /// - Complexity: O(members + changed locks), or O(locks) if a member has come or gone.
+  package mutating func update(_ snapshot: RingSnapshot, of scope: LockScope, now: Instant) {
+    let former = members.map(\.id)
+    var changed = directory.changes(applying: snapshot).map(\.lock)
+    if former != members.map(\.id) {
+      changed = tenures.map(\.key) + members.indices.flatMap { directory.locks(at: $0).map(\.id) }
+    }
+    name = name ?? directory.names.first { LockScope(prefix: $0) == scope }
+    let known = Set(former)
+    for lock in changed {
+      let last = tenures[lock]?.holder
+      // The next holder's announcement can overtake that of the last one.
+      if let index = last.flatMap(directory.index(of:)), isHeld(lock, by: index) { continue }
+      let holder = directory.firstHolder(of: lock) { _ in true }.map { members[$0].id }
+      guard holder != last else { continue }
+      let isWitnessed = holder.map(known.contains) ?? true
+      tenures[lock] = Tenure(holder: holder, since: isWitnessed ? now : nil)
+    }
+    if tenures.count > pruningCount { removeVacancies(now: now) }
+  }
+
+  /// The locks that members list or lately held, and those of `others`, sorted by ID.
+  package func locks(including others: some Sequence<LockID>, now: Instant) -> [Lock] {
+    var locks: [LockID: Lock] = [:]
+    let remembered = tenures.compactMap { isExpired($1, now) ? nil : $0 }
+    for id in remembered + others { locks[id] = Lock(id: id) }
+    for member in members.indices {
+      for listed in directory.locks(at: member) {
+        var lock = locks[listed.id] ?? Lock(id: listed.id)
+        if listed.state == .held { lock.holders.append(member) }
+        if listed.state == .queued { lock.next = lock.next ?? member }
+        locks[listed.id] = lock
+      }
+    }
+    return locks.map { id, found in
+      var lock = found
+      lock.since = tenures[id]?.since
+      let index = lock.holders.firstIndex { members[$0].id == tenures[id]?.holder }
+      if let index { lock.holders.swapAt(0, index) }
+      return lock
+    }
+    .sorted { $0.id < $1.id }
+  }
+
+  /// How many locks a member lists as held.
+  package func heldCount(at member: Int) -> Int {
+    directory.locks(at: member).count { $0.state == .held }
+  }
+
+  private func isHeld(_ lock: LockID, by member: Int) -> Bool {
+    directory.state(of: lock, at: member) == .held
+  }
+
+  private func isExpired(_ tenure: Tenure, _ now: Instant) -> Bool {
+    tenure.holder == nil && now.since(tenure.since ?? .zero) > Self.vacancyLifetime
+  }
+
+  private mutating func removeVacancies(now: Instant) {
+    tenures = tenures.filter { !isExpired($0.value, now) }
+    if tenures.count(where: { $0.value.holder == nil }) > Self.vacancyLimit {
+      tenures = tenures.filter { $0.value.holder != nil }
+    }
+    pruningCount = 2 * tenures.count
+  }
+}
