@@ -176,9 +176,13 @@ let package = Package(
       dependencies: ["GrapevineCore", "GrapevineHashing"],
       swiftSettings: strict
     ),
+    .target(name: "CGrapevineChild"),
     .target(
       name: "GrapevineCommand",
-      dependencies: ["Grapevine", "GrapevineCommandLine", "GrapevineCore", "GrapevineTransport"],
+      dependencies: [
+        "CGrapevineChild", "Grapevine", "GrapevineCommandLine", "GrapevineCore",
+        "GrapevineEncryption", "GrapevineTransport",
+      ],
       swiftSettings: strict
     ),
     .executableTarget(
@@ -262,6 +266,12 @@ let package = Package(
         "ShiftedClock",
       ],
       path: "Tests/Support/NodeProcess",
+      swiftSettings: strict
+    ),
+    .executableTarget(
+      name: "RingProcess",
+      dependencies: ["Grapevine"],
+      path: "Tests/Support/RingProcess",
       swiftSettings: strict
     ),
     .testTarget(

@@ -28,16 +28,14 @@ engine_tests='^(GrapevineCore|GrapevineHandOver|GrapevineSharding|GrapevineSimul
 # Those of them whose check is a time limit.
 timed_tests='CostTests/'
 
+static=(--static-swift-stdlib -Xswiftc -warnings-as-errors --scratch-path .build-static)
 eval_program=.build-static/release/eval
 grapevine_program=.build-static/release/grapevine
 
 # The two programs, optimised and with the Swift libraries linked in.
 build_release() {
   local product
-  for product in eval grapevine; do
-    built -c release --product "$product" --static-swift-stdlib -Xswiftc -warnings-as-errors \
-      --scratch-path .build-static
-  done
+  for product in eval grapevine; do built -c release --product "$product" "${static[@]}"; done
 }
 
 # Makes a copy of this package in the folder $1, with the Swift $2 at the end of its manifest.
@@ -58,7 +56,7 @@ mutable=(
 build_mutable() {
   copy_package .build-mutable/package '
     let tests = ["GrapevineCoreTests", "GrapevineSimulationTests"]
-    let unused = ["fuzz", "FuzzTargets", "grapevine", "NodeProcess", "sealing"]
+    let unused = ["fuzz", "FuzzTargets", "grapevine", "NodeProcess", "RingProcess", "sealing"]
     package.targets.removeAll { $0.isTest ? !tests.contains($0.name) : unused.contains($0.name) }
     for target in package.targets where target.isTest {
       target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
@@ -73,7 +71,7 @@ build_sanitized() {
     let unused = [
       "eval", "EvalScenarios", "EvalTests", "grapevine", "GrapevineCommand", "GrapevineCommandLine",
       "GrapevineCoreTests", "GrapevineHandOverTests", "GrapevineShardingTests",
-      "GrapevineSimulationTests", "sealing", "TidyTests",
+      "GrapevineSimulationTests", "RingProcess", "sealing", "TidyTests",
     ]
     package.targets.removeAll { unused.contains($0.name) }'
   built --build-tests --disable-xctest "${sanitized[@]}"

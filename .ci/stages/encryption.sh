@@ -12,5 +12,8 @@ brought=$(bounded swift package "${flags[@]}" show-dependencies --format flatlis
 build_tests .build-encryption --traits Encryption
 tested_slowly "${flags[@]}" \
   --filter 'EncryptionTests|SealTests|SealedStreamTests|[.]MessageTests|StatusPageTests'
+needs_namespaces
+needs openssl openssl
+KEYED=1 timeout 600 Tests/Operators/commands.sh .build-encryption/debug/grapevine
 documented .build-encryption/debug GrapevineCore GrapevineSharding Grapevine GrapevineEncryption
 snippets_of_trait Encryption --scratch-path .build-encryption

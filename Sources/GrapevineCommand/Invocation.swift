@@ -19,7 +19,7 @@ enum Invocation {
   /// Help, or the version.
   case text(String)
   case node([Argument])
-  case query(Query)
+  case command(Subcommand, CommandOptions)
 
   /// Reads the arguments that follow the program's name.
   ///
@@ -29,19 +29,20 @@ enum Invocation {
     let rest = Array(arguments.dropFirst())
     guard let first = arguments.first, first != "help", !words.contains(where: \.isHelp) else {
       let topic = words.first { $0 != "help" && !$0.isOption }
-      self = .text(topic == "node" ? Self.program.help : Self.help)
+      let help = topic.flatMap { Subcommand(rawValue: "\($0)")?.help } ?? Self.help
+      self = .text(topic == "node" ? Self.program.help : help)
       return
     }
     if words.contains("--version") {
       self = .text(VersionText.text)
     } else if first == "node" {
       self = .node(rest)
-    } else if let kind = Query.Kind(rawValue: "\(first)") {
-      self = .query(try Query(kind, arguments: rest))
+    } else if let command = Subcommand(rawValue: "\(first)") {
+      self = .command(command, try CommandOptions(rest, of: command))
     } else if first.isOption {
       throw UsageError("a command must come before “\(first)”: grapevine --help lists them")
     } else {
-      let names = ["node"] + Query.Kind.allCases.map(\.rawValue) + ["help"]
+      let names = ["node"] + Subcommand.allCases.map(\.rawValue) + ["help"]
       throw UsageError(no: "command", "\(first)", among: names)
     }
   }
@@ -51,9 +52,21 @@ enum Invocation {
     switch self {
     case .text(let text): StandardOutput.write(text + "\n")
     case .node(let arguments): return try Self.program.run(arguments)
-    case .query(let query): try query.run(to: .standard)
+    case .command(let command, let options): return try Self.run(command, options)
     }
     return 0
+  }
+
+  private static func run(_ command: Subcommand, _ options: CommandOptions) throws -> CInt {
+    switch command {
+    case .lead: return try Lead(options).run()
+    case .broadcast: return try Visit.run(options, Message(options, of: command).broadcast)
+    case .ask: return try Visit.run(options, Message(options, of: command).ask)
+    case .reach:
+      let name = try options.texts(1...1, of: command)[0]
+      return try Visit.run(options) { try await $0.reach(name) }
+    default: return try Query(command, options).run()
+    }
   }
 }
 
@@ -65,30 +78,23 @@ extension Invocation {
   }
 
   static var help: String {
-    let node = ("node [OPTIONS]", "Runs a node; see grapevine node --help.")
-    let options = Query.Options.table.map {
-      ($0.usage, "\($0.explanation) Default: \($0.standard(Query.Options())).")
-    }
+    let entries = Subcommand.allCases.map { ($0.usage, $0.summary) }
+    let (queries, others) = (
+      entries.prefix(Subcommand.queries.count), entries.dropFirst(Subcommand.queries.count)
+    )
     let parts: [[String]] = [
-      ["grapevine runs a node of a cluster, or asks a running one what it knows.", ""],
-      ["usage: grapevine COMMAND [OPTIONS]", "       grapevine --version"],
-      Help.section("commands:", [node] + Query.Kind.allCases.map { ($0.usage, $0.summary) }, 30),
-      [""], TextLayout.wrapped(explanation, Help.columns),
-      Help.section("options of members, watch, get and status:", options, 18),
-      Help.section("exit status:", statuses, 18),
+      ["grapevine runs a node of a cluster, looks into a cluster, and uses it.", ""],
+      [
+        "usage: grapevine COMMAND [OPTIONS]", "       grapevine COMMAND --help",
+        "       grapevine --version",
+      ],
+      Help.section("commands that read a node's status page:", Array(queries), 30),
+      Help.section(
+        "commands that join the cluster as a node:",
+        [("node", "Runs a node.")] + others,
+        30
+      ),
     ]
     return parts.joined().joined(separator: "\n")
   }
-
-  private static let explanation = """
-    HOST:PORT is the address that a node gossips on, such as :7000 (this machine), web-1:7000 or \
-    [::1]:7000, or the URL of its status page, which must be on. The default port is 7000. Put -- \
-    before a member or key that begins with a hyphen.
-    """
-
-  private static let statuses = [
-    ("0", "The node answered, or nothing reads the output any more."),
-    ("1", "The node can't be asked, or knows no such member or key."),
-    ("2", "Wrong arguments."),
-  ]
 }

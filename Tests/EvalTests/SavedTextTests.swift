@@ -53,7 +53,7 @@ import Testing
     #expect(lines.take(bytes[..<2]) == [])
     #expect(
       lines.take(bytes[2...]) == [
-        .whole(Array("members\r".utf8)), .whole(Array("\u{FEFF}x".utf8)),
+        .whole(Array("members".utf8)), .whole(Array("\u{FEFF}x".utf8)),
       ]
     )
   }

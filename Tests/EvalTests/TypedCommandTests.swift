@@ -115,13 +115,14 @@ import Testing
     #expect(throws: Never.self) { try options("sync", "--json=--live") }
   }
 
-  @Test func `a node is given its name, label and addresses as they were typed`() throws {
+  @Test func `a node is given its name and label as they were typed, and addresses trimmed`() throws
+  {
     let options = try nodeOptions([
       "--name= web-1\r\n", "--label=prod\n", "--join=10.0.0.7 ", "--join=\tb:7000\r",
     ])
     #expect(options.configuration.name == " web-1\r\n")
     #expect(options.configuration.gossip.label == "prod\n")
-    #expect(options.joins == ["10.0.0.7 ", "\tb:7000\r"])
+    #expect(options.joins == ["10.0.0.7", "b:7000"])
   }
 
   @Test func `a random port is one with white space around it, too`() throws {

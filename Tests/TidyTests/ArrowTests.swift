@@ -61,7 +61,10 @@ private let arrows = [
   Arrow("Sources/GrapevineCommandLine", ["GrapevineCore", "GrapevineHashing", "Glibc"]),
   Arrow(
     "Sources/GrapevineCommand",
-    ["Grapevine", "GrapevineCommandLine", "GrapevineCore", "GrapevineTransport", "Glibc"]
+    [
+      "CGrapevineChild", "Grapevine", "GrapevineCommandLine", "GrapevineCore",
+      "GrapevineEncryption", "GrapevineTransport", "Glibc",
+    ]
   ),
   Arrow(
     "eval/Scenarios",

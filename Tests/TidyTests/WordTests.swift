@@ -43,6 +43,7 @@ private struct Exception: Sendable {
       Exception(file: "System.swift", reason: "it wraps every call of the transport"),
       Exception(file: "Files.swift", reason: "programs use files, the transport does not"),
       Exception(file: "ChildProgram.swift", reason: "eval runs programs, the transport does not"),
+      Exception(file: "ChildCommand.swift", reason: "so does the command grapevine"),
       Exception(file: "PlainSocket.swift", reason: "the transport is compared with it"),
     ]
     for file in shipped where !exceptions.contains(where: { $0.file == file.name }) {

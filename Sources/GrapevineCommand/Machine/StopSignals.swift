@@ -18,6 +18,18 @@ package struct StopSignals: Sendable {
     self.set = set
   }
 
+  /// The same, and prepares the process for the sockets and the commands of a node.
+  static func beginningNode() -> StopSignals {
+    // No socket may take the place of a standard file that was closed.
+    for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
+      _ = open("/dev/null", O_RDWR)
+    }
+    signal(SIGPIPE, SIG_IGN)
+    // While it is ignored, the exit status of a child is lost.
+    signal(SIGCHLD, SIG_DFL)
+    return StopSignals()
+  }
+
   /// Waits for the next one.
   package func next() -> CInt {
     var set = set

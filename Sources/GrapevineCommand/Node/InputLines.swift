@@ -1,6 +1,6 @@
 internal import GrapevineCommandLine
 
-/// Cuts what comes on standard input into lines.
+/// Cuts standard input into lines, which end with LF, CR or both.
 struct InputLines: Sendable {
   /// The most bytes of a line: a value of the largest size, each byte written as `\xHH`.
   static let limit = 1 << 22
@@ -22,7 +22,7 @@ struct InputLines: Sendable {
   mutating func take(_ bytes: ArraySlice<UInt8>) -> [Line] {
     var lines: [Line] = []
     var bytes = bytes
-    while let end = bytes.firstIndex(of: UInt8(ascii: "\n")) {
+    while let end = bytes.firstIndex(where: "\r\n".utf8.contains) {
       rest += bytes[..<end]
       bytes = bytes[(end + 1)...]
       lines += finish().map { [$0] } ?? []

@@ -38,12 +38,12 @@ extension Instruction {
 
   private static let names = usages.map { String($0.0.prefix { $0 != " " }) }
 
-  /// Reads a line; nil for one of blanks.
+  /// Reads a line; nil for a blank one or a comment.
   ///
   /// - Throws: ``UsageError``, which says what would be right.
   init?(line: some Sequence<UInt8>) throws {
     var words = LineWords(line)
-    guard let bytes = try words.next() else { return nil }
+    guard !words.isAtComment, let bytes = try words.next() else { return nil }
     let verb = ByteText.shown(bytes, limit: 60)
     switch verb {
     case "set":
@@ -58,7 +58,7 @@ extension Instruction {
       self = .delete(key: try words.text("a key", "delete role"))
     case "show":
       let name = try words.text("a member's name", "show web-1")
-      self = .show(name: name, key: try words.optionalText())
+      self = .show(name: name, key: words.isAtComment ? nil : try words.optionalText())
     case "listen": self = .listen(topic: try words.text("a topic", "listen news"))
     case "broadcast", "ask", "answer":
       let make = verb == "ask" ? Self.ask : verb == "answer" ? Self.answer : Self.broadcast
@@ -75,7 +75,7 @@ extension Instruction {
     case "help", "?": self = .help
     default: throw UsageError(no: "command", verb, among: Self.names)
     }
-    if let more = try words.next() {
+    if !words.isAtComment, let more = try words.next() {
       throw UsageError("unexpected “\(ByteText.shown(more, limit: 60))” at the end of \(verb)")
     }
   }

@@ -7,7 +7,7 @@ struct Joining: Sendable {
   let node: Node
   let addresses: [String]
   let limit: Duration
-  let mailbox: Mailbox<NodeMessage>
+  let report: @Sendable (NodeMessage) async -> Void
 
   enum Outcome: Sendable {
     /// The node has company: by one of the addresses, or since another joined it.
@@ -15,7 +15,7 @@ struct Joining: Sendable {
     /// One of the addresses is the node's own, and no other node answered: it is the first one.
     case alone([AddressFailure])
     case failed([AddressFailure])
-    /// The node left or was closed meanwhile.
+    /// The node left, was closed or lost its name meanwhile.
     case ended
   }
 
@@ -23,17 +23,24 @@ struct Joining: Sendable {
 }
 
 extension Joining {
-  func run() async -> Outcome {
+  /// With `untilFirstAnswer`, addresses that haven't answered by then are given up.
+  func run(untilFirstAnswer: Bool = false) async -> Outcome {
     let deadline = MachineClock.now + limit
     let results = await withTaskGroup(of: JoinAttempt?.self) { group in
       for address in addresses { group.addTask { await join(address, until: deadline) } }
-      return await group.reduce(into: [JoinAttempt?]()) { $0.append($1) }
+      var results: [JoinAttempt?] = []
+      for await result in group {
+        results.append(result)
+        if untilFirstAnswer, result?.joined.isEmpty == false { break }
+      }
+      group.cancelAll()
+      return results
     }
     let attempts = results.compactMap(\.self)
     guard attempts.count == results.count else { return .ended }
     let failures = attempts.filter(\.joined.isEmpty).flatMap(\.failures)
     if hasCompany || !attempts.allSatisfy(\.joined.isEmpty) {
-      if !failures.isEmpty { await mailbox.send(.line(SessionLine("unreached", failures))) }
+      if !failures.isEmpty { await report(.line(SessionLine("unreached", failures))) }
       return .connected
     }
     return attempts.showFirstNode ? .alone(failures) : .failed(failures)
@@ -51,7 +58,7 @@ extension Joining {
         let attempt = attempts.first, !hasEnded
       else { return nil }
       guard attempt.joined.isEmpty else {
-        await mailbox.send(.connected(attempts.joinedNames))
+        await report(.connected(attempts.joinedNames))
         return attempt
       }
       // A try that the deadline cut short may not even have found the node itself.
@@ -60,13 +67,13 @@ extension Joining {
       guard !attempt.failures.isEmpty else { return attempt }
       // Once the node is connected it is told of all others.
       if hasCompany || MachineClock.now + Self.pause >= deadline { return attempt }
-      if former == nil { await mailbox.send(.waiting(attempt.failures)) }
+      if former == nil { await report(.waiting(attempt.failures)) }
       former = attempt
       try? await Task.sleep(for: Self.pause)
     }
   }
 
   private var hasEnded: Bool {
-    Task.isCancelled || node.status == .left || node.status == .closed
+    Task.isCancelled || node.status != .active
   }
 }

@@ -9,6 +9,8 @@ struct LineWords: Sendable {
     while let last = left.last, Self.isBlank(last) { left.removeLast() }
   }
 
+  var isAtComment: Bool { left.first { !Self.isBlank($0) } == UInt8(ascii: "#") }
+
   /// The next word, or all that is left with the blanks in it; nil at the end of the line.
   mutating func next(isLast: Bool = false) throws -> [UInt8]? {
     left = left.drop(while: Self.isBlank)

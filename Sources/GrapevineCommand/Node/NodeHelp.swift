@@ -26,20 +26,24 @@ enum NodeHelp {
     you can type it the same way. With --json, a value that is UTF-8 is in "value", any other in \
     "base64". SIGINT (Ctrl-C), SIGTERM and SIGHUP make the node leave, which takes up to 5 s; a \
     second signal ends it at once. Signals that are ignored at the start, as with nohup, stay \
-    ignored. The node continues when standard input ends, and leaves when nothing reads its \
-    output any more.
+    ignored. A line that begins with # is a comment. The node continues when standard input \
+    ends, and leaves when nothing reads its output any more.
     """
 
   /// What a line can say that happened, as text or JSON, besides answers to commands.
   private static let events = [
     "started", "waiting", "connected", "unreached", "alone", "joined", "leaving", "left", "down",
     "up", "restarted", "expired", "set", "deleted", "conflict", "missed", "stopping", "gone",
-    "message", "question", "error",
+    "message", "question", "handled", "failed", "warning", "error",
   ]
 
   private static let statuses = [
     ("0", "The node left the cluster."),
-    ("1", "The node could not bind or join, or another live member has its name."),
+    (
+      "1",
+      "The node could not bind or join, another live member has its name, or a command "
+        + "failed with --fail-on-error."
+    ),
     ("2", "Wrong arguments."),
     ("129, 130, 143", "A second signal ended it: SIGHUP, SIGINT or SIGTERM."),
   ]

@@ -6,7 +6,9 @@ extension NodeOptions {
   private typealias Row = Option<NodeOptions>
 
   /// Every option of a node, in the order of the help.
-  static let table: [Option<NodeOptions>] = [
+  static let table = [bindOption, joinOption] + sharedOptions + ownOptions
+
+  static let bindOption =
     Row(
       "--bind ADDRESS",
       "The address to listen on, by UDP and TCP: :7000 for all interfaces, 127.0.0.1:7000 or "
@@ -14,18 +16,21 @@ extension NodeOptions {
     )
     .takes("“:port”, “IPv4 address:port” or “[IPv6 address]:port”", or: ":7000") {
       $0.bind = try $1.text()
-    },
+    }
+
+  private static let joinOption =
     Row(
       "--join ADDRESS",
       "The address or host name of another node; the default port is this node's own. Repeat the "
         + "option for more nodes; one that answers is enough."
     )
     .takes("\(PeerAddress.rule), one for each --join", or: "none, so others join this node") {
-      let text = try $1.text()
-      if let problem = PeerAddress.problem(with: text) { throw ValueProblem.reason(problem) }
-      $0.joins.append(text)
+      $0.joins.append(AddressArgument.candidates(try AddressArgument.bare($1.text()))[0])
     }
-    .repeatable,
+    .repeatable
+
+  /// The options that all commands have that join a cluster.
+  static let sharedOptions: [Option<NodeOptions>] = [
     Row(
       "--join-timeout TIME",
       "How long to retry these addresses. If no other node answers in that time, the node "
@@ -62,6 +67,15 @@ extension NodeOptions {
     Row("--interval TIME", "Overrides the preset's gossip interval. Set the same one on all nodes.")
       .duration(\.interval, "10ms..60min", "500ms or 2s"),
     Row(
+      "--key-file FILE",
+      "Encrypts with the first key in FILE, and accepts all of them. Each line has a key, as "
+        + "openssl rand -hex 32 prints it. Needs a build with the trait Encryption."
+    )
+    .file(\.keyFile),
+  ]
+
+  private static let ownOptions: [Row] = [
+    Row(
       "--set KEY=VALUE",
       "A key that the node has from the start. Repeat the option for more keys."
     )
@@ -72,7 +86,7 @@ extension NodeOptions {
     .repeatable,
     Row(
       "--state STATE",
-      "The node's role in placement: a participant owns keys, a viewer doesn't."
+      "The node's part in sharding: a participant owns keys, a viewer doesn't."
     )
     .choice(\.state, ["viewer": .viewer, "participant": .participant]),
     Row(
@@ -81,6 +95,28 @@ extension NodeOptions {
         + "(this machine) or network (all who reach the port)."
     )
     .choice(\.statusPage, ["off": .off, "local": .local, "network": .network]),
+    Row("--page-host NAME", "A host name under which a network page answers. Repeat it for more.")
+      .takes("a host name without a port") { $0.pageHosts.append(try $1.text()) }.repeatable,
+    Row("--show-encrypted", "Lets the status page show an encrypted cluster, unencrypted.")
+      .sets(\.showsEncryptedCluster),
+    Row(
+      "--on TOPIC COMMAND",
+      "Runs COMMAND with /bin/sh for each message and question on TOPIC. It gets the payload on "
+        + "standard input, and its output is the answer. Repeat the option for more topics."
+    )
+    .takes("such as --on load 'cat /proc/loadavg'") { options, value in
+      let (topic, command) = (try value.pair.first.text(), value.pair.second)
+      do { try MessageRefusal.check(topic: topic) } catch { throw ValueProblem.reason("\(error)") }
+      guard !options.handlers.contains(where: { $0.topic == topic }) else {
+        throw ValueProblem.reason("a topic can have only one command")
+      }
+      options.handlers.append(TopicHandler(topic: topic, command: command))
+    }
+    .repeatable,
+    Row("--on-timeout TIME", "How long such a command may run.")
+      .duration(\.handlerTimeout, "10ms..24h", "10s"),
+    Row("--fail-on-error", "Leaves and exits with status 1 when a command on standard input fails.")
+      .sets(\.failsOnError),
     Row("--json", "Prints one JSON object per line instead of text.").sets(\.isJSON),
   ]
 }

@@ -19,6 +19,20 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var hasStreamsOnly = false
   var detectsBySilenceOnly = false
   var statusPage = Node.StatusPage.local
+  var pageHosts: [String] = []
+  var showsEncryptedCluster = false
+  var keyFile: String?
+  var handlers: [TopicHandler] = []
+  var handlerTimeout: Duration = .seconds(60)
+  var failsOnError = false
+
+  /// The defaults of a command that joins while it runs.
+  static let visitor = NodeOptions(
+    program: NodeProgram(name: "grapevine", command: "grapevine"),
+    bind: ":0",
+    joinTimeout: .seconds(5),
+    statusPage: .off
+  )
 
   /// The network that the gossip settings are for.
   enum Preset: Sendable {
@@ -51,14 +65,18 @@ extension NodeOptions {
       throw UsageError("node takes only options, not “\($0)”; to join a node there: --join \($0)")
     }
     for (option, value) in given { try option.apply(value, to: &self) }
-    if !given.contains(where: { $0.option.name == "--interval" }) {
-      interval = preset.gossip.interval
-    }
+    try complete(given: given.map(\.option.name))
+  }
+
+  /// Sets what follows from the options with these names, and checks all.
+  mutating func complete(given: [String]) throws {
+    if !given.contains("--interval") { interval = preset.gossip.interval }
     // The library has the rules of names and addresses; an option is named after its property.
     do {
       try configuration.validate()
     } catch {
-      let option = "--\(error.name.split(separator: ".").last ?? "")"
+      let property = error.name.split(separator: ".").last ?? ""
+      let option = property == "hosts" ? "--page-host" : "--\(property)"
       let name = Self.table.contains { $0.name == option } ? option : error.name
       // Some values stand between quotes already.
       let value = error.value.hasPrefix("“") ? error.value : "“\(error.value)”"
@@ -73,7 +91,10 @@ extension NodeOptions {
     configuration.advertise = advertise
     configuration.transport = hasStreamsOnly ? .streams : .datagramsAndStreams
     configuration.name = name
-    configuration.statusPage = statusPage
+    // Even without a page on the port, the commands read the node's own one.
+    configuration.statusPage = statusPage == .off ? .embedded : statusPage
+    configuration.statusPage.hosts = pageHosts
+    configuration.statusPage.showsEncryptedCluster = showsEncryptedCluster
     configuration.gossip = preset.gossip
     configuration.gossip.label = label
     configuration.gossip.interval = interval
@@ -81,6 +102,24 @@ extension NodeOptions {
     // The session tells what happens.
     configuration.logSink = nil
     return configuration
+  }
+
+  func start() throws -> Node {
+    var configuration = configuration
+    configuration.sealer = try keyFile.map(KeyFile.sealer)
+    do {
+      return try Node(configuration)
+    } catch {
+      throw CommandError("the node can't be started: \(error)\(Self.advice(error))")
+    }
+  }
+
+  private static func advice(_ error: NodeError) -> String {
+    switch error.code {
+    case .addressInUse: "; another process uses that port: --bind :0 picks a free one"
+    case .addressUnavailable: "; this machine doesn't have that address: --bind :7000 uses all"
+    default: ""
+    }
   }
 
   /// The URL of the status page; nil if it is off, or local where the loopback isn't listened on.

@@ -18,6 +18,11 @@ final class NodeSession {
   private var isOutputOpen = true
   private var isConnected = false
   private var isLeaving = false
+  /// Whether a command has failed, with `--fail-on-error`.
+  private var hasFailed = false
+  private var lastConflict: JSON?
+  /// The tasks that run the commands of `--on` for messages.
+  private var handlers: [Task<Void, Never>] = []
   /// The topics that it listens to, as bytes, which is how nodes compare them.
   private var listened: Set<[UInt8]> = []
   /// How long it waits for others to take note that it leaves.
@@ -34,14 +39,9 @@ final class NodeSession {
   /// - Throws: ``CommandError`` if the node can't be started, ``UsageError`` if the options ask
   ///   for what no node takes.
   static func run(_ options: NodeOptions) throws -> CInt {
-    // No socket may take the place of a standard file that was closed.
-    for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
-      _ = open("/dev/null", O_RDWR)
-    }
-    signal(SIGPIPE, SIG_IGN)
     // A background process of a terminal that reads is told so, in place of being stopped.
     signal(SIGTTIN, SIG_IGN)
-    let signals = StopSignals()
+    let signals = StopSignals.beginningNode()
     let session = try NodeSession(options)
     defer { session.node.close() }
     try session.begin(signals)
@@ -52,22 +52,7 @@ final class NodeSession {
     self.options = options
     lastTime = start
     mailbox = try Mailbox()
-    var configuration = options.configuration
-    // Even without a page on the port, the page's journal says how each crash was found.
-    if configuration.statusPage == .off { configuration.statusPage = .embedded }
-    do throws(NodeError) {
-      node = try Node(configuration)
-    } catch {
-      throw CommandError("the node can't be started: \(error)\(Self.advice(error))")
-    }
-  }
-
-  private static func advice(_ error: NodeError) -> String {
-    switch error.code {
-    case .addressInUse: "; another process uses that port: --bind :0 picks a free one"
-    case .addressUnavailable: "; this machine doesn't have that address: --bind :7000 uses all"
-    default: ""
-    }
+    node = try options.start()
   }
 }
 
@@ -81,23 +66,30 @@ extension NodeSession {
     }
     if options.state != .viewer { changeState() }
     tell(SessionLine(started: node, options))
+    for handler in options.handlers {
+      handlers.append(try handler.install(on: node, timeout: options.handlerTimeout, mailbox))
+    }
+    if !options.handlers.isEmpty, options.keyFile == nil {
+      let text = "anyone who reaches \(node.address) can run the commands of --on: use --key-file"
+      tell(SessionLine("warning", text, ["warning": text]))
+    }
     if StandardInput.isTerminal, !options.isJSON { tell(.help) }
     let notices = node.events()
     for member in notices.members where !member.isSelf {
       tell(SessionLine(.joined(member.id), at: node))
       for entry in member.entries { tell(SessionLine("set", entry, of: member.id)) }
     }
-    let (node, mailbox) = (node, mailbox)
+    let (node, mailbox, handlers) = (node, mailbox, handlers)
     Task { await node.report(notices, to: mailbox) }
     _ = try WorkerThread {
       let first = signals.next()
       mailbox.postIfRoom(.signal(first))
-      Self.leave(node, mailbox)
+      Self.leave(node, mailbox, handlers)
       StopSignals.end(signals.next())
     }
     let (addresses, limit) = (options.joins, options.joinTimeout)
     guard !addresses.isEmpty else { return }
-    let joining = Joining(node: node, addresses: addresses, limit: limit, mailbox: mailbox)
+    let joining = Joining(node: node, addresses: addresses, limit: limit, report: mailbox.send)
     Task { await mailbox.send(.joinEnded(await joining.run())) }
   }
 
@@ -114,9 +106,20 @@ extension NodeSession {
   }
 
   /// Lets the node leave; what came of it is told once.
-  private static func leave(_ node: Node, _ mailbox: Mailbox<NodeMessage>) {
+  private static func leave(
+    _ node: Node,
+    _ mailbox: Mailbox<NodeMessage>,
+    _ handlers: [Task<Void, Never>]
+  ) {
     let leaving = Task {
-      mailbox.postIfRoom(.left(await lastLine(leaving: node)))
+      let line = await lastLine(leaving: node)
+      if !handlers.isEmpty {
+        // Closing ends their sequences of messages.
+        node.close()
+        await node.endHandlers()
+        for handler in handlers { await handler.value }
+      }
+      mailbox.postIfRoom(.left(line))
       Task {
         // Whoever reads the output may read no more: then nobody is left to be told.
         try? await Task.sleep(for: .seconds(2))
@@ -146,7 +149,7 @@ extension NodeSession {
   private func leave() {
     guard !isLeaving else { return }
     isLeaving = true
-    Self.leave(node, mailbox)
+    Self.leave(node, mailbox, handlers)
   }
 }
 
@@ -177,6 +180,9 @@ extension NodeSession {
     lastTime = max(lastTime, time)
     let text = line.rendered(after: lastTime.passed(since: start), isJSON: options.isJSON)
     if !StandardOutput.write(text) { outputHasEnded() }
+    guard line.verb == "error", options.failsOnError else { return }
+    hasFailed = true
+    leave()
   }
 
   private func outputHasEnded() {
@@ -187,9 +193,11 @@ extension NodeSession {
   private func handle(_ message: NodeMessage) {
     let limit = options.joinTimeout.text
     switch message {
-    case .line(let line, let time):
-      tell(line, at: time)
-      if line.verb == "conflict" { checkName() }
+    case .line(let line, let time) where line.verb == "conflict":
+      // Each stream between the two processes reveals the conflict again.
+      if line.fields != exchange(&lastConflict, with: line.fields) { tell(line, at: time) }
+      if let error = CommandError(nameOf: node) { fail(error) }
+    case .line(let line, let time): tell(line, at: time)
     case .connected(let names):
       isConnected = true
       let through = names.map(ByteText.word).joined(separator: ", ")
@@ -203,8 +211,7 @@ extension NodeSession {
       tell(SessionLine("alone", failures, first: [reason]))
     case .joinEnded(.failed(let failures)):
       guard !isLeaving else { break }
-      let lines = failures.map { "\n  \($0)" }.joined()
-      fail("no node could be joined within \(limit):\(lines)")
+      fail(CommandError(joining: failures, within: options.joinTimeout))
     case .signal(let number):
       isLeaving = true
       let name = StopSignals.name(number)
@@ -212,18 +219,11 @@ extension NodeSession {
       tell(SessionLine("stopping", text, ["signal": name]))
     case .left(let line):
       tell(line)
-      status = status ?? 0
+      status = status ?? (hasFailed ? 1 : 0)
     }
   }
 
-  /// Of two processes with one name one goes on; the other can do nothing more.
-  private func checkName() {
-    guard case .nameTaken(let rival) = node.status else { return }
-    let name = "\(rival)".printable
-    fail("the live member \(name) has this node's name; choose another with --name")
-  }
-
-  private func fail(_ reason: String) {
+  private func fail(_ reason: CommandError) {
     StandardError.write("\(options.program.name): \(reason)\n")
     status = 1
   }
@@ -249,6 +249,7 @@ extension NodeSession {
   }
 
   private func obey(_ line: InputLines.Line) {
+    guard !hasFailed else { return }
     do {
       switch line {
       case .tooLong:
@@ -276,9 +277,7 @@ extension NodeSession {
         throw UsageError("this node has no key “\(key)”")
       }
       tell(SessionLine(deleted: key, version: try node.delete(key), of: id))
-    case .members:
-      let peers = node.metrics.peers
-      tell(SessionLine(members: node.members) { id in peers.first { $0.id == id }?.silence })
+    case .members: tell(try SessionLine(membersOf: node))
     case .show(let name, let key): try show(name, key)
     case .listen(let topic):
       if !listened.contains(Array(topic.utf8)) { try topics.listen(to: topic) }

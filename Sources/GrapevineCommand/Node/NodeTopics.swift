@@ -11,7 +11,7 @@ struct NodeTopics: Sendable {
     try node.receive(topic) {
       await tell(SessionLine("message", $0))
     } onMissed: { count in
-      await tell(SessionLine("missed", topic: topic, "messages: \(count)", ["count": count]))
+      await tell(SessionLine(missed: count, on: topic))
     }
   }
 
@@ -33,14 +33,7 @@ struct NodeTopics: Sendable {
     begin {
       let answers = try await node.ask(topic, payload, whenFull: .fail)
       for await answer in answers { await tell(SessionLine("answer", answer)) }
-      let (asked, failures) = (answers.asked.map(\.name), answers.unanswered)
-      let text = "answered by \(asked.count - failures.count) of \(asked.count) members"
-      let rest = failures.map {
-        $0.member.fields.adding(["reason": "\($0.reason)", "detail": $0.detail])
-      }
-      var line = SessionLine("asked", topic: topic, text, ["asked": asked, "unanswered": rest])
-      line.more = failures.map { "\($0)" }
-      return line
+      return SessionLine(asked: answers, on: topic)
     }
   }
 
@@ -63,7 +56,22 @@ extension SessionLine {
     self.init(verb, "\(ByteText.word(topic)): \(text)", fields.adding(["topic": topic]))
   }
 
-  fileprivate init(_ verb: String, _ message: ClusterMessage) {
+  init(missed count: Int, on topic: String) {
+    self.init("missed", topic: topic, "messages: \(count)", ["count": count])
+  }
+
+  /// Who has answered a question, and why the others haven't.
+  init(asked answers: Node.Answers, on topic: String) {
+    let (asked, failures) = (answers.asked.map(\.name), answers.unanswered)
+    let text = "answered by \(asked.count - failures.count) of \(asked.count) members"
+    let rest = failures.map {
+      $0.member.fields.adding(["reason": "\($0.reason)", "detail": $0.detail])
+    }
+    self.init("asked", topic: topic, text, ["asked": asked, "unanswered": rest])
+    more = failures.map { "\($0)" }
+  }
+
+  init(_ verb: String, _ message: ClusterMessage) {
     let (name, topic) = (ByteText.word(message.sender.name), ByteText.word(message.topic))
     let text = "\(name)  \(topic): \(ByteText.shown(message.payload, limit: 100))"
     let fields = message.sender.fields.adding(["topic": message.topic])

@@ -25,33 +25,28 @@ extension SessionLine {
       "to join it from another terminal:",
       "\(options.program.command) node --bind :0 --join \(address)"
         + (options.preset == .lan ? "" : " --preset \(options.preset)")
-        + (word.map { " --label \($0)" } ?? ""),
+        + (word.map { " --label \($0)" } ?? "")
+        + (options.keyFile.map { " --key-file \(ByteText.word($0))" } ?? ""),
     ]
   }
 
-  /// All members with how long ago each was heard, nil for one that never was.
-  init(members: [Member], silence: (MemberID) -> Duration?) {
-    var rows = [["NAME", "ADDRESS", "STATE", "ROLE", "KEYS", "VERSION", "HEARD"]]
-    var values: [JSON] = []
-    for member in members {
-      let heard = member.isSelf ? nil : silence(member.id)
-      let ago = heard.map { "\(NumberText.fixed($0.seconds, 1)) s ago" } ?? "-"
-      rows.append([
-        ByteText.word(member.name), "\(member.address)", Self.state(of: member),
-        "\(member.shardState)", "\(member.entries.count)", "\(member.version)",
-        member.isSelf ? "self" : ago,
-      ])
-      values.append(Self.fields(of: member).adding(["heard": heard.map(Self.rounded)]))
+  /// All members, in the table that `grapevine members` has too.
+  init(membersOf node: Node) throws {
+    let (members, peers) = (node.members, node.metrics.peers)
+    let values = members.map { member in
+      let heard = peers.first { $0.id == member.id }?.silence
+      return Self.fields(of: member).adding(["heard": heard.map(Self.rounded)])
     }
     let live = members.count(where: \.isLive)
     self.init("members", "\(members.count) known, \(live) live", ["members": values])
-    more = TextTable.lines(rows, areWords: true)
+    more = AnswerText.members(try OwnPage(node: node).get("/members", having: "members"))
   }
 
   private static func fields(of member: Member) -> JSON {
     member.id.fields.adding([
       "address": "\(member.address)", "state": state(of: member), "part": "\(member.shardState)",
       "keys": member.entries.count, "version": member.version, "self": JSON.boolean(member.isSelf),
+      "role": "\(member.shardState)", "keyCount": member.entries.count,
     ])
   }
 

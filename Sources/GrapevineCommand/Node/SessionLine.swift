@@ -21,11 +21,17 @@ struct SessionLine: Sendable {
   func rendered(after time: Duration, isJSON: Bool) -> String {
     let seconds = Self.rounded(max(.zero, time))
     let head: JSON = ["time": seconds, "event": verb]
-    guard !isJSON else { return head.adding(fields).line + "\n" }
-    // People should not overlook these two.
-    let word = ["down", "conflict"].contains(verb) ? verb.uppercased() : verb
+    guard !isJSON else {
+      return head.adding(fields).withCommonFields(event: verb).printableLine + "\n"
+    }
+    let word = Self.word(for: verb)
     let below = more.map { String(repeating: " ", count: 22) + $0 + "\n" }
     return "\(seconds.fixed(3).aligned(to: 9))  \(word.padded(to: 9))  \(text)\n" + below.joined()
+  }
+
+  /// The event as text shows it; people should not overlook those in capitals.
+  static func word(for event: String) -> String {
+    ["down", "conflict", "warning"].contains(event) ? event.uppercased() : event
   }
 }
 

@@ -4,17 +4,34 @@ internal import GrapevineCommandLine
 /// The answers of a status page for people; all their text goes through ``ByteText``.
 enum AnswerText {
   static func members(_ answer: JSON) -> [String] {
-    let rows = answer.list("members").map { member -> [String] in
+    let members = sorted(answer.list("members"), by: "name")
+    let hasLeft = { (member: JSON) in member.string("state") == "left" }
+    let rows = (members.filter { !hasLeft($0) } + members.filter(hasLeft)).map {
+      member -> [String] in
       let keys = member.list("keys").map { "\($0.word("key"))=\(value(of: $0, limit: 24))" }
       let trip = member["roundTripMilliseconds"].flatMap { 0..<1e9 ~= $0 ? $0.fixed(1) : nil }
       return ["name", "address", "state", "role"].map(member.word) + [
         age(member.count("ageSeconds")),
         member.isTrue("self") ? "self" : trip.map { "\($0)ms" } ?? "-",
-        member.word("lagVersions"), (keys + omittedKeys(of: member)).joined(separator: ", "),
+        member.word("lagVersions"), holdings(of: member),
+        (keys + omittedKeys(of: member)).joined(separator: ", "),
       ]
     }
-    let header = ["NAME", "ADDRESS", "STATE", "ROLE", "AGE", "RTT", "LAG", "KEYS"]
+    let header = ["NAME", "ADDRESS", "STATE", "SHARDING", "AGE", "RTT", "LAG", "LOCKS", "KEYS"]
     return TextTable.lines([header] + rows, areWords: true)
+  }
+
+  private static func holdings(of member: JSON) -> String {
+    let count = member.count("lockCount") ?? 0
+    let parts =
+      member.list("leads").map { "leads \((["name": $0] as JSON).word("name"))" }
+      + (count > 0 ? ["\(count)"] : [])
+    return parts.isEmpty ? "-" : parts.joined(separator: ", ")
+  }
+
+  static func sorted(_ objects: [JSON], by field: String) -> [JSON] {
+    objects.map { (name: $0.string(field) ?? "", object: $0) }
+      .sorted { $0.name.naturallyPrecedes($1.name) }.map(\.object)
   }
 
   static func member(_ member: JSON) -> [String] {
@@ -51,16 +68,20 @@ enum AnswerText {
   /// A change or a note of a ``ChangeFeed``.
   static func change(_ change: JSON) -> String {
     let time = LogTime(millisecondsSince1970: UInt64(change.count("time") ?? 0))
-    // The words that a node prints itself.
-    let verbs = [
-      "keySet": "set", "keyDeleted": "deleted", "down": "DOWN", "nameConflict": "CONFLICT",
-    ]
     let kind = change.word("kind")
     var text = change.string("note").map { ByteText.shown(Array($0.utf8)) } ?? change.word("member")
     if change.member("key") != nil { text += "  \(change.word("key"))" }
     if change.member("by") != nil { text += "  by \(change.word("by"))" }
     if kind == "keySet" { text += " = \(value(of: change, limit: 100))" }
-    return "\(time)  \((verbs[kind] ?? kind).padded(to: 11))  \(text)"
+    return "\(time)  \(SessionLine.word(for: event(of: change)).padded(to: 11))  \(text)"
+  }
+
+  /// The word that `grapevine node` has for a change.
+  static func event(of change: JSON) -> String {
+    let events = [
+      "keySet": "set", "keyDeleted": "deleted", "nameConflict": "conflict", "replaced": "restarted",
+    ]
+    return events[change.word("kind")] ?? change.word("kind")
   }
 
   private static func value(of key: JSON, limit: Int) -> String {
@@ -73,7 +94,7 @@ enum AnswerText {
     return count > 0 ? ["and \(count) more"] : []
   }
 
-  private static func age(_ seconds: Int?) -> String {
+  static func age(_ seconds: Int?) -> String {
     guard let seconds else { return "-" }
     let units = [("d", 86_400), ("h", 3_600), ("min", 60)]
     let (unit, scale) = units.first { seconds >= 2 * $0.1 } ?? ("s", 1)

@@ -10,6 +10,11 @@ extension JSON {
     if case .array(let elements)? = member(name) { elements } else { [] }
   }
 
+  /// The object with only some elements of one of its lists.
+  func keeping(_ name: String, where isKept: (JSON) -> Bool) -> JSON {
+    .object(members.map { $0.name == name ? (name, .array(list(name).filter(isKept))) : $0 })
+  }
+
   /// A number that is not negative, without its fraction.
   func count(_ name: String) -> Int? { self[name].flatMap { 0..<1e18 ~= $0 ? Int($0) : nil } }
 

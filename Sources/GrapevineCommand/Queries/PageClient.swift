@@ -5,7 +5,7 @@ internal import GrapevineCore
 internal import GrapevineTransport
 
 /// Reads JSON from a node's status page; each request blocks for a limited time.
-struct PageClient: Sendable {
+struct PageClient: PageSource {
   /// The most bytes of a response; a member takes about 1 KiB of the list.
   var sizeLimit = 64 << 20
   private let addresses: [PeerAddress]
@@ -14,19 +14,12 @@ struct PageClient: Sendable {
 
   /// Takes an address as `--join` does, `:PORT` for this machine, or a URL.
   init(_ text: String, timeout: Duration) throws {
-    var place = text.trimmed
-    if place.lowercased().hasPrefix("https://") {
-      throw UsageError("the address is “\(text)”: a node has no TLS, so it must begin with http://")
-    }
-    if place.lowercased().hasPrefix("http://") {
-      place = String(place.dropFirst("http://".count).prefix { !"/?#".contains($0) })
-    }
-    let isPort = place.hasPrefix(":") && !place.hasPrefix("::")
-    let places = isPort ? ["127.0.0.1\(place)", "[::1]\(place)"] : [place]
-    if let problem = PeerAddress.problem(with: places[0]) {
+    do {
+      addresses = try AddressArgument.candidates(AddressArgument.bare(text))
+        .compactMap { PeerAddress($0, defaultPort: AddressArgument.defaultPort) }
+    } catch ValueProblem.reason(let problem) {
       throw UsageError("the address is “\(text)”: \(problem)")
     }
-    addresses = places.compactMap { PeerAddress($0, defaultPort: 7_000) }
     self.timeout = timeout
   }
 }
@@ -40,30 +33,9 @@ extension PageClient {
     }
   }
 
-  var notGrapevine: CommandError {
-    CommandError("\(place) is not a Grapevine node: give the address that a node gossips on")
-  }
-
   /// The text as a part of a URL.
   static func encoded(_ text: String) -> String {
     text.utf8.map { "%" + String($0, radix: 16).aligned(to: 2, with: "0") }.joined()
-  }
-
-  /// The object at a path that every node has; `field` tells it from other servers' objects.
-  func get(_ path: String, having field: String) throws -> JSON {
-    guard let answer = try find(path, having: field) else { throw notGrapevine }
-    return answer
-  }
-
-  /// The object at a path; nil if there is none.
-  func find(_ path: String, having field: String) throws -> JSON? {
-    let (code, body) = try request(path)
-    guard code != 404 else { return nil }
-    let answer = (try? JSON(text: String(decoding: body, as: UTF8.self))) ?? .null
-    if code == 200, answer.member(field) != nil { return answer }
-    guard let reason = answer.string("error") else { throw notGrapevine }
-    let text = ByteText.shown(Array(reason.utf8), limit: 500)
-    throw CommandError("\(place) refuses (\(code)): \(text)")
   }
 }
 
@@ -71,7 +43,7 @@ extension PageClient {
 extension PageClient {
   private static let headSizeLimit = 8_192
 
-  private func request(_ path: String) throws -> (code: Int, body: ArraySlice<UInt8>) {
+  func request(_ path: String) throws -> (code: Int, body: ArraySlice<UInt8>) {
     let deadline = MachineClock.now + timeout
     let (connection, peer) = try connect(until: deadline)
     // A node refuses names that it doesn't know, and a zone means nothing to it.
@@ -95,7 +67,7 @@ extension PageClient {
         guard bytes.isEmpty else { throw CommandError("the answer of \(place) broke off") }
         throw CommandError(
           "\(place) closed the connection without an answer: if the node's status page is off, "
-            + "start it with --status-page local, or set configuration.statusPage"
+            + "use --join, or start it with --status-page local, or set configuration.statusPage"
         )
       }
     }

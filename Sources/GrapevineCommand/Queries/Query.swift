@@ -1,110 +1,128 @@
+internal import Grapevine
 internal import GrapevineCommandLine
 
-/// A command that asks a running node through its status page.
+/// A command that reads a status page: that of a running node, or its own after it has joined.
 struct Query: Sendable {
-  let kind: Kind
-  let client: PageClient
+  private let command: Subcommand
+  private let options: CommandOptions
+  /// Nil if the command joins.
+  let client: PageClient?
+  /// The address to join through; nil if `--join` gives it.
+  private let address: String?
   /// The member and the key of `get`.
-  let operands: [String]
-  let isJSON: Bool
+  private let operands: [String]
 
-  /// Reads the arguments behind the command's name.
+  /// Checks the operands.
   ///
   /// - Throws: ``UsageError``, which names the argument and says what would be right.
-  init(_ kind: Kind, arguments: [Argument]) throws {
-    var (options, words) = (Options(), [Argument]())
-    let front = Array(arguments.prefix { $0 != "--" })
-    let command = (kind.rawValue, "grapevine --help")
-    let given = try Option.read(front, by: Options.table, of: command) { words.append($0) }
-    for (option, value) in given { try option.apply(value, to: &options) }
-    words += arguments.dropFirst(front.count + 1)
-    let texts = try words.map { word in
-      guard let text = try? word.text() else { throw UsageError("“\(word)” is not valid UTF-8") }
-      return text
+  init(_ command: Subcommand, _ options: CommandOptions) throws {
+    (self.command, self.options) = (command, options)
+    let hasAddress = options.node.joins.isEmpty
+    guard hasAddress || options.operands.count < (command == .get ? 3 : 1) else {
+      throw UsageError("--join takes the place of HOST:PORT: leave out one of them")
     }
-    guard (kind == .get ? 2...3 : 1...1).contains(texts.count) else {
-      let example = "grapevine \(kind) :7000\(kind == .get ? " web-1 role" : "")"
-      throw UsageError("the command is \(kind.usage), as in: \(example)")
-    }
-    self.kind = kind
-    client = try PageClient(texts[0], timeout: options.timeout)
-    operands = Array(texts.dropFirst())
-    isJSON = options.isJSON
+    var words = try options.texts(
+      command == .get ? (hasAddress ? 2...3 : 1...2) : 0...(hasAddress ? 1 : 0),
+      of: command
+    )
+    let address = hasAddress && !words.isEmpty ? words.removeFirst() : ":7000"
+    let client = try PageClient(address, timeout: options.timeout)
+    self.client = options.joins ? nil : client
+    self.address = hasAddress ? AddressArgument.withPort(client.place) : nil
+    operands = words
   }
-}
 
-extension Query {
-  enum Kind: String, CaseIterable {
-    case members, watch, get, status
-
-    var usage: String { "\(self) HOST:PORT\(self == .get ? " MEMBER [KEY]" : "")" }
-
-    var summary: String {
-      switch self {
-      case .members: "Lists the members that the node knows."
-      case .watch: "Prints changes until Ctrl-C. If the node goes away, says so and waits for it."
-      case .get:
-        "Shows a member's keys, or one value. A pipe or file gets the value's exact bytes."
-      case .status: "Shows the node's own state and counters."
-      }
+  /// Returns the exit status.
+  func run(to output: QueryOutput = .standard) throws -> CInt {
+    if let client {
+      try run(on: client, to: output)
+      return 0
+    }
+    var options = options
+    options.node.joins += address.map { [$0] } ?? []
+    return try Visit.run(options) { visit in
+      // It blocks its thread, but only `watch` for long, and that ends with the task.
+      try run(on: OwnPage(node: visit.node), to: .standard)
+      return 0
     }
   }
 
-  struct Options: OptionTarget {
-    var isJSON = false
-    var timeout: Duration = .seconds(5)
-
-    static let table = [
-      Option<Self>("--json", "Prints one JSON object per line instead of text.").sets(\.isJSON),
-      Option<Self>("--timeout TIME", "How long to wait for each answer.")
-        .duration(\.timeout, "10ms..60min", "500ms or 10s"),
-    ]
-  }
-
-  /// Asks, and writes the answer.
-  func run(to output: QueryOutput) throws {
-    func show(_ answer: JSON, as lines: (JSON) -> [String]) throws {
-      try output.write(lines: isJSON ? [answer.printableLine] : lines(answer))
+  private func run(on page: any PageSource, to output: QueryOutput) throws {
+    func show(_ answer: JSON, _ event: String, as lines: (JSON) -> [String]) throws {
+      let json = { [answer.withCommonFields(event: event).printableLine] }
+      try output.write(lines: options.isJSON ? json() : lines(answer))
     }
-    switch kind {
-    case .members: try show(client.get("/members", having: "members"), as: AnswerText.members)
-    case .status: try show(client.get("/status", having: "fingerprint"), as: AnswerText.status)
-    case .get where operands.count == 1: try show(member(), as: AnswerText.member)
+    switch command {
+    case .members: try show(members(page), "members", as: AnswerText.members)
+    case .status:
+      try show(page.get("/status", having: "fingerprint"), "status", as: AnswerText.status)
+    case .topics: try show(recent("/topics", "topics", page), "topics", as: AnswerText.topics)
+    case .locks:
+      try show(locks(page), "locks") { AnswerText.locks($0, listsAll: options.ring != nil) }
+    case .get where operands.count == 1: try show(member(page), "show", as: AnswerText.member)
     case .get:
-      guard let key = try member().list("keys").first else { throw client.notGrapevine }
-      guard isJSON || output.isTerminal else { return try output.write(key.valueBytes) }
-      try show(key) { [ByteText.shown($0.valueBytes)] }
-    case .watch:
-      var feed = ChangeFeed(client: client)
-      while true {
-        for change in try feed.next() { try show(change) { [AnswerText.change($0)] } }
-        try output.pause()
+      let member = try member(page)
+      guard let key = member.list("keys").first else { throw page.notGrapevine }
+      if let state = ["down": "is down", "left": "has left"][member.word("state")] {
+        output.warn("\(member.word("name")) \(state), so this value may be out of date")
       }
+      guard options.isJSON || output.isTerminal else { return try output.write(key.valueBytes) }
+      let owner = member.members.filter { ["name", "generation", "state"].contains($0.name) }
+      try show(key.adding(.object(owner)), "show") { [ByteText.shown($0.valueBytes)] }
+    default: try watch(page, output)
     }
   }
 
-  private func member() throws -> JSON {
+  private func watch(_ page: any PageSource, _ output: QueryOutput) throws {
+    var feed = ChangeFeed(page: page)
+    while true {
+      for change in try feed.next() {
+        let time = LogTime(millisecondsSince1970: UInt64(change.count("time") ?? 0))
+        let json = change.withCommonFields(event: AnswerText.event(of: change), at: time)
+        try output.write(lines: [options.isJSON ? json.printableLine : AnswerText.change(change)])
+      }
+      try output.pause()
+      try Task.checkCancellation()
+    }
+  }
+
+  /// The answer at a path that earlier releases lack.
+  private func recent(_ path: String, _ field: String, _ page: any PageSource) throws -> JSON {
+    if let answer = try page.find(path, having: field) { return answer }
+    _ = try page.get("/status", having: "fingerprint")
+    throw Self.outdated(page)
+  }
+
+  private static func outdated(_ page: any PageSource) -> CommandError {
+    CommandError("\(page.place) runs an earlier release, which can't answer this: ask another node")
+  }
+
+  private func members(_ page: any PageSource) throws -> JSON {
+    let filters =
+      options.states.map { "state=\($0)" } + options.keys.map { "has=\(PageClient.encoded($0))" }
+    let answer = try page.get("/members?\(filters.joined(separator: "&"))", having: "members")
+    guard filters.isEmpty || answer.isTrue("filtered") else { throw Self.outdated(page) }
+    return answer.keeping("members") { client != nil || !$0.isTrue("self") }
+  }
+
+  private func locks(_ page: any PageSource) throws -> JSON {
+    let all = try recent("/locks", "rings", page)
+    guard let name = options.ring else { return all }
+    let answer = all.keeping("rings") { ["name", "election", "id"].map($0.string).contains(name) }
+    guard answer.list("rings").isEmpty else { return answer }
+    throw CommandError(lacking: "ring", name, among: all.list("rings").map { $0.word("name") })
+  }
+
+  private func member(_ page: any PageSource) throws -> JSON {
     let fields = zip(["name", "key"], operands).map { "\($0)=\(PageClient.encoded($1))" }
     let path = "/members/?\(fields.joined(separator: "&"))"
-    if let member = try client.find(path, having: "keys") { return member }
+    if let member = try page.find(path, having: "keys") { return member }
     let name = operands[0]
-    if operands.count == 2, let member = try client.find("/members/?\(fields[0])", having: "keys") {
+    if operands.count == 2, let member = try page.find("/members/?\(fields[0])", having: "keys") {
       let keys = member.list("keys").map { $0.word("key") }
-      throw Self.lack("\(ByteText.word(name)) has", "key", operands[1], among: keys)
+      throw CommandError("\(ByteText.word(name)) has", lacking: "key", operands[1], among: keys)
     }
-    let members = try client.get("/members", having: "members").list("members")
-    throw Self.lack("there is", "member", name, among: members.map { $0.word("name") })
-  }
-
-  private static func lack(
-    _ subject: String,
-    _ kind: String,
-    _ word: String,
-    among names: [String]
-  ) -> CommandError {
-    let list = names.prefix(10).joined(separator: ", ") + (names.count > 10 ? ", …" : "")
-    let advice = names.isEmpty ? "it has no \(kind)s" : "the \(kind)s are \(list)"
-    let hint = Suggestion.hint(word, among: names)
-    return CommandError("\(subject) no \(kind) “\(Argument(word))”\(hint): \(advice)")
+    let names = try members(page).list("members").map { $0.word("name") }
+    throw CommandError(lacking: "member", name, among: names)
   }
 }

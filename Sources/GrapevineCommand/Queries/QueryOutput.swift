@@ -7,6 +7,7 @@ struct QueryOutput {
   let write: ([UInt8]) throws -> Void
   /// Waits until it is time to ask again.
   let pause: () throws -> Void
+  var warn: (String) -> Void = { StandardError.write("grapevine: warning: \($0)\n") }
 
   /// Nobody reads any more.
   struct Closed: Error {}

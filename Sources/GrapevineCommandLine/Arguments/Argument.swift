@@ -34,14 +34,22 @@ package struct Argument: Sendable, Equatable, ExpressibleByStringLiteral {
     return (Argument(bytes: bytes[..<end]), Argument(bytes: bytes[(end + 1)...]))
   }
 
+  /// The two values of an option that takes two.
+  package var pair: (first: Argument, second: Argument) {
+    let first = bytes.prefix { $0 != 0 }
+    return (Argument(bytes: first), Argument(bytes: bytes.dropFirst(first.count + 1)))
+  }
+
   package var isHelp: Bool { self == "--help" || self == "-h" }
 
   /// Whether it is one of the options that every command has.
   package var isGeneral: Bool { isHelp || self == "--version" }
 
   /// Whether the word is meant as an option; editors turn its hyphens into other dashes.
+  ///
+  /// A hyphen alone is the usual name of standard input.
   package var isOption: Bool {
-    Suggestion.typed(String(decoding: bytes, as: UTF8.self)).hasPrefix("-")
+    self != "-" && Suggestion.typed(String(decoding: bytes, as: UTF8.self)).hasPrefix("-")
   }
 }
 

@@ -27,6 +27,8 @@ package struct Option<Target: OptionTarget>: Sendable {
 
   package var name: String { String(usage.prefix { $0 != " " }) }
   var takesValue: Bool { usage != name }
+  /// An option with two placeholders takes two arguments, which a zero byte then separates.
+  private var takesPair: Bool { usage.split(separator: " ").count == 3 }
 }
 
 // What an option takes, and where.
@@ -99,6 +101,17 @@ extension Option {
 
   package func limited(to scope: Target.Scope) -> Option { with { $0.scope = scope } }
 
+  /// The same option for a larger set of options, of which `part` is one.
+  package func applied<Whole>(
+    to part: any WritableKeyPath<Whole, Target> & Sendable
+  ) -> Option<Whole> {
+    var option = Option<Whole>(usage, explanation)
+      .takes(rule) { try put(&$0[keyPath: part], $1) }
+      .otherwise { standard($0[keyPath: part]) }
+    option.isRepeatable = isRepeatable
+    return option
+  }
+
   package var repeatable: Option { with { $0.isRepeatable = true } }
 }
 
@@ -146,11 +159,15 @@ extension Option {
         throw UsageError("\(command.name) has no option “\(name)”\(hint): \(advice)")
       }
       guard option.takesValue || value == nil else { throw UsageError("\(name) takes no value") }
-      if option.takesValue, value == nil {
-        value = rest.popFirst()
-        guard let value, !value.bytes.starts(with: "--".utf8) else {
+      func next() throws -> Argument {
+        guard let word = rest.popFirst(), !word.bytes.starts(with: "--".utf8) else {
           throw UsageError("\(name) needs a value: \(option.usage), \(option.rule)")
         }
+        return word
+      }
+      if option.takesValue, value == nil { value = try next() }
+      if option.takesPair, let first = value {
+        value = Argument(bytes: first.bytes + [0] + (try next()).bytes)
       }
       guard option.isRepeatable || !given.contains(where: { $0.option.name == option.name }) else {
         throw UsageError("\(name) is given twice")
@@ -167,7 +184,7 @@ extension Option {
     do {
       try put(&options, value)
     } catch ValueProblem.reason(let reason) {
-      throw UsageError("\(name) is “\(value)”: \(reason)")
+      throw UsageError("\(name) is “\(value.pair.first)”: \(reason)")
     } catch ValueProblem.rule(let note) {
       let meant = Suggestion.values(like: (try? value.text()) ?? "") { candidate in
         var copy = options

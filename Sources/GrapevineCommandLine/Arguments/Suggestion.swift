@@ -39,7 +39,8 @@ extension Suggestion {
   /// What to add to an error about an option's name, which may have been pasted.
   package static func hint(ofOption name: String, among names: [String]) -> String {
     let word = typed(name).drop { $0 == "-" }.prefix { $0 != " " }
-    return hint("--\(word)", among: names)
+    // One letter is near to every short option.
+    return word.count > 1 ? hint("--\(word)", among: names) : ""
   }
 
   /// The text with a plain hyphen for every dash, and a plain space for every other one.

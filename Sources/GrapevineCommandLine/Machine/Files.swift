@@ -88,6 +88,11 @@ package enum StandardInput {
     default: return .end
     }
   }
+
+  /// Reads until the input ends, or has brought `limit` bytes or more.
+  package static func readToEnd(atMost limit: Int) throws -> [UInt8] {
+    try readAll(STDIN_FILENO, path: "/dev/stdin", atMost: limit)
+  }
 }
 
 /// Writes all bytes; returns the error number, or nil when done.
@@ -112,18 +117,23 @@ package func readFile(_ path: String) throws -> String {
   String(decoding: try readBytes(path), as: UTF8.self)
 }
 
-/// Reads a file.
-package func readBytes(_ path: String) throws -> [UInt8] {
+/// Reads a file, or its start if it has more than `limit` bytes.
+package func readBytes(_ path: String, atMost limit: Int = .max) throws -> [UInt8] {
   let descriptor = open(path, O_RDONLY | O_CLOEXEC)
   guard descriptor >= 0 else { throw CommandError(action: "open", path: path) }
   defer { close(descriptor) }
+  return try readAll(descriptor, path: path, atMost: limit)
+}
+
+private func readAll(_ descriptor: CInt, path: String, atMost limit: Int) throws -> [UInt8] {
   var content: [UInt8] = []
   var buffer = [UInt8](repeating: 0, count: 65_536)
-  while true {
+  while content.count < limit {
     let count = buffer.withUnsafeMutableBytes { read(descriptor, $0.baseAddress, $0.count) }
     if count < 0 && errno == EINTR { continue }
     guard count >= 0 else { throw CommandError(action: "read", path: path) }
     guard count > 0 else { return content }
     content += buffer[..<count]
   }
+  return content
 }

@@ -25,6 +25,11 @@ package struct WorkerThread: ~Copyable {
     pthread_join(thread, nil)
   }
 
+  /// Lets the thread free its stack when the body has ended.
+  package consuming func detach() {
+    pthread_detach(thread)
+  }
+
   /// The processors that the system lets this process use.
   package static var processorCount: Int { max(1, Int(sysconf(CInt(_SC_NPROCESSORS_ONLN)))) }
 

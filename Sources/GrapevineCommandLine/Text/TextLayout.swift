@@ -22,10 +22,10 @@ package enum TextLayout {
 
 extension String {
   /// The text with blanks behind it up to `width` columns.
-  package func padded(to width: Int) -> String { self + "".aligned(to: width - count) }
+  package func padded(to width: Int) -> String { self + "".aligned(to: width - columnCount) }
 
   /// The text at the right end of `width` columns.
   package func aligned(to width: Int, with filler: Character = " ") -> String {
-    String(repeating: filler, count: Swift.max(0, width - count)) + self
+    String(repeating: filler, count: Swift.max(0, width - columnCount)) + self
   }
 }

@@ -4,7 +4,7 @@ package enum TextTable {
   ///
   /// The first column is aligned left, and the others right unless they are words.
   package static func lines(_ rows: [[String]], areWords: Bool = false) -> [String] {
-    let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
+    let widths = rows[0].indices.map { column in rows.map { $0[column].columnCount }.max() ?? 0 }
     return rows.map { row in
       let cells = row.enumerated().map { column, cell in
         column == 0 || areWords ? cell.padded(to: widths[column]) : cell.aligned(to: widths[column])

@@ -29,21 +29,22 @@ import Testing
     return try Node(configuration)
   }
 
-  private func makeJoining(_ node: Node, limit: Duration) throws -> Joining {
-    Joining(node: node, addresses: ["pods.test"], limit: limit, mailbox: try Mailbox())
+  private func makeJoining(
+    _ node: Node,
+    limit: Duration,
+    report: @escaping @Sendable (NodeMessage) -> Void = { _ in }
+  ) -> Joining {
+    Joining(node: node, addresses: ["pods.test"], limit: limit, report: report)
   }
 
   @Test func `it waits for others that the name leads to`() async throws {
     let places = makePlaces(on: 28)
     let first = try makeNode(at: places[0], findingAll: places)
     defer { first.close() }
-    let joining = try makeJoining(first, limit: .seconds(30))
+    let (messages, sink) = AsyncStream<NodeMessage>.makeStream()
+    let joining = makeJoining(first, limit: .seconds(30)) { sink.yield($0) }
     let outcome = Task { await joining.run() }
-    var message = joining.mailbox.take()
-    while message == nil {
-      try await Task.sleep(for: .milliseconds(5))
-      message = joining.mailbox.take()
-    }
+    let message = await messages.first { _ in true }
     guard case .waiting(let failures)? = message else {
       Issue.record("it says \(String(describing: message))")
       return
@@ -61,7 +62,7 @@ import Testing
     let places = makePlaces(on: 29)
     let node = try makeNode(at: places[0], findingAll: places)
     defer { node.close() }
-    let joining = try makeJoining(node, limit: .milliseconds(700))
+    let joining = makeJoining(node, limit: .milliseconds(700))
     guard case .alone(let failures) = await joining.run() else {
       Issue.record("it is not alone")
       return
@@ -74,7 +75,7 @@ import Testing
     let places = makePlaces(on: 30)
     let node = try makeNode(at: places[0], findingAll: [places[0]])
     defer { node.close() }
-    let joining = try makeJoining(node, limit: .seconds(600))
+    let joining = makeJoining(node, limit: .seconds(600))
     guard case .alone(let failures) = await joining.run() else {
       Issue.record("it is not alone")
       return

@@ -120,6 +120,11 @@ import Testing
     #expect((options.pageURL(bound: bound, advertised: advertised) ?? "") == url)
   }
 
+  @Test func `a network page can be given host names`() throws {
+    let options = try options("--status-page=network", "--page-host=web-1", "--page-host=a.lan")
+    #expect(options.configuration.statusPage.hosts == ["web-1", "a.lan"])
+  }
+
   @Test func `what contradicts itself is refused`() {
     #expect(failure(["node", "--name=a", "--name=b"])?.contains("given twice") == true)
     #expect(failure(["node", "--name", "--json"])?.contains("--name needs a value") == true)

@@ -12,6 +12,8 @@ import Testing
   private struct Told: Decodable {
     let time: Double
     let event: String
+    let timestamp: String
+    let member: String?
     let name: String?
     let generation: UInt64?
     let former_generation: UInt64?
@@ -99,6 +101,7 @@ import Testing
     let first = try told(by: one)
     #expect(first[0].event == "started" && first[0].name == "web-1")
     #expect(zip(first, first.dropFirst()).allSatisfy { $0.time <= $1.time })
+    #expect(first.allSatisfy { $0.member == $0.name && $0.timestamp.hasSuffix("Z") })
     let events = Set(first.map(\.event))
     let all: Set = [
       "started", "joined", "members", "show", "metrics", "help", "error", "deleted", "left",

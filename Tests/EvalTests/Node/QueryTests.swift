@@ -26,19 +26,22 @@ import Testing
     return try Node(configuration)
   }
 
-  private func bytes(_ kind: Query.Kind, _ words: [String], isTerminal: Bool) async throws
+  private func bytes(_ kind: Subcommand, _ words: [String], isTerminal: Bool) async throws
     -> [UInt8]
   {
-    let query = try Query(kind, arguments: ["--timeout=2min"] + words.map { Argument($0) })
+    let options = try CommandOptions(["--timeout=2min"] + words.map { Argument($0) }, of: kind)
+    let query = try Query(kind, options)
     return try await BlockingThread.run {
       var bytes: [UInt8] = []
-      try query.run(to: QueryOutput(isTerminal: isTerminal, write: { bytes += $0 }, pause: {}))
+      var output = QueryOutput(isTerminal: isTerminal, write: { bytes += $0 }, pause: {})
+      output.warn = { bytes += "warning: \($0)\n".utf8 }
+      _ = try query.run(to: output)
       return bytes
     }
   }
 
   /// What a terminal shows, be it an answer or an error, with single blanks.
-  private func ask(_ kind: Query.Kind, _ node: Node, _ words: String...) async -> String {
+  private func ask(_ kind: Subcommand, _ node: Node, _ words: String...) async -> String {
     do {
       let bytes = try await bytes(kind, ["\(node.address)"] + words, isTerminal: true)
       return String(decoding: bytes, as: UTF8.self).split(separator: " ").joined(separator: " ")
@@ -68,12 +71,88 @@ import Testing
     try node.set("role", "web")
     let members = await ask(.members, node)
     #expect(members.contains("\nweb-1 \(node.address) live viewer "))
-    #expect(members.hasSuffix(" self 0 role=web\n"))
+    #expect(members.hasSuffix(" self 0 - role=web\n"))
+    #expect(!members.contains("ROLE"))
     #expect(await ask(.status, node).contains("\nmembers 1 live (0 suspected, 0 leaving), 0 down"))
     #expect(await ask(.get, node, "web-1").contains("\nKEY VALUE VERSION\nrole web "))
     #expect(await ask(.get, node, "web-1", "role") == "web\n")
     #expect(await ask(.get, node, "web-2").contains("no member “web-2” (did you mean web-1?)"))
     #expect(await ask(.get, node, "web-1", "address").hasSuffix("the keys are role"))
+  }
+
+  @Test func `members are filtered by state and by key, and sorted by their numbers`() async throws
+  {
+    let nodes = try ["worker-10", "worker-2", "東京"].map { try makeNode($0) }
+    defer { for node in nodes { node.close() } }
+    for number in 1...9 { try nodes[0].set("key-\(number)", "a=\(number)") }
+    try nodes[1].set("key-9", "b")
+    for node in nodes.dropFirst() { try await node.join(["\(nodes[0].address)"]) }
+    try await nodes[1].waitForReplication()
+    try await nodes[2].leave()
+    func names(_ words: String...) async throws -> [String] {
+      let text = try await bytes(.members, ["\(nodes[0].address)/"] + words, isTerminal: true)
+      return String(decoding: text, as: UTF8.self).split(separator: "\n").dropFirst()
+        .map { String($0.prefix { $0 != "." }.dropLast("127".count)) }
+    }
+    #expect(try await names() == ["worker-2    ", "worker-10   ", "東京        "])
+    #expect(try await names("--state=down,left") == ["東京   "])
+    #expect(try await names("--key=key-9").count == 2)
+    #expect(try await names("--key=key-9=a=9", "--key=key-1", "--state=live") == ["worker-10   "])
+    #expect(try await names("--key=key-9=b", "--key=key-1").isEmpty)
+  }
+
+  @Test func `get says that the member is gone`() async throws {
+    let (node, other) = try (makeNode(), makeNode("web-3"))
+    defer { node.close() }
+    try other.set("http", [0xFF] as [UInt8])
+    try await other.join(["\(node.address)"])
+    try await other.waitForReplication()
+    other.close()
+    while node.member(named: "web-3")?.isDown != true {
+      try await Task.sleep(for: .milliseconds(20))
+    }
+    let lines = await ask(.get, node, "web-3", "http", "--json").split(separator: "\n")
+    #expect(lines[0] == "warning: web-3 is down, so this value may be out of date")
+    let json = try JSON(text: String(lines[1]))
+    #expect(
+      ["state", "member", "event", "hex", "base64"].map(json.string) == [
+        "down", "web-3", "show", "ff", "/w==",
+      ]
+    )
+    #expect(json.string("timestamp")?.hasSuffix("Z") == true)
+  }
+
+  @Test func `locks, leaders and topics are shown as text`() async throws {
+    let text = "a\u{1b}[2J"
+    let node = try makeNode()
+    defer { node.close() }
+    #expect(await ask(.locks, node) == "no lock rings and no elections\n")
+    let keys = (1...21).map { "\(text)\($0)" }
+    let work: @Sendable (OwnershipLock) async throws -> Void = { _ in
+      try await Task.sleep(for: .seconds(600))
+    }
+    let tasks = [
+      Task { try await node.lead(text, work) },
+      Task { try await node.withLocks(prefix: "shards") { try await $0.serve(keys, work) } },
+    ]
+    defer { for task in tasks { task.cancel() } }
+    let word = ByteText.word(text)
+    while await !ask(.members, node).contains(" leads \(word), 21") {
+      try await Task.sleep(for: .milliseconds(50))
+    }
+    let locks = await ask(.locks, node)
+    #expect(locks.hasPrefix("ELECTION LEADER SINCE CANDIDATES\n\(word) web-1 "))
+    #expect(
+      locks.contains(
+        "ring shards: 21 held, 0 moving, 0 unheld\nMEMBER STATE KEYS\nweb-1 ready 21\n--ring"
+      )
+    )
+    #expect(
+      await ask(.locks, node, "--ring=shards").contains("\n\(ByteText.word(keys[20])) held web-1 ")
+    )
+    #expect(await ask(.locks, node, "--ring=shard").contains("did you mean shards?"))
+    try node.broadcast(text, "")
+    #expect(await ask(.topics, node).contains("\n\(word) - 1 "))
   }
 
   @Test func `a script gets the exact bytes of a value, whatever its names are`() async throws {
@@ -135,7 +214,7 @@ import Testing
     var node = try makeNode(bind: place)
     defer { node.close() }
     let client = try PageClient(place, timeout: .seconds(120))
-    var (feed, slow) = (ChangeFeed(client: client), ChangeFeed(client: client))
+    var (feed, slow) = (ChangeFeed(page: client), ChangeFeed(page: client))
     _ = try await read(&feed, until: "kind", is: "watching")
     _ = try await read(&slow, until: "kind", is: "watching")
     for number in 1...600 { try node.set("key-\(number)", "a") }

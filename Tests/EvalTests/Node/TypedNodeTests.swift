@@ -54,7 +54,7 @@ import Testing
     let text = try NodeTerminal("--bind=127.0.0.1:0")
     #expect(try await text.line("started").hasSuffix(", pid \(text.number)"))
     let json = try NodeTerminal("--bind=127.0.0.1:0", "--json")
-    try await json.line(containing: #""pid": \#(json.number)}"#)
+    try await json.line(containing: #""pid": \#(json.number),"#)
   }
 
   @Test func `the program tells its version`() throws {

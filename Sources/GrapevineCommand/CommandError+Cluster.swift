@@ -1,0 +1,26 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+extension CommandError {
+  /// Says that `word` is none of the `names` of its kind, and lists the first ones.
+  init(_ subject: String = "there is", lacking kind: String, _ word: String, among names: [String])
+  {
+    let list = names.prefix(10).joined(separator: ", ") + (names.count > 10 ? ", …" : "")
+    let advice = names.isEmpty ? "it has no \(kind)s" : "the \(kind)s are \(list)"
+    let hint = Suggestion.hint(word, among: names)
+    self.init("\(subject) no \(kind) “\(Argument(word))”\(hint): \(advice)")
+  }
+
+  init(joining failures: [AddressFailure], within limit: Duration) {
+    let lines = failures.map { "\n  \($0)" }.joined()
+    self.init("no node could be joined within \(limit.text):\(lines)")
+  }
+
+  /// Nil unless another process keeps the node's name.
+  init?(nameOf node: Node) {
+    guard case .nameTaken(let rival) = node.status else { return nil }
+    let name = "\(rival)".printable
+    self.init("the live member \(name) has this node's name; choose another with --name")
+  }
+}

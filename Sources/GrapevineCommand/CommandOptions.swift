@@ -1,0 +1,113 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+/// The options and operands of a ``Subcommand``.
+struct CommandOptions: OptionTarget, Sendable {
+  typealias Scope = [Subcommand]
+
+  /// The node of a command that joins the cluster.
+  var node = NodeOptions.visitor
+  /// Whether the command joins the cluster.
+  var joins = false
+  var isJSON = false
+  var timeout: Duration = .seconds(5)
+  var states: [String] = []
+  /// Each is `KEY` or `KEY=VALUE`.
+  var keys: [String] = []
+  var recipients: [String] = []
+  var ring: String?
+  var stopTimeout: Duration = .seconds(10)
+  var leastMemberCount = 1
+  /// The words that are no options, before `--`.
+  var operands: [Argument] = []
+  /// The words behind `--`.
+  var rest: [Argument] = []
+}
+
+extension CommandOptions {
+  /// Reads the arguments behind the command's name.
+  ///
+  /// - Throws: ``UsageError``, which names the argument and says what would be right.
+  init(_ arguments: [Argument], of command: Subcommand) throws {
+    self.init()
+    let front = Array(arguments.prefix { $0 != "--" })
+    let names = (command.rawValue, "grapevine \(command) --help")
+    var words: [Argument] = []
+    let given = try Option.read(front, by: Self.table(for: command), of: names) { words.append($0) }
+    for (option, value) in given { try option.apply(value, to: &self) }
+    (operands, rest) = (words, Array(arguments.dropFirst(front.count + 1)))
+    let nodeOptions = given.map(\.option.name).filter(Self.nodeOptionNames.contains)
+    joins = !Subcommand.queries.contains(command) || !nodeOptions.isEmpty
+    if joins { try node.complete(given: nodeOptions) }
+  }
+
+  /// All operands as text, if there are so many.
+  func texts(_ count: ClosedRange<Int>, of command: Subcommand) throws -> [String] {
+    guard count.contains(operands.count + rest.count) else { throw command.usageError }
+    return try (operands + rest).map { try $0.operandText() }
+  }
+
+  static func table(for command: Subcommand) -> [Option<Self>] {
+    (table + nodeTable).filter { $0.scope?.contains(command) ?? true }
+  }
+
+  private typealias Row = Option<Self>
+
+  private static let table: [Row] = [
+    Row("--state STATE", "Lists only members in this state. Repeat the option for more states.")
+      .takes(MemberFilter.states.joined(separator: ", "), or: "all") { options, value in
+        let states = try value.text().split(separator: ",").map(String.init)
+        options.states += try Optional(states).taken {
+          !$0.isEmpty && $0.allSatisfy(MemberFilter.states.contains)
+        }
+      }
+      .repeatable.limited(to: [.members]),
+    Row("--key KEY[=VALUE]", "Only members with this key, or value. Repeat it to demand more.")
+      .takes("KEY or KEY=VALUE, such as role=web") {
+        $0.keys.append(try Optional($1.text()).taken { !$0.isEmpty && !$0.hasPrefix("=") })
+      }
+      .repeatable.limited(to: [.members, .ask]),
+    Row("--to MEMBER", "Asks only this member. Repeat the option for more members.")
+      .takes("a member's name", or: "all") { $0.recipients.append(try $1.text()) }
+      .repeatable.limited(to: [.ask]),
+    Row("--ring NAME", "Shows only this ring or election, with all its keys.")
+      .takes("the name of a ring or election", or: "all") { $0.ring = try $1.text() }
+      .limited(to: [.locks]),
+    Row("--min-members N", "Stands for election once so many members are live, itself included.")
+      .count(\.leastMemberCount, 1...100_000).limited(to: [.lead]),
+    Row("--stop-timeout TIME", "The time between SIGTERM and SIGKILL when COMMAND is stopped.")
+      .duration(\.stopTimeout, "0s..24h", "500ms or 30s").limited(to: [.lead]),
+    Row("--timeout TIME", "How long to wait for an answer.")
+      .duration(\.timeout, "10ms..60min", "500ms or 10s")
+      .limited(to: Subcommand.allCases.filter { $0 != .lead }),
+    Row("--json", "Prints one JSON object per line instead of text.").sets(\.isJSON),
+  ]
+
+  private static let nodeOptionNames = Set(nodeTable.map(\.name))
+
+  private static let nodeTable: [Row] =
+    ([
+      Option<NodeOptions>(
+        "--join ADDRESS",
+        "Joins the cluster as a node, through this one. Repeat the option for more nodes."
+      )
+      .takes(PeerAddress.rule, or: ":7000") {
+        $0.joins.append(AddressArgument.withPort(try AddressArgument.bare($1.text())))
+      }
+      .repeatable,
+      NodeOptions.bindOption.otherwise { _ in "a free port" },
+    ] + NodeOptions.sharedOptions)
+    .map { $0.applied(to: \Self.node).limited(to: Subcommand.joiners) }
+}
+
+extension Subcommand {
+  var usageError: UsageError { UsageError("the command is \(usage), as in: grapevine \(example)") }
+}
+
+extension Argument {
+  func operandText() throws -> String {
+    guard let text = try? text() else { throw UsageError("“\(self)” is not valid UTF-8") }
+    return text
+  }
+}

@@ -1,0 +1,138 @@
+internal import CGrapevineChild
+internal import Glibc
+internal import GrapevineCommandLine
+
+/// A program to run, none of whose processes outlives the call or this process.
+struct ChildCommand: Sendable {
+  /// The program and its arguments.
+  let words: [Argument]
+  /// Variables besides those of this process.
+  var variables: [String: String] = [:]
+  /// The time between SIGTERM and SIGKILL.
+  var stopTimeout: Duration
+
+  struct Outcome: Sendable {
+    /// The exit status, or 128 plus the signal that ended the program.
+    let status: CInt
+    let output: [UInt8]
+  }
+
+  /// Whether the program exists, as a shell would find it.
+  var isFound: Bool {
+    let name = String(decoding: words[0].bytes, as: UTF8.self)
+    let search = getenv("PATH").map { String(cString: $0) } ?? "/bin:/usr/bin"
+    let folders = search.split(separator: ":", omittingEmptySubsequences: false)
+    let starts = name.contains("/") ? [""] : folders.map { $0.isEmpty ? "" : "\($0)/" }
+    return starts.contains { access(Self.text(Array($0.utf8) + words[0].bytes), X_OK) == 0 }
+  }
+
+  /// Runs the program with this process's input and output; cancellation stops it.
+  func run() async throws -> CInt {
+    try await run(input: STDIN_FILENO, output: STDOUT_FILENO) { _ in [] }.status
+  }
+
+  /// Runs the program on `input`, and kills it once its output exceeds `outputLimit` bytes.
+  func run(input: [UInt8], outputLimit: Int) async throws -> Outcome {
+    let file = try File(grapevine_memory_file(input, input.count))
+    var (reader, writer): (File, File?) = try File.pair(pipe)
+    defer { withExtendedLifetime(file) {} }
+    return try await run(input: file.number, output: writer?.number ?? -1) {
+      writer = nil
+    } collect: { [reader] control in
+      var (output, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 65_536))
+      while output.count <= outputLimit {
+        let count = read(reader.number, &buffer, buffer.count)
+        guard count > 0 || (count < 0 && errno == EINTR) else { return output }
+        output += buffer[..<max(0, count)]
+      }
+      shutdown(control.number, CInt(SHUT_WR))
+      return output
+    }
+  }
+
+  private func run(
+    input: CInt,
+    output: CInt,
+    didStart: () -> Void = {},
+    collect: @escaping @Sendable (_ control: File) -> [UInt8]
+  ) async throws -> Outcome {
+    try Task.checkCancellation()
+    let (control, supervisor) = try start(input: input, output: output)
+    didStart()
+    return try await withTaskCancellationHandler {
+      try await withCheckedThrowingContinuation { continuation in
+        do {
+          try WorkerThread {
+            let output = collect(control)
+            continuation.resume(returning: Outcome(status: Self.wait(supervisor), output: output))
+          }
+          .detach()
+        } catch {
+          shutdown(control.number, CInt(SHUT_WR))
+          _ = Self.wait(supervisor)
+          continuation.resume(throwing: error)
+        }
+      }
+    } onCancel: {
+      _ = send(control.number, [UInt8(0)], 1, CInt(MSG_NOSIGNAL))
+    }
+  }
+
+  private func start(input: CInt, output: CInt) throws -> (control: File, supervisor: pid_t) {
+    let (control, other) = try File.pair { socketpair(AF_UNIX, CInt(SOCK_STREAM.rawValue), 0, $0) }
+    let arguments = words.map { strdup(Self.text($0.bytes)) } + [nil]
+    let environment = environment.map { strdup(Self.text($0)) } + [nil]
+    defer { for text in arguments + environment { free(text) } }
+    let supervisor = arguments.withUnsafeBufferPointer { arguments in
+      environment.withUnsafeBufferPointer { environment in
+        var command = grapevine_command(
+          arguments: arguments.baseAddress,
+          environment: environment.baseAddress,
+          input: input,
+          output: output,
+          control: other.number,
+          stop_milliseconds: CInt(stopTimeout.milliseconds)
+        )
+        return withExtendedLifetime(other) { grapevine_supervise(&command) }
+      }
+    }
+    guard supervisor > 0 else { throw CommandError(action: "run", path: "\(words[0])") }
+    return (control, supervisor)
+  }
+
+  private var environment: [[UInt8]] {
+    let inherited = (0...).lazy.map { environ[$0] }.prefix { $0 != nil }.compactMap(\.self)
+      .map { Argument(bytes: UnsafeRawBufferPointer(start: $0, count: strlen($0))) }
+    // A zero byte would cut a value short, and so make it pass for another.
+    return Array(inherited).filter { variables["\($0.parts.name)"] == nil }.map(\.bytes)
+      + variables.map { Array("\($0)=\($1.replacing("\0", with: "\u{fffd}"))".utf8) }
+  }
+
+  private static func text(_ bytes: [UInt8]) -> [CChar] { bytes.map(CChar.init(bitPattern:)) + [0] }
+
+  private static func wait(_ process: pid_t) -> CInt {
+    var status: CInt = 0
+    while waitpid(process, &status, 0) < 0 && errno == EINTR {}
+    return status & 0x7F == 0 ? status >> 8 & 0xFF : 128 + status & 0x7F
+  }
+}
+
+/// A descriptor that is closed with its last reference.
+private final class File: Sendable {
+  let number: CInt
+
+  init(_ number: CInt) throws {
+    guard number >= 0 else {
+      throw CommandError("can't start a command: \(String(cString: strerror(errno)))")
+    }
+    self.number = number
+  }
+
+  deinit { close(number) }
+
+  static func pair(_ open: (UnsafeMutablePointer<CInt>) -> CInt) throws -> (File, File) {
+    var ends: [CInt] = [-1, -1]
+    _ = open(&ends)
+    return try (File(ends[0]), File(ends[1]))
+  }
+}

@@ -1,0 +1,33 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+
+#if Encryption
+  internal import GrapevineEncryption
+#endif
+
+/// The file of `--key-file`: one key on each line, and the first one encrypts.
+enum KeyFile {
+  /// What is read at most, in case the path leads to a device.
+  private static let sizeLimit = 65_536
+
+  static func sealer(from path: String) throws -> any PacketSealer {
+    #if Encryption
+      let bytes = try readBytes(path, atMost: sizeLimit)
+      return try CommandError.explaining("the key file “\(Argument(path))” can't be used") {
+        let keys = try SavedText.read(bytes).split(whereSeparator: \.isNewline)
+          .map { $0.prefix { $0 != "#" } }
+          .filter { !$0.allSatisfy(\.isWhitespace) }
+          .map { try SealingKey(hexadecimal: $0) }
+        guard let first = keys.first else {
+          throw CommandError("it has no key: openssl rand -hex 32 makes one")
+        }
+        return try Keyring(first, others: Array(keys.dropFirst()))
+      }
+    #else
+      throw UsageError(
+        "--key-file needs a build with encryption: "
+          + "swift build -c release --static-swift-stdlib --traits Encryption --product grapevine"
+      )
+    #endif
+  }
+}

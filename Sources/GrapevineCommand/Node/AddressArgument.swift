@@ -1,0 +1,41 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+
+/// The address of a node as people type or paste it.
+enum AddressArgument {
+  static let defaultPort: UInt16 = 7_000
+
+  /// Removes what a URL has around its host and port.
+  ///
+  /// - Throws: ``ValueProblem`` unless the rest is an address, or `:PORT` for this machine.
+  static func bare(_ text: String) throws -> String {
+    var place = text.trimmed
+    if place.lowercased().hasPrefix("https://") {
+      throw ValueProblem.reason("a node has no TLS, so it must begin with http://")
+    }
+    if place.lowercased().hasPrefix("http://") {
+      place = String(place.dropFirst("http://".count).prefix { !"/?#".contains($0) })
+    } else if place.hasSuffix("/") {
+      place.removeLast()
+    }
+    if let problem = PeerAddress.problem(with: candidates(place)[0]) {
+      throw ValueProblem.reason(problem)
+    }
+    return place
+  }
+
+  /// The addresses that a bare one stands for.
+  static func candidates(_ place: String) -> [String] {
+    let isPort = place.hasPrefix(":") && !place.hasPrefix("::")
+    return isPort ? ["127.0.0.1\(place)", "[::1]\(place)"] : [place]
+  }
+
+  /// A bare address with its port, which is 7000 if it has none.
+  static func withPort(_ place: String) -> String {
+    switch PeerAddress(candidates(place)[0], defaultPort: defaultPort) {
+    case .endpoint(let endpoint)?: "\(endpoint)"
+    case .host(let name, let port)?: "\(name):\(port)"
+    case nil: place
+    }
+  }
+}

@@ -1,0 +1,88 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+/// A command of `--on`, which runs for each message and question on a topic.
+struct TopicHandler: Sendable, Equatable {
+  let topic: String
+  /// A line for `/bin/sh`; no part of a message ever gets into it.
+  let command: Argument
+
+  /// The time between SIGTERM and SIGKILL for a command that has run too long.
+  private static let stopTimeout = Duration.seconds(1)
+
+  /// Has `node` run the command from now on, each time for `timeout` at most.
+  ///
+  /// - Returns: The task for the messages, which ends once the node is closed and has handled them.
+  func install(on node: Node, timeout: Duration, _ mailbox: Mailbox<NodeMessage>) throws
+    -> Task<Void, Never>
+  {
+    let (name, messages) = (node.name, try node.messages(topic))
+    try node.answer(topic) { try await handle($0, as: "question", on: name, timeout, mailbox) }
+    return Task {
+      var (deadline, droppedCount) = (Instant.never, 0)
+      for await notice in messages {
+        if node.status != .active { deadline = min(deadline, MachineClock.now + timeout) }
+        switch notice {
+        case .missed(let count): await mailbox.send(.line(SessionLine(missed: count, on: topic)))
+        case .message where MachineClock.now >= deadline: droppedCount += 1
+        case .message(let message):
+          _ = try? await handle(message, as: "message", on: name, timeout, mailbox)
+        }
+      }
+      guard droppedCount > 0 else { return }
+      await mailbox.send(.line(SessionLine(missed: droppedCount, on: topic)))
+    }
+  }
+
+  private func handle(
+    _ message: ClusterMessage,
+    as kind: String,
+    on node: String,
+    _ timeout: Duration,
+    _ mailbox: Mailbox<NodeMessage>
+  ) async throws -> [UInt8] {
+    let variables = [
+      "GRAPEVINE_TOPIC": topic, "GRAPEVINE_SENDER": message.sender.name, "GRAPEVINE_NODE": node,
+      "GRAPEVINE_KIND": kind,
+    ]
+    let sender = "\(kind) of \(ByteText.word(message.sender.name))"
+    do {
+      let output = try await run(on: message.payload, variables, timeout)
+      let text = "\(sender), output \(ByteText.shown(output, limit: 100))"
+      let fields = message.sender.fields.adding(output.fields)
+      await mailbox.send(.line(SessionLine("handled", topic: topic, text, fields)))
+      return output
+    } catch {
+      let fields = message.sender.fields.adding(["reason": "\(error)"])
+      await mailbox.send(.line(SessionLine("failed", topic: topic, "\(sender): \(error)", fields)))
+      throw error
+    }
+  }
+
+  private func run(on input: [UInt8], _ variables: [String: String], _ timeout: Duration)
+    async throws -> [UInt8]
+  {
+    let limit = ClusterMessage.payloadSizeLimit
+    let words = ["/bin/sh", "-c", command]
+    let child = ChildCommand(words: words, variables: variables, stopTimeout: Self.stopTimeout)
+    let outcome = try await withThrowingTaskGroup(of: ChildCommand.Outcome.self) { group in
+      group.addTask { try await child.run(input: input, outputLimit: limit) }
+      group.addTask {
+        guard (try? await Task.sleep(for: timeout)) != nil else {
+          throw CommandError("the command was stopped, as nobody waits for it any more")
+        }
+        throw CommandError("the command was stopped after \(timeout.text) (--on-timeout)")
+      }
+      defer { group.cancelAll() }
+      return try await group.next()
+    }
+    guard let outcome, outcome.output.count <= limit else {
+      throw CommandError("the command printed more than \(limit) bytes")
+    }
+    guard outcome.status == 0 else {
+      throw CommandError("the command exited with status \(outcome.status)")
+    }
+    return outcome.output
+  }
+}

@@ -1,0 +1,92 @@
+internal import GrapevineCommandLine
+
+// Lock rings and topics.
+extension AnswerText {
+  /// The most keys of a ring that are listed unless all are asked for.
+  private static let keyLimit = 20
+
+  static func locks(_ answer: JSON, listsAll: Bool) -> [String] {
+    let (rings, now) = (answer.list("rings"), answer.count("time") ?? 0)
+    let elections = rings.filter { $0.string("election") != nil }
+    let blocks =
+      (elections.isEmpty ? [] : [self.elections(elections, now)])
+      + rings.filter { $0.string("election") == nil }.map { ring($0, now, listsAll: listsAll) }
+    return blocks.isEmpty
+      ? ["no lock rings and no elections"] : Array(blocks.joined(separator: [""]))
+  }
+
+  private static func elections(_ rings: [JSON], _ now: Int) -> [String] {
+    let rows = sorted(rings, by: "election").map { ring -> [String] in
+      let keys = ring.list("keys")
+      let key = keys.first { $0.string("key") != nil } ?? .null
+      let candidates = sorted(ring.list("members"), by: "name").map { $0.word("name") }
+      return [
+        ring.word("election"), holder(of: key), since(key, now), candidates.joined(separator: ", "),
+      ]
+    }
+    return TextTable.lines([["ELECTION", "LEADER", "SINCE", "CANDIDATES"]] + rows, areWords: true)
+  }
+
+  private static func ring(_ ring: JSON, _ now: Int, listsAll: Bool) -> [String] {
+    let keys = sorted(ring.list("keys"), by: "key")
+    let counts = ["held", "moving", "unheld"].map { state in
+      "\(keys.count { $0.string("state") == state }) \(state)"
+    }
+    let members = sorted(ring.list("members"), by: "name").map { member in
+      let count = member.word("lockCount") + (member.isTrue("listsAll") ? "" : " or more")
+      return [member.word("name"), member.word("state"), count]
+    }
+    let unsettled = keys.filter { $0.string("state") != "held" }
+    let shown = listsAll || keys.count <= keyLimit ? keys : Array(unsettled.prefix(keyLimit))
+    let rows = shown.map {
+      [name(of: $0, "key"), $0.word("state"), holder(of: $0), since($0, now)]
+    }
+    var lines = ["ring \(name(of: ring, "name")): \(counts.joined(separator: ", "))"]
+    lines += TextTable.lines([["MEMBER", "STATE", "KEYS"]] + members, areWords: true)
+    if !rows.isEmpty {
+      lines += TextTable.lines([["KEY", "STATE", "HOLDER", "SINCE"]] + rows, areWords: true)
+    }
+    if shown.count < keys.count {
+      let word = ring.word(ring.string("name") == nil ? "id" : "name")
+      lines.append("--ring \(word) lists all \(keys.count) keys")
+    }
+    if !ring.isTrue("isMember"), !rows.isEmpty {
+      lines.append("This node isn't in the ring: ask a member for the names of the keys.")
+    }
+    return lines
+  }
+
+  /// The name of a key or ring, or else its hash.
+  private static func name(of object: JSON, _ field: String) -> String {
+    object.string(field) == nil ? "#\(object.word("id"))" : object.word(field)
+  }
+
+  private static func holder(of key: JSON) -> String {
+    key.word("holder") + (key.string("next") == nil ? "" : " -> \(key.word("next"))")
+  }
+
+  private static func since(_ key: JSON, _ now: Int) -> String {
+    key.count("since").map { "\(age(max(0, now - $0) / 1_000)) ago" } ?? "-"
+  }
+
+  static func topics(_ answer: JSON) -> [String] {
+    let rows = sorted(answer.list("topics"), by: "topic").map { topic -> [String] in
+      let handled = [
+        topic.count("listeners") ?? 0 > 0 ? "messages" : nil,
+        topic.isTrue("answers") ? "questions" : nil,
+      ]
+      .compactMap(\.self)
+      let receivers = handled.isEmpty ? "-" : handled.joined(separator: ", ")
+      return [
+        topic.string("topic") == nil ? "(other topics)" : topic.word("topic"), receivers,
+      ]
+        + ["sent", "sentPerSecond", "received", "receivedPerSecond", "queued", "missed", "unheard"]
+        .map(topic.word)
+    }
+    let header = [
+      "TOPIC", "HANDLES", "SENT", "SENT/S", "RECEIVED", "RECEIVED/S", "QUEUED", "MISSED",
+      "UNHEARD",
+    ]
+    return rows.isEmpty ? ["no topics"] : TextTable.lines([header] + rows)
+  }
+}

@@ -1,0 +1,104 @@
+internal import Glibc
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+internal import GrapevineTransport
+
+/// `grapevine lead`: runs a command whenever this node leads an election.
+struct Lead: Sendable {
+  private let options: CommandOptions
+  private let election: String
+  private let command: ChildCommand
+
+  /// How much longer than the command's own limit the next leader waits, for the kill to finish.
+  private static let killTime = Duration.seconds(2)
+
+  init(_ options: CommandOptions) throws {
+    guard options.operands.count == 1, !options.rest.isEmpty, options.operands[0] != "" else {
+      throw Subcommand.lead.usageError
+    }
+    var options = options
+    options.node.statusPage = .local
+    self.options = options
+    election = try options.operands[0].operandText()
+    command = ChildCommand(words: options.rest, stopTimeout: options.stopTimeout)
+  }
+
+  func run() throws -> CInt {
+    guard command.isFound else {
+      StandardError.write("grapevine: “\(command.words[0])” is no program that can be run\n")
+      return 127
+    }
+    // Ctrl-Z would stop only this process, and the command would run on without the lock.
+    signal(SIGTSTP, SIG_IGN)
+    return try Visit.run(options, stand)
+  }
+
+  private func stand(_ visit: Visit) async throws -> CInt {
+    let (node, count) = (visit.node, options.leastMemberCount)
+    if node.liveMemberCount < count {
+      report("waiting", "waiting for \(count) members", ["count": count], visit)
+      for await peers in node.peerLists where peers.count >= count { break }
+    }
+    let running = Locked<OwnershipLock?>(nil)
+    let announcer = Task {
+      await announceLeaders(visit) { running.withLock { $0 }?.isHeld == true }
+    }
+    defer { announcer.cancel() }
+    let status = Locked<CInt?>(nil)
+    do {
+      try await node.lead(election, drain: options.stopTimeout + Self.killTime) { lock in
+        running.withLock { $0 = lock }
+        status.withLock { $0 = nil }
+        let code = try await runCommand(under: lock, visit)
+        // After a lost lock, the status says nothing about the next run.
+        if !Task.isCancelled || lock.isHeld { status.withLock { $0 = code } }
+      }
+    } catch {
+      try visit.checkName()
+      guard error is CancellationError else { throw error }
+    }
+    guard let code = status.withLock({ $0 }) else { throw CancellationError() }
+    return code
+  }
+
+  private func runCommand(under lock: OwnershipLock, _ visit: Visit) async throws -> CInt {
+    var command = command
+    command.variables = [
+      "GRAPEVINE_EPOCH": "\(lock.epoch)", "GRAPEVINE_ELECTION": election,
+      "GRAPEVINE_NODE": visit.node.name,
+    ]
+    // As text, because JavaScript and jq round numbers of this size.
+    let fields = visit.node.id.fields.adding(["epoch": "\(lock.epoch)"])
+    report("leading", "leading with epoch \(lock.epoch)", fields, visit)
+    try lock.check()
+    let status = try await withTaskCancellationHandler { [command] in
+      try await command.run()
+    } onCancel: {
+      // A full pipe must not block the thread that cancels.
+      Task { report("stopping", "stopping the command", fields, visit) }
+    }
+    let isLost = Task.isCancelled && !lock.isHeld
+    let cause = isLost ? "the lock was lost; " : ""
+    let text = "\(cause)the command ended with status \(status)"
+    report(isLost ? "lost" : "ended", text, fields.adding(["status": Int(status)]), visit)
+    return status
+  }
+
+  private func announceLeaders(_ visit: Visit, isLeading: () -> Bool) async {
+    report("standing", "standing as \(ByteText.word(visit.node.name))", visit.node.id.fields, visit)
+    for await case let leader? in visit.node.leaders(of: election) where !leader.isSelf {
+      // A former leader that comes back lists the lock for a moment.
+      guard !isLeading() else { continue }
+      report("following", "\(ByteText.word(leader.name)) leads", leader.id.fields, visit)
+    }
+  }
+
+  /// Writes to standard error, because standard output is the command's.
+  private func report(_ event: String, _ text: String, _ fields: JSON, _ visit: Visit) {
+    let text = "grapevine lead \(ByteText.word(election)): \(text)"
+    StandardError.write(
+      visit.rendered(SessionLine(event, text, fields.adding(["election": election])))
+    )
+  }
+}

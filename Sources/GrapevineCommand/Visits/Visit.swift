@@ -1,0 +1,93 @@
+internal import Glibc
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+internal import GrapevineTransport
+
+/// A node that is in the cluster for as long as one command runs.
+struct Visit: Sendable {
+  let node: Node
+  let options: CommandOptions
+
+  /// How long the node waits for others to acknowledge its leave.
+  private static let leaveLimit = Duration.seconds(5)
+
+  /// Joins the cluster, runs `body`, and leaves; returns the exit status.
+  ///
+  /// A signal cancels `body`, and a second one ends the process.
+  static func run(
+    _ options: CommandOptions,
+    _ body: @escaping @Sendable (Visit) async throws -> CInt
+  ) throws -> CInt {
+    let signals = StopSignals.beginningNode()
+    let visit = Visit(node: try options.node.start(), options: options)
+    defer { visit.node.close() }
+    let (signal, outcome) = (Locked<CInt?>(nil), Locked<Result<CInt, any Error>?>(nil))
+    let work = Task {
+      try await visit.join()
+      return try await body(visit)
+    }
+    _ = try WorkerThread {
+      let first = signals.next()
+      signal.withLock { $0 = first }
+      work.cancel()
+      StopSignals.end(signals.next())
+    }
+    Task {
+      let result = await work.result
+      await visit.leave()
+      outcome.withLockNotifying { $0 = result }
+    }
+    let result: Result<CInt, any Error> = outcome.wait { $0 }
+    if case .failure = result, let signal = signal.withLock({ $0 }) { return 128 + signal }
+    return try result.get()
+  }
+
+  private func join() async throws {
+    let (given, limit) = (options.node.joins, options.node.joinTimeout)
+    let addresses = given.isEmpty ? [AddressArgument.withPort(":7000")] : given
+    let joining = Joining(node: node, addresses: addresses, limit: limit) { _ in }
+    let outcome = await joining.run(untilFirstAnswer: true)
+    try checkName()
+    switch outcome {
+    case .connected, .alone: break
+    case .failed(let failures): throw CommandError(joining: failures, within: limit)
+    case .ended: throw CancellationError()
+    }
+  }
+
+  /// Throws if another process keeps this node's name.
+  func checkName() throws {
+    if let error = CommandError(nameOf: node) { throw error }
+  }
+
+  /// The member with this name.
+  ///
+  /// - Throws: ``CommandError`` with the names that would be right.
+  func member(named name: String) throws -> Member {
+    if let member = node.member(named: name), !member.isSelf { return member }
+    let names = node.memberSummaries.filter { !$0.isSelf && !$0.hasLeft }.map(\.name)
+    throw CommandError(lacking: "member", name, among: names.map(ByteText.word))
+  }
+
+  private func leave() async {
+    let leaving = Task { _ = try? await node.leave() }
+    Task {
+      try? await Task.sleep(for: Self.leaveLimit)
+      leaving.cancel()
+    }
+    await leaving.value
+  }
+
+  /// The line as text, or as JSON.
+  func rendered(_ line: SessionLine) -> String {
+    guard !options.isJSON else {
+      return line.fields.withCommonFields(event: line.verb).printableLine + "\n"
+    }
+    return ([line.text] + line.more).map { "\($0)\n" }.joined()
+  }
+
+  func print(_ line: SessionLine) throws {
+    try QueryOutput.standard.write(Array(rendered(line).utf8))
+  }
+}
