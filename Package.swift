@@ -148,7 +148,7 @@ let package = Package(
     .target(
       name: "GrapevineGRPC",
       dependencies: [
-        "Grapevine",
+        "Grapevine", "GrapevineTransport",
         .product(name: "GRPCCore", package: "grpc-swift-2", condition: .when(traits: ["GRPC"])),
         .product(
           name: "GRPCNIOTransportHTTP2Posix",

@@ -1,6 +1,7 @@
 #if GRPC
   public import GRPCCore
   public import Grapevine
+  import GrapevineTransport
 
   extension ServerTransport {
     /// Makes the server stop gracefully, and only after `node` has left the cluster.
@@ -12,7 +13,8 @@
     /// - Parameters:
     ///   - node: The node whose ``GossipService`` the server has.
     ///   - drain: How long `beginGracefulShutdown()` keeps the node after announcing its leave.
-    ///   - timeout: How long running calls can go on after the task is cancelled.
+    ///   - timeout: How long running calls can go on after the task is cancelled. It also limits
+    ///     the wait for connections without calls, such as those of dead peers.
     /// - Returns: The transport to give to the server.
     public func leavingFirst(
       _ node: Node,
@@ -23,13 +25,20 @@
     }
   }
 
-  private struct LeavingServerTransport<Base: ServerTransport>: ServerTransport {
+  private final class LeavingServerTransport<Base: ServerTransport>: ServerTransport {
     typealias Bytes = Base.Bytes
 
-    let base: Base
-    let node: Node
-    let drain: Duration
-    let timeout: Duration
+    private let base: Base
+    private let node: Node
+    private let drain: Duration
+    private let timeout: Duration
+    private let calls = Locked((count: 0, isStopping: false))
+    /// The first of these ends `listen`.
+    private let outcomes = AsyncStream<Result<Void, any Error>>.makeStream()
+
+    init(base: Base, node: Node, drain: Duration, timeout: Duration) {
+      (self.base, self.node, self.drain, self.timeout) = (base, node, drain, timeout)
+    }
 
     func configure(context: GRPCServerContext) {
       base.configure(context: context)
@@ -39,25 +48,50 @@
       streamHandler:
         @escaping @Sendable @concurrent (RPCStream<Inbound, Outbound>, ServerContext) async -> Void
     ) async throws {
-      // Cancellation doesn't reach this task, in which it would end all calls at once.
-      let listening = Task { try await base.listen(streamHandler: streamHandler) }
-      try await withTaskCancellationHandler {
+      // Cancellation doesn't reach these tasks, in which it would end all calls at once.
+      let listening = Task {
         do {
-          try await listening.value
+          try await base.listen { [self] stream, context in
+            updateCalls { $0.count += 1 }
+            await streamHandler(stream, context)
+            updateCalls { $0.count -= 1 }
+          }
+          outcomes.continuation.yield(.success(()))
         } catch {
-          throw listening.isCancelled ? CancellationError() : error
+          outcomes.continuation.yield(.failure(error))
         }
+      }
+      defer { listening.cancel() }
+      let outcome = Task { await outcomes.stream.first { _ in true } }
+      try await withTaskCancellationHandler {
+        try await outcome.value?.get()
       } onCancel: {
         Task {
           await shutDown(drain: .zero)
-          try? await Task.sleep(for: timeout)
-          listening.cancel()
+          await endAfterTimeout(with: .failure(CancellationError()))
         }
       }
     }
 
     func beginGracefulShutdown() {
-      Task { await shutDown(drain: drain) }
+      Task {
+        await shutDown(drain: drain)
+        updateCalls { $0.isStopping = true }
+      }
+    }
+
+    private func updateCalls(_ change: (inout (count: Int, isStopping: Bool)) -> Void) {
+      let isDone = calls.withLock { calls in
+        change(&calls)
+        return calls == (0, true)
+      }
+      if isDone { Task { await endAfterTimeout(with: .success(())) } }
+    }
+
+    /// Ends `listen` later, because gRPC waits for ever for a dead peer to close its streams.
+    private func endAfterTimeout(with outcome: Result<Void, any Error>) async {
+      try? await Task.sleep(for: timeout)
+      outcomes.continuation.yield(outcome)
     }
 
     private func shutDown(drain: Duration) async {

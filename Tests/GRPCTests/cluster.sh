@@ -149,3 +149,8 @@ certificate expired ca 1
 ports+=(7005)
 all_are_members
 nobody_was_down
+
+echo '--- frozen peers delay a shutdown by its timeout at most'
+for port in {7001..7005}; do kill -STOP "${processes[$port]}"; done
+kill -TERM "${processes[7000]}"
+timeout 40 tail --pid "${processes[7000]}" -f /dev/null

@@ -57,7 +57,10 @@ private let arrows = [
     "Sources/GrapevineEtcd",
     ["Grapevine", "GrapevineTransport", "GRPCCore", "GRPCNIOTransportHTTP2Posix"]
   ),
-  Arrow("Sources/GrapevineGRPC", ["Grapevine", "GRPCCore", "GRPCNIOTransportHTTP2Posix", "X509"]),
+  Arrow(
+    "Sources/GrapevineGRPC",
+    ["Grapevine", "GrapevineTransport", "GRPCCore", "GRPCNIOTransportHTTP2Posix", "X509"]
+  ),
   Arrow("Sources/GrapevineCommandLine", ["GrapevineCore", "GrapevineHashing", "Glibc"]),
   Arrow(
     "Sources/GrapevineCommand",
