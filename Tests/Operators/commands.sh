@@ -78,7 +78,7 @@ echo '--- wrong keys'
 key=()
 expect 1 'use grapevine with --key-file' members
 openssl rand -hex 32 >"$folder/other"
-expect 1 'share no key' ask --key-file "$folder/other" --join-timeout 1s echo
+expect 1 'key or certificate was refused' ask --key-file "$folder/other" --join-timeout 1s echo
 echo secret >"$folder/other"
 expect 1 'key file .* hexadecimal' ask --key-file "$folder/other" echo
 ! grep secret "$folder/out" || exit 1

@@ -64,7 +64,7 @@ extension AddressFailure.Reason: CustomStringConvertible {
     case .malformed(let rule): "it is not \(rule)"
     case .unresolved(let words): "the name does not resolve: \(words)"
     case .notJoined(.interrupted):
-      "the connection broke off: the node there stopped, or the two nodes share no key"
+      "the connection broke off: the node there stopped, or a key or certificate was refused"
     case .notJoined(let failure): failure.description
     case .deadlinePassed: "the deadline passed before it answered"
     }
