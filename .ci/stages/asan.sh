@@ -3,8 +3,8 @@
 source .ci/lib/builds.sh
 
 build_sanitized address
-tested_slowly "${sanitized[@]}" \
-  --filter '^(FuzzTests|GrapevineHashingTests|GrapevineTestingTests)\.'
+tested_slowly "${sanitized[@]}" --filter '^(FuzzTests|GrapevineHashingTests)\.'
 # Only the core reads lies and known weaknesses. Tests with time limits run one by one.
-tested_slowly "${sanitized[@]}" --no-parallel --filter '^GrapevineTransportTests\.|HostileTests' \
+tested_slowly "${sanitized[@]}" --no-parallel \
+  --filter '^Grapevine(Transport|Testing)Tests\.|HostileTests' \
   --skip "$unsanitized|HostileTests/(Lies|KnownWeaknesses)"
