@@ -54,6 +54,16 @@ import Testing
     try await shows(b, "/locks", #""rings":[]"#)
   }
 
+  @Test func `Beyond 256 rings, those without members make room`() async throws {
+    let (a, b) = try (makePage("a"), makePage("b"))
+    try await b.join([a.address.description])
+    for number in 0...256 {
+      try await a.withLocks(prefix: "ring-\(number)") { _ in
+        try await shows(b, "/locks", #""name":"ring-\#(number)""#)
+      }
+    }
+  }
+
   @Test func `Topics show their counts, queues and misses`() async throws {
     let node = try makePage("a")
     let unread = try node.messages("news")
