@@ -3,6 +3,10 @@
 source .ci/lib/builds.sh
 
 build_sanitized address
+# The sanitizer can't see that a live object owns the table of its weak references. A leaked object
+# is still reported itself.
+echo leak:formWeakReference >"$results/suppressions"
+export LSAN_OPTIONS=suppressions=$PWD/$results/suppressions
 tested_slowly "${sanitized[@]}" --filter '^(FuzzTests|GrapevineHashingTests)\.'
 # Only the core reads lies and known weaknesses. Tests with time limits run one by one.
 tested_slowly "${sanitized[@]}" --no-parallel \
