@@ -25,8 +25,6 @@ final class NodeSession {
   private var handlers: [Task<Void, Never>] = []
   /// The topics that it listens to, as bytes, which is how nodes compare them.
   private var listened: Set<[UInt8]> = []
-  /// How long it waits for others to take note that it leaves.
-  private static let leaveLimit: Duration = .seconds(5)
 
   /// The time of what was told last: an event that comes late does not turn it back.
   private var lastTime: Instant
@@ -111,7 +109,7 @@ extension NodeSession {
     _ mailbox: Mailbox<NodeMessage>,
     _ handlers: [Task<Void, Never>]
   ) {
-    let leaving = Task {
+    Task {
       let line = await lastLine(leaving: node)
       if !handlers.isEmpty {
         // Closing ends their sequences of messages.
@@ -126,22 +124,17 @@ extension NodeSession {
         _exit(0)
       }
     }
-    Task {
-      // Whoever stops processes does not wait for long, and the node has left all the same.
-      try? await Task.sleep(for: leaveLimit)
-      leaving.cancel()
-    }
   }
 
   private static func lastLine(leaving node: Node) async -> SessionLine {
-    do throws(NodeError) {
-      return SessionLine(gone: try await node.leave())
-    } catch let error where error.code == .leaveFailed {
+    do {
+      return SessionLine(gone: try await node.leaveInTime())
+    } catch let error as NodeError where error.code == .leaveFailed {
       return SessionLine(gone: LeaveReport(asked: error.members, acknowledged: []))
     } catch {
-      guard error.code == .cancelled else { return SessionLine(error: error) }
+      guard (error as? NodeError)?.code == .cancelled else { return SessionLine(error: error) }
       // Which members it told is not known.
-      let text = "acknowledged by no member within \(leaveLimit.text)"
+      let text = "acknowledged by no member within \(Node.leaveLimit.text)"
       return SessionLine("gone", text, ["asked": JSON.null, "acknowledged": JSON.array([])])
     }
   }

@@ -9,9 +9,6 @@ struct Visit: Sendable {
   let node: Node
   let options: CommandOptions
 
-  /// How long the node waits for others to acknowledge its leave.
-  private static let leaveLimit = Duration.seconds(5)
-
   /// Joins the cluster, runs `body`, and leaves; returns the exit status.
   ///
   /// A signal cancels `body`, and a second one ends the process.
@@ -35,7 +32,7 @@ struct Visit: Sendable {
     }
     Task {
       let result = await work.result
-      await visit.leave()
+      _ = try? await visit.node.leaveInTime()
       outcome.withLockNotifying { $0 = result }
     }
     let result: Result<CInt, any Error> = outcome.wait { $0 }
@@ -68,15 +65,6 @@ struct Visit: Sendable {
     if let member = node.member(named: name), !member.isSelf { return member }
     let names = node.memberSummaries.filter { !$0.isSelf && !$0.hasLeft }.map(\.name)
     throw CommandError(lacking: "member", name, among: names.map(ByteText.word))
-  }
-
-  private func leave() async {
-    let leaving = Task { _ = try? await node.leave() }
-    Task {
-      try? await Task.sleep(for: Self.leaveLimit)
-      leaving.cancel()
-    }
-    await leaving.value
   }
 
   /// The line as text, or as JSON.
