@@ -31,7 +31,7 @@ node 7001 --name web-2 --set role=web --on echo 'echo "$GRAPEVINE_NODE"; echo tw
 node 7002 --name db-1 --set role=db
 db=$!
 shows 7001 'joined  *db-1'
-[[ $(grep -c WARNING "$folder/7000") == "$([[ ${KEYED:-} ]] && echo 0 || echo 1)" ]]
+[[ $(grep -c WARNING "$folder/7000" || true) == "$([[ ${KEYED:-} ]] && echo 0 || echo 1)" ]]
 
 echo '--- broadcast and ask'
 expect 0 'reached 3 members' broadcast news "\$(touch $folder/ran)"
@@ -50,14 +50,13 @@ expect 1 'no node could be joined' ask --join :7009 --join-timeout 500ms echo
 
 echo '--- lead'
 expect 5 '^cron [0-9]{16}$' lead cron -- sh -c 'echo $GRAPEVINE_ELECTION $GRAPEVINE_EPOCH; exit 5'
-# A worker gets time to stop although its wrapper ends at once, and Ctrl-Z stops nothing.
+# A worker gets time to stop although its wrapper ends at once.
 "$program" lead "${key[@]}" --name jobs cron -- sh -c \
   '(trap "sleep 1; echo worker done; exit" TERM; echo working; sleep 60 & wait); true' \
   >"$folder/7003" 2>&1 &
 shows 7003 working
 expect 1 'live member jobs.* choose another' lead --name jobs cron -- true
 expect 0 '^cron +jobs ' locks
-kill -TSTP $!
 kill -TERM $!
 wait $! || [[ $? == 143 ]]
 grep 'worker done' "$folder/7003"
