@@ -2,8 +2,9 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
+/// Errors for unknown names, failed joins and name conflicts.
 extension CommandError {
-  /// Says that `word` is none of the `names` of its kind, and lists the first ones.
+  /// Creates the error for a `word` that is not in `names`, and lists the first ten names.
   init(_ subject: String = "there is", lacking kind: String, _ word: String, among names: [String])
   {
     let list = names.prefix(10).joined(separator: ", ") + (names.count > 10 ? ", …" : "")
@@ -17,7 +18,7 @@ extension CommandError {
     self.init("no node could be joined within \(limit.text):\(lines)")
   }
 
-  /// Nil unless another process keeps the node's name.
+  /// Creates the error for a name conflict; nil unless the node lost its name to another process.
   init?(nameOf node: Node) {
     guard case .nameTaken(let rival) = node.status else { return nil }
     let name = "\(rival)".printable

@@ -2,33 +2,33 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// The options and operands of a ``Subcommand``.
+/// Defines and parses the options and operands of a ``Subcommand``.
 struct CommandOptions: OptionTarget, Sendable {
   typealias Scope = [Subcommand]
 
-  /// The node of a command that joins the cluster.
+  /// The options for the temporary node, if the command joins the cluster.
   var node = NodeOptions.visitor
   /// Whether the command joins the cluster.
   var joins = false
   var isJSON = false
   var timeout: Duration = .seconds(5)
   var states: [String] = []
-  /// Each is `KEY` or `KEY=VALUE`.
+  /// The `--key` filters, each `KEY` or `KEY=VALUE`.
   var keys: [String] = []
   var recipients: [String] = []
   var ring: String?
   var stopTimeout: Duration = .seconds(10)
   var leastMemberCount = 1
-  /// The words that are no options, before `--`.
+  /// The positional arguments before `--`.
   var operands: [Argument] = []
-  /// The words behind `--`.
+  /// The arguments after `--`.
   var rest: [Argument] = []
 }
 
 extension CommandOptions {
-  /// Reads the arguments behind the command's name.
+  /// Parses the arguments that follow the command's name.
   ///
-  /// - Throws: ``UsageError``, which names the argument and says what would be right.
+  /// - Throws: ``UsageError``, which names the invalid argument and the expected form.
   init(_ arguments: [Argument], of command: Subcommand) throws {
     self.init()
     let front = Array(arguments.prefix { $0 != "--" })
@@ -42,7 +42,7 @@ extension CommandOptions {
     if joins { try node.complete(given: nodeOptions) }
   }
 
-  /// All operands as text, if there are so many.
+  /// Returns all operands as strings, or throws a usage error if their number is outside `count`.
   func texts(_ count: ClosedRange<Int>, of command: Subcommand) throws -> [String] {
     guard count.contains(operands.count + rest.count) else { throw command.usageError }
     return try (operands + rest).map { try $0.operandText() }

@@ -14,16 +14,16 @@ public func runGrapevine() -> CInt {
   }
 }
 
-/// What the arguments of `grapevine` ask for.
+/// Parses the command line of `grapevine` and dispatches to the requested command.
 enum Invocation {
-  /// Help, or the version.
+  /// Prints the help or the version.
   case text(String)
   case node([Argument])
   case command(Subcommand, CommandOptions)
 
-  /// Reads the arguments that follow the program's name.
+  /// Parses the arguments that follow the program's name.
   ///
-  /// - Throws: ``UsageError``, which names the argument and says what would be right.
+  /// - Throws: ``UsageError``, which names the invalid argument and the expected form.
   init(arguments: [Argument]) throws {
     let words = arguments.prefix { $0 != "--" }
     let rest = Array(arguments.dropFirst())
@@ -71,7 +71,7 @@ enum Invocation {
 }
 
 extension Invocation {
-  /// Its command is what was typed, since it may not be installed.
+  /// The program, with its command as the user typed it, since `grapevine` may not be on `PATH`.
   private static var program: NodeProgram {
     let command = ByteText.word(CommandLine.arguments.first ?? "grapevine")
     return NodeProgram(name: "grapevine", command: command)

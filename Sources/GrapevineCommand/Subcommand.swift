@@ -1,13 +1,13 @@
 internal import GrapevineCommandLine
 
-/// A command of `grapevine`, other than `node`.
+/// The commands of `grapevine` other than `node`, with their help texts.
 enum Subcommand: String, CaseIterable, Sendable {
   case members, watch, get, status, locks, topics
   case lead, broadcast, ask, reach
 
   /// The commands that read a status page.
   static let queries: [Subcommand] = [.members, .watch, .get, .status, .locks, .topics]
-  /// The commands that can join the cluster as a node; those that aren't queries always do.
+  /// The commands that can join the cluster as a node; commands other than queries always join.
   static let joiners = allCases.filter { $0 != .status && $0 != .topics }
 
   var usage: String {

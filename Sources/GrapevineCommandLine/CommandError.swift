@@ -1,4 +1,4 @@
-/// Why a command failed although its arguments were right; the exit status is 1.
+/// A runtime failure of a command whose arguments were valid; the exit status is 1.
 package struct CommandError: Error, Equatable, CustomStringConvertible {
   package let description: String
 
@@ -6,7 +6,7 @@ package struct CommandError: Error, Equatable, CustomStringConvertible {
     self.description = description
   }
 
-  /// Does something that can fail, and puts `failure` in front of the reason if it does.
+  /// Runs `body`, and rethrows any error as a ``CommandError`` prefixed with `failure`.
   package static func explaining<Result>(
     _ failure: @autoclosure () -> String,
     _ body: () throws -> Result

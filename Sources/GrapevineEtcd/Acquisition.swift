@@ -1,16 +1,17 @@
 #if Etcd
-  /// The mutex protocol for one claim: the oldest key of a queue holds the lock.
+  /// The mutex protocol for one claim: the oldest key in a queue holds the lock.
   ///
-  /// A write whose response was lost may reach etcd after the claim's deletion, and would block the
-  /// queue until the lease ends. So each write requires the current version of the lease's
-  /// barrier key, and the deletion of such a claim raises that version.
+  /// A write whose response was lost may reach etcd after the claim has been deleted, and would
+  /// block the queue until the lease ends. To prevent that, each write is conditional on the
+  /// version of the lease's barrier key, and deleting a claim with an unanswered write increments
+  /// that version.
   struct Acquisition: Sendable {
     private let session: Session
     private let lease: Lease
     private let claim: Claim
     private var unansweredWriteCount = 0
 
-    /// Nil if the lease is invalid.
+    /// Creates a claim on `key`; nil if the lease is invalid.
     init?(of key: String, under lease: Lease, in session: Session) {
       guard let claim = lease.makeClaim(in: session.layout.queue(for: key)) else { return nil }
       self.session = session
@@ -36,18 +37,19 @@
         ? position.revision : nil
     }
 
-    /// Checks the key for as long as the claim holds the lock, and then deletes it.
+    /// Monitors the key while the claim holds the lock, and then deletes the key.
     func finish() async {
       while let epoch = claim.epoch, await claim.waitForChange() {
         do {
           if try await locate()?.revision != epoch { claim.lose() }
         } catch {
-          // The lease decides how long the lock outlasts a refusal.
+          // An error doesn't mean that the lock is lost. Check again until the lease expires.
           claim.requestCheck()
         }
       }
       lease.forget(claim)
-      // The plain deletion goes first: an etcd without space refuses the write of the barrier.
+      // Send the plain deletion first, because an etcd that is out of space rejects the barrier
+      // write.
       await insist(on: .delete(claim.key))
       guard unansweredWriteCount > 0 else { return }
       await insist(on: .delete(claim.key, raising: barrier, lease: lease.id))

@@ -1,5 +1,5 @@
 #if Etcd
-  /// One acquisition: a key in a lock's queue, which waits, holds the lock, and ends.
+  /// The state of one key in a lock's queue: waiting, holding the lock, or ended.
   final class Claim: Sendable {
     private struct State {
       var hold: (epoch: UInt64, onLoss: @Sendable () -> Void)?
@@ -19,7 +19,7 @@
     /// The fencing token; nil unless the claim holds the lock.
     var epoch: UInt64? { state.read { $0.hold?.epoch } }
 
-    /// Records that the claim holds the lock; false if it has ended.
+    /// Records that the claim holds the lock; returns false if the claim has already ended.
     func hold(epoch: UInt64, onLoss: @escaping @Sendable () -> Void) -> Bool {
       state.update { state in
         if !state.hasEnded { state.hold = (epoch, onLoss) }
@@ -29,13 +29,14 @@
 
     func release() { _ = end() }
 
-    /// Ends the claim, and tells its holder.
+    /// Ends the claim, and calls `onLoss` if it held the lock.
     func lose() { end()?() }
 
-    /// Notes that the queue may have changed.
+    /// Records that the queue may have changed, which wakes ``waitForChange()``.
     func requestCheck() { state.update { $0.needsCheck = true } }
 
-    /// Waits until the queue may have changed; false if the claim ends or the task is cancelled.
+    /// Waits until the queue may have changed; returns false if the claim ends or the task is
+    /// cancelled.
     func waitForChange() async -> Bool {
       await state.wait { $0.needsCheck || $0.hasEnded }
       return state.update { state in

@@ -3,11 +3,11 @@
   public struct EtcdError: Error, Hashable, Sendable {
     /// The kind of failure.
     ///
-    /// Give a `switch` over it a default: later versions may add kinds.
+    /// Add a `default` case when you switch over it, because later versions may add codes.
     public let code: Code
-    /// The value that can't be used, such as an endpoint, a user or a file; never the password.
+    /// The offending value, such as an endpoint, a user or a file; never the password.
     public let value: String
-    /// What is wrong, in words.
+    /// A human-readable explanation.
     public let reason: String
 
     init(_ code: Code, value: String, reason: String) {
@@ -38,13 +38,13 @@
       /// The store is closed.
       public static let closed = Code(description: "closed")
 
-      /// The store recovers from these, so users never see them.
+      /// The store recovers from these three codes, so users never see them.
       static let leaseNotFound = Code(description: "leaseNotFound")
       static let exhausted = Code(description: "exhausted")
       static let tokenExpired = Code(description: "tokenExpired")
     }
 
-    /// Whether retrying can't help until somebody changes a setting.
+    /// Whether retrying is pointless until a setting is changed.
     var isPermanent: Bool { ![.unavailable, .leaseNotFound, .tokenExpired].contains(code) }
 
     static func closed(_ prefix: String) -> EtcdError {

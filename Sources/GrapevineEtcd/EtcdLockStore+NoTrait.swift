@@ -13,11 +13,11 @@
   public final class EtcdLockStore: LockStore {
     /// The settings of a store.
     public struct Configuration {
-      /// Takes the same arguments as with the trait.
+      /// A placeholder with the same signature as in a build with the trait.
       public init(endpoints: [String], prefix: String) {}
     }
 
-    /// Takes the same arguments as with the trait.
+    /// A placeholder with the same signature as in a build with the trait.
     public init(_ configuration: Configuration) async throws {}
 
     /// Never called.

@@ -6,25 +6,25 @@
     public struct Configuration: Sendable {
       /// The client URLs of one etcd cluster, such as `https://etcd-1.internal:2379`.
       ///
-      /// All use `http://`, or all `https://`; the default port is 2379. Without any scheme, the
-      /// store uses TLS only if a certificate file is set. An endpoint can be etcd's gRPC proxy.
-      /// The store starts with the first, and moves to the next when one fails, hangs or has no
-      /// leader.
+      /// All must use `http://`, or all `https://`; the default port is 2379. If none has a scheme,
+      /// the store uses TLS only if a certificate file is set. An endpoint can be etcd's gRPC
+      /// proxy. The store starts with the first endpoint, and moves to the next when one fails,
+      /// hangs or has no leader.
       public var endpoints: [String]
 
-      /// The start of the store's keys in etcd; the store adds a final `/` if there is none.
+      /// The prefix of the store's keys in etcd; the store appends `/` if it is missing.
       ///
       /// Use the same prefix on all members of a ring, and a different one for each ring: a ring
       /// doesn't pass its own prefix to the store. It must not contain `#`.
       public var prefix: String
 
-      /// The PEM file of the authorities that sign etcd's certificates; nil for the system's.
+      /// The PEM file of the CAs that sign etcd's certificates; nil for the system's trust roots.
       public var certificateAuthorityFile: String?
 
       /// The PEM file of the client certificate; nil for none.
       ///
-      /// The store reads all PEM files again for each connection, so you can replace them while it
-      /// runs. Without ``credentials``, etcd takes the certificate's common name as the user.
+      /// The store rereads all PEM files for each connection, so you can replace them while it
+      /// runs. Without ``credentials``, etcd uses the certificate's common name as the user.
       public var certificateFile: String?
 
       /// The PEM file of the client certificate's unencrypted private key.
@@ -37,12 +37,14 @@
 
       /// How long etcd keeps the locks of a process that has crashed or is cut off.
       ///
-      /// Whole seconds, from 2 seconds to an hour. The store renews the lease four times per
-      /// `leaseDuration - lossMargin`. etcd restarts the countdown when it elects a leader. It
-      /// grants at least 1.5 times its election timeout; the store warns if that is longer.
+      /// It must be whole seconds, from 2 seconds to an hour. The store renews the lease four times
+      /// per `leaseDuration - lossMargin`. etcd restarts the countdown when it elects a leader.
+      /// etcd grants at least 1.5 times its election timeout, and the store logs a warning if that
+      /// exceeds this value.
       public var leaseDuration = Duration.seconds(10)
 
-      /// How long before the lease can end in etcd the store reports its locks as lost.
+      /// The safety margin between reporting locks as lost and the earliest expiry of the lease in
+      /// etcd.
       ///
       /// Guarded work must stop within this time, which also covers clock drift. It is at most half
       /// of ``leaseDuration``.
@@ -72,7 +74,7 @@
     public struct Credentials: Sendable {
       /// The user's name.
       public let user: String
-      /// A closure, since reflection can't look into one.
+      /// Stored as a closure, so that reflection can't reveal the password.
       let password: @Sendable () -> String
 
       /// Creates credentials.
@@ -88,7 +90,7 @@
   extension EtcdLockStore.Configuration {
     private static let durationLimit = Duration.seconds(3_600)
 
-    /// How long the store trusts a lease after it sent the request that renewed it.
+    /// How long the store trusts a lease, counted from when it sent the renewal request.
     var validity: Duration { leaseDuration - lossMargin }
 
     /// Checks all settings, and returns the parsed endpoints.

@@ -12,21 +12,21 @@
   /// await store.close()
   /// ```
   ///
-  /// Callers get a lock in the order in which they reached etcd. Its fencing epoch is the etcd
-  /// revision of that moment.
+  /// Callers get a lock in the order in which their requests reached etcd. The fencing epoch is the
+  /// etcd revision at which the caller was queued.
   ///
   /// **Loss.** All locks of a store depend on one lease. If the store can't renew it, holders lose
   /// their locks ``Configuration/lossMargin`` before etcd can grant them to others, and the store
   /// gets a new lease as soon as it can. Renewals and `onLoss` run on Swift's global executor, so
   /// don't block all of its threads.
   ///
-  /// **Exceptions.** If the lease is revoked or a key is deleted in etcd, the next holder can
-  /// start before the previous one notices. A process can also be paused right after it has checked
-  /// its lock. So have whatever the lock guards refuse lower epochs. Restoring etcd from a snapshot
-  /// sets epochs back, unless you bump its revision. An etcd leader that resumes after a stall can
-  /// revoke leases that were renewed, in current versions too.
+  /// **Exceptions.** If the lease is revoked or a key is deleted in etcd, the next holder can start
+  /// before the previous one notices. A process can also be paused right after it has checked its
+  /// lock. The guarded resource should therefore reject lower epochs. Restoring etcd from a
+  /// snapshot rolls epochs back, unless you bump its revision. An etcd leader that resumes after a
+  /// stall can revoke leases that were renewed, even in current etcd versions.
   public final class EtcdLockStore: Sendable {
-    /// The most UTF-8 bytes in a key, and in the prefix.
+    /// The maximum length of a key, and of the prefix, in UTF-8 bytes.
     public static var keySizeLimit: Int { 1_024 }
 
     private let session: Session
@@ -66,9 +66,9 @@
   }
 
   extension EtcdLockStore: LockStore {
-    /// Waits until no other caller holds `key`, also through outages of etcd, and acquires it.
+    /// Waits until no other caller holds `key` and acquires it, retrying through etcd outages.
     ///
-    /// - Returns: A fencing number, higher than all earlier ones of the key.
+    /// - Returns: A fencing number, higher than all earlier ones for this key.
     /// - Throws: ``EtcdError`` if retrying can't help, for example after the password was changed;
     ///   `CancellationError` if the task is cancelled.
     public func acquire(_ key: String, onLoss: @escaping @Sendable () -> Void) async throws
@@ -100,7 +100,8 @@
 
     /// Releases `key` if the store holds it with this fencing number.
     ///
-    /// It returns at once. The store retries until etcd has deleted the key or the lease is lost.
+    /// It returns immediately. The store retries in the background until etcd has deleted the key
+    /// or the lease is lost.
     public func release(_ key: String, epoch: UInt64) {
       session.lease?.holder(in: session.layout.queue(for: key), epoch: epoch)?.release()
     }

@@ -1,8 +1,8 @@
 #if Etcd
   /// The names of a store's keys in etcd.
   ///
-  /// A claim is `PREFIX/KEY#LEASE-NUMBER`. `KEY` has `%`, `/` and `#` percent-encoded, so no queue
-  /// contains another, even if one store's prefix begins with another's.
+  /// A claim's key is `PREFIX/KEY#LEASE-NUMBER`. In `KEY`, `%`, `/` and `#` are percent-encoded, so
+  /// queues never overlap, even if one store's prefix starts with another store's prefix.
   struct KeyLayout {
     static let separator = UInt8(ascii: "#")
 
@@ -12,7 +12,7 @@
       self.prefix = Key(prefix.utf8) + (prefix.utf8.last == UInt8(ascii: "/") ? "" : "/").utf8
     }
 
-    /// The start of all claims on `key`.
+    /// Returns the common prefix of all claims on `key`.
     func queue(for key: String) -> Key {
       var queue = prefix
       for byte in key.utf8 {

@@ -1,8 +1,9 @@
 #if Etcd
-  /// What this process knows of one etcd lease: until when it is safe, and its claims.
+  /// Tracks one etcd lease locally: the deadline until which it is safe, and the claims that depend
+  /// on it.
   ///
-  /// It uses `ContinuousClock`, which keeps running while the machine is suspended. Once a lease is
-  /// invalid it stays so, even if a late response says that etcd has renewed it.
+  /// It uses `ContinuousClock`, which keeps running while the machine is suspended. An invalid
+  /// lease stays invalid, even if a late response says that etcd has renewed it.
   final class Lease: Sendable {
     private struct State {
       var deadline: ContinuousClock.Instant
@@ -14,7 +15,8 @@
       var isValid: Bool { !hasEnded && .now < deadline }
     }
 
-    /// The longest sleep between looks at the clock, since a timer may not count a suspension.
+    /// The longest sleep between clock checks, since timers may not advance while the machine is
+    /// suspended.
     private static let sleepLimit = Duration.milliseconds(500)
 
     let id: UInt64
@@ -44,7 +46,7 @@
       for claim in claims { claim.lose() }
     }
 
-    /// Ends the lease at its deadline; returns earlier if it ends otherwise.
+    /// Waits until the deadline passes or the lease is ended early, and then ends all its claims.
     func expire() async {
       await race { [self] in
         await state.wait { $0.hasEnded }
@@ -79,16 +81,16 @@
       }
     }
 
-    /// The claim that holds a lock with this token.
+    /// Returns the claim that holds the lock of `queue` with this fencing token.
     func holder(in queue: Key, epoch: UInt64) -> Claim? {
       claims(in: queue).first { $0.epoch == epoch }
     }
 
-    /// Passes an event of the watch to the claims that it concerns.
+    /// Dispatches a watch event to the affected claims.
     func receive(_ event: WatchEvent) {
       switch event {
       case .started:
-        // Reading the queues again replaces replaying missed events, which etcd may have compacted.
+        // Reread the queues instead of replaying missed events, which etcd may have compacted.
         for claim in claims { claim.requestCheck() }
       case .deleted(let keys):
         for key in keys {

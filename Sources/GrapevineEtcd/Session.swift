@@ -1,17 +1,17 @@
 #if Etcd
-  /// Keeps a store supplied with a valid lease and a watch.
+  /// Maintains a store's lease and watch, and replaces them when they are lost.
   final class Session: Sendable {
     private struct State {
       var lease: Lease?
-      /// Why there is no new lease, if retrying alone won't help.
+      /// The permanent error that prevents getting a new lease, if any.
       var failure: EtcdError?
       var isClosed = false
     }
 
-    /// The most requests of claims in flight, so that a burst of them can't delay a renewal.
+    /// The maximum number of claim requests in flight, so that a burst can't delay a lease renewal.
     private static let requestLimit = 16
     private static let renewalsPerValidity = 4
-    /// The pause after an error that somebody has to fix.
+    /// The retry delay after a permanent error, which needs an operator to fix it.
     private static let refusalDelay = Duration.seconds(1)
 
     let client: Client
@@ -27,7 +27,7 @@
     /// The latest lease, valid or not.
     var lease: Lease? { state.read(\.lease) }
 
-    /// Waits until there is a valid lease, or a reason why there will be none.
+    /// Waits for a valid lease, or throws if the store is closed or has a permanent error.
     func waitForLease() async throws -> Lease {
       while true {
         await state.wait { $0.lease?.isValid == true || $0.failure != nil || $0.isClosed }
@@ -41,7 +41,8 @@
 
     /// Sends a claim's request once.
     ///
-    /// - Returns: Nil if it failed for now, the lease is invalid or the task is cancelled.
+    /// - Returns: Nil after a transient failure, or if the lease is invalid or the task is
+    ///   cancelled.
     /// - Throws: A permanent error.
     func attempt<Response>(
       _ request: @autoclosure () -> Request<Response>,
@@ -97,7 +98,7 @@
       }
     }
 
-    /// The client itself pauses after the other errors.
+    /// Sleeps after a permanent error; the client already backs off after transient errors.
     private func pause(after error: EtcdError) async {
       if error.isPermanent { try? await Task.sleep(for: Self.refusalDelay) }
     }
@@ -111,7 +112,7 @@
         let previous = lease
         guard let lease = await grant() else { continue }
         await withDiscardingTaskGroup { group in
-          // If etcd was down, it has kept the previous lease, whose keys are in everybody's way.
+          // If etcd was down, it still has the previous lease, whose keys block the queues.
           if let previous { group.addTask { await self.revoke(previous) } }
           group.addTask { await self.keepRenewing(lease) }
           await lease.expire()
@@ -119,7 +120,7 @@
         }
         guard !state.read(\.isClosed) else { return }
         client.warn("etcd lease is lost", ["lease": String(lease.id, radix: 16)])
-        // Holders get the whole margin to stop before this store frees their locks.
+        // Give holders the full loss margin to stop before the revocation frees their locks.
         try? await Task.sleep(for: configuration.lossMargin)
       }
     }
@@ -164,8 +165,9 @@
         do {
           let sent = ContinuousClock.now
           guard let term = try await client.send(.renewLease(lease.id)) else { return lease.end() }
-          // A leader renews without asking a quorum, even if it was deposed a moment ago.
-          // If its term is still current, any successor starts the countdown later than `sent`.
+          // A leader renews without consulting a quorum, even if it has just been deposed, so
+          // confirm its term. If the term is still current, any successor restarts the countdown
+          // after `sent`.
           if try await client.send(.currentTerm(reading: layout.prefix)) == term {
             lease.extend(to: sent + validity)
           }
@@ -175,7 +177,9 @@
       }
     }
 
-    /// Tries the current connection and then each endpoint; if all fail, the lease expires.
+    /// Revokes the lease, trying the current connection and then each endpoint.
+    ///
+    /// If all attempts fail, the lease expires in etcd.
     private func revoke(_ lease: Lease) async {
       for _ in 0...configuration.endpoints.count where !Task.isCancelled {
         do {

@@ -1,7 +1,7 @@
 #if Etcd
   import GrapevineTransport
 
-  /// A value under a lock, for whose changes tasks can wait.
+  /// A lock-protected value that lets tasks wait until it meets a condition.
   final class Watched<Value: Sendable>: Sendable {
     private struct Waiter {
       let number: Int
@@ -34,9 +34,10 @@
       }
     }
 
-    /// Waits until `isReady` returns true; false if the task was cancelled first.
+    /// Waits until `isReady` returns true; returns false if the task is cancelled first.
     ///
-    /// `isReady` runs under the lock, in order of arrival, so it can take what it has waited for.
+    /// The predicates run under the lock, in arrival order, so `isReady` can atomically claim the
+    /// resource that it waits for.
     @discardableResult
     func wait(until isReady: @escaping @Sendable (inout Value) -> Bool) async -> Bool {
       let (stream, signal) = AsyncStream.makeStream(of: Never.self)
@@ -59,7 +60,7 @@
     }
   }
 
-  /// Runs both until one returns, then cancels the other and waits for it.
+  /// Runs both closures until one returns, then cancels the other and waits for it.
   func race(
     _ first: @escaping @Sendable () async -> Void,
     against second: @escaping @Sendable () async -> Void

@@ -1,9 +1,11 @@
-/// Compares two texts by the bytes of their UTF-8, as `memcmp` does: negative if the first comes
-/// first, 0 if they have the same bytes, and positive if the second does.
+/// Compares two strings by their UTF-8 bytes, like `memcmp`.
 ///
-/// `String` itself holds texts for the same that have other bytes, and orders them so too.
+/// `String`'s own comparison uses canonical equivalence, so strings with different bytes can be
+/// equal.
 ///
-/// - Complexity: O(number of bytes that they begin with in common).
+/// - Returns: A negative number if `first` sorts first, 0 if the bytes are equal, and a positive
+///   number otherwise.
+/// - Complexity: O(length of the common prefix).
 public func compareBytes(_ first: String, _ second: String) -> Int {
   let result = first.utf8.withContiguousStorageIfAvailable { bytes in
     second.utf8.withContiguousStorageIfAvailable { others in
@@ -11,7 +13,7 @@ public func compareBytes(_ first: String, _ second: String) -> Int {
     }
   }
   if let result, let result { return result }
-  // A text that came from elsewhere may not lie in one piece.
+  // A bridged string may not have contiguous UTF-8 storage.
   if first.utf8.elementsEqual(second.utf8) { return 0 }
   return first.utf8.lexicographicallyPrecedes(second.utf8) ? -1 : 1
 }

@@ -1,4 +1,5 @@
-/// The finalizer of SplitMix64 (Steele, Lea, Flood 2014): a bijection that spreads every bit.
+/// The finalizer of SplitMix64 (Steele, Lea, Flood 2014), a bijection in which each input bit
+/// affects all output bits.
 @inlinable
 public func mix64(_ value: UInt64) -> UInt64 {
   var result = value
@@ -7,7 +8,7 @@ public func mix64(_ value: UInt64) -> UInt64 {
   return result ^ (result >> 31)
 }
 
-/// Mixes two words into one; the order of the two matters.
+/// Mixes two words into one; their order matters.
 @inlinable
 public func mix64(_ first: UInt64, _ second: UInt64) -> UInt64 {
   mix64(mix64(first &+ 0x9E37_79B9_7F4A_7C15) ^ second)

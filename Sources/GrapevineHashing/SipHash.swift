@@ -1,6 +1,7 @@
-/// SipHash-1-3 (Aumasson, Bernstein 2012): a keyed hash for tables that an adversary fills.
+/// SipHash-1-3 (Aumasson, Bernstein 2012), a keyed hash for tables whose keys an attacker can
+/// choose.
 ///
-/// Its values depend on the secret keys: they decide where a key lies in a table, nothing else.
+/// The hashes depend on the secret key, so use them only to choose a slot in a local table.
 public struct SipHash: Sendable, Equatable {
   private let key0: UInt64
   private let key1: UInt64
@@ -20,7 +21,7 @@ public struct SipHash: Sendable, Equatable {
     return bytes.withUnsafeBytes { hash(UnsafeRawBufferPointer(rebasing: $0[0..<count])) }
   }
 
-  /// Returns the hash of the `range` of `bytes`.
+  /// Returns the hash of the bytes in `range`.
   ///
   /// - Complexity: O(`range.count`).
   public func hash(_ bytes: Span<UInt8>, _ range: Range<Int>) -> UInt64 {

@@ -1,10 +1,10 @@
 extension XXH64 {
-  /// The hash of bytes that come one after the other, in pieces of any size.
+  /// Computes an XXH64 hash incrementally, from input in chunks of any size.
   ///
-  /// It can be read at any time, and goes on from there.
+  /// You can read the hash at any time and then continue appending.
   public struct Stream: Sendable {
     private var lanes: InlineArray<4, UInt64>
-    /// The bytes since the last whole stripe, the first of each word in its lowest byte.
+    /// The bytes since the last complete 32-byte stripe, packed into little-endian words.
     private var words: InlineArray<4, UInt64> = [0, 0, 0, 0]
     private var count: UInt64 = 0
     private let seed: UInt64
@@ -33,7 +33,7 @@ extension XXH64.Stream {
     for byte in bytes { append(byte) }
   }
 
-  /// Forgets all bytes.
+  /// Resets the stream to empty input, keeping the seed.
   public mutating func reset() {
     self = XXH64.Stream(seed: seed)
   }
@@ -50,7 +50,7 @@ extension XXH64.Stream {
     value(count < 32 ? seed &+ XXH64.prime5 : mergedLanes)
   }
 
-  /// What all whole stripes come to.
+  /// The merged hash state of all complete stripes.
   private var mergedLanes: UInt64 { XXH64.merge(lanes[0], lanes[1], lanes[2], lanes[3]) }
 
   @inline(__always)
@@ -64,12 +64,12 @@ extension XXH64.Stream {
     return XXH64.avalanche(XXH64.mixRest(result, words[rest / 8], rest % 8))
   }
 
-  /// Adds the bytes 0, 1, 2 and so on, `count` of them and each without its high bits, and puts the
-  /// hash after each into `values`.
+  /// Appends the bytes 0, 1, 2, … (`count` in total, wrapping at 256), and adds the hash after each
+  /// byte to `values`.
   ///
   /// - Complexity: O(`count`).
   public mutating func appendNumbers(_ count: Int, into values: inout [UInt64]) {
-    // What changes with each stripe only, and what with each byte, are kept apart.
+    // Merge the lanes once per stripe instead of once per byte.
     var merged = self.count < 32 ? seed &+ XXH64.prime5 : mergedLanes
     for number in 0..<count {
       append(UInt8(truncatingIfNeeded: number))

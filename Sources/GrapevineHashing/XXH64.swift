@@ -20,12 +20,12 @@ public enum XXH64 {
     return hash(Array(bytes), seed: seed)
   }
 
-  /// Returns the hash of the UTF-8 of `text`.
+  /// Returns the hash of the UTF-8 bytes of `text`.
   ///
   /// - Complexity: O(`text.utf8.count`).
   public static func hash(_ text: String) -> UInt64 { hash(text.utf8) }
 
-  /// The hash of a text's UTF-8 bytes and the eight of a number, the lowest first.
+  /// Returns the hash of the UTF-8 bytes of `text` followed by `number` as 8 little-endian bytes.
   package static func hash(_ text: String, followedBy number: UInt64) -> UInt64 {
     var text = text
     return text.withUTF8 { start in
@@ -37,7 +37,7 @@ public enum XXH64 {
     }
   }
 
-  /// Returns the hash of the first `count` bytes of two words, the lowest byte of each first.
+  /// Returns the hash of the first `count` bytes of two little-endian words.
   ///
   /// - Precondition: `count` is from 0 to 16.
   public static func hash(_ first: UInt64, _ second: UInt64, count: Int) -> UInt64 {
@@ -48,7 +48,7 @@ public enum XXH64 {
     return avalanche(mixRest(result, count < 8 ? first : second, count & 7))
   }
 
-  /// Mixes in the last `count` bytes, fewer than 8.
+  /// Mixes in the final `count` bytes, which must be fewer than 8.
   static func mixRest(_ result: UInt64, _ word: UInt64, _ count: Int) -> UInt64 {
     var (result, word, left) = (result, word, count)
     if left >= 4 {
@@ -107,7 +107,7 @@ public enum XXH64 {
     UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
   }
 
-  /// What the four lanes of all whole stripes come to.
+  /// Merges the four lane accumulators into one hash state.
   static func merge(
     _ lane1: UInt64,
     _ lane2: UInt64,

@@ -32,8 +32,8 @@ extension Sharder {
 
   /// Returns the owner of one more key, given how many keys each peer has already.
   ///
-  /// Use this for keys that come and go, such as requests and sessions, and remember where each key
-  /// went: a lookup alone no longer tells.
+  /// Use this for short-lived keys, such as requests and sessions. Record each key's owner, because
+  /// the result depends on the current load and a later lookup may differ.
   ///
   /// `load` returns the number of keys that a peer has, and `totalLoad` is the sum over all peers.
   ///
@@ -53,7 +53,7 @@ extension Sharder {
       owner = peer
       return false
     }
-    // All have their fill only if the loads add up to more than was said.
+    // All peers can be at capacity only if their loads add up to more than `totalLoad`.
     if let owner { return owner }
     return try self.owner(of: key, for: operation)
   }
@@ -74,7 +74,7 @@ extension Sharder {
 }
 
 extension Int {
-  /// Becomes one more if it is below `limit`; otherwise says false.
+  /// Increments the value if it is below `limit`; returns whether it did.
   fileprivate mutating func take(below limit: Int) -> Bool {
     guard self < limit else { return false }
     self += 1

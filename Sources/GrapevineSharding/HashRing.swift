@@ -3,12 +3,12 @@ import GrapevineHashing
 /// A hash ring: each peer has many tokens on it, and the next token after a key determines the
 /// owner (Karger et al., 1997).
 ///
-/// Placement matches ckit's `shard.Ring` bit for bit. The further owners of a key are the next
-/// other peers on the ring, so if the owner goes away, the second one takes the key over.
+/// Placement matches ckit's `shard.Ring` bit for bit. A key's additional owners are the next
+/// distinct peers on the ring, so if the owner is removed, the second owner takes over the key.
 ///
-/// More tokens even out the shares and take memory: 12 bytes each, and up to 8 for the index. A
-/// peer's ``ShardPeer/weight`` scales its number of tokens, down to one at least. A ring has at
-/// most 2²⁶ tokens; if there would be more, every peer's number is halved until they fit.
+/// More tokens even out the shares but use more memory: 12 bytes each, plus up to 8 for the index.
+/// A peer's ``ShardPeer/weight`` scales its number of tokens, to a minimum of one. A ring has at
+/// most 2²⁶ tokens; above that, every peer's token count is halved until they fit.
 ///
 /// - Complexity: O(1) to find an owner, O(peers × tokens) to replace the peers.
 public struct HashRing<Peer: ShardPeer>: Sharder {
@@ -33,7 +33,7 @@ public struct HashRing<Peer: ShardPeer>: Sharder {
   @inlinable
   public var peers: [Peer] { placement.readers }
 
-  /// The bytes of memory that the lookup tables take, without the peers themselves.
+  /// The size of the lookup tables in bytes, excluding the peers themselves.
   public var memorySize: Int { placement.memorySize }
 
   /// Replaces all peers; their order does not matter.
@@ -83,10 +83,10 @@ public struct HashRing<Peer: ShardPeer>: Sharder {
     placement.peers(for: operation).count
   }
 
-  /// A hash of the algorithm and of all peers that own keys, as far as placement depends on them.
+  /// A hash of the algorithm and of every peer property that affects placement.
   ///
-  /// Two sharders with equal fingerprints place every key alike, except with a probability of 2⁻⁶⁴.
-  /// Send it with a request to detect that two nodes see different members.
+  /// Two sharders with equal fingerprints place every key identically, except with a probability of
+  /// 2⁻⁶⁴. Send it with a request to detect that two nodes see different members.
   ///
   /// - Complexity: O(number of peers).
   public var fingerprint: UInt64 {

@@ -3,9 +3,9 @@ import GrapevineHashing
 /// Multi-probe consistent hashing: each peer has one token, and the token closest to any of a key's
 /// 21 probes determines the owner (Appleton and O'Reilly, 2015).
 ///
-/// Placement matches ckit's `shard.Multiprobe` bit for bit. It takes at most 20 bytes a peer, but
-/// some peers get less than half of an even share. If the owner of a key goes away, the key does
-/// not always go to the second owner. Weights are ignored.
+/// Placement matches ckit's `shard.Multiprobe` bit for bit. It uses at most 20 bytes per peer, but
+/// some peers get less than half of an even share. If a key's owner is removed, the key does not
+/// always move to the second owner. Weights are ignored.
 ///
 /// - Complexity: O(1) to find an owner, with 21 probes; O(peers) to replace the peers.
 public struct Multiprobe<Peer: ShardPeer>: Sharder {
@@ -20,7 +20,7 @@ public struct Multiprobe<Peer: ShardPeer>: Sharder {
   @inlinable
   public var peers: [Peer] { placement.readers }
 
-  /// The bytes of memory that the lookup tables take, without the peers themselves.
+  /// The size of the lookup tables in bytes, excluding the peers themselves.
   public var memorySize: Int { placement.memorySize }
 
   /// Replaces all peers; their order does not matter.
@@ -70,10 +70,10 @@ public struct Multiprobe<Peer: ShardPeer>: Sharder {
     placement.peers(for: operation).count
   }
 
-  /// A hash of the algorithm and of all peers that own keys, as far as placement depends on them.
+  /// A hash of the algorithm and of every peer property that affects placement.
   ///
-  /// Two sharders with equal fingerprints place every key alike, except with a probability of 2⁻⁶⁴.
-  /// Send it with a request to detect that two nodes see different members.
+  /// Two sharders with equal fingerprints place every key identically, except with a probability of
+  /// 2⁻⁶⁴. Send it with a request to detect that two nodes see different members.
   ///
   /// - Complexity: O(number of peers).
   public var fingerprint: UInt64 { placement.fingerprint(algorithm: 3 << 32) }

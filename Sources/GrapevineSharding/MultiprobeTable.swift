@@ -1,6 +1,6 @@
 import GrapevineHashing
 
-/// The tokens of some peers, one of each.
+/// The lookup table for ``Multiprobe``, with one token per peer.
 @usableFromInline
 struct MultiprobeTable: PlacementTable {
   private let tokens: TokenTable
@@ -49,7 +49,7 @@ struct MultiprobeTable: PlacementTable {
     return nearest
   }
 
-  /// The nearer of the tokens on both sides; distances do not go around the ring.
+  /// Returns the index of the nearer of the two tokens around `probe`; distances don't wrap around.
   private func nearestToken(to probe: UInt64) -> Int {
     let found = tokens.firstIndex(from: probe)
     let below = found > 0 ? found - 1 : tokens.count - 1
@@ -63,15 +63,16 @@ struct MultiprobeTable: PlacementTable {
     first < second ? second - first : first - second
   }
 
-  /// The hash of a key's hexadecimal digits, in lower case and without zeros before them.
+  /// Hashes the key's lowercase hexadecimal representation, without leading zeros.
   static func secondKey(of key: UInt64) -> UInt64 {
     let count = max(1, 16 - key.leadingZeroBitCount / 4)
-    // The first digit to the highest bits.
+    // Shift the first significant digit into the top four bits.
     let digits = key << UInt64(64 - 4 * count)
     return XXH64.hash(text(digits >> 32), text(digits & 0xFFFF_FFFF), count: count)
   }
 
-  /// Eight digits as text, the highest one's in the lowest byte.
+  /// Converts 32 bits to eight ASCII hex digits, with the most significant digit in the lowest
+  /// byte.
   private static func text(_ digits: UInt64) -> UInt64 {
     var bytes = (digits | digits << 16) & 0x0000_FFFF_0000_FFFF
     bytes = (bytes | bytes << 8) & 0x00FF_00FF_00FF_00FF

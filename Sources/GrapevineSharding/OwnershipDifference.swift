@@ -27,15 +27,15 @@ public struct OwnershipDifference: Hashable, Sendable {
   /// All arcs in ascending order; empty except for rings.
   public let arcs: [Arc]
 
-  /// The share of all keys that moves, 0 to 1.
+  /// The fraction of all keys that move, 0 to 1.
   public var movedShare: Double { moves.reduce(0) { $0 + $1.share } }
 
-  /// Returns what moves to the peer `name`.
+  /// Returns the moves to the peer `name`.
   public func gains(of name: String) -> [Move] {
     moves.filter { $0.to?.utf8.elementsEqual(name.utf8) == true }
   }
 
-  /// Returns what moves away from the peer `name`.
+  /// Returns the moves away from the peer `name`.
   public func losses(of name: String) -> [Move] {
     moves.filter { $0.from?.utf8.elementsEqual(name.utf8) == true }
   }
@@ -61,7 +61,7 @@ extension HashRing {
     var runs: [RingComparison.Run] = []
     comparison.forEachRun { run in
       tally.add(run.from, run.to, count: UInt128(run.last - run.first) + 1)
-      // What changes hands in one piece is one arc, however many tokens lie in it.
+      // Merge adjacent runs with the same old and new owner into one arc.
       if let last = runs.last, last.last &+ 1 == run.first, last.from == run.from,
         last.to == run.to
       {
@@ -83,9 +83,9 @@ extension HashRing {
   }
 }
 
-/// Two rings side by side, whose owners have ids in common.
+/// Walks two rings in parallel to find the key ranges whose owner differs.
 private struct RingComparison {
-  /// Keys whose owner is another than before.
+  /// A contiguous range of keys whose owner changed.
   struct Run {
     let first: UInt64
     var last: UInt64
@@ -102,7 +102,7 @@ private struct RingComparison {
     var first: UInt64 = 0
     var (index, otherIndex) = (0, 0)
     while true {
-      // Up to the nearer of the two next tokens nothing changes.
+      // Both owners stay the same up to the nearer of the two next tokens.
       let last = min(Self.token(before, index), Self.token(after, otherIndex))
       let from = Self.owner(before, index, ids)
       let to = Self.owner(after, otherIndex, otherIDs)
@@ -118,7 +118,7 @@ private struct RingComparison {
     index < tokens.count ? tokens.tokens[index] : .max
   }
 
-  /// The owner up to the token at `index`, which after the last one is the first one's.
+  /// Returns the ID of the owner of the token at `index`, wrapping to the first token at the end.
   private static func owner(_ tokens: TokenTable, _ index: Int, _ ids: [Int]) -> Int {
     guard tokens.count > 0 else { return MoveTally.nobody }
     return ids[Int(tokens.owners[index < tokens.count ? index : 0])]
@@ -146,9 +146,9 @@ extension Sharder {
   }
 }
 
-/// Adds up what moves between the same two.
+/// Counts the moved keys for each pair of old and new owner.
 ///
-/// Names have ids in the order of their bytes, and nobody's is before them all.
+/// Peer IDs follow the byte order of the names, and `noPeer` sorts before all of them.
 private struct MoveTally {
   static let nobody = -1
 
@@ -169,7 +169,7 @@ private struct MoveTally {
 
   func ids(of names: some Sequence<String>) -> [Int] { names.map { id(of: $0) } }
 
-  /// The id of one of the names; whom it does not know it takes for nobody.
+  /// Returns the ID of `name`; nil and unknown names map to `noPeer`.
   func id(of name: String?) -> Int {
     guard let name else { return Self.nobody }
     var (lower, upper) = (0, names.count)

@@ -1,4 +1,4 @@
-/// A name that compares by its bytes.
+/// A peer name that is compared and hashed by its UTF-8 bytes.
 struct PeerName: Hashable, Sendable {
   private let bytes: [UInt8]
 

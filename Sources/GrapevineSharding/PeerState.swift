@@ -1,8 +1,8 @@
-/// A member's part in owning shard keys.
+/// A member's role in sharding, which determines whether it owns keys.
 ///
 /// A member starts as a viewer. It becomes a participant when it is ready to own keys, and
-/// terminating when it is about to leave and hands them over. There is no way back; a restart
-/// begins as a viewer.
+/// terminating when it is about to leave and hands them over. The transitions are one-way; a
+/// restarted member is a viewer again.
 public enum PeerState: UInt8, Sendable, Hashable, CaseIterable {
   /// The member owns no keys.
   case viewer = 0
@@ -75,7 +75,7 @@ extension PeerState: Codable {
 
 /// A change of state that is not allowed.
 public struct StateTransitionError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// The member's state, which it keeps.
+  /// The member's current state, which stays unchanged.
   public let from: PeerState
   /// The state that was requested.
   public let to: PeerState
@@ -86,11 +86,11 @@ public struct StateTransitionError: Error, Hashable, Sendable, CustomStringConve
     self.to = to
   }
 
-  /// The error with both states.
+  /// A description that names both states.
   public var description: String { "invalid transition from \(from) to \(to)" }
 }
 
-/// What a caller wants to do with a key.
+/// The kind of access to a key, which determines the peers that are eligible to own it.
 public enum ShardOperation: Sendable, Hashable, CaseIterable, CustomStringConvertible {
   /// Reading, for which participants and terminating members are eligible.
   case read

@@ -1,33 +1,34 @@
 import GrapevineHashing
 
-/// What an algorithm makes of peers: who owns what, by the peers' indices.
+/// The lookup table of one hashing algorithm, which maps keys to peer indices.
 @usableFromInline
 protocol PlacementTable: Sendable {
   associatedtype Settings: Sendable
 
-  /// Places peers, which are sorted by the bytes of their names.
+  /// Builds the table for peers that are sorted by the bytes of their names.
   init(_ roster: Roster, _ settings: Settings)
 
-  /// What placement makes of the peers' weights: only if that is other may it be.
+  /// Normalizes the peers' weights, so that weights with equal results give the same placement.
   static func shares(ofWeights weights: [Int], _ settings: Settings) -> [Int]
 
-  /// The bytes of the table's arrays.
+  /// The size of the table's arrays in bytes.
   var memorySize: Int { get }
 
-  /// The owner of a key; there is a peer.
+  /// Returns the index of the key's owner; the table must have at least one peer.
   func owner(of key: UInt64) -> Int
 
-  /// Calls `body` with each owner of a key, the best first, until it returns false.
+  /// Calls `body` with each owner of a key in order of preference, until it returns false.
   func forEachOwner(of key: UInt64, _ body: (Int) -> Bool)
 }
 
-/// Peers and their tables, one for those who read and one for those who also write.
+/// The shared implementation of all sharders: one peer list and table for reads, and one for
+/// writes.
 ///
-/// Without terminating peers both are the same one. What depends on the type of the peers can be
-/// inlined where that is known, so that they need not be handled as something unknown.
+/// Without terminating peers, both use the same table. Code that depends on `Peer` is inlinable, so
+/// that client modules can specialize it.
 @usableFromInline
 struct Placement<Peer: ShardPeer, Table: PlacementTable>: Sendable {
-  /// One object, so that a copy is but one reference more.
+  /// A single reference, so that copying a placement costs only one retain.
   @usableFromInline var storage: PlacementStorage<Peer, Table>
   @usableFromInline let settings: Table.Settings
 
@@ -38,7 +39,7 @@ struct Placement<Peer: ShardPeer, Table: PlacementTable>: Sendable {
   }
 }
 
-/// What a placement consists of; it never changes.
+/// The immutable storage of a ``Placement``.
 @usableFromInline
 final class PlacementStorage<Peer: ShardPeer, Table: PlacementTable>: Sendable {
   @usableFromInline let readers: [Peer]
@@ -150,13 +151,13 @@ extension Placement {
     }
   }
 
-  /// The bytes of the tables, without the peers themselves; what is shared counts once.
+  /// The size of the tables in bytes, excluding the peers; a shared table counts once.
   var memorySize: Int {
     let isShared = readers.count == writers.count
     return readTable.memorySize + (isShared ? 0 : writeTable.memorySize)
   }
 
-  /// The algorithm's number, and all that placement depends on of each peer.
+  /// Hashes the algorithm's ID and each peer's name, state and normalized weight.
   func fingerprint(algorithm: UInt64) -> UInt64 {
     let weights = readers.map { Roster.limited(weight: $0.weight) }
     var stream = XXH64.Stream(seed: algorithm)

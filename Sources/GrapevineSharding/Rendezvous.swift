@@ -5,8 +5,8 @@ import GrapevineHashing
 ///
 /// Placement matches ckit's `shard.Rendezvous` bit for bit if all weights are equal. Otherwise
 /// shares are proportional to the weights (Schindelhauer and Schomaker, 2005), and changing a
-/// peer's weight only moves keys to or from that peer. It takes 8 bytes a peer, or 24 with
-/// different weights.
+/// peer's weight only moves keys to or from that peer. It uses 8 bytes per peer, or 24 if weights
+/// differ.
 ///
 /// - Complexity: O(peers) for each of the first 16 owners, O(peers × log(peers)) for all others.
 public struct Rendezvous<Peer: ShardPeer>: Sharder {
@@ -21,7 +21,7 @@ public struct Rendezvous<Peer: ShardPeer>: Sharder {
   @inlinable
   public var peers: [Peer] { placement.readers }
 
-  /// The bytes of memory that the lookup tables take, without the peers themselves.
+  /// The size of the lookup tables in bytes, excluding the peers themselves.
   public var memorySize: Int { placement.memorySize }
 
   /// Replaces all peers; their order does not matter.
@@ -71,10 +71,10 @@ public struct Rendezvous<Peer: ShardPeer>: Sharder {
     placement.peers(for: operation).count
   }
 
-  /// A hash of the algorithm and of all peers that own keys, as far as placement depends on them.
+  /// A hash of the algorithm and of every peer property that affects placement.
   ///
-  /// Two sharders with equal fingerprints place every key alike, except with a probability of 2⁻⁶⁴.
-  /// Send it with a request to detect that two nodes see different members.
+  /// Two sharders with equal fingerprints place every key identically, except with a probability of
+  /// 2⁻⁶⁴. Send it with a request to detect that two nodes see different members.
   ///
   /// - Complexity: O(number of peers).
   public var fingerprint: UInt64 { placement.fingerprint(algorithm: 2 << 32) }

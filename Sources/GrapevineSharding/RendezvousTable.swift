@@ -1,10 +1,10 @@
-/// The scores of some peers.
+/// The lookup table for ``Rendezvous``, which scores each peer for a key; the lowest score wins.
 @usableFromInline
 struct RendezvousTable: PlacementTable {
   private let hashes: [UInt64]
-  /// Empty where all weights are the same.
+  /// Each peer's weight; empty if all weights are equal.
   private let weights: [Double]
-  /// 2⁻⁶³ by each weight.
+  /// 2⁻⁶³ divided by each peer's weight, precomputed for the lower bound of a score.
   private let scales: [Double]
 
   @usableFromInline
@@ -17,7 +17,7 @@ struct RendezvousTable: PlacementTable {
 }
 
 extension RendezvousTable {
-  /// Weights without what they all have in common.
+  /// Divides the weights by their greatest common divisor.
   @usableFromInline
   static func shares(ofWeights weights: [Int], _ settings: Void) -> [Int] {
     let divisor = weights.reduce(0, Self.commonDivisor)
@@ -43,7 +43,7 @@ extension RendezvousTable {
     var least = UInt64.max
     for index in hashes.indices {
       let score = xorShiftMultiply(key ^ hashes[index])
-      // Of equal scores the first name counts.
+      // On a tie, the peer whose name sorts first wins.
       if score < least { (owner, least) = (index, score) }
     }
     return owner
@@ -61,7 +61,8 @@ extension RendezvousTable {
     return owner
   }
 
-  /// What a score can't be below: −ln(1 − x) ≥ x, with some room for what is rounded.
+  /// Returns a cheap lower bound for a score, from −ln(1 − x) ≥ x with a margin for rounding
+  /// errors.
   private func lowerBound(_ number: UInt64, _ index: Int) -> Double {
     Double(Int64(truncatingIfNeeded: number >> 1)) * scales[index] * 0.999_999
   }
@@ -82,9 +83,9 @@ extension RendezvousTable {
     }
   }
 
-  /// Goes through peers by their scores, equal ones by their indices.
+  /// Calls `body` with each peer index in order of ascending score, breaking ties by index.
   ///
-  /// Where a score is above `most`, another number that is serves as well.
+  /// If a peer's score is above `cutoff`, `score` may return any value above `cutoff` instead.
   @inline(__always)
   private static func forEachOwner<Score: Comparable>(
     count: Int,
@@ -92,7 +93,7 @@ extension RendezvousTable {
     score: (_ index: Int, _ most: Score?) -> Score
   ) {
     var last: (score: Score, index: Int)?
-    // Finding the next is much faster than sorting all, if few are wanted.
+    // Most callers need few owners, and repeated linear scans are then much faster than sorting.
     for _ in 0..<min(count, 16) {
       var best: (score: Score, index: Int)?
       for index in 0..<count {
@@ -124,11 +125,12 @@ func xorShiftMultiply(_ number: UInt64) -> UInt64 {
   return number &* 2_685_821_657_736_338_717
 }
 
-/// −ln(1 − `number` / 2⁶⁴), the same on every machine: it takes nothing but the four operations
-/// that IEEE 754 defines exactly.
+/// Computes −ln(1 − `number` / 2⁶⁴) with the same result on every machine.
+///
+/// It uses only the four basic operations, which IEEE 754 defines exactly.
 func negativeLog(ofComplement number: UInt64) -> Double {
-  // ln(y) = 2 × artanh((y − 1) / (y + 1)). Close to 1 the difference is taken from `number`, so
-  // that nothing is lost.
+  // ln(y) = 2 × artanh((y − 1) / (y + 1)). For y close to 1, compute 1 − y directly from `number`
+  // to avoid losing precision.
   guard number >= 1 << 62 else {
     let part = Double(number) / 18_446_744_073_709_551_616
     return 2 * inverseTangent(part / (2 - part))
@@ -141,7 +143,7 @@ func negativeLog(ofComplement number: UInt64) -> Double {
     - 2 * inverseTangent((fraction - 1) / (fraction + 1))
 }
 
-/// The inverse hyperbolic tangent of numbers from 0 to a third, by its series.
+/// Computes the inverse hyperbolic tangent by its power series, for arguments from 0 to 1/3.
 private func inverseTangent(_ ratio: Double) -> Double {
   let square = ratio * ratio
   var sum = 0.0

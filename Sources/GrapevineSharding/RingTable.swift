@@ -1,6 +1,6 @@
 import GrapevineHashing
 
-/// The ring of some peers.
+/// The lookup table for ``HashRing``, with many tokens per peer.
 @usableFromInline
 struct RingTable: PlacementTable {
   let tokens: TokenTable
@@ -16,7 +16,7 @@ struct RingTable: PlacementTable {
     unsorted.reserveCapacity(total)
     owners.reserveCapacity(total)
     for (index, count) in counts.enumerated() {
-      // Token t is the hash of the name and the bytes 0 to t, each without its high bits.
+      // Token t is the hash of the name followed by the bytes 0 through t, each modulo 256.
       var stream = XXH64.Stream()
       stream.append(contentsOf: roster.entries[index].name.utf8)
       stream.appendNumbers(count, into: &unsorted)
@@ -27,7 +27,7 @@ struct RingTable: PlacementTable {
 }
 
 extension RingTable {
-  /// The most tokens on a ring.
+  /// The maximum number of tokens on a ring.
   static let limit = 1 << 26
 
   @usableFromInline
@@ -35,7 +35,8 @@ extension RingTable {
     tokenCounts(weights, tokensPerNode, limit: limit)
   }
 
-  /// How many tokens each peer has: in proportion to its weight, and `limit` in all.
+  /// Returns each peer's token count in proportion to its weight, halving all until they fit
+  /// `limit`.
   static func tokenCounts(_ weights: [Int], _ tokensPerNode: Int, limit: Int) -> [Int] {
     var counts = weights.map { max(1, tokensPerNode * $0 / 100) }
     while counts.reduce(0, +) > max(limit, counts.count) {
@@ -67,7 +68,9 @@ extension RingTable {
   }
 }
 
-/// The owners on a walk around the ring: few are looked for among few, many are marked.
+/// The set of owners visited while walking the ring.
+///
+/// The first 16 are stored inline and searched linearly; beyond that it uses one flag per peer.
 private struct SeenOwners {
   private(set) var count = 0
   private var first = InlineArray<16, Int>(repeating: -1)
@@ -78,7 +81,7 @@ private struct SeenOwners {
     self.peerCount = peerCount
   }
 
-  /// Adds an owner; false if it was there.
+  /// Inserts an owner; returns false if it was already in the set.
   mutating func insert(_ owner: Int) -> Bool {
     if marks.isEmpty {
       for index in 0..<count where first[index] == owner { return false }

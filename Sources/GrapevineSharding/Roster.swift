@@ -1,6 +1,6 @@
 import GrapevineHashing
 
-/// What placement depends on of each peer.
+/// Collects, sorts and filters the peer properties that placement depends on.
 @usableFromInline
 struct Roster: Sendable {
   struct Entry {
@@ -12,11 +12,11 @@ struct Roster: Sendable {
   }
 
   private(set) var entries: [Entry] = []
-  /// Says whether all own keys, and each name comes after the one before.
+  /// Whether the entries have no viewers and are sorted by name without duplicates.
   private var isArranged = true
   private var isUneven = false
 
-  /// Makes room for a number of peers.
+  /// Creates an empty roster with capacity for this many peers.
   @usableFromInline
   init(capacity: Int) {
     entries.reserveCapacity(capacity)
@@ -24,7 +24,7 @@ struct Roster: Sendable {
 }
 
 extension Roster {
-  /// What counts as the weight `weight`.
+  /// Clamps a weight to the range 1 to 10,000.
   static func limited(weight: Int) -> Int { min(max(weight, 1), 10_000) }
 
   var hashes: [UInt64] { entries.map(\.hash) }
@@ -49,9 +49,9 @@ extension Roster {
     )
   }
 
-  /// Sorts by the bytes of the names, and leaves out viewers and what has a name again.
+  /// Sorts the entries by the bytes of their names, and removes viewers and duplicate names.
   ///
-  /// - Returns: the former indices of those that are left; nil if nothing has changed.
+  /// - Returns: The previous indices of the remaining entries; nil if nothing changed.
   @usableFromInline
   mutating func arrange() -> [Int]? {
     guard !isArranged else { return nil }
@@ -59,7 +59,7 @@ extension Roster {
       let comparison = compareBytes(entries[first].name, entries[second].name)
       return comparison < 0 || (comparison == 0 && first < second)
     }
-    // Of several with one name the first counts, be it a viewer.
+    // Among entries with the same name the first one wins, even if it is a viewer.
     var last: Int?
     order.removeAll { index in
       if let last, compareBytes(entries[last].name, entries[index].name) == 0 { return true }
@@ -72,9 +72,9 @@ extension Roster {
     return order
   }
 
-  /// Leaves out those that don't own keys for those who write.
+  /// Removes the peers that are not eligible for writes.
   ///
-  /// - Returns: the former indices of those that are left; nil if all are.
+  /// - Returns: The previous indices of the remaining entries; nil if none was removed.
   @usableFromInline
   mutating func keepWriters() -> [Int]? {
     guard isUneven else { return nil }

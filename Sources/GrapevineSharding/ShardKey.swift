@@ -1,6 +1,6 @@
 import GrapevineHashing
 
-/// A key's position in the space that peers divide among them.
+/// A key's position in the 64-bit hash space that is divided among the peers.
 ///
 /// It is the XXH64 hash of a name or of bytes with seed 0: the same on every machine, and the same
 /// as ckit's `shard.Key`.

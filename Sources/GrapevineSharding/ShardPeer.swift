@@ -1,24 +1,24 @@
 /// A node that may own shard keys.
 ///
-/// Names must be unique by their UTF-8 bytes. If two peers have the same name, the first counts.
+/// Names must be unique by their UTF-8 bytes. If two peers have the same name, the first is used.
 public protocol ShardPeer: Sendable {
-  /// The peer's name, which determines its place.
+  /// The peer's name, which determines the keys that it owns.
   var name: String { get }
-  /// The peer's part in owning keys.
+  /// The peer's role in sharding.
   var state: PeerState { get }
-  /// The peer's share relative to others, in percent of the usual share; 100 by default.
+  /// The peer's relative share of keys, in percent of the default share; 100 by default.
   ///
-  /// Values are limited to 1 to 10,000. With 100 for all peers, placement matches ckit's.
+  /// Values are clamped to the range 1 to 10,000. With 100 for all peers, placement matches ckit's.
   /// ``Multiprobe`` ignores weights.
   var weight: Int { get }
 }
 
 extension ShardPeer {
-  /// The usual share, 100.
+  /// The default weight, 100.
   public var weight: Int { 100 }
 }
 
-/// Why no owner can be named, or a sharder can't be created.
+/// An error from looking up an owner or creating a sharder.
 public enum ShardingError: Error, Hashable, Sendable {
   /// Fewer peers are eligible than were requested.
   case notEnoughNodes(needed: Int, available: Int)
@@ -31,7 +31,7 @@ public enum ShardingError: Error, Hashable, Sendable {
 }
 
 extension ShardingError: CustomStringConvertible {
-  /// The error as a sentence, with the value at fault.
+  /// A description of the error, including the offending value.
   public var description: String {
     switch self {
     case .notEnoughNodes(needed: _, available: 0):

@@ -1,14 +1,14 @@
 /// A consistent hashing algorithm together with the peers that it distributes keys over.
 ///
-/// Sharders are values. A copy costs nothing until it or the original gets other peers, and keeps
-/// its own.
+/// Sharders have value semantics. Copies are cheap, and replacing the peers of one copy doesn't
+/// affect the others.
 public protocol Sharder<Peer>: Sendable {
   associatedtype Peer: ShardPeer
 
   /// The peers that own keys, without viewers, sorted by the bytes of their names.
   var peers: [Peer] { get }
 
-  /// The bytes of memory that the lookup tables take, without the peers themselves.
+  /// The size of the lookup tables in bytes, excluding the peers themselves.
   var memorySize: Int { get }
 
   /// Replaces all peers; their order does not matter.
@@ -36,10 +36,10 @@ public protocol Sharder<Peer>: Sendable {
   /// Returns how many peers are eligible for `operation`.
   func eligibleCount(for operation: ShardOperation) -> Int
 
-  /// A hash of the algorithm and of all peers that own keys, as far as placement depends on them.
+  /// A hash of the algorithm and of every peer property that affects placement.
   ///
-  /// Two sharders with equal fingerprints place every key alike, except with a probability of 2⁻⁶⁴.
-  /// Send it with a request to detect that two nodes see different members.
+  /// Two sharders with equal fingerprints place every key identically, except with a probability of
+  /// 2⁻⁶⁴. Send it with a request to detect that two nodes see different members.
   ///
   /// - Complexity: O(number of peers).
   var fingerprint: UInt64 { get }

@@ -1,19 +1,19 @@
 /// Tokens in ascending order, each with the index of its owner.
 ///
-/// A directory by the tokens' first bits leads to the few that may be looked for, as tokens are
-/// spread evenly.
+/// Tokens are evenly distributed, so a directory indexed by their top bits narrows a search to a
+/// few tokens.
 struct TokenTable: Sendable {
   private(set) var tokens: [UInt64] = []
   private(set) var owners: [UInt32] = []
-  /// By the first bits of a token, where those with these bits begin; one more at the end.
+  /// The start index of each bucket of tokens with the same top bits, plus a final end index.
   private var directory: [UInt32] = [0, 0, 0]
   private var shift: UInt64 = 63
 
-  /// Sorts tokens; of equal ones the lower owner comes first.
+  /// Sorts the tokens, breaking ties by the lower owner index.
   ///
-  /// `owners` is in ascending order.
+  /// `owners` must be in ascending order.
   ///
-  /// - Complexity: O(number of tokens), if they are spread evenly.
+  /// - Complexity: O(number of tokens), if they are evenly distributed.
   init(unsorted: [UInt64], owners unsortedOwners: [UInt32]) {
     precondition(unsorted.count == unsortedOwners.count, "a token without an owner")
     guard !unsorted.isEmpty else { return }
@@ -39,7 +39,7 @@ struct TokenTable: Sendable {
 
   var count: Int { tokens.count }
 
-  /// The bytes of the arrays.
+  /// The size of the arrays in bytes.
   var memorySize: Int { 8 * tokens.count + 4 * owners.count + 4 * directory.count }
 
   private mutating func sortBuckets() {
@@ -48,7 +48,7 @@ struct TokenTable: Sendable {
       let end = Int(directory[bucket + 1])
       guard end - start > 1 else { continue }
       guard end - start <= 32 else {
-        // Names can be chosen so that their tokens lie close together.
+        // Avoid quadratic insertion sort: crafted names can put many tokens into one bucket.
         sortLargeBucket(start..<end)
         continue
       }
@@ -76,7 +76,7 @@ struct TokenTable: Sendable {
 
   /// The index of the first token at or above `key`; the number of tokens if there is none.
   ///
-  /// - Complexity: O(1) if tokens are spread evenly, O(log(tokens)) else.
+  /// - Complexity: O(1) if tokens are evenly distributed, O(log(tokens)) otherwise.
   func firstIndex(from key: UInt64) -> Int {
     let bucket = Int(key >> shift)
     var lower = Int(directory[bucket])

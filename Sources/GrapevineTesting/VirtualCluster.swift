@@ -24,7 +24,7 @@ public final class VirtualCluster {
   private var names: [String] = []
   private(set) var programs: [VirtualProgram] = []
 
-  /// Starts a cluster; all nodes join the first one at once.
+  /// Starts a cluster in which all nodes immediately join the first one.
   ///
   /// - Parameters:
   ///   - names: The nodes' names, each unique and 1 to 255 bytes long.
@@ -108,7 +108,7 @@ extension VirtualCluster {
     } catch {
       throw VirtualClusterError(.invalidValue, "\(error)")
     }
-    // As a real node does.
+    // Trim the label, as a real node does.
     configuration.label = configuration.label?.trimmed
     let known = try seed.map { seed throws(VirtualClusterError) in try self[seed].number }
     let number = simulation.add(name: name, configuration: configuration)
@@ -135,7 +135,7 @@ extension VirtualCluster {
   /// The virtual time since the cluster was created.
   public var elapsed: Duration { .nanoseconds(Int64(clamping: simulation.now.nanoseconds)) }
 
-  /// Runs the cluster for a virtual time.
+  /// Runs the cluster for `duration` of virtual time.
   ///
   /// - Throws: ``VirtualClusterError`` with the code `brokenPromise` if the engine violates an
   ///   invariant, which is a bug in this library.
@@ -149,14 +149,15 @@ extension VirtualCluster {
 
   /// Runs the cluster until a condition holds.
   ///
-  /// The condition is checked each time a node has done something.
+  /// The condition is checked after each step of any node.
   ///
   /// - Parameters:
   ///   - duration: The virtual time after which the call gives up.
   ///   - condition: The condition; an error that it throws ends the run.
   /// - Returns: The virtual time that it took.
   /// - Throws: ``VirtualClusterError`` with the code `timeIsUp` if the condition did not hold in
-  ///   time; it tells how the nodes' states differ, if they do. Or the condition's own error.
+  ///   time; its reason lists any differences between the nodes' states. Rethrows errors from
+  ///   `condition`.
   @discardableResult
   public func run(
     atMost duration: Duration,
@@ -189,13 +190,13 @@ extension VirtualCluster {
     return .nanoseconds(Int64(clamping: simulation.now.since(start)))
   }
 
-  /// Runs the cluster until all running nodes know each other and hold the same state.
+  /// Runs the cluster until all running nodes know each other and have the same state.
   ///
   /// Nodes that have left do not count.
   ///
   /// - Returns: The virtual time that it took.
-  /// - Throws: ``VirtualClusterError`` with the code `timeIsUp`, which tells how the nodes' states
-  ///   differ.
+  /// - Throws: ``VirtualClusterError`` with the code `timeIsUp`, whose reason lists the differences
+  ///   between the nodes' states.
   @discardableResult
   public func converge(within duration: Duration = .seconds(60)) throws -> Duration {
     try run(atMost: duration) { cluster in
@@ -213,7 +214,7 @@ extension VirtualCluster {
 // MARK: Faults
 
 extension VirtualCluster {
-  /// A cut, for ``heal(_:)``.
+  /// A handle for a network cut, to pass to ``heal(_:)``.
   public struct Cut: Sendable, Hashable {
     let id: PartitionID
   }
@@ -222,7 +223,7 @@ extension VirtualCluster {
   public enum CutDirection: Sendable, Hashable {
     /// Traffic is blocked in both directions.
     case bothWays
-    /// Traffic from the first nodes to the others is blocked; what the others send arrives.
+    /// Traffic from the first nodes to the others is blocked; the other direction still works.
     case oneWay
   }
 
@@ -253,9 +254,9 @@ extension VirtualCluster {
     }
   }
 
-  /// Ends a cut; other cuts remain.
+  /// Heals one cut; other cuts remain.
   public func heal(_ cut: Cut) { simulation.heal(cut.id) }
 
-  /// Ends all cuts.
+  /// Heals all cuts.
   public func healAll() { simulation.healAll() }
 }

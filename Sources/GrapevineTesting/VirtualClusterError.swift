@@ -8,7 +8,7 @@ public struct VirtualClusterError: Error, Sendable, CustomStringConvertible {
     case unknownNode
     /// There already is a node with this name.
     case nameInUse
-    /// A name, key, setting or share is out of its range.
+    /// A name, key, setting or probability is out of range.
     case invalidValue
     /// The node has crashed or is paused.
     case notRunning
@@ -24,7 +24,7 @@ public struct VirtualClusterError: Error, Sendable, CustomStringConvertible {
 
   /// The kind of failure.
   public let code: Code
-  /// What is wrong, in words.
+  /// A human-readable explanation.
   public let reason: String
 
   init(_ code: Code, _ reason: String) {
@@ -36,6 +36,6 @@ public struct VirtualClusterError: Error, Sendable, CustomStringConvertible {
     self.init(.brokenPromise, "\(violation)")
   }
 
-  /// What is wrong, in words.
+  /// A human-readable explanation.
   public var description: String { reason }
 }

@@ -4,12 +4,12 @@ import GrapevineSimulation
 public struct VirtualNetwork: Sendable, Hashable {
   /// The range of one-way latencies, within 0 to 10 s.
   public var latency: ClosedRange<Duration>
-  /// The share of packets that are lost, 0 to 1; on streams a loss only causes a delay.
+  /// The fraction of packets that are lost, 0 to 1; on streams, a loss only causes a delay.
   public var loss: Double
-  /// The share of datagrams that arrive twice, 0 to 1.
+  /// The fraction of datagrams that arrive twice, 0 to 1.
   public var duplication: Double
-  /// The share of datagrams that are delayed by up to 20 ms, so that later ones overtake them, 0 to
-  /// 1.
+  /// The fraction of datagrams, 0 to 1, that are delayed by up to 20 ms so that later ones overtake
+  /// them.
   public var reordering: Double
   /// The largest datagram that the network carries, 0 to 65,507 bytes; larger ones are lost.
   public var datagramSizeLimit: Int

@@ -1,9 +1,9 @@
 public import GrapevineCore
 import GrapevineSimulation
 
-/// A send or an ask of a ``VirtualNode``, whose responses come as the cluster runs.
+/// A pending `send` or `ask` of a ``VirtualNode``, which collects responses as the cluster runs.
 public final class VirtualCall {
-  /// The answers so far, in the order of arrival; an empty one if a send was taken.
+  /// The answers so far, in order of arrival; an acknowledged `send` has one empty answer.
   public fileprivate(set) var answers: [ClusterMessage] = []
   /// The members that won't answer, each with the reason.
   public fileprivate(set) var unanswered: [ClusterMessage.Failure] = []
@@ -17,13 +17,14 @@ public final class VirtualCall {
   public var isFinished: Bool { answers.count + unanswered.count == count }
 }
 
-/// What the program of a ``VirtualNode`` does with messages; a restart keeps its handlers.
+/// The message handlers and pending calls of a ``VirtualNode``; the handlers survive a restart.
 final class VirtualProgram {
   fileprivate var listeners: [NameKey: [(ClusterMessage.Notice) -> Void]] = [:]
   fileprivate var responders: [NameKey: (ClusterMessage) throws -> [UInt8]] = [:]
   fileprivate var calls: [CallID: VirtualCall] = [:]
 
-  /// Handlers run in a step of their own, so that they can use the cluster.
+  /// Dispatches a message event, running handlers in a separate simulation step so that they can
+  /// use the cluster.
   func take(_ event: MessageEvent, at node: Int, in simulation: Simulation) {
     let id = simulation.engine(at: node).localID
     func tell(_ notice: ClusterMessage.Notice, on topic: String) {
@@ -123,7 +124,7 @@ extension VirtualNode {
     try call(.ask, topic, payload.payloadBytes, recipients.choose(from: members), timeout)
   }
 
-  /// The counters of the current process's messages, without those of receivers' queues.
+  /// The message counters of the node's current process, excluding the counters of receiver queues.
   public var messageMetrics: ClusterMessage.Metrics { simulation.engine(at: number).messageMetrics }
 
   private var program: VirtualProgram { cluster.programs[number] }

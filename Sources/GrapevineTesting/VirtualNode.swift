@@ -17,7 +17,7 @@ public struct VirtualNode {
   var simulation: Simulation { cluster.simulation }
 }
 
-// MARK: What it says and knows
+// MARK: State
 
 extension VirtualNode {
   /// The node's identity; each restart has a higher generation.
@@ -41,7 +41,7 @@ extension VirtualNode {
     try update([.delete(key: key)])
   }
 
-  /// Makes all changes or none.
+  /// Applies all changes atomically.
   ///
   /// - Returns: The version of the node's state after the changes.
   /// - Throws: ``VirtualClusterError`` if the node is not running or a change is invalid.
@@ -63,7 +63,7 @@ extension VirtualNode {
   /// The names of the members that this node considers live, itself included, sorted.
   public var liveNames: [String] { members.filter(\.isLive).map(\.name) }
 
-  /// Returns what this node knows about the member `name`; nil if it does not know it.
+  /// Returns this node's view of the member `name`; nil if the member is unknown.
   public func member(named name: String) -> Member? { simulation.member(named: name, at: number) }
 
   /// Returns the value of `key` of the member `name` as this node sees it; nil if there is none.
@@ -82,13 +82,13 @@ extension VirtualNode {
   public var counters: GossipMetrics { simulation.engine(at: number).metrics }
 }
 
-// MARK: What becomes of it
+// MARK: Lifecycle
 
 extension VirtualNode {
   /// Whether the node's process exists, even if it is paused.
   public var isAlive: Bool { simulation.state(of: number).isAlive }
 
-  /// Ends the process without notice.
+  /// Kills the process without notifying other nodes.
   ///
   /// - Throws: ``VirtualClusterError`` if there is no process.
   public func crash() throws(VirtualClusterError) {
@@ -96,7 +96,7 @@ extension VirtualNode {
     simulation.crash(number, .process)
   }
 
-  /// Ends the process and its host, so connection attempts are not even refused.
+  /// Kills the process and its host, so connection attempts time out instead of being refused.
   ///
   /// - Throws: ``VirtualClusterError`` if there is no process.
   public func crashHost() throws(VirtualClusterError) {

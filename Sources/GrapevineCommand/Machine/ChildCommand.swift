@@ -2,11 +2,12 @@ internal import CGrapevineChild
 internal import Glibc
 internal import GrapevineCommandLine
 
-/// A program to run, none of whose processes outlives the call or this process.
+/// Runs a child program under a supervisor, so that none of its processes outlives the call or this
+/// process.
 struct ChildCommand: Sendable {
   /// The program and its arguments.
   let words: [Argument]
-  /// Variables besides those of this process.
+  /// Environment variables to set in addition to the inherited ones.
   var variables: [String: String] = [:]
   /// The time between SIGTERM and SIGKILL.
   var stopTimeout: Duration
@@ -17,7 +18,7 @@ struct ChildCommand: Sendable {
     let output: [UInt8]
   }
 
-  /// Whether the program exists, as a shell would find it.
+  /// Whether the program is executable, searching `PATH` as a shell does.
   var isFound: Bool {
     let name = String(decoding: words[0].bytes, as: UTF8.self)
     let search = getenv("PATH").map { String(cString: $0) } ?? "/bin:/usr/bin"
@@ -26,7 +27,7 @@ struct ChildCommand: Sendable {
     return starts.contains { access(Self.text(Array($0.utf8) + words[0].bytes), X_OK) == 0 }
   }
 
-  /// Runs the program with this process's input and output; cancellation stops it.
+  /// Runs the program with this process's standard input and output; cancellation stops it.
   func run() async throws -> CInt {
     try await run(input: STDIN_FILENO, output: STDOUT_FILENO) { _ in [] }.status
   }
@@ -103,7 +104,7 @@ struct ChildCommand: Sendable {
   private var environment: [[UInt8]] {
     let inherited = (0...).lazy.map { environ[$0] }.prefix { $0 != nil }.compactMap(\.self)
       .map { Argument(bytes: UnsafeRawBufferPointer(start: $0, count: strlen($0))) }
-    // A zero byte would cut a value short, and so make it pass for another.
+    // Replace zero bytes: they would truncate a value, which could then be mistaken for another.
     return Array(inherited).filter { variables["\($0.parts.name)"] == nil }.map(\.bytes)
       + variables.map { Array("\($0)=\($1.replacing("\0", with: "\u{fffd}"))".utf8) }
   }
@@ -117,7 +118,7 @@ struct ChildCommand: Sendable {
   }
 }
 
-/// A descriptor that is closed with its last reference.
+/// A file descriptor that is closed when its last reference is released.
 private final class File: Sendable {
   let number: CInt
 

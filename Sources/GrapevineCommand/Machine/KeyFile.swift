@@ -5,9 +5,9 @@ internal import GrapevineCommandLine
   internal import GrapevineEncryption
 #endif
 
-/// The file of `--key-file`: one key on each line, and the first one encrypts.
+/// Loads the `--key-file`, which has one key per line; the first key encrypts.
 enum KeyFile {
-  /// What is read at most, in case the path leads to a device.
+  /// The maximum number of bytes to read, in case the path is an endless device.
   private static let sizeLimit = 65_536
 
   static func sealer(from path: String) throws -> any PacketSealer {

@@ -1,21 +1,21 @@
 internal import Glibc
 internal import GrapevineCommandLine
 
-/// Messages from any thread to the one that reads them, which can wait for its files at the same
-/// time.
+/// A message queue from any thread to one reader, which can poll it together with other
+/// descriptors.
 ///
-/// They go through a pipe, which is the queue and its limit: by default 8,192 messages wait.
+/// The queue is a pipe, so the pipe's capacity bounds it: 8,192 messages by default.
 final class Mailbox<Message: Sendable>: Sendable {
-  /// What is readable when there is a message.
+  /// The descriptor that is readable while a message is queued.
   let readEnd: CInt
   private let writeEnd: CInt
 
-  /// What goes through the pipe: the address of a message.
+  /// A pointer to a heap-allocated message; only the pointer is written to the pipe.
   private typealias Letter = UnsafeMutablePointer<Message>
 
   /// Opens the pipe.
   ///
-  /// - Throws: ``CommandError`` if the system has none to give.
+  /// - Throws: ``CommandError`` if the system can't create a pipe.
   init() throws {
     var ends: [CInt] = [-1, -1]
     guard pipe(&ends) == 0 else { throw CommandError("can't open a pipe") }
@@ -33,23 +33,23 @@ final class Mailbox<Message: Sendable>: Sendable {
     close(writeEnd)
   }
 
-  /// Adds a message from a task, which may have to wait for room.
+  /// Enqueues a message, suspending while the pipe is full.
   func send(_ message: Message) async {
     while !postIfRoom(message) { try? await Task.sleep(for: .milliseconds(10)) }
   }
 
-  /// Adds a message; false if there is no room for it.
+  /// Enqueues a message without waiting; returns false if the pipe is full.
   @discardableResult
   func postIfRoom(_ message: Message) -> Bool {
     var letter = Letter.allocate(capacity: 1)
     letter.initialize(to: message)
-    // A pipe takes so few bytes as a whole or not at all.
+    // A pipe write this small is atomic.
     let isPosted = write(writeEnd, &letter, MemoryLayout<Letter>.size) > 0
     if !isPosted { letter.deinitialize(count: 1).deallocate() }
     return isPosted
   }
 
-  /// The next message; nil if there is none.
+  /// Removes and returns the next message; nil if the queue is empty.
   func take() -> Message? {
     var letter: Letter?
     guard read(readEnd, &letter, MemoryLayout<Letter>.size) > 0 else { return nil }

@@ -1,13 +1,13 @@
 internal import Glibc
 
-/// The signals by which a process is asked to end, for a thread that waits for them.
+/// Blocks SIGHUP, SIGINT and SIGTERM so that one thread can wait for them.
 package struct StopSignals: Sendable {
   private let set: sigset_t
 
-  /// Keeps them from ending the process; to be called before any thread is started.
+  /// Blocks the signals; call it before starting any thread.
   ///
-  /// What is ignored already stays so: nohup(1) ignores SIGHUP, and a shell's script SIGINT for
-  /// what it runs in the background.
+  /// Signals that are already ignored stay ignored: nohup(1) ignores SIGHUP, and a shell script
+  /// ignores SIGINT for its background jobs.
   package init() {
     var set = sigset_t()
     sigemptyset(&set)
@@ -18,19 +18,19 @@ package struct StopSignals: Sendable {
     self.set = set
   }
 
-  /// The same, and prepares the process for the sockets and the commands of a node.
+  /// Blocks the signals, and prepares the process for a node's sockets and child processes.
   static func beginningNode() -> StopSignals {
-    // No socket may take the place of a standard file that was closed.
+    // Reopen closed standard descriptors, so that no socket gets their number.
     for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
       _ = open("/dev/null", O_RDWR)
     }
     signal(SIGPIPE, SIG_IGN)
-    // While it is ignored, the exit status of a child is lost.
+    // If SIGCHLD is ignored, the kernel discards the exit status of child processes.
     signal(SIGCHLD, SIG_DFL)
     return StopSignals()
   }
 
-  /// Waits for the next one.
+  /// Waits for the next signal and returns its number.
   package func next() -> CInt {
     var set = set
     var signal: CInt = 0
@@ -43,7 +43,7 @@ package struct StopSignals: Sendable {
     [SIGHUP: "SIGHUP", SIGINT: "SIGINT", SIGTERM: "SIGTERM"][signal] ?? "signal \(signal)"
   }
 
-  /// Ends the process at once, with the status that shells give to one that a signal ended.
+  /// Exits immediately with status 128 plus `signal`, following the shell convention.
   package static func end(_ signal: CInt) -> Never {
     _exit(128 + signal)
   }
@@ -51,7 +51,7 @@ package struct StopSignals: Sendable {
   private static func isIgnored(_ signal: CInt) -> Bool {
     var action = sigaction()
     sigaction(signal, nil, &action)
-    // SIG_IGN, which Swift does not import, is a function at the address 1.
+    // Swift does not import SIG_IGN, which is the function pointer with address 1.
     return withUnsafeBytes(of: action.__sigaction_handler) { $0.load(as: UInt.self) } == 1
   }
 }

@@ -1,13 +1,13 @@
 internal import Grapevine
 internal import GrapevineCommandLine
 
-/// The address of a node as people type or paste it.
+/// Normalizes a node address that a user typed or pasted.
 enum AddressArgument {
   static let defaultPort: UInt16 = 7_000
 
-  /// Removes what a URL has around its host and port.
+  /// Strips the scheme and path from a URL, leaving the host and port.
   ///
-  /// - Throws: ``ValueProblem`` unless the rest is an address, or `:PORT` for this machine.
+  /// - Throws: ``ValueProblem`` unless the result is an address, or `:PORT` for this machine.
   static func bare(_ text: String) throws -> String {
     var place = text.trimmed
     if place.lowercased().hasPrefix("https://") {
@@ -24,13 +24,13 @@ enum AddressArgument {
     return place
   }
 
-  /// The addresses that a bare one stands for.
+  /// Expands `:PORT` to the IPv4 and IPv6 loopback addresses; returns other addresses unchanged.
   static func candidates(_ place: String) -> [String] {
     let isPort = place.hasPrefix(":") && !place.hasPrefix("::")
     return isPort ? ["127.0.0.1\(place)", "[::1]\(place)"] : [place]
   }
 
-  /// A bare address with its port, which is 7000 if it has none.
+  /// Returns a normalized address with an explicit port, 7000 by default.
   static func withPort(_ place: String) -> String {
     switch PeerAddress(candidates(place)[0], defaultPort: defaultPort) {
     case .endpoint(let endpoint)?: "\(endpoint)"

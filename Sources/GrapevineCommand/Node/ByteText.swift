@@ -1,13 +1,13 @@
 internal import GrapevineCommandLine
 
-/// Bytes of others for people: what is no plain text stands between quotes.
+/// Formats untrusted bytes for a terminal, quoting and escaping anything that is not plain text.
 ///
-/// A terminal obeys control characters, and names, keys and values come from other machines; so
-/// these are never written as they are.
+/// Names, keys and values come from other machines, and a terminal interprets control characters,
+/// so they are never printed raw.
 enum ByteText {
-  /// The bytes as text of at most `limit` characters and a word on what is left out.
+  /// Formats at most `limit` characters, and appends the total size if the output is truncated.
   ///
-  /// If the bytes are only the start of a value, `wholeSize` is the size of that.
+  /// Pass `totalSize` if `bytes` is only a prefix of the value.
   static func shown(_ bytes: [UInt8], limit: Int = .max, wholeSize: Int? = nil) -> String {
     let blank = UInt8(ascii: " ")
     var isPlain = ![nil, UInt8(ascii: "\""), blank].contains(bytes.first) && bytes.last != blank
@@ -34,7 +34,7 @@ enum ByteText {
     return offset < size ? "\(shown)… (\(NumberText.bytes(size)))" : shown
   }
 
-  /// A name or key as one word: with quotes also where there are blanks in it.
+  /// Formats a name or key as a single word, quoting it if it contains whitespace.
   static func word(_ text: String) -> String {
     let shown = shown(Array(text.utf8))
     return shown == text && text.contains(where: \.isWhitespace) ? "\"\(quotable(text))\"" : shown
@@ -58,7 +58,7 @@ enum ByteText {
   }
 }
 
-/// Bytes as the text of RFC 4648, section 4.
+/// Encodes bytes as Base64 (RFC 4648, section 4).
 enum Base64 {
   private static let letters = Array(
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"

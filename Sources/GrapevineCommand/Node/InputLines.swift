@@ -1,15 +1,16 @@
 internal import GrapevineCommandLine
 
-/// Cuts standard input into lines, which end with LF, CR or both.
+/// Splits standard input into lines that end with LF, CR or CRLF.
 struct InputLines: Sendable {
-  /// The most bytes of a line: a value of the largest size, each byte written as `\xHH`.
+  /// The maximum line length in bytes, enough for the largest value with each byte written as
+  /// `\xHH`.
   static let limit = 1 << 22
 
-  /// A line without its end, or why there is none.
+  /// A line without its terminator, or the reason why it was rejected.
   enum Line: Sendable, Equatable {
     case whole([UInt8])
     case tooLong
-    /// The lines are UTF-16, and none of them can be read.
+    /// The input is UTF-16, so all of it is ignored.
     case utf16
   }
 
@@ -18,7 +19,7 @@ struct InputLines: Sendable {
   private var isFirst = true
   private var isUTF16 = false
 
-  /// The lines that end within `bytes`.
+  /// Consumes `bytes` and returns the lines that they complete.
   mutating func take(_ bytes: ArraySlice<UInt8>) -> [Line] {
     var lines: [Line] = []
     var bytes = bytes
@@ -36,7 +37,7 @@ struct InputLines: Sendable {
     return lines
   }
 
-  /// The line that the end of the input ends; nil if nothing stands on it.
+  /// Ends the current line and returns it; nil if it is empty.
   mutating func finish() -> Line? {
     defer {
       rest = []
@@ -45,7 +46,7 @@ struct InputLines: Sendable {
     }
     guard !isUTF16 else { return nil }
     if isSkipping || rest.count > Self.limit { return .tooLong }
-    // A file can be standard input.
+    // Standard input may be a redirected file, in UTF-16 or with a byte-order mark.
     if isFirst, SavedText.isUTF16(rest) {
       isUTF16 = true
       return .utf16

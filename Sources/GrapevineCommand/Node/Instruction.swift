@@ -1,11 +1,11 @@
 internal import GrapevineCommandLine
 
-/// What a line of standard input asks a running node to do.
+/// A command for a running node, parsed from one line of standard input.
 enum Instruction: Sendable, Equatable {
   case set(key: String, value: [UInt8])
   case delete(key: String)
   case members
-  /// All keys of a member, or one of them.
+  /// Shows all keys of a member, or one key.
   case show(name: String, key: String?)
   case listen(topic: String)
   case broadcast(topic: String, payload: [UInt8])
@@ -19,7 +19,7 @@ enum Instruction: Sendable, Equatable {
 }
 
 extension Instruction {
-  /// How each instruction is written, and what it does.
+  /// The syntax and description of each instruction.
   static let usages = [
     ("set KEY VALUE", "Sets KEY to VALUE, the rest of the line; \"\" is an empty value."),
     ("delete KEY", "Deletes KEY."),
@@ -38,9 +38,9 @@ extension Instruction {
 
   private static let names = usages.map { String($0.0.prefix { $0 != " " }) }
 
-  /// Reads a line; nil for a blank one or a comment.
+  /// Parses a line; returns nil for a blank line or a comment.
   ///
-  /// - Throws: ``UsageError``, which says what would be right.
+  /// - Throws: ``UsageError``, which describes the expected syntax.
   init?(line: some Sequence<UInt8>) throws {
     var words = LineWords(line)
     guard !words.isAtComment, let bytes = try words.next() else { return nil }
@@ -82,13 +82,13 @@ extension Instruction {
 }
 
 extension LineWords {
-  /// The next word as text, which must be there.
+  /// Reads the next word as text, or throws a usage error if it is missing.
   fileprivate mutating func text(_ what: String, _ example: String) throws -> String {
     guard let text = try optionalText(), !text.isEmpty else { throw Self.lack(what, example) }
     return text
   }
 
-  /// The rest of the line, which must be there.
+  /// Reads the rest of the line, or throws a usage error if nothing is left.
   fileprivate mutating func rest(_ what: String, _ example: String) throws -> [UInt8] {
     guard let bytes = try next(isLast: true) else { throw Self.lack(what, example) }
     return bytes
@@ -98,7 +98,7 @@ extension LineWords {
     UsageError("\(example.prefix { $0 != " " }) takes \(what), as in: \(example)")
   }
 
-  /// The next word as text; nil at the end of the line.
+  /// Reads the next word as text; nil at the end of the line.
   fileprivate mutating func optionalText() throws -> String? {
     guard let word = try next() else { return nil }
     guard let text = String(validating: word, as: UTF8.self) else {

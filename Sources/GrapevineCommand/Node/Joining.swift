@@ -2,7 +2,7 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// Tries addresses again and again, all side by side, until one answers or the time is over.
+/// Retries all join addresses concurrently until they answer or the timeout expires.
 struct Joining: Sendable {
   let node: Node
   let addresses: [String]
@@ -10,12 +10,12 @@ struct Joining: Sendable {
   let report: @Sendable (NodeMessage) async -> Void
 
   enum Outcome: Sendable {
-    /// The node has company: by one of the addresses, or since another joined it.
+    /// The node has a live peer, because it joined one of the addresses or another node joined it.
     case connected
-    /// One of the addresses is the node's own, and no other node answered: it is the first one.
+    /// One address is the node's own and no other node answered, so this is the first node.
     case alone([AddressFailure])
     case failed([AddressFailure])
-    /// The node left, was closed or lost its name meanwhile.
+    /// The node left, was closed or lost its name while joining.
     case ended
   }
 
@@ -23,7 +23,7 @@ struct Joining: Sendable {
 }
 
 extension Joining {
-  /// With `untilFirstAnswer`, addresses that haven't answered by then are given up.
+  /// Tries all addresses; with `untilFirstAnswer`, the first success cancels the other attempts.
   func run(untilFirstAnswer: Bool = false) async -> Outcome {
     let deadline = MachineClock.now + limit
     let results = await withTaskGroup(of: JoinAttempt?.self) { group in
@@ -48,8 +48,10 @@ extension Joining {
 
   private var hasCompany: Bool { node.liveMemberCount > 1 }
 
-  /// Tries an address until a node there is joined, the time is over, or no further try can bring
-  /// anything; returns what came of the last whole try, nil if the node has left or is closed.
+  /// Retries one address until the join succeeds, the deadline passes, or retrying is pointless.
+  ///
+  /// - Returns: The last complete attempt; nil if the node is no longer active or the task is
+  ///   cancelled.
   private func join(_ address: String, until deadline: Instant) async -> JoinAttempt? {
     var former: JoinAttempt?
     while true {
@@ -61,11 +63,13 @@ extension Joining {
         await report(.connected(attempts.joinedNames))
         return attempt
       }
-      // A try that the deadline cut short may not even have found the node itself.
+      // An attempt that the deadline interrupted may have missed that the address is the node's
+      // own.
       if let former, MachineClock.now >= deadline { return former }
-      // A name can lead to the node itself and to others that have yet to start.
+      // Retry only after a failure. A host name can resolve both to this node and to nodes that
+      // haven't started yet.
       guard !attempt.failures.isEmpty else { return attempt }
-      // Once the node is connected it is told of all others.
+      // A connected node learns about all other members through gossip.
       if hasCompany || MachineClock.now + Self.pause >= deadline { return attempt }
       if former == nil { await report(.waiting(attempt.failures)) }
       former = attempt

@@ -1,6 +1,6 @@
 internal import GrapevineCommandLine
 
-/// The words of a line: with blanks between them, or in quotes as ``ByteText`` writes them.
+/// Splits a line into words, which are separated by spaces or quoted in the syntax of ``ByteText``.
 struct LineWords: Sendable {
   private var left: ArraySlice<UInt8>
 
@@ -11,14 +11,15 @@ struct LineWords: Sendable {
 
   var isAtComment: Bool { left.first { !Self.isBlank($0) } == UInt8(ascii: "#") }
 
-  /// The next word, or all that is left with the blanks in it; nil at the end of the line.
+  /// Returns the next word, or the rest of the line if `isLast` is set; nil at the end of the line.
   mutating func next(isLast: Bool = false) throws -> [UInt8]? {
     left = left.drop(while: Self.isBlank)
     guard let first = left.first else { return nil }
     guard first != UInt8(ascii: "\"") else { return try quoted() }
     let word = Array(left.prefix { isLast || !Self.isBlank($0) })
     left = left.dropFirst(word.count)
-    // Option and space, or a web page, make a space that looks like any other.
+    // Option-Space and text pasted from web pages produce non-ASCII spaces that look like plain
+    // ones.
     if !isLast, let text = String(validating: word, as: UTF8.self),
       text.contains(where: \.isWhitespace)
     {
@@ -48,7 +49,7 @@ struct LineWords: Sendable {
     throw UsageError("the closing quote is missing")
   }
 
-  /// What stands behind a backslash.
+  /// Parses the escape sequence after a backslash.
   private mutating func escaped() throws -> [UInt8] {
     switch left.popFirst() {
     case UInt8(ascii: "n"): return [UInt8(ascii: "\n")]

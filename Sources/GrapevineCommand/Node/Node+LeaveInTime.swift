@@ -1,11 +1,12 @@
 internal import Grapevine
 internal import GrapevineCore
 
+/// Limits how long a command waits for its node to leave the cluster.
 extension Node {
   /// How long a command waits for members to acknowledge its leave.
   static let leaveLimit = Duration.seconds(5)
 
-  /// Leaves the cluster, and throws the code `cancelled` after ``leaveLimit``.
+  /// Leaves the cluster, or throws an error with the code `cancelled` after ``leaveTimeout``.
   func leaveInTime() async throws -> LeaveReport {
     let leaving = Task { try await leave() }
     let timer = Task {

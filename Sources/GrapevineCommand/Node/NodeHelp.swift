@@ -31,7 +31,7 @@ enum NodeHelp {
     ends, and leaves when nothing reads its output any more.
     """
 
-  /// What a line can say that happened, as text or JSON, besides answers to commands.
+  /// The event names that can appear in text or JSON output, excluding responses to commands.
   private static let events = [
     "started", "waiting", "connected", "unreached", "alone", "joined", "leaving", "left", "down",
     "up", "restarted", "expired", "set", "deleted", "conflict", "missed", "stopping", "gone",

@@ -2,22 +2,22 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// What other threads tell the one that a node's session runs on.
+/// A message from another thread or task to the ``NodeSession`` thread.
 enum NodeMessage: Sendable {
-  /// Something to print, and when it happened.
+  /// A line to print, with the time of its event.
   case line(SessionLine, at: Instant = MachineClock.now)
-  /// Nobody has answered so far.
+  /// A join address hasn't answered yet and is being retried.
   case waiting([AddressFailure])
   case connected([String])
   case joinEnded(Joining.Outcome)
   case stateChanged
   case signal(CInt)
-  /// The node has left, and this is its last line.
+  /// The node has left; carries the last line to print.
   case left(SessionLine)
 }
 
 extension Node {
-  /// Tells a session all that happens to other members.
+  /// Forwards all member events to a session's mailbox.
   func report(_ notices: EventStream, to mailbox: Mailbox<NodeMessage>) async {
     for await notice in notices {
       let now = MachineClock.now

@@ -2,10 +2,11 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
+/// Defines the name, help text and parser of each node option.
 extension NodeOptions {
   private typealias Row = Option<NodeOptions>
 
-  /// Every option of a node, in the order of the help.
+  /// All options of `node`, in the order in which the help lists them.
   static let table = [bindOption, joinOption] + sharedOptions + ownOptions
 
   static let bindOption =
@@ -29,7 +30,7 @@ extension NodeOptions {
     }
     .repeatable
 
-  /// The options that all commands have that join a cluster.
+  /// The options shared by all commands that join a cluster.
   static let sharedOptions: [Option<NodeOptions>] = [
     Row(
       "--join-timeout TIME",
@@ -122,7 +123,7 @@ extension NodeOptions {
 }
 
 extension NodeOptions.Setting {
-  /// Takes the value's bytes as they are: only the key must be text.
+  /// Parses `KEY=VALUE`; the key must be UTF-8, and the value can be any bytes.
   fileprivate init?(_ argument: Argument) {
     let (name, value) = argument.parts
     guard let value, let key = try? name.text(), key == key.trimmed,

@@ -2,7 +2,7 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// What a person asked of a node of their own, with the default of everything that was not said.
+/// Stores a node's command-line options and their defaults, and starts a node from them.
 struct NodeOptions: OptionTarget, Sendable, Equatable {
   var program: NodeProgram
   var bind = ":7000"
@@ -26,7 +26,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var handlerTimeout: Duration = .seconds(60)
   var failsOnError = false
 
-  /// The defaults of a command that joins while it runs.
+  /// The defaults for a temporary node, which joins only while one command runs.
   static let visitor = NodeOptions(
     program: NodeProgram(name: "grapevine", command: "grapevine"),
     bind: ":0",
@@ -34,7 +34,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
     statusPage: .off
   )
 
-  /// The network that the gossip settings are for.
+  /// The kind of network that the gossip settings are tuned for.
   enum Preset: Sendable {
     case local, lan, wan
 
@@ -47,7 +47,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
     }
   }
 
-  /// A key that the node says of itself from the start.
+  /// A key and value that the node sets at startup (`--set`).
   struct Setting: Sendable, Equatable {
     let key: String
     let value: [UInt8]
@@ -55,9 +55,9 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
 }
 
 extension NodeOptions {
-  /// Reads the arguments behind `node`.
+  /// Parses the arguments that follow `node`.
   ///
-  /// - Throws: ``UsageError``, which names the argument and says what would be right.
+  /// - Throws: ``UsageError``, which names the invalid argument and the expected form.
   init(arguments: [Argument], of program: NodeProgram) throws {
     self.init(program: program)
     let command = "\(program.name) node"
@@ -68,30 +68,31 @@ extension NodeOptions {
     try complete(given: given.map(\.option.name))
   }
 
-  /// Sets what follows from the options with these names, and checks all.
+  /// Derives the remaining defaults and validates all options; `given` names the options that were
+  /// passed.
   mutating func complete(given: [String]) throws {
     if !given.contains("--interval") { interval = preset.gossip.interval }
-    // The library has the rules of names and addresses; an option is named after its property.
+    // The library validates names and addresses. Map its property name back to the option name.
     do {
       try configuration.validate()
     } catch {
       let property = error.name.split(separator: ".").last ?? ""
       let option = property == "hosts" ? "--page-host" : "--\(property)"
       let name = Self.table.contains { $0.name == option } ? option : error.name
-      // Some values stand between quotes already.
+      // Some values are already quoted.
       let value = error.value.hasPrefix("“") ? error.value : "“\(error.value)”"
       throw UsageError("\(name) is \(value): \(error.reason)")
     }
   }
 
-  /// What the node is started with.
+  /// The node configuration for these options.
   var configuration: Node.Configuration {
     var configuration = Node.Configuration()
     configuration.bind = bind
     configuration.advertise = advertise
     configuration.transport = hasStreamsOnly ? .streams : .datagramsAndStreams
     configuration.name = name
-    // Even without a page on the port, the commands read the node's own one.
+    // Commands query the node's page in process, so keep it embedded even if HTTP is off.
     configuration.statusPage = statusPage == .off ? .embedded : statusPage
     configuration.statusPage.hosts = pageHosts
     configuration.statusPage.showsEncryptedCluster = showsEncryptedCluster
@@ -99,7 +100,7 @@ extension NodeOptions {
     configuration.gossip.label = label
     configuration.gossip.interval = interval
     configuration.gossip.fastDetection = !detectsBySilenceOnly
-    // The session tells what happens.
+    // The session prints events itself.
     configuration.logSink = nil
     return configuration
   }
@@ -122,7 +123,8 @@ extension NodeOptions {
     }
   }
 
-  /// The URL of the status page; nil if it is off, or local where the loopback isn't listened on.
+  /// Returns the status page's URL; nil if the page is off, or local on a node not bound to
+  /// loopback.
   func pageURL(bound: Endpoint, advertised: Endpoint) -> String? {
     guard statusPage != .off else { return nil }
     guard statusPage == .local else { return "http://\(advertised)/" }
@@ -130,9 +132,9 @@ extension NodeOptions {
     return "http://\(bind.contains("[") ? "[::1]" : "127.0.0.1"):\(bound.port)/"
   }
 
-  /// The given name, or one that the same command gives the next life, too: host and port.
+  /// The `--name` value, or else `HOST-PORT`, which stays the same across restarts.
   ///
-  /// A port that is drawn says nothing of a life, so the process's number takes its place.
+  /// A random port (port 0) doesn't identify the node, so the name is then `HOST-PID`.
   var name: String {
     if let givenName { return givenName }
     let port = bind.trimmed.split(separator: ":").last.map(String.init) ?? "0"

@@ -1,10 +1,10 @@
 package import GrapevineCommandLine
 
-/// A program that has the command `node`.
+/// The entry point of the `node` command, which the programs `grapevine` and `eval` share.
 package struct NodeProgram: Sendable, Equatable {
-  /// What help and errors call it.
+  /// The program's name in help and error messages.
   let name: String
-  /// What a person types to run it.
+  /// The command that a user types to run the program.
   let command: String
 
   package init(name: String, command: String) {
@@ -13,7 +13,8 @@ package struct NodeProgram: Sendable, Equatable {
 
   package var help: String { NodeHelp.text(of: self) }
 
-  /// Runs a node with the arguments behind `node` until it has left; returns the exit status.
+  /// Runs a node with the arguments that follow `node`, and returns the exit status once it has
+  /// left.
   package func run(_ arguments: [Argument]) throws -> CInt {
     try NodeSession.run(NodeOptions(arguments: arguments, of: self))
   }

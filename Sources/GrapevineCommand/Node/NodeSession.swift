@@ -3,11 +3,12 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// A real node and the person at its terminal.
+/// Runs `grapevine node`: starts a node, prints its events and executes commands from standard
+/// input.
 ///
-/// One thread, the process's first, reads and writes; others send it what they have to tell. A
-/// thread of its own waits for signals, so that a reader of the output who reads no more can't keep
-/// the node from leaving.
+/// The main thread does all terminal I/O; other threads send it messages through the mailbox. A
+/// separate thread waits for signals, so that the node can still leave while a write to standard
+/// output is blocked.
 final class NodeSession {
   private let options: NodeOptions
   private let node: Node
@@ -18,26 +19,27 @@ final class NodeSession {
   private var isOutputOpen = true
   private var isConnected = false
   private var isLeaving = false
-  /// Whether a command has failed, with `--fail-on-error`.
+  /// Whether a command has failed while `--fail-on-error` is set.
   private var hasFailed = false
   private var lastConflict: JSON?
-  /// The tasks that run the commands of `--on` for messages.
+  /// The tasks that run the `--on` commands for incoming messages.
   private var handlers: [Task<Void, Never>] = []
-  /// The topics that it listens to, as bytes, which is how nodes compare them.
+  /// The subscribed topics, stored as bytes because nodes compare topics bytewise.
   private var listened: Set<[UInt8]> = []
 
-  /// The time of what was told last: an event that comes late does not turn it back.
+  /// The timestamp of the last printed line, used to keep timestamps monotonic if an event arrives
+  /// late.
   private var lastTime: Instant
-  /// What the process ends with, once it is to end.
+  /// The exit status; setting it ends the main loop.
   private var status: CInt?
 
   /// Runs a node until it has left.
   ///
-  /// - Returns: the exit status.
-  /// - Throws: ``CommandError`` if the node can't be started, ``UsageError`` if the options ask
-  ///   for what no node takes.
+  /// - Returns: The exit status.
+  /// - Throws: ``CommandError`` if the node can't be started, or ``UsageError`` if the node rejects
+  ///   the options.
   static func run(_ options: NodeOptions) throws -> CInt {
-    // A background process of a terminal that reads is told so, in place of being stopped.
+    // Make a terminal read from the background fail with EIO instead of stopping the process.
     signal(SIGTTIN, SIG_IGN)
     let signals = StopSignals.beginningNode()
     let session = try NodeSession(options)
@@ -54,7 +56,7 @@ final class NodeSession {
   }
 }
 
-// The beginning and the end.
+// MARK: Startup and shutdown
 extension NodeSession {
   private func begin(_ signals: StopSignals) throws {
     do throws(NodeError) {
@@ -91,11 +93,12 @@ extension NodeSession {
     Task { await mailbox.send(.joinEnded(await joining.run())) }
   }
 
-  /// Takes the state that was asked for, which is over at once while the node is alone.
+  /// Switches to the requested shard state and waits, which is immediate because the node is still
+  /// alone.
   private func changeState() {
     let (node, mailbox, state) = (node, mailbox, options.state)
     Task {
-      // A viewer can become a participant, and no other state can be asked for.
+      // This can't fail: the options allow only the change from viewer to participant.
       try? await node.changeShardState(to: state)
       await mailbox.send(.stateChanged)
     }
@@ -103,7 +106,7 @@ extension NodeSession {
     while mailbox.take() == nil { poll(&file, 1, -1) }
   }
 
-  /// Lets the node leave; what came of it is told once.
+  /// Starts leaving the cluster, and sends the result to the mailbox as a single `left` message.
   private static func leave(
     _ node: Node,
     _ mailbox: Mailbox<NodeMessage>,
@@ -112,14 +115,14 @@ extension NodeSession {
     Task {
       let line = await lastLine(leaving: node)
       if !handlers.isEmpty {
-        // Closing ends their sequences of messages.
+        // Closing the node ends the handlers' message streams.
         node.close()
         await node.endHandlers()
         for handler in handlers { await handler.value }
       }
       mailbox.postIfRoom(.left(line))
       Task {
-        // Whoever reads the output may read no more: then nobody is left to be told.
+        // Exit even if the main thread is stuck writing to an output that nobody reads.
         try? await Task.sleep(for: .seconds(2))
         _exit(0)
       }
@@ -133,7 +136,7 @@ extension NodeSession {
       return SessionLine(gone: LeaveReport(asked: error.members, acknowledged: []))
     } catch {
       guard (error as? NodeError)?.code == .cancelled else { return SessionLine(error: error) }
-      // Which members it told is not known.
+      // The timeout error doesn't say which members were notified.
       let text = "acknowledged by no member within \(Node.leaveLimit.text)"
       return SessionLine("gone", text, ["asked": JSON.null, "acknowledged": JSON.array([])])
     }
@@ -146,15 +149,15 @@ extension NodeSession {
   }
 }
 
-// What the thread does.
+// MARK: Main loop
 extension NodeSession {
   private func loop() -> CInt {
     while true {
       var files = [
         pollfd(fd: mailbox.readEnd, events: Int16(POLLIN), revents: 0),
-        // A negative descriptor is passed over.
+        // poll(2) ignores negative descriptors.
         pollfd(fd: isInputOpen ? STDIN_FILENO : -1, events: Int16(POLLIN), revents: 0),
-        // No event is asked for: what comes unasked is that nobody reads any more.
+        // With no events requested, poll(2) reports only that the reader has gone away.
         pollfd(fd: isOutputOpen ? STDOUT_FILENO : -1, events: 0, revents: 0),
       ]
       poll(&files, nfds_t(files.count), -1)
@@ -187,7 +190,7 @@ extension NodeSession {
     let limit = options.joinTimeout.text
     switch message {
     case .line(let line, let time) where line.verb == "conflict":
-      // Each stream between the two processes reveals the conflict again.
+      // Every stream between the two processes reports the same conflict, so skip repeats.
       if line.fields != exchange(&lastConflict, with: line.fields) { tell(line, at: time) }
       if let error = CommandError(nameOf: node) { fail(error) }
     case .line(let line, let time): tell(line, at: time)
@@ -222,7 +225,7 @@ extension NodeSession {
   }
 }
 
-// What is typed.
+// MARK: Standard input
 extension NodeSession {
   private func read() {
     switch StandardInput.read() {
@@ -230,10 +233,10 @@ extension NodeSession {
       for line in input.take(bytes) { obey(line) }
     case .nothing: break
     case .notForThisProcess:
-      // Others type now, in the foreground: each of their keys would wake this thread.
+      // Another job is in the foreground. Sleep, or each of its keystrokes would wake this thread.
       MachineClock.sleep(.milliseconds(200))
     case .end where StandardInput.isTerminal:
-      // Ctrl-D; more can be typed behind it.
+      // Ctrl-D doesn't close a terminal, so keep reading.
       tell(.help)
     case .end:
       isInputOpen = false
@@ -294,7 +297,7 @@ extension NodeSession {
 
   private func show(_ name: String, _ key: String?) throws {
     guard let member = node.member(named: name) else {
-      // What others are called must not be obeyed by the terminal.
+      // Member names are untrusted, so escape them for the terminal.
       let names = node.memberSummaries.map { ByteText.word($0.name) }
       throw UsageError("there is no member “\(name)”\(Suggestion.hint(name, among: names))")
     }

@@ -2,7 +2,7 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// The commands of a session that are about messages; what comes later goes to its mailbox.
+/// Executes a session's messaging commands, and sends their asynchronous results to its mailbox.
 struct NodeTopics: Sendable {
   let node: Node
   let mailbox: Mailbox<NodeMessage>
@@ -37,7 +37,8 @@ struct NodeTopics: Sendable {
     }
   }
 
-  /// Begins a call on this thread, so that calls go out in the order in which they were typed.
+  /// Starts a call on the current thread, so that calls are sent in the order in which they were
+  /// typed.
   private func begin(_ call: @escaping @Sendable () async throws -> SessionLine) {
     Task.immediate {
       do {
@@ -60,7 +61,7 @@ extension SessionLine {
     self.init("missed", topic: topic, "messages: \(count)", ["count": count])
   }
 
-  /// Who has answered a question, and why the others haven't.
+  /// Creates the summary of a question: how many members answered, and why the others didn't.
   init(asked answers: Node.Answers, on topic: String) {
     let (asked, failures) = (answers.asked.map(\.name), answers.unanswered)
     let text = "answered by \(asked.count - failures.count) of \(asked.count) members"

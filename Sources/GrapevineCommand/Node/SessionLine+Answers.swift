@@ -2,9 +2,9 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-// What a node answers to those who ask it.
+// The output lines for startup, shutdown and the commands on standard input.
 extension SessionLine {
-  /// The node is there; without others to join, how others join it.
+  /// Creates the startup line, which shows how to join this node if it has no `--join` address.
   init(started node: Node, _ options: NodeOptions) {
     let label = options.label.map(\.trimmed)
     let word = label.map(ByteText.word)
@@ -19,7 +19,7 @@ extension SessionLine {
       more = ["status page: \(page ?? "needs --status-page network, or --bind :PORT")"]
     }
     guard options.joins.isEmpty else { return }
-    // Some shells take brackets for a pattern.
+    // Quote IPv6 addresses, because some shells treat brackets as a glob pattern.
     let address = node.address.isIPv6 ? "'\(node.address)'" : "\(node.address)"
     more += [
       "to join it from another terminal:",
@@ -30,7 +30,7 @@ extension SessionLine {
     ]
   }
 
-  /// All members, in the table that `grapevine members` has too.
+  /// Creates the member list, using the same table as `grapevine members`.
   init(membersOf node: Node) throws {
     let (members, peers) = (node.members, node.metrics.peers)
     let values = members.map { member in
@@ -54,7 +54,7 @@ extension SessionLine {
     member.hasLeft ? "left" : member.isDown ? "down" : member.isLeaving ? "leaving" : "live"
   }
 
-  /// One member with all its keys.
+  /// Creates the output of `show`: one member and all its keys.
   init(show member: Member) {
     let entries = member.entries
       .sorted { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }
@@ -68,7 +68,7 @@ extension SessionLine {
     more = entries.isEmpty ? ["no keys"] : table
   }
 
-  /// All counters; the text has only those that aren't zero.
+  /// Creates the output of `metrics`: JSON has all counters, and text only the nonzero ones.
   init(metrics: GossipMetrics) {
     var counters: [(String, JSON)] = []
     for case let (name?, value as Int) in Mirror(reflecting: metrics).children {
@@ -81,7 +81,7 @@ extension SessionLine {
     more = TextTable.lines([["COUNTER", "VALUE"]] + told.map { [$0, $1.line] })
   }
 
-  /// All metrics, as Prometheus reads them.
+  /// Creates the output of `prometheus`: all metrics in the Prometheus text format.
   init(prometheus metrics: NodeMetrics) {
     let text = metrics.prometheusText()
     self.init("metrics", "in the Prometheus text format", ["prometheus": text])
@@ -95,7 +95,7 @@ extension SessionLine {
     return line
   }
 
-  /// The node has left, and some of the members that it told acknowledged it.
+  /// Creates the last line, which reports how many notified members acknowledged the leave.
   init(gone report: LeaveReport) {
     let (asked, acknowledged) = (report.asked.map(\.name), report.acknowledged.map(\.name))
     let text = "acknowledged by \(acknowledged.count) of \(asked.count) notified members"

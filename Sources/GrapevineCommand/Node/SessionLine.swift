@@ -2,22 +2,22 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// One thing that a node of one's own has to say, for people or for programs.
+/// One event in a node's output, which can be rendered as text or as JSON.
 struct SessionLine: Sendable {
-  /// What happened, in one word; the same in both languages.
+  /// The one-word event name, which is the same in text and JSON.
   let verb: String
-  /// To whom, and how.
+  /// The description for text output.
   let text: String
-  /// The same for programs.
+  /// The fields for JSON output.
   let fields: JSON
-  /// Lines that belong below it.
+  /// Extra lines that text output prints below the first line.
   var more: [String] = []
 
   init(_ verb: String, _ text: String, _ fields: JSON) {
     (self.verb, self.text, self.fields) = (verb, text, fields)
   }
 
-  /// The line as it is printed, so many seconds after the start.
+  /// Renders the line with `time`, the time since startup, as its timestamp.
   func rendered(after time: Duration, isJSON: Bool) -> String {
     let seconds = Self.rounded(max(.zero, time))
     let head: JSON = ["time": seconds, "event": verb]
@@ -29,14 +29,14 @@ struct SessionLine: Sendable {
     return "\(seconds.fixed(3).aligned(to: 9))  \(word.padded(to: 9))  \(text)\n" + below.joined()
   }
 
-  /// The event as text shows it; people should not overlook those in capitals.
+  /// Returns the event name for text output, in uppercase for events that need attention.
   static func word(for event: String) -> String {
     ["down", "conflict", "warning"].contains(event) ? event.uppercased() : event
   }
 }
 
 extension SessionLine {
-  /// What a watcher was told, with what its node knows of the member now.
+  /// Creates the line for a member event, adding the node's current information about the member.
   init(_ event: Event, at node: Node) {
     let id = event.member
     let (name, fields) = (ByteText.word(id.name), id.fields)
@@ -66,7 +66,7 @@ extension SessionLine {
     }
   }
 
-  /// An entry whose value is shown up to a limit.
+  /// Creates the line for an entry, truncating its value to `limit` characters in text output.
   init(_ verb: String, _ entry: Entry, of id: MemberID, limit: Int = 100) {
     let value = ByteText.shown(entry.value, limit: limit)
     let text = "\(ByteText.word(id.name))  \(ByteText.word(entry.key)) = \(value)"
@@ -80,13 +80,13 @@ extension SessionLine {
 
   init(error: any Error) { self.init("error", "\(error)", ["error": "\(error)"]) }
 
-  /// Why addresses could not be joined, between other things to say.
+  /// Creates a line that lists join failures between the `first` and `last` remarks.
   init(_ verb: String, _ failures: [AddressFailure], first: [String] = [], last: [String] = []) {
     let reasons = failures.map { "\($0)" }
     self.init(verb, (first + reasons + last).joined(separator: "; "), ["failures": reasons])
   }
 
-  /// Seconds with three digits.
+  /// Converts a duration to seconds, truncated to whole milliseconds.
   static func rounded(_ duration: Duration) -> Double {
     Double(duration.nanoseconds / 1_000_000) / 1e3
   }
@@ -101,7 +101,7 @@ extension Entry {
 }
 
 extension [UInt8] {
-  /// A value that is UTF-8 is given as text, any other in base 64.
+  /// The bytes as a `value` field if they are valid UTF-8, or else as a `base64` field.
   var fields: JSON {
     let text = String(validating: self, as: UTF8.self)
     let name = text == nil ? "base64" : "value"

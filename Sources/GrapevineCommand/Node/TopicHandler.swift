@@ -2,18 +2,19 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// A command of `--on`, which runs for each message and question on a topic.
+/// Runs an `--on` command for each message and question on a topic.
 struct TopicHandler: Sendable, Equatable {
   let topic: String
-  /// A line for `/bin/sh`; no part of a message ever gets into it.
+  /// The `/bin/sh` command line; message content is never interpolated into it.
   let command: Argument
 
-  /// The time between SIGTERM and SIGKILL for a command that has run too long.
+  /// The time between SIGTERM and SIGKILL for a command that has timed out.
   private static let stopTimeout = Duration.seconds(1)
 
-  /// Has `node` run the command from now on, each time for `timeout` at most.
+  /// Registers the command with `node`, limiting each run to `timeout`.
   ///
-  /// - Returns: The task for the messages, which ends once the node is closed and has handled them.
+  /// - Returns: The task that handles messages. It ends once the node is closed and the queued
+  ///   messages are handled or dropped.
   func install(on node: Node, timeout: Duration, _ mailbox: Mailbox<NodeMessage>) throws
     -> Task<Void, Never>
   {

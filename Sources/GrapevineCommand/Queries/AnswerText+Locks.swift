@@ -1,8 +1,8 @@
 internal import GrapevineCommandLine
 
-// Lock rings and topics.
+// Formats the output of `grapevine locks` and `grapevine topics`.
 extension AnswerText {
-  /// The most keys of a ring that are listed unless all are asked for.
+  /// The maximum number of keys listed per ring, unless `--ring` is given.
   private static let keyLimit = 20
 
   static func locks(_ answer: JSON, listsAll: Bool) -> [String] {
@@ -56,7 +56,7 @@ extension AnswerText {
     return lines
   }
 
-  /// The name of a key or ring, or else its hash.
+  /// Returns the name of a key or ring, or its hash if the name is unknown.
   private static func name(of object: JSON, _ field: String) -> String {
     object.string(field) == nil ? "#\(object.word("id"))" : object.word(field)
   }

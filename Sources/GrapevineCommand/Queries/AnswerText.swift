@@ -1,7 +1,7 @@
 internal import Grapevine
 internal import GrapevineCommandLine
 
-/// The answers of a status page for people; all their text goes through ``ByteText``.
+/// Formats status page responses as text, escaping all strings with ``ByteText``.
 enum AnswerText {
   static func members(_ answer: JSON) -> [String] {
     let members = sorted(answer.list("members"), by: "name")
@@ -65,7 +65,7 @@ enum AnswerText {
     return TextTable.lines(rows, areWords: true)
   }
 
-  /// A change or a note of a ``ChangeFeed``.
+  /// Formats a change or a notice from a ``ChangeFeed``.
   static func change(_ change: JSON) -> String {
     let time = LogTime(millisecondsSince1970: UInt64(change.count("time") ?? 0))
     let kind = change.word("kind")
@@ -76,7 +76,7 @@ enum AnswerText {
     return "\(time)  \(SessionLine.word(for: event(of: change)).padded(to: 11))  \(text)"
   }
 
-  /// The word that `grapevine node` has for a change.
+  /// Returns the event name that `grapevine node` uses for a change.
   static func event(of change: JSON) -> String {
     let events = [
       "keySet": "set", "keyDeleted": "deleted", "nameConflict": "conflict", "replaced": "restarted",

@@ -1,16 +1,16 @@
 internal import GrapevineCommandLine
 internal import GrapevineTransport
 
-/// The changes that a node sees from now on, and notes wherever some may be missing.
+/// Polls a node for changes for `grapevine watch`, and adds notices where changes may be missing.
 struct ChangeFeed {
   private let page: any PageSource
-  /// The node's life, and its last change that was told; nil before the first answer.
+  /// The node's instance and the number of the last reported change; nil before the first response.
   private var position: (instance: String, number: Int)?
   private var isUnreachable = false
 
   init(page: any PageSource) { self.page = page }
 
-  /// Asks once for what is new; throws only if the node has never answered.
+  /// Polls once for new changes; throws only if the node has never responded.
   mutating func next() throws -> [JSON] {
     let answer: JSON
     do {
@@ -25,7 +25,7 @@ struct ChangeFeed {
     position = (instance, answer.count("last") ?? 0)
     guard let former else { return [note("watching", page.place)] }
     guard former.instance == instance else {
-      // The new life counts from the start.
+      // A new instance restarts the numbering of changes.
       position = (instance, 0)
       return [note("restarted", "the node at \(page.place) is a new instance")]
     }

@@ -1,10 +1,11 @@
 internal import Grapevine
 internal import GrapevineCommandLine
 
+/// Adds the fields that the `--json` output of all commands shares.
 extension JSON {
-  /// The object with the fields that the `--json` lines of all commands have.
+  /// Returns the object with the fields that every `--json` line has.
   ///
-  /// These are `event` and `timestamp`, `member` if the line is about one, and `base64` for each
+  /// These are `event`, `timestamp`, `member` if the line is about a member, and `base64` for each
   /// value that isn't UTF-8.
   func withCommonFields(event: String, at time: LogTime = .now()) -> JSON {
     let common: JSON = ["event": event, "timestamp": "\(time)", "member": string("name")]

@@ -1,6 +1,6 @@
 internal import GrapevineCommandLine
 
-// The fields of an answer, which may be missing or of any type: another machine wrote them.
+// Lenient accessors for status page responses, whose fields may be missing or have the wrong type.
 extension JSON {
   func string(_ name: String) -> String? {
     if case .string(let text)? = member(name) { text } else { nil }
@@ -10,30 +10,31 @@ extension JSON {
     if case .array(let elements)? = member(name) { elements } else { [] }
   }
 
-  /// The object with only some elements of one of its lists.
+  /// Returns the object with the array `name` filtered by `isKept`.
   func keeping(_ name: String, where isKept: (JSON) -> Bool) -> JSON {
     .object(members.map { $0.name == name ? (name, .array(list(name).filter(isKept))) : $0 })
   }
 
-  /// A number that is not negative, without its fraction.
+  /// Returns a field as a nonnegative integer, dropping any fraction.
   func count(_ name: String) -> Int? { self[name].flatMap { 0..<1e18 ~= $0 ? Int($0) : nil } }
 
   func isTrue(_ name: String) -> Bool { member(name) == .boolean(true) }
 
-  /// A field as a word that a terminal doesn't obey; a hyphen if there is none.
+  /// Returns a field as one word that is safe to print to a terminal, or `-` if it is missing.
   func word(_ name: String) -> String {
     guard let value = member(name), value != .null else { return "-" }
     return ByteText.word(string(name) ?? value.line)
   }
 
-  /// The value of a key, which comes in hexadecimal digits if it isn't UTF-8.
+  /// The value of a key, decoded from the `hex` field if it isn't UTF-8.
   var valueBytes: [UInt8] {
     guard let hex = string("hex") else { return Array((string("value") ?? "").utf8) }
     let digits = hex.compactMap(\.hexDigitValue)
     return (0..<digits.count / 2).map { UInt8(digits[2 * $0] << 4 | digits[2 * $0 + 1]) }
   }
 
-  /// The value on one line, with escapes also for the control characters that JSON allows.
+  /// The value on one line, with all unprintable characters escaped, even where JSON allows them
+  /// raw.
   var printableLine: String {
     line.unicodeScalars.reduce(into: "") { text, scalar in
       guard !ByteText.isPrintable(scalar) else { return text.unicodeScalars.append(scalar) }

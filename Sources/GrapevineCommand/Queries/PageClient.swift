@@ -4,15 +4,15 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// Reads JSON from a node's status page; each request blocks for a limited time.
+/// A blocking HTTP client for a node's status page, with a timeout on each request.
 struct PageClient: PageSource {
-  /// The most bytes of a response; a member takes about 1 KiB of the list.
+  /// The maximum size of a response body in bytes; the member list needs about 1 KiB per member.
   var sizeLimit = 64 << 20
   private let addresses: [PeerAddress]
   private let timeout: Duration
   private let resolver = Resolver()
 
-  /// Takes an address as `--join` does, `:PORT` for this machine, or a URL.
+  /// Creates a client from a `--join` style address, `:PORT` for this machine, or a URL.
   init(_ text: String, timeout: Duration) throws {
     do {
       addresses = try AddressArgument.candidates(AddressArgument.bare(text))
@@ -25,7 +25,7 @@ struct PageClient: PageSource {
 }
 
 extension PageClient {
-  /// The address as messages show it.
+  /// The address to show in messages.
   var place: String {
     switch addresses[0] {
     case .endpoint(let endpoint): addresses.count > 1 ? ":\(endpoint.port)" : "\(endpoint)"
@@ -33,24 +33,25 @@ extension PageClient {
     }
   }
 
-  /// The text as a part of a URL.
+  /// Percent-encodes every byte of `text` for use in a URL.
   static func encoded(_ text: String) -> String {
     text.utf8.map { "%" + String($0, radix: 16).aligned(to: 2, with: "0") }.joined()
   }
 }
 
-// HTTP.
+// MARK: HTTP
 extension PageClient {
   private static let headSizeLimit = 8_192
 
   func request(_ path: String) throws -> (code: Int, body: ArraySlice<UInt8>) {
     let deadline = MachineClock.now + timeout
     let (connection, peer) = try connect(until: deadline)
-    // A node refuses names that it doesn't know, and a zone means nothing to it.
+    // Send the IP address as `Host`, without an IPv6 zone: a node rejects unknown host names, and
+    // the zone is meaningless to it.
     let host = peer.isIPv6 ? Endpoint(ipv6: peer.high, peer.low, port: peer.port) : peer
     let request = "GET \(path) HTTP/1.1\r\nHost: \(host)\r\nConnection: close\r\n\r\n"
     connection.enqueue(Array(request.utf8))
-    // If the connection has failed, the read tells.
+    // Ignore write errors: the read below reports a failed connection.
     while (try? connection.flush()) != nil, connection.queuedByteCount > 0 {
       try wait(for: POLLOUT, of: connection, until: deadline)
     }
@@ -73,7 +74,7 @@ extension PageClient {
     }
   }
 
-  /// The status of a response and where its body lies; nil if the head is not whole yet.
+  /// Parses the status code and the body's range; nil if the response head is still incomplete.
   private func head(of bytes: [UInt8]) throws -> (code: Int, body: Range<Int>)? {
     guard zip(bytes, "HTTP/1.".utf8).allSatisfy({ $0 == $1 }) else { throw notGrapevine }
     guard let end = bytes.prefix(Self.headSizeLimit).firstRange(of: "\r\n\r\n".utf8)?.upperBound
@@ -94,9 +95,9 @@ extension PageClient {
   }
 }
 
-// TCP.
+// MARK: TCP
 extension PageClient {
-  /// Tries the addresses in turn, each for its share of the time.
+  /// Tries each address in order, giving each an equal share of the remaining time.
   private func connect(until deadline: Instant) throws -> (StreamConnection, Endpoint) {
     let endpoints = try addresses.flatMap(endpoints)
     var failure: (any Error)?

@@ -1,9 +1,9 @@
 internal import Grapevine
 internal import GrapevineCommandLine
 
-/// A status page: that of a node over HTTP, or that of a node in this process.
+/// A source of status page responses: a remote node over HTTP, or a node in this process.
 protocol PageSource: Sendable {
-  /// What messages call it.
+  /// The name of the source in messages.
   var place: String { get }
 
   func request(_ path: String) throws -> (code: Int, body: ArraySlice<UInt8>)
@@ -14,13 +14,15 @@ extension PageSource {
     CommandError("\(place) is not a Grapevine node: give the address that a node gossips on")
   }
 
-  /// The object at a path that every node has; `field` tells it from other servers' objects.
+  /// Fetches the object at a path that every node serves.
+  ///
+  /// The object must have `field`, which distinguishes it from the responses of other HTTP servers.
   func get(_ path: String, having field: String) throws -> JSON {
     guard let answer = try find(path, having: field) else { throw notGrapevine }
     return answer
   }
 
-  /// The object at a path; nil if there is none.
+  /// Fetches the object at `path`; nil if the response is 404.
   func find(_ path: String, having field: String) throws -> JSON? {
     let (code, body) = try request(path)
     guard code != 404 else { return nil }

@@ -1,20 +1,20 @@
 internal import Grapevine
 internal import GrapevineCommandLine
 
-/// A command that reads a status page: that of a running node, or its own after it has joined.
+/// Runs the commands that read a status page, either from a running node or from a temporary one.
 struct Query: Sendable {
   private let command: Subcommand
   private let options: CommandOptions
-  /// Nil if the command joins.
+  /// The client for a remote page; nil if the command joins the cluster instead.
   let client: PageClient?
-  /// The address to join through; nil if `--join` gives it.
+  /// The address to join through; nil if `--join` was given.
   private let address: String?
-  /// The member and the key of `get`.
+  /// The member name and optional key for `get`.
   private let operands: [String]
 
-  /// Checks the operands.
+  /// Validates the operands.
   ///
-  /// - Throws: ``UsageError``, which names the argument and says what would be right.
+  /// - Throws: ``UsageError``, which names the invalid argument and the expected form.
   init(_ command: Subcommand, _ options: CommandOptions) throws {
     (self.command, self.options) = (command, options)
     let hasAddress = options.node.joins.isEmpty
@@ -32,7 +32,7 @@ struct Query: Sendable {
     operands = words
   }
 
-  /// Returns the exit status.
+  /// Runs the query and returns the exit status.
   func run(to output: QueryOutput = .standard) throws -> CInt {
     if let client {
       try run(on: client, to: output)
@@ -41,7 +41,7 @@ struct Query: Sendable {
     var options = options
     options.node.joins += address.map { [$0] } ?? []
     return try Visit.run(options) { visit in
-      // It blocks its thread, but only `watch` for long, and that ends with the task.
+      // This blocks a thread of the pool. Only `watch` runs for long, and it stops on cancellation.
       try run(on: OwnPage(node: visit.node), to: .standard)
       return 0
     }
@@ -86,7 +86,7 @@ struct Query: Sendable {
     }
   }
 
-  /// The answer at a path that earlier releases lack.
+  /// Fetches a path that older releases don't serve, and reports such a node as outdated.
   private func recent(_ path: String, _ field: String, _ page: any PageSource) throws -> JSON {
     if let answer = try page.find(path, having: field) { return answer }
     _ = try page.get("/status", having: "fingerprint")

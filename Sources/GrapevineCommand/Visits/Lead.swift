@@ -10,7 +10,8 @@ struct Lead: Sendable {
   private let election: String
   private let command: ChildCommand
 
-  /// How much longer than the command's own limit the next leader waits, for the kill to finish.
+  /// Extra time that the next leader waits beyond `--stop-timeout`, so that SIGKILL can take
+  /// effect.
   private static let killTime = Duration.seconds(2)
 
   init(_ options: CommandOptions) throws {
@@ -29,7 +30,7 @@ struct Lead: Sendable {
       StandardError.write("grapevine: “\(command.words[0])” is no program that can be run\n")
       return 127
     }
-    // Ctrl-Z would stop only this process, and the command would run on without the lock.
+    // Ctrl-Z would stop only this process, and the command would keep running without the lock.
     signal(SIGTSTP, SIG_IGN)
     return try Visit.run(options, stand)
   }
@@ -51,7 +52,7 @@ struct Lead: Sendable {
         running.withLock { $0 = lock }
         status.withLock { $0 = nil }
         let code = try await runCommand(under: lock, visit)
-        // After a lost lock, the status says nothing about the next run.
+        // Discard the status if the lock was lost, because the command will run again.
         if !Task.isCancelled || lock.isHeld { status.withLock { $0 = code } }
       }
     } catch {
@@ -68,14 +69,14 @@ struct Lead: Sendable {
       "GRAPEVINE_EPOCH": "\(lock.epoch)", "GRAPEVINE_ELECTION": election,
       "GRAPEVINE_NODE": visit.node.name,
     ]
-    // As text, because JavaScript and jq round numbers of this size.
+    // Encode the epoch as a string, because JavaScript and jq round numbers this large.
     let fields = visit.node.id.fields.adding(["epoch": "\(lock.epoch)"])
     report("leading", "leading with epoch \(lock.epoch)", fields, visit)
     try lock.check()
     let status = try await withTaskCancellationHandler { [command] in
       try await command.run()
     } onCancel: {
-      // A full pipe must not block the thread that cancels.
+      // Report from a task, so that a full pipe can't block the canceling thread.
       Task { report("stopping", "stopping the command", fields, visit) }
     }
     let isLost = Task.isCancelled && !lock.isHeld
@@ -88,13 +89,13 @@ struct Lead: Sendable {
   private func announceLeaders(_ visit: Visit, isLeading: () -> Bool) async {
     report("standing", "standing as \(ByteText.word(visit.node.name))", visit.node.id.fields, visit)
     for await case let leader? in visit.node.leaders(of: election) where !leader.isSelf {
-      // A former leader that comes back lists the lock for a moment.
+      // A previous leader that reappears briefly still advertises the lock.
       guard !isLeading() else { continue }
       report("following", "\(ByteText.word(leader.name)) leads", leader.id.fields, visit)
     }
   }
 
-  /// Writes to standard error, because standard output is the command's.
+  /// Writes an event to standard error, because standard output belongs to the child command.
   private func report(_ event: String, _ text: String, _ fields: JSON, _ visit: Visit) {
     let text = "grapevine lead \(ByteText.word(election)): \(text)"
     StandardError.write(

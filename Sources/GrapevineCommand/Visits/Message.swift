@@ -3,7 +3,7 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// The one message of `grapevine broadcast` or `grapevine ask`.
+/// `grapevine broadcast` and `grapevine ask`: sends one message and reports the result.
 struct Message: Sendable {
   private let topic: String
   private let payload: [UInt8]
@@ -55,7 +55,8 @@ struct Message: Sendable {
     )
     for await answer in answers { try print(answer, visit) }
     try Task.checkCancellation()
-    // Members without a handler have failed only if they were asked by name, or none has one.
+    // A missing handler counts as a failure only if the member was asked by name or nobody
+    // answered.
     let isAnswered = answers.unanswered.count < answers.asked.count
     let failures = answers.unanswered.filter {
       $0.reason != .noListener || !options.recipients.isEmpty || !isAnswered
@@ -78,7 +79,8 @@ struct Message: Sendable {
     return .matching { member in !member.isSelf && wanted.allSatisfy { $0.includes(member) } }
   }
 
-  /// A pipe gets the exact bytes if one member was asked; otherwise each line has its sender.
+  /// Prints an answer with its sender on each line, or as raw bytes if one `--to` member was asked
+  /// and the output is not a terminal.
   private func print(_ answer: ClusterMessage, _ visit: Visit) throws {
     let output = QueryOutput.standard
     guard visit.options.isJSON || visit.options.recipients.count != 1 || output.isTerminal else {

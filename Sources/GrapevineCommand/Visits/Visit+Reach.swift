@@ -3,7 +3,7 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 
 extension Visit {
-  /// `grapevine reach`: prints by which ways a member answers.
+  /// `grapevine reach`: prints whether a member responds by packet, by stream and through relays.
   func reach(_ name: String) async throws -> CInt {
     let member = try member(named: name)
     let found = try await node.reachability(of: name, timeout: options.timeout)

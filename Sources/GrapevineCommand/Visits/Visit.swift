@@ -4,14 +4,14 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// A node that is in the cluster for as long as one command runs.
+/// Runs a temporary node that joins the cluster for the duration of one command.
 struct Visit: Sendable {
   let node: Node
   let options: CommandOptions
 
   /// Joins the cluster, runs `body`, and leaves; returns the exit status.
   ///
-  /// A signal cancels `body`, and a second one ends the process.
+  /// The first signal cancels `body`, and a second one exits the process.
   static func run(
     _ options: CommandOptions,
     _ body: @escaping @Sendable (Visit) async throws -> CInt
@@ -53,21 +53,21 @@ struct Visit: Sendable {
     }
   }
 
-  /// Throws if another process keeps this node's name.
+  /// Throws if this node has lost its name to another process.
   func checkName() throws {
     if let error = CommandError(nameOf: node) { throw error }
   }
 
-  /// The member with this name.
+  /// Returns the other member with this name.
   ///
-  /// - Throws: ``CommandError`` with the names that would be right.
+  /// - Throws: ``CommandError``, which lists the known member names.
   func member(named name: String) throws -> Member {
     if let member = node.member(named: name), !member.isSelf { return member }
     let names = node.memberSummaries.filter { !$0.isSelf && !$0.hasLeft }.map(\.name)
     throw CommandError(lacking: "member", name, among: names.map(ByteText.word))
   }
 
-  /// The line as text, or as JSON.
+  /// Renders a line as text, or as JSON with `--json`.
   func rendered(_ line: SessionLine) -> String {
     guard !options.isJSON else {
       return line.fields.withCommonFields(event: line.verb).printableLine + "\n"

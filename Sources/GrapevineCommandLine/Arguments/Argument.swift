@@ -1,7 +1,7 @@
 internal import Glibc
 internal import GrapevineCore
 
-/// One word of a command line: bytes, which are text only if they are UTF-8.
+/// One command-line argument, stored as raw bytes because it may not be valid UTF-8.
 package struct Argument: Sendable, Equatable, ExpressibleByStringLiteral {
   package let bytes: [UInt8]
 
@@ -9,16 +9,16 @@ package struct Argument: Sendable, Equatable, ExpressibleByStringLiteral {
   package init(_ text: String) { self.init(bytes: text.utf8) }
   package init(stringLiteral text: String) { self.init(text) }
 
-  /// The words behind the program's name, as the system passes them.
+  /// This process's arguments after the program name, as raw bytes.
   ///
-  /// `CommandLine.arguments` replaces what is not UTF-8, so that different words become equal.
+  /// `CommandLine.arguments` replaces invalid UTF-8, which can make different arguments equal.
   package static var ofProcess: [Argument] {
     (0..<Int(CommandLine.argc)).dropFirst().compactMap { CommandLine.unsafeArgv[$0] }.map {
       Argument(bytes: UnsafeRawBufferPointer(start: $0, count: strlen($0)))
     }
   }
 
-  /// The word as text.
+  /// Returns the argument as a string.
   ///
   /// - Throws: ``ValueProblem`` if it is not UTF-8.
   package func text() throws -> String {
@@ -28,13 +28,13 @@ package struct Argument: Sendable, Equatable, ExpressibleByStringLiteral {
     return text
   }
 
-  /// What stands before the first `=`, and what stands behind it; nil if there is none.
+  /// The argument split at its first `=`; `value` is nil if there is no `=`.
   package var parts: (name: Argument, value: Argument?) {
     guard let end = bytes.firstIndex(of: UInt8(ascii: "=")) else { return (self, nil) }
     return (Argument(bytes: bytes[..<end]), Argument(bytes: bytes[(end + 1)...]))
   }
 
-  /// The two values of an option that takes two.
+  /// The two values of a two-value option, which are stored with a zero byte between them.
   package var pair: (first: Argument, second: Argument) {
     let first = bytes.prefix { $0 != 0 }
     return (Argument(bytes: first), Argument(bytes: bytes.dropFirst(first.count + 1)))
@@ -42,25 +42,25 @@ package struct Argument: Sendable, Equatable, ExpressibleByStringLiteral {
 
   package var isHelp: Bool { self == "--help" || self == "-h" }
 
-  /// Whether it is one of the options that every command has.
+  /// Whether this is `--help`, `-h` or `--version`, which every command accepts.
   package var isGeneral: Bool { isHelp || self == "--version" }
 
-  /// Whether the word is meant as an option; editors turn its hyphens into other dashes.
+  /// Whether the argument starts with a hyphen, or with a dash that an editor substituted for one.
   ///
-  /// A hyphen alone is the usual name of standard input.
+  /// A lone hyphen is not an option: by convention it means standard input.
   package var isOption: Bool {
     self != "-" && Suggestion.typed(String(decoding: bytes, as: UTF8.self)).hasPrefix("-")
   }
 }
 
 extension Argument: CustomStringConvertible {
-  /// The word as messages show it: on one line, at most 100 characters of it.
+  /// The argument for use in messages: on one line and truncated to 100 characters.
   package var description: String {
     let text = String(validating: bytes, as: UTF8.self)?.printable ?? escaped
     return text.count > 100 ? "\(text.prefix(100))…" : text
   }
 
-  /// ASCII as it is, and the number of each other byte: which letters those are nobody knows.
+  /// The bytes with all but printable ASCII escaped as `\xHH`, since their encoding is unknown.
   private var escaped: String {
     bytes.map { 0x20..<0x7F ~= $0 ? "\(Unicode.Scalar($0))" : $0.escaped }.joined()
   }

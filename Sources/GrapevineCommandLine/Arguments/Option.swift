@@ -1,23 +1,23 @@
-/// The values that the options of a command line set.
+/// A type whose properties are set by parsing a table of command-line options.
 package protocol OptionTarget: SendableMetatype {
-  /// Where an option applies, if the program has several commands with one table of options.
+  /// Identifies the commands that accept an option, if several commands share one option table.
   associatedtype Scope: Sendable = Never
 }
 
-/// One option of a command line: how it is called, what it takes, and where it applies.
+/// A command-line option: its name, help text, value parser and scope.
 package struct Option<Target: OptionTarget>: Sendable {
-  /// As the help shows it: `--name`, or `--name PLACEHOLDER`.
+  /// The syntax shown in the help: `--name` or `--name PLACEHOLDER`.
   package let usage: String
   package let explanation: String
-  /// What would be right, after “it must be”.
+  /// A description of the valid values, which follows “it must be” in error messages.
   private(set) var rule = ""
-  /// What the help calls the default, of options that have all of theirs.
+  /// Describes the default value for the help, given a target that has only default values.
   package private(set) var standard: @Sendable (Target) -> String = { _ in "off" }
-  /// Nil if the option applies everywhere.
+  /// The commands that accept the option; nil for all commands.
   package private(set) var scope: Target.Scope?
-  /// Says whether it can be given more than once.
+  /// Whether the option can be given more than once.
   package private(set) var isRepeatable = false
-  /// Puts the value into the options, or throws a ``ValueProblem``.
+  /// Parses a value and stores it in the target, or throws a ``ValueProblem``.
   private(set) var put: Put = { _, _ in }
   package typealias Put = @Sendable (inout Target, Argument) throws -> Void
 
@@ -27,13 +27,13 @@ package struct Option<Target: OptionTarget>: Sendable {
 
   package var name: String { String(usage.prefix { $0 != " " }) }
   var takesValue: Bool { usage != name }
-  /// An option with two placeholders takes two arguments, which a zero byte then separates.
+  /// Whether the option has two placeholders, and so consumes two arguments; see ``Argument/pair``.
   private var takesPair: Bool { usage.split(separator: " ").count == 3 }
 }
 
-// What an option takes, and where.
+// MARK: Builders
 extension Option {
-  /// Where a value goes.
+  /// A key path to the property that stores an option's value.
   package typealias Place<Value> = any WritableKeyPath<Target, Value> & Sendable
 
   private func with(_ change: (inout Option) -> Void) -> Option {
@@ -46,7 +46,7 @@ extension Option {
     with { ($0.rule, $0.put) = (rule, put) }.otherwise { _ in standard }
   }
 
-  /// Takes one of some words, each of which stands for a value.
+  /// Accepts one of the keys of `choices`, and stores the corresponding value.
   package func choice<Value: Equatable & Sendable>(
     _ place: Place<Value>,
     _ choices: KeyValuePairs<String, Value>
@@ -62,7 +62,7 @@ extension Option {
     takes(rule) { $0[keyPath: place] = try ValueText.path($1.text()).taken() }
   }
 
-  /// Takes a number that has no fixed default.
+  /// Accepts an optional integer in `range`; `text` describes the default in the help.
   package func count(
     _ place: Place<Int?>,
     _ range: ClosedRange<Int>,
@@ -73,7 +73,7 @@ extension Option {
     }
   }
 
-  /// Takes no value, and switches something on.
+  /// Makes the option a flag that has no value and sets `field` to true.
   package func sets(_ place: Place<Bool>) -> Option {
     with { $0.put = { options, _ in options[keyPath: place] = true } }
   }
@@ -85,7 +85,7 @@ extension Option {
     .otherwise { "\($0[keyPath: place])" }
   }
 
-  /// Takes a duration in a range such as `1s..24h`.
+  /// Accepts a duration within `limits`, a range such as `1s..24h`.
   package func duration(_ place: Place<Duration>, _ limits: String, _ examples: String) -> Option {
     let ends = limits.split(separator: ".")
     return takes("a duration from \(ends[0]) to \(ends[1]), such as \(examples)") {
@@ -101,7 +101,7 @@ extension Option {
 
   package func limited(to scope: Target.Scope) -> Option { with { $0.scope = scope } }
 
-  /// The same option for a larger set of options, of which `part` is one.
+  /// Adapts the option to a larger target that contains this option's target at `part`.
   package func applied<Whole>(
     to part: any WritableKeyPath<Whole, Target> & Sendable
   ) -> Option<Whole> {
@@ -115,28 +115,28 @@ extension Option {
   package var repeatable: Option { with { $0.isRepeatable = true } }
 }
 
-/// Why a value is refused.
+/// The reason why an option's value was rejected.
 package enum ValueProblem: Error {
-  /// It breaks the rule of its option, to which there may be something to add.
+  /// The value violates the option's rule; the string is appended to the error message.
   case rule(String = "")
-  /// What to say instead of the rule.
+  /// A specific explanation, which replaces the rule in the error message.
   case reason(String)
 }
 
 extension Optional {
-  /// What was read of a value, if there is something and it is right.
+  /// Returns the parsed value, or throws ``ValueProblem`` if it is nil or fails `isValid`.
   package func taken(_ isRight: (Wrapped) -> Bool = { _ in true }) throws -> Wrapped {
     guard let value = self, isRight(value) else { throw ValueProblem.rule() }
     return value
   }
 }
 
-// Reading a command line.
+// MARK: Parsing
 extension Option {
-  /// Finds the options of `table` among the arguments, and hands all other words to `other`.
+  /// Extracts the options of `table` from `arguments`, and passes all other arguments to `other`.
   ///
-  /// A value follows `=`, or is the next argument. An error about an unknown option names the
-  /// `command`, and the one that lists its options.
+  /// An option's value follows `=` or is the next argument. The error for an unknown option
+  /// mentions `command.name` and points to `command.help`.
   package static func read(
     _ arguments: [Argument],
     by table: [Option],
@@ -177,9 +177,9 @@ extension Option {
     return given
   }
 
-  /// Puts the value into the options.
+  /// Parses `value` and stores it in `options`.
   ///
-  /// - Throws: ``UsageError``, which names the option and says what would be right.
+  /// - Throws: ``UsageError``, which names the option and the expected form.
   package func apply(_ value: Argument, to options: inout Target) throws {
     do {
       try put(&options, value)

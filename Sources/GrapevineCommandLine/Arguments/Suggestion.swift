@@ -1,8 +1,11 @@
 internal import GrapevineCore
 
-/// Finds what a mistyped word was meant to be.
+/// Computes “did you mean” suggestions for mistyped words.
 package enum Suggestion {
-  /// The candidate that takes the fewest single changes to reach; nil if that is more than two.
+  /// Returns the nearest candidate within an edit distance of two.
+  ///
+  /// If there is none, returns a candidate that starts with `word`, provided that `word` has at
+  /// least four characters.
   package static func nearest(to word: String, among candidates: [String]) -> String? {
     let ranked = candidates.map { (name: $0, distance: distance(word, $0)) }
     guard let best = ranked.min(by: { $0.distance < $1.distance }), best.distance <= 2 else {
@@ -11,13 +14,12 @@ package enum Suggestion {
     return best.name
   }
 
-  /// What to add to an error about `word`: the nearest candidate as a question, or nothing.
+  /// Returns a “did you mean” suffix for an error about `word`; empty if no candidate is close.
   package static func hint(_ word: String, among candidates: [String]) -> String {
     nearest(to: word, among: candidates).map { " (did you mean \($0)?)" } ?? ""
   }
 
-  /// The number of letters to insert, delete or replace to make one word of the other
-  /// (Levenshtein).
+  /// Returns the Levenshtein distance between the UTF-8 bytes of two words.
   package static func distance(_ first: String, _ second: String) -> Int {
     let goal = Array(second.utf8)
     var row = Array(0...goal.count)
@@ -34,16 +36,17 @@ package enum Suggestion {
   }
 }
 
-// What editors, web pages and scripts make of what was typed.
+// MARK: Pasted and reformatted input
 extension Suggestion {
-  /// What to add to an error about an option's name, which may have been pasted.
+  /// Returns a “did you mean” suffix for an unknown option, which may contain pasted dashes or
+  /// spaces.
   package static func hint(ofOption name: String, among names: [String]) -> String {
     let word = typed(name).drop { $0 == "-" }.prefix { $0 != " " }
-    // One letter is near to every short option.
+    // Skip single letters, which would match any short option name.
     return word.count > 1 ? hint("--\(word)", among: names) : ""
   }
 
-  /// The text with a plain hyphen for every dash, and a plain space for every other one.
+  /// Trims the text, and replaces Unicode dashes and whitespace with ASCII hyphens and spaces.
   static func typed(_ text: String) -> String {
     text.trimmed.reduce(into: "") { typed, letter in
       let isDash = letter.unicodeScalars.first?.properties.generalCategory == .dashPunctuation
@@ -51,8 +54,8 @@ extension Suggestion {
     }
   }
 
-  /// Other ways to write a value, of which `text` is a wrong one: without white space, and with a
-  /// point or nothing for its comma.
+  /// Returns valid alternatives to an invalid value, by removing whitespace and by removing commas
+  /// or replacing them with decimal points.
   package static func values(like text: String, where isRight: (String) -> Bool) -> [String] {
     let trimmed = text.trimmed
     if trimmed != text, isRight(trimmed) { return [trimmed] }

@@ -1,15 +1,16 @@
 internal import GrapevineCore
 
-/// Arguments or commands that can't be obeyed, with what would be right.
+/// An error for invalid arguments or commands, whose message describes the correct usage.
 package struct UsageError: Error, Equatable, CustomStringConvertible {
   package let description: String
 
-  /// Says what is wrong, on one line: what was typed may have characters that a terminal obeys.
+  /// Creates an error, escaping control characters because the message may quote user input.
   package init(_ description: String) {
     self.description = description.printable
   }
 
-  /// Says that `word` is none of the `names` of its kind; without `advice`, lists them.
+  /// Creates the error for a `word` that is not in `names`; lists the names unless `advice` is
+  /// given.
   package init(no kind: String, _ word: String, among names: [String], advice: String? = nil) {
     let advice = advice ?? "the \(kind)s are \(names.joined(separator: ", "))"
     self.init("there is no \(kind) “\(word)”\(Suggestion.hint(word, among: names)): \(advice)")

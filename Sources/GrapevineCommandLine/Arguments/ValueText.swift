@@ -1,15 +1,15 @@
 internal import GrapevineHashing
 
-/// Values as they are written on a command line.
+/// Parses and formats command-line values: durations, sizes, counts, seeds and paths.
 package enum ValueText {
-  /// In nanoseconds; the name of each ends in no later one's.
+  /// The duration units in nanoseconds, ordered so that the last matching suffix is the right one.
   fileprivate static let units: [(name: String, scale: Int64)] = [
     ("h", 3_600_000_000_000), ("min", 60_000_000_000), ("s", 1_000_000_000), ("ms", 1_000_000),
     ("us", 1_000),
   ]
 
-  /// A duration such as `500ms`, `2s` or `1.5s`; nil unless it is one, with its unit, and not
-  /// negative.
+  /// Parses a duration such as `500ms`, `2s` or `1.5s`; nil if it is malformed, negative or has no
+  /// unit.
   package static func duration(_ text: String) -> Duration? {
     guard let unit = units.last(where: { text.hasSuffix($0.name) }),
       let number = decimal(text.dropLast(unit.name.count))
@@ -18,7 +18,7 @@ package enum ValueText {
     return nanoseconds < 1e18 ? .nanoseconds(Int64(nanoseconds)) : nil
   }
 
-  /// A range of durations such as `1ms..5ms`, or one duration as a range of one.
+  /// Parses a range of durations such as `1ms..5ms`; a single duration is both bounds.
   package static func durations(_ text: String) -> ClosedRange<Duration>? {
     let parts = text.split(separator: "..", omittingEmptySubsequences: false)
     guard parts.count <= 2, let first = parts.first, let last = parts.last,
@@ -27,7 +27,7 @@ package enum ValueText {
     return low...high
   }
 
-  /// A number of bytes such as `4096`, `64KiB` or `1MiB`.
+  /// Parses a size in bytes such as `4096`, `64KiB` or `1MiB`.
   ///
   /// - Throws: ``ValueProblem`` as ``count(_:)`` does.
   package static func size(_ text: String) throws -> Int? {
@@ -38,9 +38,9 @@ package enum ValueText {
     return overflow ? nil : product
   }
 
-  /// A whole number of digits and nothing else; `10_000` and `10,000` are read as 10000.
+  /// Parses a nonnegative integer; `10_000` and `10,000` both mean 10000.
   ///
-  /// - Throws: ``ValueProblem`` where commas do anything but separate thousands: many people write
+  /// - Throws: ``ValueProblem`` if a comma is not a thousands separator, because many people write
   ///   `2,5` for 2.5.
   package static func count(_ text: String) throws -> Int? {
     try wholeNumber(text).flatMap { Int(exactly: $0) }
@@ -63,14 +63,14 @@ package enum ValueText {
     UInt8(ascii: "0")...UInt8(ascii: "9") ~= byte
   }
 
-  /// Up to 100 numbers with commas between them.
+  /// Parses a comma-separated list of up to 100 integers, each in `range`.
   package static func counts(_ text: String, in range: ClosedRange<Int>) -> [Int]? {
     let parts = text.split(separator: ",", omittingEmptySubsequences: false)
     let counts = parts.compactMap { try? count(String($0)) }.filter(range.contains)
     return counts.count == parts.count && counts.count <= 100 ? counts : nil
   }
 
-  /// A seed, in decimal digits or as `0x…`; or the name of a commit, from which it is hashed.
+  /// Parses a seed in decimal or as `0x…`, or derives one by hashing a 40-digit commit ID.
   ///
   /// - Throws: ``ValueProblem`` as ``count(_:)`` does.
   package static func seed(_ text: String) throws -> UInt64? {
@@ -82,20 +82,21 @@ package enum ValueText {
     return digits.first == "+" ? nil : UInt64(digits, radix: 16)
   }
 
-  /// The name of a file; nil if it is empty or has control characters.
+  /// Validates a file path; nil if it is empty or contains control characters.
   ///
-  /// In a script with Windows line ends the last word of a line ends in one.
+  /// This catches the carriage return that a script with Windows line endings adds to a line's last
+  /// argument.
   package static func path(_ text: String) -> String? {
     let isWritten = text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
     return isWritten && !text.isEmpty ? text : nil
   }
 
-  /// A number of digits with at most one point; no sign, exponent or `inf`.
+  /// Parses digits with at most one decimal point; rejects signs, exponents and `inf`.
   package static func decimal(_ text: some StringProtocol) -> Double? {
     text.utf8.allSatisfy { isDigit($0) || $0 == UInt8(ascii: ".") } ? Double(String(text)) : nil
   }
 
-  /// The range as ``durations(_:)`` reads it.
+  /// Formats a range in the syntax that ``durations(_:)`` parses.
   package static func text(_ durations: ClosedRange<Duration>) -> String {
     let ends = [durations.lowerBound, durations.upperBound].map(\.text)
     return ends[0] == ends[1] ? ends[0] : ends.joined(separator: "..")
@@ -103,14 +104,14 @@ package enum ValueText {
 }
 
 extension Duration {
-  /// The duration in the largest unit that leaves it whole, such as `500ms`.
+  /// The duration in the largest unit that divides it evenly, such as `500ms`.
   package var text: String {
     let unit = ValueText.units.dropLast().first { nanoseconds > 0 && nanoseconds % $0.scale == 0 }
     return unit.map { "\(nanoseconds / $0.scale)\($0.name)" }
       ?? "\(NumberText.trimmed(milliseconds, 6))ms"
   }
 
-  /// The duration in whole nanoseconds; those of the command line always fit.
+  /// The duration in whole nanoseconds; durations parsed from the command line always fit.
   package var nanoseconds: Int64 { Int64(attoseconds / 1_000_000_000) }
 
   package var milliseconds: Double { Double(nanoseconds) / 1e6 }

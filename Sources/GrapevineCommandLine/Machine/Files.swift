@@ -1,8 +1,9 @@
 internal import Glibc
 internal import GrapevineCore
 
+/// Blocking I/O on files and the standard streams.
 extension CommandError {
-  /// Says why the last system call on a file failed.
+  /// Creates an error from `errno` after a failed system call on a file.
   package init(action: String, path: String) {
     let reason = String(cString: strerror(errno))
     self.init("can't \(action) “\(path)”: \(reason)".printable)
@@ -14,7 +15,9 @@ package struct OutputFile: ~Copyable {
   private let path: String
   private let descriptor: CInt
 
-  /// Opens or creates the file; emptied, it can't pass for the result of a run that fails.
+  /// Opens or creates the file.
+  ///
+  /// Truncating it keeps old content from being mistaken for the result of a run that fails.
   package init(path: String, emptied: Bool = true, mode: UInt32 = 0o644) throws {
     let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | (emptied ? O_TRUNC : 0), mode)
     guard descriptor >= 0 else { throw CommandError(action: "open", path: path) }
@@ -26,7 +29,7 @@ package struct OutputFile: ~Copyable {
 
   package func write(_ text: String) throws { try write(Array(text.utf8)) }
 
-  /// Makes `bytes` the content of the file.
+  /// Replaces the file's content with `bytes`.
   package func write(_ bytes: [UInt8]) throws {
     // A pipe or a terminal can't be truncated, and doesn't need to be.
     _ = ftruncate(descriptor, 0)
@@ -34,27 +37,28 @@ package struct OutputFile: ~Copyable {
   }
 }
 
-/// What goes to people, not into results.
+/// Standard error, for diagnostics and progress.
 package enum StandardError {
   package static var isTerminal: Bool { isatty(STDERR_FILENO) == 1 }
 
   package static func write(_ text: String) {
-    // Nobody is left to be told if this fails.
+    // Ignore a failure: there is nowhere left to report it.
     _ = writeAll(STDERR_FILENO, Array(text.utf8))
   }
 }
 
-/// Where results go.
+/// Standard output, for results.
 package enum StandardOutput {
-  /// Writes to who may read no more, which does not end the process; false if that is so.
+  /// Writes `text`, and returns false if the reader has closed the pipe.
   ///
-  /// What a full disk does not take is lost.
+  /// Other errors, such as a full disk, silently drop the output.
   @discardableResult
   package static func write(_ text: String) -> Bool {
     writeAll(STDOUT_FILENO, Array(text.utf8)) != EPIPE
   }
 
-  /// Writes bytes of which none may be lost, or throws; false if nobody reads any more.
+  /// Writes all of `bytes`; returns false if the reader has closed the pipe, and throws on other
+  /// errors.
   package static func write(all bytes: [UInt8]) throws -> Bool {
     guard let code = writeAll(STDOUT_FILENO, bytes) else { return true }
     guard code == EPIPE else { throw CommandError(action: "write", path: "/dev/stdout") }
@@ -64,20 +68,20 @@ package enum StandardOutput {
   package static func write(lines: [String]) { write(lines.joined(separator: "\n") + "\n") }
 }
 
-/// Where commands come from.
+/// Standard input, for commands and payloads.
 package enum StandardInput {
   package static var isTerminal: Bool { isatty(STDIN_FILENO) == 1 }
 
-  /// What there was to read.
+  /// The result of one read.
   package enum Outcome: Equatable {
     case bytes(ArraySlice<UInt8>)
     case nothing
-    /// Only the processes in the foreground of the terminal may read.
+    /// The process is in the background, and only the foreground job may read from the terminal.
     case notForThisProcess
     case end
   }
 
-  /// Reads what is there; it waits only where nothing has been said to be there.
+  /// Reads the available bytes; it can block unless poll(2) has reported the input as readable.
   package static func read() -> Outcome {
     var buffer = [UInt8](repeating: 0, count: 65_536)
     let count = Glibc.read(STDIN_FILENO, &buffer, buffer.count)
@@ -89,13 +93,13 @@ package enum StandardInput {
     }
   }
 
-  /// Reads until the input ends, or has brought `limit` bytes or more.
+  /// Reads until the end of the input, or until at least `limit` bytes have been read.
   package static func readToEnd(atMost limit: Int) throws -> [UInt8] {
     try readAll(STDIN_FILENO, path: "/dev/stdin", atMost: limit)
   }
 }
 
-/// Writes all bytes; returns the error number, or nil when done.
+/// Writes all bytes; returns `errno` on failure, or nil on success.
 private func writeAll(_ descriptor: CInt, _ bytes: [UInt8]) -> CInt? {
   var offset = 0
   while offset < bytes.count {
@@ -112,12 +116,12 @@ private func writeAll(_ descriptor: CInt, _ bytes: [UInt8]) -> CInt? {
   return nil
 }
 
-/// Reads a file as a text.
+/// Reads a file as UTF-8 text.
 package func readFile(_ path: String) throws -> String {
   String(decoding: try readBytes(path), as: UTF8.self)
 }
 
-/// Reads a file, or its start if it has more than `limit` bytes.
+/// Reads a file, stopping early once at least `limit` bytes have been read.
 package func readBytes(_ path: String, atMost limit: Int = .max) throws -> [UInt8] {
   let descriptor = open(path, O_RDONLY | O_CLOEXEC)
   guard descriptor >= 0 else { throw CommandError(action: "open", path: path) }

@@ -1,7 +1,7 @@
 internal import Glibc
 package import GrapevineCore
 
-/// The machine's clocks.
+/// Reads the system's monotonic and CPU clocks.
 package enum MachineClock {
   /// The monotonic clock.
   package static var now: Instant { read(CLOCK_MONOTONIC) }
@@ -9,7 +9,7 @@ package enum MachineClock {
   /// The processor time that all threads of this process have used.
   package static var processorTime: Instant { read(CLOCK_PROCESS_CPUTIME_ID) }
 
-  /// Lets the calling thread sleep; a signal may end it early.
+  /// Suspends the calling thread; a signal may wake it early.
   package static func sleep(_ duration: Duration) {
     let (seconds, attoseconds) = max(.zero, duration).components
     var time = timespec(tv_sec: Int(seconds), tv_nsec: Int(attoseconds / 1_000_000_000))

@@ -1,13 +1,13 @@
 internal import Glibc
 
-/// A thread of the system for work that computes.
+/// A POSIX thread for blocking or CPU-bound work.
 package struct WorkerThread: ~Copyable {
   private typealias Body = @Sendable () -> Void
   private let thread: pthread_t
 
   /// Starts a thread that runs `body`.
   ///
-  /// - Throws: ``CommandError`` if the system has none to give.
+  /// - Throws: ``CommandError`` if the system can't create a thread.
   package init(_ body: @escaping @Sendable () -> Void) throws {
     let job = UnsafeMutablePointer<Body>.allocate(capacity: 1)
     job.initialize(to: body)
@@ -20,21 +20,21 @@ package struct WorkerThread: ~Copyable {
     self.thread = thread
   }
 
-  /// Waits until the body has come to its end.
+  /// Waits until the thread has finished.
   package consuming func join() {
     pthread_join(thread, nil)
   }
 
-  /// Lets the thread free its stack when the body has ended.
+  /// Detaches the thread, so that its resources are freed when it finishes.
   package consuming func detach() {
     pthread_detach(thread)
   }
 
-  /// The processors that the system lets this process use.
+  /// The number of online processors.
   package static var processorCount: Int { max(1, Int(sysconf(CInt(_SC_NPROCESSORS_ONLN)))) }
 
   private static func run(_ job: UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? {
-    // A stack for signal handlers, as the thread's own may be what has run out.
+    // Give signal handlers an alternate stack, so that they can run after a stack overflow.
     var stack = stack_t(ss_sp: malloc(65_536), ss_flags: 0, ss_size: 65_536)
     sigaltstack(&stack, nil)
     job?.assumingMemoryBound(to: Body.self).move()()

@@ -1,10 +1,10 @@
 /// The layout of the text that `--help` prints.
 package enum Help {
   package static let columns = 80
-  /// Both programs have the command `node`.
+  /// The summary of the `node` command, which `grapevine` and `eval` share.
   package static let nodeSummary = "runs a real node, prints cluster events, and takes commands"
 
-  /// Titles with their texts beside them, which begin at the column `indentation`.
+  /// Lays out a two-column section, with each description starting at the column `indentation`.
   package static func section(
     _ heading: String,
     _ entries: [(String, String)],

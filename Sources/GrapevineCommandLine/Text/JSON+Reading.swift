@@ -1,8 +1,8 @@
 extension JSON {
-  /// Reads a text that is one JSON value.
+  /// Parses a string that contains exactly one JSON value.
   ///
-  /// - Throws: ``CommandError`` with the line and column of what is wrong. A name that is twice
-  ///   in one object, a number that can't be held, and values more than 64 deep count as wrong.
+  /// - Throws: ``CommandError`` with the line and column of the error. Duplicate names in an
+  ///   object, numbers out of range and nesting deeper than 64 levels are also errors.
   package init(text: String) throws {
     var reader = JSONReader(text: Array(text.unicodeScalars))
     self = try reader.value(depth: 0)
@@ -11,7 +11,7 @@ extension JSON {
   }
 }
 
-/// Reads JSON as RFC 8259 has it.
+/// A recursive-descent parser for JSON (RFC 8259).
 private struct JSONReader {
   let text: [Unicode.Scalar]
   var offset = 0
@@ -74,7 +74,7 @@ private struct JSONReader {
       _ = try digits()
     }
     let number = String(String.UnicodeScalarView(text[start..<offset]))
-    // What has no point and no exponent is whole.
+    // A number without a decimal point or exponent is an integer.
     if let value = Int(number) { return .integer(value) }
     if let value = UInt64(number) { return .unsigned(value) }
     guard let value = Double(number), value.isFinite else {
@@ -109,7 +109,7 @@ private struct JSONReader {
     "\"": "\"", "\\": "\\", "/": "/", "b": "\u{8}", "f": "\u{C}", "n": "\n", "r": "\r", "t": "\t",
   ]
 
-  /// What a backslash and the letters after it stand for; UTF-16 takes two units for some.
+  /// Parses the escape sequence after a backslash, including UTF-16 surrogate pairs.
   private mutating func escaped() throws -> Unicode.Scalar {
     guard let letter = next else { throw wrong("an escape is expected") }
     offset += 1
@@ -143,13 +143,13 @@ private struct JSONReader {
     while accept(" ", "\t", "\n", "\r") {}
   }
 
-  /// Moves behind the letter if it is what follows, after blanks or none.
+  /// Skips whitespace, then consumes `scalar` if it is next; returns whether it was.
   private mutating func take(_ letter: Unicode.Scalar) -> Bool {
     skipBlanks()
     return accept(letter)
   }
 
-  /// Moves behind one of the letters if it follows at once.
+  /// Consumes the next scalar if it is one of `scalars`; returns whether it was.
   private mutating func accept(_ letters: Unicode.Scalar...) -> Bool {
     guard let next, letters.contains(next) else { return false }
     offset += 1

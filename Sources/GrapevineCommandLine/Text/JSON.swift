@@ -1,9 +1,9 @@
-/// A JSON value whose object members keep the order in which they were written.
+/// A JSON value whose objects preserve the order of their members.
 package indirect enum JSON: Sendable, Equatable {
   case null
   case boolean(Bool)
   case integer(Int)
-  /// A seed or another number beyond `Int`.
+  /// An integer that may not fit in `Int`, such as a seed.
   case unsigned(UInt64)
   case number(Double)
   case string(String)
@@ -12,22 +12,22 @@ package indirect enum JSON: Sendable, Equatable {
 
   package static func == (first: JSON, second: JSON) -> Bool { first.text == second.text }
 
-  /// The members of an object; none for any other value.
+  /// The members of an object; empty for any other value.
   package var members: [(name: String, value: JSON)] {
     if case .object(let members) = self { members } else { [] }
   }
 
   package func member(_ name: String) -> JSON? { members.first { $0.name == name }?.value }
 
-  /// The object with the members of another behind its own.
+  /// Returns the object with the members of `other` appended.
   package func adding(_ other: JSON) -> JSON { .object(members + other.members) }
 
-  /// The number at a path of names, such as `propagation_ms.p50`; nil if there is none.
+  /// The number at a dotted path, such as `propagation_ms.p50`; nil if there is none.
   package subscript(path: String) -> Double? {
     path.split(separator: ".").reduce(self) { $0.member(String($1)) ?? .null }.asNumber
   }
 
-  /// The value as a number; nil if it is none.
+  /// The value as a `Double`; nil if it is not a number.
   package var asNumber: Double? {
     switch self {
     case .number(let number): number
@@ -37,7 +37,7 @@ package indirect enum JSON: Sendable, Equatable {
     }
   }
 
-  /// The value as a file has it: each member of an object on its own line.
+  /// The value formatted for a file, with each top-level member on its own line.
   package var text: String {
     members.isEmpty ? line : "{\n  \(memberLines.joined(separator: ",\n  "))\n}"
   }
@@ -58,7 +58,8 @@ package indirect enum JSON: Sendable, Equatable {
 
   private var memberLines: [String] { members.map { "\(JSON.quoted($0.name)): \($0.value.line)" } }
 
-  /// At most six digits behind the point; JSON has no word for what is not finite.
+  /// Formats a number with at most six decimals; infinity and NaN become `null`, as JSON lacks
+  /// them.
   private static func text(of value: Double) -> String {
     guard value.isFinite else { return "null" }
     return value.magnitude < 1e12 ? NumberText.trimmed(value, 6) : "\(value)"
@@ -79,7 +80,7 @@ package indirect enum JSON: Sendable, Equatable {
   }
 }
 
-/// What can be the value of a member in the literal of a JSON object.
+/// A type that can be a value in a ``JSON`` dictionary literal.
 package protocol Figure {
   var json: JSON { get }
 }

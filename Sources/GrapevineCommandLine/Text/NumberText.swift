@@ -1,6 +1,6 @@
-/// Numbers as a person or a file wants them.
+/// Formats numbers for terminal output and result files.
 package enum NumberText {
-  /// The number with exactly `digits` digits behind the point, rounded half away from zero.
+  /// Formats a number with exactly `digits` decimals, rounding half away from zero.
   package static func fixed(_ value: Double, _ digits: Int) -> String {
     var scale = 1.0
     for _ in 0..<digits { scale *= 10 }
@@ -12,7 +12,7 @@ package enum NumberText {
     return "\(sign)\(whole)." + String(fraction).aligned(to: digits, with: "0")
   }
 
-  /// The number with at most `digits` digits behind the point and no zeros at the end.
+  /// Formats a number with at most `digits` decimals and no trailing zeros.
   package static func trimmed(_ value: Double, _ digits: Int) -> String {
     var text = fixed(value, digits)
     guard text.contains(".") else { return text }
@@ -21,12 +21,12 @@ package enum NumberText {
     return text
   }
 
-  /// Milliseconds with as many digits as are worth reading: three below 10 ms, one above.
+  /// Formats milliseconds with three decimals below 10 ms, one below a second, and none above.
   package static func milliseconds(_ value: Double) -> String {
     fixed(value, value < 10 ? 3 : value < 1_000 ? 1 : 0)
   }
 
-  /// A number of bytes in B, KiB or MiB.
+  /// Formats a size in B, KiB or MiB.
   package static func bytes(_ count: Int) -> String {
     switch count.magnitude {
     case ..<10_240: "\(count) B"
@@ -37,7 +37,7 @@ package enum NumberText {
 }
 
 extension Double {
-  /// The number with so many digits behind the point.
+  /// Formats the number with exactly `digits` decimals.
   package func fixed(_ digits: Int) -> String { NumberText.fixed(self, digits) }
 
   /// The number as a size in B, KiB or MiB.

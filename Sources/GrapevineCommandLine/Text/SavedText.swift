@@ -1,11 +1,11 @@
-/// Text as people and their editors save it.
+/// Decodes text files as UTF-8, handling byte-order marks and rejecting UTF-16.
 package enum SavedText {
-  /// What some editors put before UTF-8.
+  /// The UTF-8 byte-order mark, which some editors put at the start of a file.
   package static let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
   /// Reads UTF-8, with or without a byte-order mark.
   ///
-  /// - Throws: ``CommandError``, which says how it must be saved.
+  /// - Throws: ``CommandError`` if the bytes are not UTF-8.
   package static func read(_ bytes: [UInt8]) throws -> String {
     guard !isUTF16(bytes) else {
       throw CommandError("it is UTF-16: it must be saved as UTF-8")
@@ -17,7 +17,8 @@ package enum SavedText {
     throw CommandError("line \(line + 1) is not UTF-8: it must be saved as UTF-8")
   }
 
-  /// Whether the bytes begin as UTF-16 does, with its mark or with a letter of ASCII.
+  /// Returns whether the bytes start with a UTF-16 byte-order mark or a UTF-16 encoded ASCII
+  /// character.
   package static func isUTF16(_ bytes: [UInt8]) -> Bool {
     let start = Array(bytes.prefix(2))
     return start == [0xFF, 0xFE] || start == [0xFE, 0xFF] || start.contains(0)

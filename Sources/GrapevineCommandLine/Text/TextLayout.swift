@@ -1,11 +1,11 @@
-/// Text within columns.
+/// Wraps and pads text to a column width.
 package enum TextLayout {
-  /// Sets items behind each other with commas, and breaks lines between items only.
+  /// Joins items with commas, breaking lines only between items.
   package static func listed(_ items: [String], _ width: Int = 80) -> [String] {
     filled(items.dropLast().map { "\($0)," } + items.suffix(1), width)
   }
 
-  /// Breaks a text between words into lines of at most `width` columns.
+  /// Wraps text at spaces into lines of at most `width` columns.
   package static func wrapped(_ text: String, _ width: Int = 80) -> [String] {
     filled(text.split(separator: " ").map(String.init), width)
   }
@@ -21,10 +21,10 @@ package enum TextLayout {
 }
 
 extension String {
-  /// The text with blanks behind it up to `width` columns.
+  /// Pads the text with trailing spaces to `width` columns.
   package func padded(to width: Int) -> String { self + "".aligned(to: width - columnCount) }
 
-  /// The text at the right end of `width` columns.
+  /// Right-aligns the text in `width` columns.
   package func aligned(to width: Int, with filler: Character = " ") -> String {
     String(repeating: filler, count: Swift.max(0, width - columnCount)) + self
   }

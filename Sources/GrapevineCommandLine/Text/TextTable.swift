@@ -1,8 +1,8 @@
-/// Tables for people.
+/// Formats rows as a table with aligned columns.
 package enum TextTable {
-  /// The lines of a table whose first row is the header, without blanks at their ends.
+  /// Returns the lines of a table whose first row is the header, without trailing spaces.
   ///
-  /// The first column is aligned left, and the others right unless they are words.
+  /// The first column is left-aligned. The others are right-aligned unless `alignLeft` is set.
   package static func lines(_ rows: [[String]], areWords: Bool = false) -> [String] {
     let widths = rows[0].indices.map { column in rows.map { $0[column].columnCount }.max() ?? 0 }
     return rows.map { row in

@@ -1,8 +1,8 @@
 internal import GrapevineCore
 
-/// What `--version` prints.
+/// The output of `--version`.
 package enum VersionText {
-  /// The version of the library, as the first heading of CHANGELOG.md has it.
+  /// The library version, which must match the first heading of CHANGELOG.md.
   static let version = "0.3.0-dev"
 
   package static var text: String {

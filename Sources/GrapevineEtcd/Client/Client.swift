@@ -4,8 +4,8 @@
 
   /// Sends requests to one member of an etcd cluster, and moves to the next when that one fails.
   ///
-  /// All calls share one connection. So a renewal that times out also ends the watch, which can't
-  /// tell a hung member from an idle one.
+  /// All calls share one connection. A renewal that times out therefore also ends the watch, which
+  /// on its own can't distinguish a hung member from an idle one.
   final class Client: Sendable {
     private struct State {
       var connection: Connection?
@@ -17,14 +17,15 @@
       var isClosed = false
     }
 
-    /// The pause after a failure; random, so that the stores of a cluster don't retry in step.
+    /// The delay after a failure, with jitter so that the stores of a cluster don't retry in
+    /// lockstep.
     static var retryDelay: Duration { .milliseconds(Int.random(in: 100...300)) }
 
     let configuration: EtcdLockStore.Configuration
     private let urls: [ClientURL]
     private let state = Locked(State())
     private let loginPace = LoginPace()
-    /// A sink expects one record at a time.
+    /// Locked because a log sink expects one record at a time.
     private let logSink: Locked<(any LogSink)?>
 
     init(_ configuration: EtcdLockStore.Configuration) throws(EtcdError) {
@@ -35,7 +36,7 @@
 
     /// Sends a request once.
     ///
-    /// After an error, etcd may have run it, or may still run it.
+    /// If it throws, etcd may have executed the request, or may still execute it.
     func send<Response>(_ request: Request<Response>) async throws(EtcdError) -> Response {
       try await withConnection { try await request.read($0.call(request.method, request.message)) }
     }
@@ -60,10 +61,10 @@
       connection?.close()
     }
 
-    /// An error that says what is wrong with each endpoint.
+    /// An error that lists the latest failure of each endpoint.
     var outage: EtcdError {
       let (failures, hasSucceeded) = state.withLock { ($0.failures, $0.hasSucceeded) }
-      // Certificates that have worked may be in the middle of a replacement.
+      // After an earlier success, a TLS failure is temporary: the certificates may be mid-rotation.
       let isRejected = !hasSucceeded && urls.indices.allSatisfy { failures[$0]?.code == .tlsFailed }
       let reasons = urls.indices.map {
         "\(urls[$0].text): \(failures[$0]?.reason ?? "no response")"
@@ -101,7 +102,7 @@
       } catch {
         let error = EtcdError(error, from: connection.url, configuration)
         if error.code == .exhausted {
-          // The connection works, and held locks need it.
+          // Keep the connection: it still works, and the locks that are held depend on it.
           note(error)
           try? await Task.sleep(for: Self.retryDelay)
           throw outage
@@ -123,7 +124,7 @@
         }
       } catch {
         guard error.code != .closed, state.withLock({ $0.hasSucceeded }) else { throw error }
-        // A certificate's file can't be read at the moment.
+        // A certificate file is temporarily unreadable.
         state.withLock { $0.nextAttempt = .now + Self.retryDelay }
         note(error)
         throw outage
@@ -142,7 +143,8 @@
       connection.close()
     }
 
-    /// Records the failure of an endpoint, the present one by default, and logs it if it is new.
+    /// Records an endpoint's failure (by default the current endpoint's), and logs it if its code
+    /// changed.
     private func note(_ error: EtcdError, of index: Int? = nil) {
       let previous = state.withLock { $0.failures.updateValue(error, forKey: index ?? $0.urlIndex) }
       guard previous?.code != error.code else { return }

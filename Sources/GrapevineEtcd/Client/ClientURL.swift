@@ -9,9 +9,10 @@
     let usesTLS: Bool
     let address: PeerAddress
 
-    /// Reads endpoints as `etcdctl` does.
+    /// Parses endpoints the way `etcdctl` does.
     ///
-    /// One without a scheme takes that of the others. If none has one, certificates mean TLS.
+    /// An endpoint without a scheme inherits the scheme of the others. If none has a scheme, TLS is
+    /// used when certificates are configured.
     static func parse(_ endpoints: [String], hasCertificates: Bool) throws(EtcdError) -> [Self] {
       for endpoint in endpoints {
         guard let index = endpoint.lastIndex(of: "@") else { continue }

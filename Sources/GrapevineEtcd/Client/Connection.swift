@@ -7,12 +7,12 @@
   /// One authenticated gRPC connection to one etcd member.
   final class Connection: Sendable {
     private typealias Transport = HTTP2ClientTransport.Posix
-    /// Yields the token; nil if etcd has authentication switched off.
+    /// A task that returns the auth token, or nil if etcd has authentication disabled.
     private typealias Login = Task<String?, any Error>
 
-    /// The most bytes in a response.
+    /// The maximum size of a response in bytes.
     ///
-    /// Only a watch can exceed it, and then the store starts another.
+    /// Only a watch response can exceed it, and the store then restarts the watch.
     private static let responseSizeLimit = 4 << 20
 
     let url: ClientURL
@@ -81,7 +81,7 @@
       let isRead = Watched(false)
       let requests = StreamingClientRequest(metadata: Self.metadata(token: token)) { writer in
         try await writer.write(request)
-        // etcd's gRPC proxy ends a watch or a renewal as soon as its requests end.
+        // Keep the request stream open: etcd's gRPC proxy ends a watch or renewal when it closes.
         if method.isBidirectional { await isRead.wait { $0 } }
       }
       return try await client.bidirectionalStreaming(
@@ -97,7 +97,8 @@
     }
 
     private static func metadata(token: String?) -> Metadata {
-      // A member without a leader then fails calls and ends watches, instead of going silent.
+      // With this header, a member without a leader fails calls and ends watches instead of
+      // hanging.
       var metadata: Metadata = ["hasleader": "true"]
       if let token { metadata.addString(token, forKey: "token") }
       return metadata
@@ -107,7 +108,7 @@
       var options = CallOptions.defaults
       options.timeout = timeout
       options.maxResponseMessageBytes = responseSizeLimit
-      // The NIO transport applies this one to responses.
+      // The NIO transport applies the request limit to responses as well.
       options.maxRequestMessageBytes = responseSizeLimit
       return options
     }
@@ -116,7 +117,8 @@
   // MARK: Authentication
 
   extension Connection {
-    /// Calls `body` with the token, and once more with a new one if that has expired or is missing.
+    /// Calls `body` with the auth token, and retries once with a new token if it is expired or
+    /// missing.
     private func authenticated<Result>(_ body: (String?) async throws -> Result) async throws
       -> Result
     {
@@ -126,7 +128,8 @@
       do {
         return try await body(token)
       } catch {
-        // Once authentication is on, a call without a token acts as the certificate's user.
+        // If authentication was enabled after the login, a call without a token runs as the
+        // certificate's user and may be denied.
         let code = EtcdError(error, from: url, configuration).code
         guard code == .tokenExpired || (code == .permissionDenied && token == nil) else {
           throw error
@@ -135,7 +138,7 @@
       }
     }
 
-    /// Concurrent calls share a login, since etcd hashes the password for each.
+    /// Returns a login that concurrent calls share, since each login makes etcd hash the password.
     private func logIn(_ credentials: EtcdLockStore.Credentials, replacing stale: Login?) -> Login {
       login.withLock { current in
         if let current, current != stale { return current }
@@ -157,7 +160,7 @@
     }
   }
 
-  /// Spaces out the logins of all connections of a store.
+  /// Limits the logins of all of a store's connections to one per second.
   final class LoginPace: Sendable {
     private static let pause = Duration.seconds(1)
 

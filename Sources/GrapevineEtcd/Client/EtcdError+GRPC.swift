@@ -1,8 +1,9 @@
 #if Etcd
   import GRPCCore
 
+  /// Maps gRPC and TLS failures to ``EtcdError`` codes.
   extension EtcdError {
-    /// The most Unicode scalars of a server's message that an error repeats.
+    /// The maximum number of Unicode scalars that an error quotes from a server's message.
     private static let reasonLengthLimit = 400
 
     /// The TLS library's names for a rejected handshake, as opposed to a broken connection.
@@ -12,7 +13,7 @@
 
     /// Classifies the failure of a call.
     ///
-    /// etcd gives unrelated errors the same status code, so the message decides.
+    /// etcd uses the same status code for unrelated errors, so this also matches on the message.
     init(_ error: any Error, from url: ClientURL, _ configuration: EtcdLockStore.Configuration) {
       let status = (error as? RPCError)?.code
       let reason = Self.rootCause(of: error)
@@ -48,7 +49,7 @@
       }
     }
 
-    /// The word of `reason` that says why, such as `CERTIFICATE_VERIFY_FAILED`.
+    /// Returns the TLS error name in `reason`, such as `CERTIFICATE_VERIFY_FAILED`.
     private static func tlsRejection(in reason: String) -> Substring? {
       reason.split { !$0.isLetter && !$0.isNumber && $0 != "_" }
         .first { word in tlsRejections.contains { word.contains($0) } }

@@ -38,7 +38,7 @@
   }
 
   extension Message: ExpressibleByDictionaryLiteral {
-    /// A number that occurs several times is a repeated field.
+    /// Creates a message from field numbers and values; repeat a number for a repeated field.
     init(dictionaryLiteral elements: (UInt64, Value)...) {
       fields = elements
     }

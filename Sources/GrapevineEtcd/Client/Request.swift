@@ -4,9 +4,9 @@
   /// A key in etcd.
   typealias Key = [UInt8]
 
-  /// A call of etcd's v3 API, and how to read its response.
+  /// A request to etcd's v3 API, together with the decoder for its response.
   ///
-  /// The field numbers are those of etcd's `rpc.proto` and `kv.proto`. No other file knows them.
+  /// The field numbers come from etcd's `rpc.proto` and `kv.proto`, and appear only in this file.
   struct Request<Response: Sendable>: Sendable {
     let method: MethodDescriptor
     let message: Message
@@ -28,14 +28,15 @@
   }
 
   extension MethodDescriptor {
-    /// Whether the call is a stream in both directions, although the store sends one request.
+    /// Whether the method is a bidirectional stream, although the store sends only one request on
+    /// it.
     var isBidirectional: Bool { method == "Watch" || method == "LeaseKeepAlive" }
   }
 
   // MARK: Users and leases
 
   extension Request {
-    /// Returns a token.
+    /// Logs in and returns an auth token.
     static func authenticate(_ credentials: EtcdLockStore.Credentials) -> Self
     where Response == String {
       let (user, password) = (Array(credentials.user.utf8), Array(credentials.password().utf8))
@@ -44,7 +45,8 @@
 
     /// Fails unless the user may read and write under `prefix`.
     ///
-    /// etcd checks the permissions of both branches of a transaction; this branch never runs.
+    /// etcd checks permissions for both branches of a transaction, so the operations go in the
+    /// `else` branch, which never runs.
     static func checkAccess(to prefix: Key) -> Self where Response == Void {
       Self("KV", "Txn", [Txn.else: .getOldest(under: prefix), Txn.else: .put(prefix, lease: 0)]) {
         _ in
@@ -62,7 +64,8 @@
       }
     }
 
-    /// Returns the Raft term in which the request arrived; nil if the lease has ended.
+    /// Renews the lease, and returns the Raft term in which etcd received the request; nil if the
+    /// lease has ended.
     static func renewLease(_ id: UInt64) -> Self where Response == UInt64? {
       Self("Lease", "LeaseKeepAlive", [1: .integer(id)]) { response in
         let secondsLeft = Int64(bitPattern: response.integer(3))
@@ -70,7 +73,7 @@
       }
     }
 
-    /// Returns the Raft term that a quorum confirms, by a linearizable read of `key`.
+    /// Returns the current Raft term, confirmed by a quorum through a linearizable read of `key`.
     static func currentTerm(reading key: Key) -> Self where Response == UInt64 {
       Self("KV", "Range", [1: .bytes(key)]) { try $0.raftTerm }
     }
@@ -82,7 +85,7 @@
 
   // MARK: Queues
 
-  /// Where a key stands in its queue.
+  /// The position of a key in its queue.
   struct Position {
     /// The revision that created the key.
     let revision: UInt64
@@ -91,7 +94,7 @@
 
   enum Enqueuing {
     case queued(Position)
-    /// Nothing was written, because the barrier has this version instead.
+    /// Nothing was written, because the barrier key has a different version, which is attached.
     case refused(barrierVersion: UInt64)
   }
 
@@ -123,7 +126,7 @@
       }
     }
 
-    /// Returns nil if the key doesn't exist.
+    /// Reads the position of `key` in `queue`; nil if the key doesn't exist.
     static func position(of key: Key, in queue: Key) -> Self where Response == Position? {
       Self("KV", "Txn", [Txn.then: .get(key), Txn.then: .getOldest(under: queue)]) {
         try $0.position
@@ -134,7 +137,7 @@
       Self("KV", "Txn", [Txn.then: .delete(key)]) { _ in }
     }
 
-    /// Deletes `key`, and raises the version of `barrier`.
+    /// Deletes `key`, and increments the version of `barrier`.
     static func delete(_ key: Key, raising barrier: Key, lease: UInt64) -> Self
     where Response == Void {
       Self("KV", "Txn", [Txn.then: .delete(key), Txn.then: .put(barrier, lease: lease)]) { _ in }
@@ -156,7 +159,7 @@
       return Self("Watch", "Watch", [1: .message(creation)]) { response in
         let (isCreated, isCancelled) = (response.integer(3) != 0, response.integer(4) != 0)
         guard !isCancelled else {
-          // etcd 3.4 refuses a watch with an expired token as if a permission were missing.
+          // etcd 3.4 reports a watch with an expired token as a permission error.
           let code: RPCError.Code = isCreated ? .unauthenticated : .aborted
           throw RPCError(code: code, message: "etcd cancelled the watch: \(response.text(6))")
         }
@@ -192,7 +195,7 @@
 
     fileprivate static func delete(_ key: Key) -> Self { .message([3: .message([1: .bytes(key)])]) }
 
-    /// The first key after all with `prefix`, whose last byte is ASCII.
+    /// Returns the exclusive end of the key range for `prefix`, whose last byte must be ASCII.
     fileprivate static func end(of prefix: Key) -> Self {
       .bytes(prefix.dropLast() + prefix.suffix(1).map { $0 + 1 })
     }
@@ -201,18 +204,19 @@
   extension Message {
     fileprivate var raftTerm: UInt64 { get throws { try message(1).integer(4) } }
 
-    // Of a `KeyValue`.
+    // Fields of a `KeyValue`.
     fileprivate var key: [UInt8] { bytes(1) }
     fileprivate var createRevision: UInt64 { integer(2) }
     fileprivate var version: UInt64 { integer(4) }
 
-    // Of a `TxnResponse`.
+    // Fields of a `TxnResponse`.
     fileprivate var hasSucceeded: Bool { integer(2) != 0 }
     fileprivate var entries: [Message] {
       get throws { try messages(3).flatMap { try $0.message(1).messages(2) } }
     }
 
-    /// The result of reading a key and then the oldest key of its queue.
+    /// The position, decoded from a transaction that read a key and then the oldest key in its
+    /// queue.
     fileprivate var position: Position? {
       get throws {
         let entries = try entries

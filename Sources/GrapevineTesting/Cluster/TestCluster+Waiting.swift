@@ -1,16 +1,17 @@
 import Grapevine
 import GrapevineCore
 
+/// Waits for conditions in a test, and describes each node's view on a timeout.
 extension TestCluster {
-  /// How often a condition is checked; nothing tells the cluster when the test's own state changes.
+  /// The polling interval; the cluster isn't notified when the test's own state changes.
   private static var checkInterval: Duration { .milliseconds(1) }
-  /// The most keys of one node that an error lists.
+  /// The maximum number of keys that an error lists per node.
   private static var listedKeyLimit: Int { 10 }
 
   /// Waits until `condition` holds.
   ///
-  /// - Throws: ``TestClusterError`` after `timeout`, with what each node knew; or as soon as a
-  ///   program throws. Also what `condition` throws.
+  /// - Throws: ``TestClusterError`` with each node's view after `timeout`, or as soon as a program
+  ///   throws. Rethrows errors from `condition`.
   public func until(
     timeout: Duration = .seconds(10),
     file: String = #fileID,
@@ -20,11 +21,11 @@ extension TestCluster {
     try await until(try await condition(), timeout: timeout, file: file, line: line) { $0 }
   }
 
-  /// Evaluates `value` again and again, until it meets `condition`.
+  /// Evaluates `value` repeatedly until it meets `condition`.
   ///
-  /// - Returns: The value that met it.
-  /// - Throws: ``TestClusterError`` after `timeout`, with the last value and what each node knew;
-  ///   or as soon as a program throws. Also what `value` or `condition` throws.
+  /// - Returns: The value that met the condition.
+  /// - Throws: ``TestClusterError`` with the last value and each node's view after `timeout`, or as
+  ///   soon as a program throws. Rethrows errors from `value` and `condition`.
   @discardableResult
   public func until<Value>(
     _ value: @autoclosure () async throws -> Value,
@@ -48,7 +49,7 @@ extension TestCluster {
     }
   }
 
-  /// A line such as `node-1 sees node-2 live, node-3 down, and has role=web`.
+  /// Describes a node's view, such as `node-1 sees node-2 live, node-3 down; it has role=web`.
   private static func describe(_ node: Node) -> String {
     let others = node.memberSummaries.filter { !$0.isSelf }.map { member in
       let status =

@@ -5,14 +5,15 @@ import GrapevineTransport
 /// Runs a test with a cluster of real nodes on a ``MemoryNetwork``, and closes them afterwards.
 ///
 /// The nodes are named `node-1`, `node-2` and so on, and know each other when `body` begins. Their
-/// timeouts are short: a crash is found within about a tenth of a second.
+/// timeouts are short: a crash is detected within about 100 ms.
 ///
 /// - Parameters:
 ///   - size: The number of nodes to start with.
 ///   - configure: Changes the configuration of each node.
 ///   - body: The test.
-/// - Returns: What `body` returns.
-/// - Throws: What `body` throws, or else the first error of a program of ``TestCluster/run(_:)``.
+/// - Returns: The result of `body`.
+/// - Throws: The error from `body`, or else the first error from a program passed to
+///   ``TestCluster/run(_:)``.
 public func withTestCluster<Result>(
   size: Int,
   configure: @escaping @Sendable (inout Node.Configuration) -> Void = { _ in },
@@ -32,7 +33,7 @@ public func withTestCluster<Result>(
   return value
 }
 
-/// Real nodes in memory, which a test can crash, cut off and add.
+/// A cluster of real nodes on an in-memory network, which a test can add, crash and partition.
 public final class TestCluster: Sendable {
   private typealias Program = @Sendable (Node) async throws -> Void
 
@@ -44,7 +45,7 @@ public final class TestCluster: Sendable {
     var failure: TestClusterError?
   }
 
-  /// The network, for cuts in one direction and for connections of your own.
+  /// The underlying network, for one-way cuts and for your own connections.
   public let network = MemoryNetwork()
 
   private let configure: @Sendable (inout Node.Configuration) -> Void
@@ -71,7 +72,8 @@ public final class TestCluster: Sendable {
 extension TestCluster {
   /// Starts one more node, waits until it has joined, and runs the programs on it.
   ///
-  /// - Parameter name: Its name; that of a crashed node restarts it. By default the next `node-N`.
+  /// - Parameter name: The node's name, by default the next `node-N`. Reusing the name of a crashed
+  ///   node restarts it.
   /// - Returns: The node.
   /// - Throws: `NodeError` if it can't start or join.
   @discardableResult
@@ -96,7 +98,7 @@ extension TestCluster {
     return node
   }
 
-  /// Runs `program` on each node in a task of its own, on nodes that are added later too.
+  /// Runs `program` in a separate task on each node, including nodes that are added later.
   ///
   /// The task is cancelled when its node crashes, or when the test ends. If it throws before that,
   /// the test fails.
@@ -137,7 +139,7 @@ extension TestCluster {
 // MARK: Faults
 
 extension TestCluster {
-  /// Stops a node without a word to the others, and cancels its programs.
+  /// Stops a node without notifying the others, and cancels its programs.
   public func crash(_ node: Node) {
     node.close()
     for entry in state.withLock({ $0.tasks }) where entry.node === node { entry.task.cancel() }
@@ -149,6 +151,6 @@ extension TestCluster {
     _ = network.base.cut(MemoryCut(near: addresses, far: nil, isOneWay: false))
   }
 
-  /// Ends all cuts.
+  /// Heals all cuts.
   public func heal() { network.healAll() }
 }

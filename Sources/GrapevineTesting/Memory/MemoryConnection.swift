@@ -15,10 +15,10 @@ public final class MemoryConnection: Sendable {
     self.end = end
   }
 
-  /// The number of calls that read, or wait for it.
+  /// The number of reads in progress or queued.
   package var readerCount: Int { readers.withLock { $0.count } }
 
-  /// The number of calls that write, or wait for it.
+  /// The number of writes in progress or queued.
   package var writerCount: Int { writers.withLock { $0.count } }
 
   private var pipe: MemoryPipe { end.pipe }
@@ -63,7 +63,7 @@ extension MemoryConnection {
 // MARK: Reading
 
 extension MemoryConnection {
-  /// Reads what has arrived, and waits until there is something.
+  /// Reads the available bytes, waiting until at least one has arrived.
   ///
   /// - Parameters:
   ///   - limit: The most bytes to read; 1 or more.
@@ -91,9 +91,9 @@ extension MemoryConnection {
     }
   }
 
-  /// When all reads fail, including those in progress; nil for never.
+  /// The deadline for all reads, including those in progress; nil for none.
   ///
-  /// Later reads fail at once until you set another deadline.
+  /// After it has passed, reads fail immediately until you set another deadline.
   public var readDeadline: ContinuousClock.Instant? {
     get { readers.withLock { $0.deadline } }
     set { pipe.change { _ in readers.withLock { $0.deadline = newValue } } }
@@ -133,30 +133,32 @@ extension MemoryConnection {
     }
   }
 
-  /// When all writes fail, including those in progress; nil for never.
+  /// The deadline for all writes, including those in progress; nil for none.
   ///
-  /// Later writes fail at once until you set another deadline.
+  /// After it has passed, writes fail immediately until you set another deadline.
   public var writeDeadline: ContinuousClock.Instant? {
     get { writers.withLock { $0.deadline } }
     set { pipe.change { _ in writers.withLock { $0.deadline = newValue } } }
   }
 }
 
-// MARK: The end
+// MARK: Closing
 
 extension MemoryConnection {
   /// Closes both directions; closing twice is harmless.
   ///
-  /// The peer reads what is in its buffer, then nil, and its writes fail. Reads and writes at this
+  /// The peer reads its buffered bytes and then nil, and its writes fail. Reads and writes at this
   /// end fail, including those in progress.
   public func close() { end.close() }
 }
 
-// MARK: Taking turns
+// MARK: Serializing calls
 
 extension MemoryConnection {
-  /// Waits until it is this call's turn, and then tries `body` again after each change of the
-  /// connection while it returns no result; it says as well whether it has changed something.
+  /// Waits for earlier calls in `queue` to finish, then runs `body` until it returns a result.
+  ///
+  /// `body` is retried after each change to the connection. It also returns whether it changed the
+  /// connection's state.
   private func takeTurn<Success>(
     among turns: Locked<MemoryTurns>,
     _ timeout: Duration?,
@@ -180,7 +182,7 @@ extension MemoryConnection {
 }
 
 extension ContinuousClock.Instant? {
-  /// The earlier of two deadlines; nil is never.
+  /// Returns the earlier of two deadlines, where nil means no deadline.
   fileprivate func earlier(_ other: Self) -> Self {
     guard let self, let other else { return self ?? other }
     return Swift.min(self, other)

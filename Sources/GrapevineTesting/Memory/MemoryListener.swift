@@ -47,7 +47,7 @@ extension MemoryListener {
         )
       }
       let end = MemoryEnd(pipe, .acceptor)
-      // Who has given up meanwhile is not worth a connection.
+      // Skip a connection whose dialer has already given up.
       if pipe.accept() { return MemoryConnection(end) }
     }
   }
@@ -63,15 +63,15 @@ extension MemoryListener {
     do {
       return try await network.dial(address.description, timeout: timeout)
     } catch {
-      // It may have been closed just before.
+      // The listener may have closed since the check above.
       throw error.code == .refused && isClosed ? serverClosed : error
     }
   }
 
-  /// The number of those who wait to be accepted.
+  /// The number of connections waiting to be accepted.
   package var waitingCount: Int { listening.backlog.monitor.read { $0.waitingCount } }
 
-  /// The number of tasks that wait to accept.
+  /// The number of tasks waiting in ``accept()``.
   package var acceptorCount: Int { listening.backlog.monitor.waitingCount }
 
   private var isClosed: Bool { listening.backlog.monitor.read { $0.isClosed } }
@@ -82,7 +82,7 @@ extension MemoryListener {
 
   /// Stops listening and frees the address.
   ///
-  /// Calls that wait to accept or to be accepted fail. Accepted connections stay open.
+  /// Pending `accept` and `dial` calls fail. Accepted connections stay open.
   ///
   /// - Throws: ``MemoryNetworkError`` with the code `alreadyClosed` the second time.
   public func close() throws(MemoryNetworkError) {

@@ -2,10 +2,11 @@ public import Grapevine
 import GrapevineCore
 import GrapevineTransport
 
-/// A network inside the process, for tests of code that takes a real `Node` or a connection.
+/// An in-process network, for testing code that uses a real `Node` or a connection.
 ///
 /// Nodes on it run exactly as in production, with their threads and in real time, but without
-/// sockets. Tests use no port of the machine and can run side by side; two networks never meet.
+/// sockets. Tests use no real ports and can run in parallel, because networks are isolated from
+/// each other.
 ///
 /// ```swift
 /// let network = MemoryNetwork()
@@ -18,8 +19,8 @@ import GrapevineTransport
 /// network.heal(cut)
 /// ```
 ///
-/// Everything arrives at once and in order. Packets are lost only at a cut, or when a node's
-/// mailbox of 1 MiB is full.
+/// Traffic arrives immediately and in order. Packets are lost only at a cut, or when a node's 1 MiB
+/// receive buffer is full.
 public final class MemoryNetwork: Sendable {
   let base = MemorySwitch()
 
@@ -111,7 +112,7 @@ extension MemoryNetwork {
     return MemoryConnection(end)
   }
 
-  /// What came of dialling; nil if nothing yet.
+  /// Returns the result of a dial; nil while it is still pending.
   private static func outcome(
     of state: MemoryPipe.State,
     at address: String
@@ -147,7 +148,7 @@ extension MemoryNetwork {
 // MARK: Faults
 
 extension MemoryNetwork {
-  /// A cut, for ``heal(_:)``.
+  /// A handle for a network cut, to pass to ``heal(_:)``.
   public struct Cut: Sendable, Hashable {
     let id: UInt64
   }
@@ -158,7 +159,7 @@ extension MemoryNetwork {
     case bothWays
     /// Traffic from the first addresses to the others is blocked.
     ///
-    /// What the others send still arrives, but neither side can open a connection.
+    /// Traffic in the other direction still arrives, but neither side can open a connection.
     case oneWay
   }
 
@@ -191,17 +192,17 @@ extension MemoryNetwork {
     return endpoints
   }
 
-  /// Ends a cut; other cuts remain.
+  /// Heals one cut; other cuts remain.
   public func heal(_ cut: Cut) { base.heal(cut.id) }
 
-  /// Ends all cuts.
+  /// Heals all cuts.
   public func healAll() { base.healAll() }
 }
 
-// MARK: What it counts
+// MARK: Counters
 
 extension MemoryNetwork {
-  /// What happened to the datagrams that nodes sent.
+  /// Counts of the datagrams that nodes sent, by outcome.
   public struct Counters: Sendable, Hashable {
     /// Datagrams delivered.
     public let delivered: UInt64
@@ -209,11 +210,11 @@ extension MemoryNetwork {
     public let cutOff: UInt64
     /// Datagrams to addresses that no node uses.
     public let unclaimed: UInt64
-    /// Datagrams lost because a mailbox was full.
+    /// Datagrams lost because a receive buffer was full.
     public let crowdedOut: UInt64
   }
 
-  /// What happened to the datagrams that nodes have sent so far.
+  /// The current datagram counts.
   public var counters: Counters {
     let counts = base.counts
     return Counters(
@@ -226,6 +227,6 @@ extension MemoryNetwork {
 }
 
 extension Duration {
-  /// The duration, or a hundred years if it is longer, so that it can be added to any instant.
+  /// The duration capped at 100 years, so that adding it to an instant can't overflow.
   var clamped: Duration { min(self, .seconds(3_155_760_000)) }
 }

@@ -2,7 +2,7 @@
 public struct MemoryNetworkError: Error, Sendable, CustomStringConvertible {
   /// The kind of failure.
   public enum Code: Sendable, Hashable {
-    /// The text is not an address, or not a suitable one.
+    /// The string is not a valid address for this operation.
     case invalidAddress
     /// A size is out of its range.
     case invalidValue
@@ -14,7 +14,7 @@ public struct MemoryNetworkError: Error, Sendable, CustomStringConvertible {
     case serverClosed
     /// The listener is closed and accepts nothing.
     case listenerClosed
-    /// The listener was closed before.
+    /// The listener was already closed.
     case alreadyClosed
     /// The connection is closed, at this end or by the peer.
     case closed

@@ -1,21 +1,21 @@
-/// The tasks that read, or write, at one end of a pipe: one after the other, and until a deadline.
+/// A FIFO queue that serializes the reads, or the writes, at one end of a connection.
 struct MemoryTurns {
   private var tickets: [UInt64] = []
   private var lastTicket: UInt64 = 0
-  /// When every call is to give up.
+  /// The deadline for all calls in the queue.
   var deadline: ContinuousClock.Instant?
 
-  /// Takes a place at the end of the line.
+  /// Adds a call to the end of the queue and returns its ticket.
   mutating func enter() -> UInt64 {
     lastTicket += 1
     tickets.append(lastTicket)
     return lastTicket
   }
 
-  /// The number of tasks in the line.
+  /// The number of calls in the queue.
   var count: Int { tickets.count }
 
-  /// Says whether it is the ticket's turn.
+  /// Returns whether `ticket` is at the front of the queue.
   func isFirst(_ ticket: UInt64) -> Bool { tickets.first == ticket }
 
   mutating func leave(_ ticket: UInt64) {

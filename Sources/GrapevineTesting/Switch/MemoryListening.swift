@@ -1,12 +1,13 @@
 package import GrapevineCore
 package import GrapevineTransport
 
-/// What somebody holds of an address for streams; it is free again when this goes.
+/// An in-memory listening socket, which keeps its address bound until it is closed or released.
 package final class MemoryListening: Sendable {
   package let network: MemorySwitch
   package let backlog: MemoryBacklog
 
-  /// Binds for a loop that watches the signal, or, without one, for tasks.
+  /// Binds the address; pass a `signal` if an event loop accepts the connections, or nil if tasks
+  /// do.
   package init(
     bind endpoint: Endpoint,
     on network: MemorySwitch,
@@ -27,12 +28,12 @@ extension MemoryListening: SubstituteListener {
     try StreamConnection(connectingTo: endpoint, from: backlog.endpoint, on: network)
   }
 
-  /// Frees the address and breaks off those who wait; says whether it was still open.
+  /// Unbinds the address and aborts pending connections; returns whether the socket was still open.
   package func close() -> Bool {
     network.unbind(backlog)
   }
 
-  /// Accepts for a loop: the connection that has waited longest, if any.
+  /// Accepts the oldest pending connection without blocking; nil if there is none.
   package func accept() throws(SystemError) -> (connection: StreamConnection, source: Endpoint)? {
     try backlog.accept()
   }

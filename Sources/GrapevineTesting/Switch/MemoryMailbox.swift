@@ -1,15 +1,16 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// The datagrams that wait at one address of a memory network.
+/// The receive queue for datagrams at one address of a memory network.
 final class MemoryMailbox: Sendable {
   let endpoint: Endpoint
   let signal: MemorySignal
   private let state = Locked(State())
 
-  /// The room for datagrams that wait, as a socket's in the kernel.
+  /// The queue's capacity in bytes, like a socket's receive buffer.
   private static let sizeLimit = 1 << 20
-  /// What a datagram takes of it beside its bytes, so that their number has a limit too.
+  /// The bytes charged per datagram on top of its payload, which also bounds the number of
+  /// datagrams.
   private static let overhead = 256
 
   struct Datagram {
@@ -27,7 +28,7 @@ final class MemoryMailbox: Sendable {
     signal = try MemorySignal()
   }
 
-  /// Adds a datagram; says whether there was room.
+  /// Enqueues a datagram; returns false if the queue is full.
   func put(_ datagram: Datagram) -> Bool {
     state.withLock { state in
       let size = datagram.bytes.count + Self.overhead
@@ -39,7 +40,7 @@ final class MemoryMailbox: Sendable {
     }
   }
 
-  /// Takes the first datagrams.
+  /// Removes and returns up to `limit` of the oldest datagrams.
   func take(atMost limit: Int) -> [Datagram] {
     state.withLock { state in
       let taken = Array(state.datagrams.prefix(limit))
@@ -51,7 +52,7 @@ final class MemoryMailbox: Sendable {
   }
 }
 
-/// What a node holds of an address for datagrams; it is free again when this goes.
+/// An in-memory datagram socket, which keeps its address bound until it is released.
 final class MemoryDatagrams: Sendable {
   let network: MemorySwitch
   let mailbox: MemoryMailbox
@@ -86,6 +87,6 @@ extension MemoryDatagrams: SubstituteDatagrams {
     return tooLargeCount
   }
 
-  /// The largest UDP payload, which is less over IPv4.
+  /// Returns the largest UDP payload, which is smaller for IPv4 than for IPv6.
   private static func sizeLimit(isIPv6: Bool) -> Int { isIPv6 ? 65_527 : 65_507 }
 }

@@ -1,7 +1,7 @@
 package import GrapevineCore
 package import GrapevineTransport
 
-// The sockets of nodes on a memory network.
+// Creates a node's sockets on a memory network.
 extension MemorySwitch: SubstituteNetwork {
   package func bind(_ endpoint: Endpoint) throws(SystemError) -> PortPair {
     let datagrams = try DatagramSocket(bind: endpoint, on: self)
@@ -18,7 +18,7 @@ extension DatagramSocket {
 }
 
 extension StreamListener {
-  /// The room, each way, of the connections that a node takes.
+  /// The buffer size, in each direction, of the connections that a node accepts.
   private static let memoryCapacity = 65_536
 
   package convenience init(bind endpoint: Endpoint, on network: MemorySwitch) throws(SystemError) {

@@ -2,9 +2,11 @@ internal import Glibc
 package import GrapevineCore
 package import GrapevineTransport
 
-/// A network inside of the process: who is bound where, and what can't pass.
+/// Routes datagrams and connections between the bound addresses of a memory network, and applies
+/// cuts.
 ///
-/// Its lock is taken before that of a mailbox, a backlog or a pipe, and never after one of these.
+/// Lock order: acquire the switch's lock before the lock of a mailbox, backlog or pipe, never
+/// after.
 package final class MemorySwitch: Sendable {
   private let state = Locked(State())
 
@@ -20,20 +22,20 @@ package final class MemorySwitch: Sendable {
     var lastHost: UInt32 = 0
     var lastPort = Self.firstPort - 1
 
-    /// From here on ports are given out.
+    /// The first ephemeral port.
     static let firstPort: UInt16 = 49_152
   }
 
-  /// A connection, and between which addresses it counts as one when they are cut off.
+  /// A connection, with the source and target addresses that cuts are matched against.
   fileprivate struct Connection {
     let pipe: MemoryPipe
     let source: Endpoint
     let target: Endpoint
-    /// Whether nobody has been asked yet, since there is a cut.
+    /// Whether a cut has so far kept the connection attempt from reaching the listener.
     var isWaiting = false
   }
 
-  /// What became of the datagrams.
+  /// Counts of sent datagrams, by outcome.
   package struct Counts: Sendable, Hashable {
     package var delivered: UInt64 = 0
     package var cutOff: UInt64 = 0
@@ -42,13 +44,13 @@ package final class MemorySwitch: Sendable {
   }
 }
 
-/// Addresses between which nothing passes.
+/// A network partition that blocks traffic between two sets of addresses.
 package struct MemoryCut: Sendable {
   private let near: Set<Endpoint>
   private let far: Set<Endpoint>?
   private let isOneWay: Bool
 
-  /// Cuts off `near` from `far`, or from all others; an endpoint with port 0 is a whole host.
+  /// Creates a cut between `near` and `far` (nil for all others); port 0 matches a whole host.
   package init(near: Set<Endpoint>, far: Set<Endpoint>?, isOneWay: Bool) {
     self.near = near
     self.far = far
@@ -69,7 +71,7 @@ package struct MemoryCut: Sendable {
   }
 }
 
-// Addresses.
+// MARK: Binding
 extension MemorySwitch {
   func bindMailbox(to endpoint: Endpoint) throws(SystemError) -> MemoryMailbox {
     try state.withLock { (state) throws(SystemError) -> MemoryMailbox in
@@ -97,7 +99,7 @@ extension MemorySwitch {
     state.withLock { $0.mailboxes[mailbox.endpoint] = nil }
   }
 
-  /// Frees a listener's address and breaks off those who wait there; says whether it was bound.
+  /// Unbinds a listener's address and aborts its pending connections; returns whether it was bound.
   func unbind(_ backlog: MemoryBacklog) -> Bool {
     let wasBound = state.withLock { state in
       guard state.backlogs[backlog.endpoint] === backlog else { return false }
@@ -111,8 +113,8 @@ extension MemorySwitch {
 }
 
 extension MemorySwitch.State {
-  /// The endpoint itself, or one of the network's choice: a host of its own in place of the address
-  /// that stands for all, a free port in place of 0.
+  /// Returns the endpoint to bind, replacing a wildcard address with a new host and port 0 with a
+  /// free port.
   fileprivate mutating func freeEndpoint(
     for wanted: Endpoint,
     isTaken: (Self, Endpoint) -> Bool
@@ -130,7 +132,7 @@ extension MemorySwitch.State {
     throw SystemError(code: EADDRINUSE, operation: "bind \(wanted)")
   }
 
-  /// The next address of 10.0.0.0/8 where nobody is bound.
+  /// Returns the next unused host address in 10.0.0.0/8.
   private mutating func nextHost() -> Endpoint {
     let used = Set((Array(mailboxes.keys) + backlogs.keys).map { $0.with(port: 0) })
     var host: Endpoint
@@ -151,9 +153,9 @@ extension MemorySwitch.State {
   }
 }
 
-// What passes.
+// MARK: Traffic
 extension MemorySwitch {
-  /// Hands a datagram over, unless it is lost.
+  /// Delivers a datagram, or drops and counts it if it is cut off or the target is unbound or full.
   package func send(_ bytes: [UInt8], from source: Endpoint, to target: Endpoint) {
     state.withLock { state in
       guard !state.isCut(source, target) else {
@@ -172,15 +174,15 @@ extension MemorySwitch {
     }
   }
 
-  /// The number of connections that are not over.
+  /// The number of connections that have not ended.
   package var connectionCount: Int { state.withLock { $0.connections.count } }
 
-  /// What became of the datagrams so far.
+  /// The current datagram counts.
   package var counts: Counts { state.withLock { $0.counts } }
 
-  /// Begins a connection; the pipe's stage tells what comes of it.
+  /// Starts a connection attempt, whose result appears in the pipe's `stage`.
   ///
-  /// Cuts go by `source`, though the connection has a port of its own.
+  /// Cuts are matched against `source`, not against the ephemeral port that the connection gets.
   package func connect(to target: Endpoint, from source: Endpoint) -> MemoryEnd {
     let pipe = state.withLock { state in
       state.lastID += 1
@@ -197,7 +199,7 @@ extension MemorySwitch {
     return MemoryEnd(pipe, .opener)
   }
 
-  /// Forgets a connection if it is over.
+  /// Removes a connection if it has ended.
   private func release(_ pipe: MemoryPipe) {
     guard pipe.isOver else { return }
     state.withLock { state in
@@ -207,20 +209,22 @@ extension MemorySwitch {
 }
 
 extension MemorySwitch.State {
-  /// Lets a connection get to its listener, if there is a way.
+  /// Passes a connection attempt to its listener unless a cut blocks it; refuses it if no listener
+  /// can queue it.
   fileprivate mutating func route(_ connection: MemorySwitch.Connection) {
     let pipe = connection.pipe
     let (source, target) = (connection.source, connection.target)
     let cut = (out: isCut(source, target), back: isCut(target, source))
     pipe.setCut(fromOpener: cut.out, fromAcceptor: cut.back)
-    // Its answer has to come back as well.
+    // Connecting needs both directions, because the listener's reply has to get back.
     let isWaiting = cut.out || cut.back
     connections[pipe.id]?.isWaiting = isWaiting
     guard !isWaiting else { return }
     if backlogs[target]?.push(pipe) != true { pipe.refuse() }
   }
 
-  /// Applies the cuts as they are now; done under the lock, so that two changes never mix.
+  /// Applies the current cuts to all connections, under the lock so that two changes never
+  /// interleave.
   fileprivate mutating func applyCuts() {
     for connection in Array(connections.values) {
       if connection.isWaiting {
@@ -235,9 +239,9 @@ extension MemorySwitch.State {
   }
 }
 
-// Cuts.
+// MARK: Cuts
 extension MemorySwitch {
-  /// Makes a cut; returns what ends it.
+  /// Adds a cut and returns its ID for ``heal(_:)``.
   package func cut(_ cut: MemoryCut) -> UInt64 {
     state.withLock { state in
       state.lastID += 1
@@ -247,7 +251,7 @@ extension MemorySwitch {
     }
   }
 
-  /// Ends a cut; others may still stand.
+  /// Heals one cut; other cuts remain.
   package func heal(_ id: UInt64) {
     state.withLock { state in
       state.cuts[id] = nil
@@ -255,7 +259,7 @@ extension MemorySwitch {
     }
   }
 
-  /// Ends all cuts.
+  /// Heals all cuts.
   package func healAll() {
     state.withLock { state in
       state.cuts = [:]

@@ -1,17 +1,18 @@
 public import Grapevine
 import GrapevineTransport
 
-/// Checks that a ``/Grapevine/StreamDialer`` and a server carry streams as a node needs it.
+/// Checks that a ``/Grapevine/StreamDialer`` and its server meet a node's requirements for streams.
 ///
-/// It checks that bytes arrive at once and in order, that each side sees the other's end, that a
-/// slow reader slows its own writer and no other, and that a cancelled or failed dial ends.
+/// It checks that bytes arrive promptly and in order, that each side sees the other side close,
+/// that a slow reader applies backpressure only to its own stream, and that a cancelled or failed
+/// dial returns.
 ///
 /// - Parameters:
 ///   - dialer: The client half of your transport.
 ///   - timeout: How long each check may take.
 ///   - withServer: Starts your server, which passes its streams to `acceptor`. It then calls
 ///     `runChecks` with the server's address, and stops the server before it returns.
-/// - Throws: ``TransportCheckError`` for the first check that fails; or what `withServer` throws.
+/// - Throws: ``TransportCheckError`` for the first failed check, or the error from `withServer`.
 public func checkTransport(
   _ dialer: some StreamDialer,
   timeout: Duration = .seconds(30),
@@ -54,7 +55,7 @@ public final class TransportChecks: Sendable {
     )
   }
 
-  /// Runs a check in a task of its own, because a faulty transport may ignore cancellation.
+  /// Runs a check in an unstructured task, because a faulty transport may ignore cancellation.
   private func check(_ rule: TransportRule, on link: TransportLink) async throws {
     let (outcomes, report) = AsyncStream<String?>.makeStream()
     let tasks = [
@@ -82,7 +83,7 @@ public final class TransportChecks: Sendable {
 
 /// Why a transport failed ``checkTransport(_:timeout:withServer:)``.
 public struct TransportCheckError: Error, CustomStringConvertible {
-  /// What a transport must do.
+  /// The requirement that the transport violated.
   public let rule: String
   /// What happened instead.
   public let finding: String

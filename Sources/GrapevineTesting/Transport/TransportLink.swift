@@ -1,7 +1,7 @@
 import Grapevine
 import GrapevineTransport
 
-/// Opens streams over the transport that is checked, and plays the nodes at both ends.
+/// Opens streams over the transport under test, acting as the nodes at both ends.
 struct TransportLink: Sendable {
   let dialer: any StreamDialer
   let address: Endpoint
@@ -21,12 +21,12 @@ struct TransportLink: Sendable {
     func finishWriting() throws { try end.finishWriting() }
   }
 
-  /// Something that a transport did wrong.
+  /// A violation of a transport rule.
   struct Finding: Error, CustomStringConvertible {
     let description: String
   }
 
-  /// Begins to dial, and writes the first byte: the node that dials always speaks first.
+  /// Starts dialing and writes the first byte, because the dialing node always sends first.
   func dial() async -> (client: End, dial: Task<Void, any Error>) {
     let bridge = StreamBridge(nodeIs: .opener, addresses: nil)
     let client = End(of: bridge, as: .opener)
@@ -54,7 +54,7 @@ struct TransportLink: Sendable {
 }
 
 extension TransportLink.End {
-  /// Reads exactly `bytes`.
+  /// Reads from the stream, and throws unless the data equals `bytes`.
   func expect(_ bytes: [UInt8]) async throws {
     var rest = bytes[...]
     while !rest.isEmpty {
@@ -69,7 +69,7 @@ extension TransportLink.End {
     }
   }
 
-  /// Reads the end of the stream.
+  /// Reads from the stream, and throws unless it has ended.
   func expectEnd() async throws {
     guard let piece = try await connection.read() else { return }
     throw TransportLink.Finding(description: "\(piece.count) bytes came that nobody wrote")

@@ -1,6 +1,6 @@
 import Grapevine
 
-/// Something that a node needs from a transport, and how it is checked.
+/// A requirement that a node has of a transport, together with its check.
 struct TransportRule: Sendable {
   let text: String
   let check: @Sendable (TransportLink) async throws -> Void
@@ -8,9 +8,9 @@ struct TransportRule: Sendable {
   private typealias End = TransportLink.End
   private typealias Finding = TransportLink.Finding
 
-  /// The most bytes that a transport may take while nobody reads them.
+  /// The maximum number of unread bytes that a transport may buffer.
   private static let bufferLimit = 64 << 20
-  /// More than a proxy or a server takes as one request body by default.
+  /// A payload that exceeds the default request body limit of common proxies and servers.
   private static let large = Array(repeatElement(UInt8(0)..<251, count: 8_400).joined())
 
   /// The rules for a running server.
@@ -68,7 +68,7 @@ struct TransportRule: Sendable {
   private static func sendAll(from writer: End, to reader: End) async throws {
     try await withThrowingTaskGroup { group in
       group.addTask {
-        // If the stream breaks, the reader says where.
+        // Ignore write errors: the reader reports where the stream broke.
         try? await writer.connection.write(large)
         try? writer.finishWriting()
       }
@@ -77,7 +77,7 @@ struct TransportRule: Sendable {
     }
   }
 
-  /// Writes until the transport has taken nothing for two seconds.
+  /// Writes until the transport has accepted no bytes for two seconds.
   private static func fill(_ writer: End) async throws {
     let piece = [UInt8](repeating: 0, count: StreamBridge.capacity)
     for _ in 0..<bufferLimit / piece.count {
