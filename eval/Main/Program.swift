@@ -3,7 +3,7 @@ internal import Glibc
 internal import GrapevineCommand
 internal import GrapevineCommandLine
 
-/// The program `eval`.
+/// The entry point of `eval`, which dispatches the command line to a scenario.
 @main
 enum Program {
   static let node = NodeProgram(name: "eval", command: "swift run -c release eval")
@@ -36,14 +36,14 @@ enum Program {
     if [.simulateMessages, .simulateLocks].contains(options.scenario) { TrapReport.install() }
     if options.scenario == .bench { try Bench.check(options) }
     if let seed = options.exitSeed { try ExitMember.run(joining: seed) }
-    // A process that callgrind counts must have no second thread.
+    // A process that runs under callgrind must stay single-threaded.
     if [.processes, .exits, .report, .bench].contains(options.scenario), options.operations == nil {
       try TemporaryFolder.removeAtSignals()
     }
     return try Evaluation.run(options, cluster, measure)
   }
 
-  /// Runs the scenario that the options name.
+  /// Runs the selected scenario.
   static func measure(_ measurement: Measurement) throws -> Outcome {
     switch measurement.options.scenario {
     case .shard: try Shard.run(measurement)
@@ -63,7 +63,7 @@ enum Program {
     }
   }
 
-  /// Runs the scenario that the options name as a part of something greater.
+  /// Runs the selected scenario as part of a larger measurement.
   static func measured(_ options: Options, _ progress: Progress) throws -> Outcome {
     try measure(Measurement(options: options, progress: progress, clusters: cluster))
   }

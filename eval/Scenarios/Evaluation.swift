@@ -9,7 +9,7 @@ package enum Evaluation {
     package static let isOptimized = true
   #endif
 
-  /// Measures with `measure`, and prints and writes what came of it.
+  /// Runs `measure`, prints the outcome, writes the `--json` file, and returns the exit status.
   package static func run(
     _ options: Options,
     _ clusters: @escaping Measurement.ClusterMaker,
@@ -29,8 +29,7 @@ package enum Evaluation {
     return 1
   }
 
-  /// Opens and empties the file that `--json` names, so that a wrong name is told before anything
-  /// has run.
+  /// Opens and truncates the `--json` file, so that a bad path is reported before anything runs.
   package static func jsonFile(_ options: Options) throws -> OutputFile? {
     do {
       return try options.jsonPath.map { try OutputFile(path: $0) }
@@ -39,7 +38,7 @@ package enum Evaluation {
     }
   }
 
-  /// Runs the scenario that the options name, if it is one of clusters.
+  /// Runs the selected scenario, which must be one that this module implements.
   package static func measure(_ measurement: Measurement) throws -> Outcome {
     switch measurement.options.scenario {
     case .propagate: try Propagate(measurement).run()
@@ -61,7 +60,7 @@ package enum Evaluation {
     }
   }
 
-  /// The object that `--json` writes.
+  /// Returns the object that `--json` writes.
   package static func json(_ options: Options, _ outcome: Outcome) -> JSON {
     let name: JSON = ["scenario": options.scenario.rawValue]
     let conditions: JSON = [

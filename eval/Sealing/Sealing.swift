@@ -5,10 +5,10 @@ import GrapevineCore
 import GrapevineEncryption
 import GrapevineTransport
 
-/// Prints what it costs to seal and to open packets, on one core and as a node does it.
+/// Measures the single-core cost of sealing and opening packets, using the same code as a node.
 ///
-/// It exits with 1 if an algorithm does fewer packets a second than the argument says, and with 2
-/// in a build without the trait `Encryption`.
+/// Exits with 1 if an algorithm handles fewer packets per second than the first argument, and with
+/// 2 in a build without the `Encryption` trait.
 @main
 enum Sealing {
   static func main() throws {
@@ -47,8 +47,8 @@ enum Sealing {
     }
   }
 
-  /// Sends sealed packets through a socket on loopback, and takes the time of what is not the
-  /// system's.
+  /// Sends sealed packets over a loopback socket, and times sealing and opening without the system
+  /// calls.
   private struct Bench {
     let ring: Keyring
     let size: Int
@@ -56,12 +56,12 @@ enum Sealing {
 
     enum Kind {
       case whole
-      /// With a wrong tag, in the name of a session that is known.
+      /// A packet from a known session, with an invalid authentication tag.
       case forged
       case madeUp
     }
 
-    /// The processor time for a packet, in nanoseconds.
+    /// Returns the processor time per packet, in nanoseconds.
     func run(_ kind: Kind) throws -> (sealing: Double, opening: Double) {
       let sender = NodeSealing(sealer: ring, mode: .require, label: "prod")
       let receiver = NodeSealing(sealer: ring, mode: .require, label: "prod")

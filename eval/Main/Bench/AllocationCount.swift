@@ -1,12 +1,13 @@
 internal import CAllocations
 internal import Synchronization
 
-/// What was asked of `malloc` for the benchmark under way.
+/// Counts the `malloc` calls and requested bytes of a benchmark.
 struct AllocationCount: Equatable {
   var count: UInt64
   var size: UInt64
 
-  /// What `body` asks for on the calling thread, and what other threads credit meanwhile.
+  /// Returns the allocations of `body` on the calling thread, plus any that other threads credit
+  /// meanwhile.
   static func made(by body: () throws -> Void) rethrows -> AllocationCount {
     let (count, size) = total
     try body()
@@ -19,7 +20,7 @@ struct AllocationCount: Equatable {
     return (count, own.size + creditedSize.load(ordering: .relaxed))
   }
 
-  /// Runs `body`, and credits what it allocates on a thread that nobody else counts.
+  /// Runs `body` on a thread that isn't otherwise counted, and adds its allocations to the total.
   static func credit(_ body: () -> Void) {
     let before = allocations_of_thread()
     body()
@@ -33,10 +34,11 @@ struct AllocationCount: Equatable {
 }
 
 extension AllocationCount {
-  /// What a process that counts tells the one that started it.
+  /// Formats the counts as the line that a child process prints for its parent.
   func line(of name: String) -> String { "\(name): \(count) allocations, \(size) bytes" }
 
-  /// What such a line for `name` says; nil if none of the lines is one.
+  /// Parses the line for the benchmark `name` from a child's output, or returns nil if there is
+  /// none.
   init?(in text: String, of name: String) {
     let words = text.split(separator: "\n").map { $0.split(separator: " ") }
     guard let line = words.first(where: { $0.first == "\(name):" }), line.count == 5,

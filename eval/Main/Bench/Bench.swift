@@ -1,7 +1,7 @@
 internal import EvalScenarios
 internal import GrapevineCommandLine
 
-/// What small things cost, in counts that are the same each time, and in time.
+/// Runs the microbenchmarks, and reports their instruction counts, allocations and times.
 enum Bench {
   static func run(_ measurement: Measurement) throws -> Outcome {
     let options = measurement.options
@@ -12,7 +12,7 @@ enum Bench {
       return outcome
     }
     let thresholds = try thresholds(options)
-    // Thresholds are input as well, and outlive a run that fails.
+    // Don't truncate the file yet: it may also be the input, and must survive a failed run.
     let record = try options.recordPath.map { path in try OutputFile(path: path, emptied: false) }
     let found = try measure(benchmarks, measurement.progress)
     var outcome = outcome(found)
@@ -27,7 +27,7 @@ enum Bench {
     return outcome
   }
 
-  /// Refuses options that keep each other from meaning anything.
+  /// Rejects unknown benchmark names and conflicting options.
   static func check(_ options: Options) throws {
     if let only = options.only, Benchmark.named(only).isEmpty {
       let advice = "eval bench --help lists the families"
@@ -45,9 +45,9 @@ enum Bench {
     }
   }
 
-  /// Does an operation over and over, and nothing but what must come before: for tools that watch.
+  /// Runs only a benchmark's setup, its warm-up and `count` operations, for use under a profiler.
   ///
-  /// - Returns: What the operations allocated, as a line.
+  /// - Returns: A line with the allocations of those operations.
   private static func repeated(_ benchmark: Benchmark, _ count: Int) throws -> String {
     let work = try benchmark.prepare()
     try work(benchmark.operationCount)
@@ -70,7 +70,7 @@ enum Bench {
   }
 
   private static func measure(_ all: [Benchmark], _ progress: Progress) throws -> [BenchFigures] {
-    // All times are taken before other processes of this one's making keep the machine busy.
+    // Measure all times first, before the callgrind processes load the machine.
     var found = try all.map { benchmark in
       progress.report("\(benchmark.name): time")
       return try BenchFigures(measuring: benchmark)
@@ -102,7 +102,7 @@ enum Bench {
     return outcome
   }
 
-  /// How many come in a second, in thousands or millions, and of what.
+  /// Formats a per-second rate with a k or M suffix and its unit.
   static func text(rate: Double?, of unit: String) -> String {
     guard let rate else { return "-" }
     let (scale, name) = rate >= 1e6 ? (1e6, " M") : rate >= 1e3 ? (1e3, " k") : (1, "")

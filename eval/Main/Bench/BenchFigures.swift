@@ -3,23 +3,23 @@ internal import EvalScenarios
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// What one benchmark's operation costs.
+/// The measured cost of one operation of a benchmark.
 struct BenchFigures: Sendable {
-  /// What is counted, and so is the same each time; bytes are those requested from `malloc`.
+  /// The names of the deterministic counts, where `bytes` are those requested from `malloc`.
   static let counts = ["instructions", "allocations", "bytes"]
 
   let name: String
-  /// Says that the counts are the same each time, so that they can be compared with earlier ones.
+  /// Whether the counts are deterministic, and can therefore be checked against thresholds.
   var isChecked = true
-  /// Nil where they can't be counted.
+  /// The instruction count, or nil if it couldn't be measured.
   var instructions: Double?
   var allocations: Double?
   var bytes: Double?
-  /// In nanoseconds; the median on this machine.
+  /// The median time on this machine, in nanoseconds.
   var time: Double?
   var output: Benchmark.Output = (1, "")
 
-  /// How many of what the operation brings about come in a second.
+  /// The throughput, in units of ``output`` per second.
   var rate: Double? { time.map { Double(output.count) * 1e9 / max($0, 0.001) } }
 
   var json: JSON {
@@ -31,21 +31,23 @@ struct BenchFigures: Sendable {
 }
 
 extension BenchFigures {
-  /// Counts what a benchmark allocates, and takes its time.
+  /// Measures a benchmark's allocations and time.
   init(measuring benchmark: Benchmark) throws {
     self.init(name: benchmark.name, isChecked: benchmark.isChecked, output: benchmark.output)
     let (work, count) = (try benchmark.prepare(), benchmark.operationCount)
-    // What the first operations set up is no part of the others' cost.
+    // Warm up, so that one-time setup isn't counted.
     try work(count)
     note(try AllocationCount.made { try work(count) }, by: count)
-    // What one thread does is not to depend on what keeps the machine busy besides.
+    // Single-threaded benchmarks use processor time, which other load on the machine doesn't
+    // inflate.
     let clock = isChecked ? { MachineClock.processorTime } : { MachineClock.now }
     func nanoseconds(_ count: Int) throws -> Double {
       let begin = clock()
       try work(count)
       return Double(clock().since(begin))
     }
-    // 5 ms are long beside the clock's own reading, and short beside other work's turns.
+    // Aim for 5 ms per sample: long compared with reading the clock, short compared with a time
+    // slice.
     let many = count * Int(max(1, min(5e6 / max(try nanoseconds(count), 1), 1_000_000)))
     time = Percentiles(try (0..<11).map { _ in try nanoseconds(many) / Double(many) })?.p50
   }

@@ -2,16 +2,16 @@ internal import EvalScenarios
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-// What an engine does with one packet, change or read, and what engines do among themselves.
+// Benchmarks of the engine: handling one packet, change or read, and exchanges between engines.
 extension Benchmark {
   static let ofEngine: [Benchmark] = [
     Benchmark("engine.heartbeat.receive", times: 8_192, each: (1, "heartbeats"), heartbeats),
     Benchmark("engine.delta.apply-100", times: 256, each: (100, "entries")) { try delta { _ in } },
-    // No node does without the changes of single keys; what they cost is the difference.
+    // Real nodes always emit per-key events. The difference from the benchmark above is their cost.
     Benchmark("engine.delta.apply-100-untold", times: 256, each: (100, "entries")) {
       try delta { $0.reportsEntries = false }
     },
-    // The answer to a node that knows no member.
+    // Answers a digest from a node that knows no members.
     Benchmark("engine.delta.fill-10000", times: 8, each: (1, "answers")) {
       var digest = Sample.packet(.digest, from: 1)
       DigestRange(lower: .lowest, upper: .highest, body: .entries(count: 0)).write(to: &digest)
@@ -20,24 +20,25 @@ extension Benchmark {
     Benchmark("engine.digest.compare-100000", times: 16, each: (1, "digests"), compare),
     Benchmark("engine.push.forward-64", times: 1_024, each: (1, "pushes")) { try push(64) },
     Benchmark("engine.push.forward-1000", times: 128, each: (1, "pushes")) { try push(1_000) },
-    // A node that is alone changes one of 64 keys.
+    // A single node changes one of 64 keys.
     Benchmark("engine.set", times: 4_096, each: (1, "changes")) {
       var engine = try Sample.engine(0, of: 1)
       return { [changes] count in
         for index in 0..<count { _ = try engine.update(changes[index % 128], now: Sample.begin) }
       }
     },
-    // All members with an entry each, for a reader.
+    // Lists 1,000 members with one entry each.
     Benchmark("engine.members-1000", times: 16, each: (1_000, "members")) {
       let engine = try Sample.engine(0, of: 1_000, version: 1)
       return { count in loop(count) { _ in engine.members(now: Sample.begin).count } }
     },
-    // Half a second of two that agree.
+    // One interval (500 ms) of two converged engines.
     Benchmark("engine.exchange.idle", times: 1_024, each: (1, "intervals")) {
       var pair = try EngineGroup.pair()
       return { count in pair.run(for: pair.interval * count) }
     },
-    // One changes a key; heartbeats, digests and deltas go to and fro until the other has it.
+    // One engine changes a key. Heartbeats, digests and deltas are exchanged until the other has
+    // it.
     Benchmark("engine.exchange.differ", times: 256, each: (1, "exchanges")) {
       var pair = try EngineGroup.pair()
       return { [changes] count in
@@ -47,7 +48,7 @@ extension Benchmark {
         }
       }
     },
-    // Half a second of one member of an idle cluster of 64.
+    // One interval (500 ms) of one member in an idle cluster of 64.
     Benchmark("engine.idle-64", times: 64 * 32, each: (1, "intervals")) {
       var group = try EngineGroup(memberCount: 64)
       return { count in group.run(for: group.interval * count / 64) }
@@ -55,12 +56,12 @@ extension Benchmark {
     Benchmark("engine.round.leave-100000", times: 256, each: (1, "intervals"), departures),
   ]
 
-  /// Each gives one of 64 keys another value than it had.
+  /// Changes that cycle through 64 keys, each setting a value that differs from the previous one.
   private static let changes = (0..<128).map { [Change.set("key-\($0 % 64)", to: "value-\($0)")] }
 
-  /// Heartbeats of the members that a member of 64 observes, four in an interval from each.
+  /// Receives four heartbeats per interval from each observed member, in a cluster of 64.
   ///
-  /// The rounds between are left out: what they cost is in `engine.idle-64`.
+  /// Timers don't run here. `engine.idle-64` measures their cost.
   private static func heartbeats() throws -> Work {
     var group = try EngineGroup(memberCount: 64)
     var scheduled = [Int](repeating: 0, count: 64)
@@ -71,7 +72,7 @@ extension Benchmark {
       scheduled[source] += 1
       packets[source] = packet
     }
-    // A scheduled one of someone else comes by chance, and not in each turn.
+    // Other members send a scheduled heartbeat only occasionally, not in every rotation.
     let observed = packets.indices.filter { scheduled[$0] >= 3 }
     guard !observed.isEmpty else { throw CommandError("a member observes no other") }
     var (engine, now) = (group[0], group.now)
@@ -87,7 +88,7 @@ extension Benchmark {
     }
   }
 
-  /// A packet with entries that all are new to the engine; what they bring about is told.
+  /// Applies a delta packet with 100 new entries, and drains the resulting events.
   private static func delta(_ adjust: (inout Engine) -> Void) throws -> Work {
     var pair = try EngineGroup.pair()
     try pair.update((0..<100).map { .set("key-\(1_000 + $0)", to: "value-\(10_000 + $0)") })
@@ -103,7 +104,7 @@ extension Benchmark {
     adjust(&engine)
     return { [engine, delta] count in
       loop(count) { _ in
-        // The copy costs next to nothing, but each entry is new to it.
+        // Copying the engine is nearly free, and makes every entry new again.
         var engine = engine
         engine.receive(delta.span, from: Sample.endpoint(0), now: Sample.begin)
         while engine.nextEvent() != nil {}
@@ -112,7 +113,7 @@ extension Benchmark {
     }
   }
 
-  /// Intervals in each of which one of 100,000 members leaves; a minute later it expires.
+  /// Runs intervals in each of which one of 100,000 members leaves, and expires a minute later.
   private static func departures() throws -> Work {
     var engine = try Sample.engine(0, of: 100_000)
     var (now, leaver) = (Sample.begin, 1)
@@ -126,7 +127,7 @@ extension Benchmark {
       }
       now = end
     }
-    // The first rounds find the node's observers.
+    // The first rounds compute the node's observers.
     for _ in 0..<4 { try runInterval() }
     return { count in
       for _ in 0..<count {
@@ -141,10 +142,11 @@ extension Benchmark {
     }
   }
 
-  /// Of the sums that tell of 100,000 members one differs; the answer looks into its part.
+  /// Handles a digest of 100,000 members in which one range sum differs, and replies with details
+  /// of that range.
   private static func compare() throws -> Work {
     var engine = try Sample.engine(0, of: 100_000)
-    // One who holds something else is told the sums.
+    // A heartbeat with a different fingerprint makes the engine send its range sums.
     var heartbeat = Sample.packet(.heartbeat, from: 1)
     Heartbeat(fingerprint: 1, memberCount: 100_000, isScheduled: true).write(to: &heartbeat)
     engine.receive(heartbeat.span, from: Sample.endpoint(1), now: Sample.begin)
@@ -153,12 +155,12 @@ extension Benchmark {
       digest[3] == PacketKind.digest.rawValue
     else { throw CommandError("no digest came") }
     digest.replaceSubrange(8..<16, with: heartbeat[8..<16])
-    // In the first sum, behind the range's kind and bounds.
+    // Flip a bit in the first sum, which follows the range's kind and bounds.
     digest[PacketHeader.size + 17] ^= 1
     return answers(engine, to: digest)
   }
 
-  /// Lets an engine answer a digest of member 1, again and again.
+  /// Returns work in which the engine repeatedly answers a digest from member 1.
   private static func answers(_ engine: Engine, to digest: [UInt8]) -> Work {
     var engine = engine
     var bytes: [UInt8] = []
@@ -171,10 +173,9 @@ extension Benchmark {
     }
   }
 
-  /// One changed key comes by push, goes on to the members that the receiver answers for, and is
-  /// applied.
+  /// Receives a push of one changed key, forwards it to the rest of the arc, and applies it.
   private static func push(_ memberCount: Int) throws -> Work {
-    // Versions that take as many bytes as one another.
+    // Start high enough that all versions have the same encoded size.
     var version: Version = 1 << 21
     var engine = try Sample.engine(0, of: memberCount, version: version)
     let origin = Sample.key(1)

@@ -2,7 +2,7 @@ internal import EvalScenarios
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-// What goes by streams.
+// Benchmarks of encoding and decoding stream frames.
 extension Benchmark {
   static let ofFrames = [
     Benchmark("wire.frame.encode", times: 1_024, each: (frameSize, "bytes")) {
@@ -42,7 +42,7 @@ extension Benchmark {
     return message.payload
   }
 
-  /// A greeting: what is wanted, and who the sender is.
+  /// Encodes a `Hello` frame with the stream's purpose and the sender's identity.
   private static func hello(instance: UInt64) -> [UInt8] {
     var payload: [UInt8] = []
     Hello(label: 7, purpose: .sync, instance: instance).write(to: &payload)

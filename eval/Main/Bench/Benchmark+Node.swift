@@ -3,7 +3,7 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-// A real node and real sockets, with their threads.
+// Benchmarks of a real node and real sockets, including their threads.
 extension Benchmark {
   static let ofNode = [
     Benchmark("node.set.threads-1", times: 32_768, each: (1, "changes")) { try set(threads: 1) },
@@ -12,14 +12,14 @@ extension Benchmark {
     volley(packetSize: 27), volley(packetSize: 1_400),
   ].map(\.timedOnly)
 
-  /// A packet goes out and comes in, by a thread that does both, in batches of 64.
+  /// Sends and receives packets on a single thread, in batches of 64.
   private static func volley(packetSize: Int) -> Benchmark {
     Benchmark("sockets.volley-\(packetSize)", times: 16_384, each: (1, "packets")) {
       try SocketVolley(packetSize: packetSize).play
     }
   }
 
-  /// Keys are changed that each thread has for itself; the node is alone.
+  /// Sets keys on a node without peers, with separate keys for each thread.
   private static func set(threads threadCount: Int) throws -> Work {
     let node = try lonelyNode()
     let keys = (0..<threadCount).map { thread in (0..<8).map { "key-\(thread)-\($0)" } }
@@ -27,7 +27,8 @@ extension Benchmark {
     return { count in
       try onThreads(threadCount) { thread in
         for index in 0..<(count + threadCount - 1 - thread) / threadCount {
-          // Each time another value than before. What could fail is tried below.
+          // Each call changes the value. Errors are ignored here, because the `set` below would
+          // throw too.
           _ = try? node.set(keys[thread][index % 8], values[index % 16])
         }
       }
@@ -35,7 +36,7 @@ extension Benchmark {
     }
   }
 
-  /// A reader looks at 1,000 members with an entry each.
+  /// Lists 1,000 members with one entry each.
   private static func snapshot() throws -> Work {
     let node = try lonelyNode()
     let packet = Sample.introduction(1..<1_000, version: 1)
@@ -48,7 +49,7 @@ extension Benchmark {
     return { count in loop(count) { _ in node.members.count } }
   }
 
-  /// A node that has nothing to do of itself.
+  /// Creates a node whose gossip interval is so long that it does no background work.
   private static func lonelyNode() throws -> Node {
     var configuration = Node.Configuration()
     configuration.bind = "127.0.0.1:0"
@@ -56,7 +57,7 @@ extension Benchmark {
     return try Node(configuration)
   }
 
-  /// Does something on threads, whose allocations count, and waits for them.
+  /// Runs `body` on `count` threads, counts their allocations, and waits for them.
   private static func onThreads(_ count: Int, _ body: @escaping @Sendable (Int) -> Void) throws {
     guard count > 0 else { return }
     let thread = try WorkerThread { AllocationCount.credit { body(count - 1) } }

@@ -2,7 +2,7 @@ internal import EvalScenarios
 internal import GrapevineCore
 internal import GrapevineSharding
 
-// Who owns a key among 1,000 nodes.
+// Benchmarks of key placement across 1,000 nodes.
 extension Benchmark {
   static let ofSharding =
     [shardKey]
@@ -22,10 +22,10 @@ extension Benchmark {
     return { count in loop(count) { ShardKey(names[$0 % names.count]).rawValue } }
   }
 
-  /// The benchmarks of one algorithm.
+  /// Returns the benchmarks for one algorithm.
   ///
-  /// As many keys are looked up in turn as time allows: with few
-  /// of them the processor would come to know the way to each.
+  /// Lookups cycle through as many keys as time allows. With only a few keys, caches and branch
+  /// prediction would make them unrealistically fast.
   private static func sharder<Placed: Sharder<Shard.Peer>>(
     _ name: String,
     keyCount: Int,
@@ -41,7 +41,7 @@ extension Benchmark {
       Benchmark("shard.owner.\(name)", times: keyCount) {
         let (placed, keys) = (try place(), keys(keyCount))
         return { count in
-          // A look-up is so short that `loop` would show in its count.
+          // A lookup is so short that the overhead of `loop` would show in the instruction count.
           var sum = 0
           for index in 0..<count {
             sum &+= try placed.owner(of: keys[index % keys.count], for: .readWrite).weight

@@ -2,24 +2,24 @@ internal import EvalScenarios
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-// What a node holds of the others.
+// Benchmarks of the member table.
 extension Benchmark {
   static let ofTable = [
-    // A member's version moves, and the fingerprint with it.
+    // Advances a member's version, which also updates the fingerprint.
     Benchmark("table.update-10000", times: 10_000, each: (1, "updates")) {
       var table = Sample.table(memberCount: 10_000)
       var version: Version = 0
       return { count in
         for index in 0..<count {
           version += 1
-          // Not one after the other: a stride that shares no factor with the number of members.
+          // Avoid sequential access, with a stride that is coprime to the number of members.
           let slot = index % 10_000 * 7_919 % 10_000
           table.update(slot) { $0.state.move(to: version) }
         }
         keep(table.fingerprint)
       }
     },
-    // The digest that begins an exchange: sums over sixteen parts.
+    // Builds the first digest of an exchange, which has sums over 16 ranges.
     Benchmark("table.digest-100000", times: 16, each: (1, "digests")) {
       let table = Sample.table(memberCount: 100_000)
       var bytes: [UInt8] = []
@@ -35,7 +35,7 @@ extension Benchmark {
     rings("accused") { $0 % 100 > 0 },
   ]
 
-  /// Who observes one of 10,000 members, and whom it observes.
+  /// Computes the observers and the observed members of one node among 10,000.
   private static func rings(
     _ name: String,
     isAccused: @escaping @Sendable (Int) -> Bool

@@ -1,8 +1,8 @@
 internal import Grapevine
 internal import GrapevineCore
 
-// The index of a live view, at two sizes. Its dictionaries are seeded anew in each process, so the
-// counts vary.
+// Benchmarks of the index behind a live view, at two sizes. They are only timed, because
+// dictionaries are seeded randomly in each process and so the counts vary.
 extension Benchmark {
   static let ofView =
     view("small", memberCount: 64, keyCount: 1_000)
@@ -10,7 +10,7 @@ extension Benchmark {
 
   private static func view(_ size: String, memberCount: Int, keyCount: Int) -> [Benchmark] {
     let members = (0..<memberCount).map { MemberID(name: "node-\($0)", generation: 1) }
-    // The factor is prime, so operations jump through all keys.
+    // The stride is prime, so the operations visit all keys in scattered order.
     @Sendable func number(_ step: Int) -> Int { step &* 7_919 % keyCount }
     @Sendable func set(_ step: Int, in index: inout ViewIndex<Int>) {
       let entry = Entry(key: "user/\(number(step))", value: [], version: Version(step))

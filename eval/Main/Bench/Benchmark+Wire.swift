@@ -1,7 +1,7 @@
 internal import EvalScenarios
 internal import GrapevineCore
 
-// Packets on their way to the network and from it, each with its header.
+// Benchmarks of encoding and decoding each kind of packet, including its header.
 extension Benchmark {
   static let ofWire = Array(packets.joined())
 
@@ -19,7 +19,7 @@ extension Benchmark {
     packet("sums", .digest, each: (sumCount, "sums"), readDigest) { bytes, _ in
       for sum in sums { sum.write(to: &bytes) }
     },
-    // Forty entries of one member, in some 900 bytes.
+    // Forty entries of one member, about 900 bytes.
     packet("delta", .delta, each: (entryCount, "entries"), readDelta) { [record] bytes, _ in
       bytes.append(Delta.Flags.final.rawValue)
       write(record, to: &bytes)
@@ -33,14 +33,14 @@ extension Benchmark {
     packet("ping-request", .pingRequest, { try UInt64(PingRequest.read($0, &$1).sequence) }) {
       PingRequest(sequence: UInt32($1), target: target).write(to: &$0)
     },
-    // From a member that refutes what a ping has told it.
+    // An ack from a member that refutes the status carried by the ping.
     packet("ack", .ack, readPing) { bytes, index in
       ping(index).writeHead(to: &bytes)
       let head = Section.begin(target, in: &bytes)
       Section.write(claim, to: &bytes)
       Section.end(head, in: &bytes)
     },
-    // A query for the version held, and one for a lock; and their answers.
+    // A version request and a lock request, followed by their replies.
     packet("request", .request, readRequest) { Inquiry.write(.version, UInt32($1), to: &$0) },
     packet("lock-request", .request, readRequest) { bytes, index in
       let lock = LockRequest(id: LockID(rawValue: 7), epoch: 3, isHeld: false)
@@ -53,7 +53,7 @@ extension Benchmark {
     },
   ]
 
-  /// The two benchmarks of a packet: encoding into a buffer that is reused, and decoding.
+  /// Returns the two benchmarks for a packet: encoding into a reused buffer, and decoding.
   private static func packet(
     _ name: String,
     _ kind: PacketKind,
@@ -89,7 +89,7 @@ extension Benchmark {
   }
 }
 
-// What the packets carry.
+// MARK: Packet contents
 extension Benchmark {
   private static let entryCount = 40
   private static let sumCount = 16
@@ -120,7 +120,7 @@ extension Benchmark {
   }
 }
 
-// How their bodies are read.
+// MARK: Body decoders
 extension Benchmark {
   private typealias Decode = @Sendable (Span<UInt8>, inout WireReader) throws -> UInt64
 

@@ -1,23 +1,25 @@
 internal import Synchronization
 
-/// Something small that is done over and over, to see what it costs.
+/// A microbenchmark: a small operation that is repeated to measure its cost.
 struct Benchmark: Sendable {
-  /// Parts with points between them, from the large to the small: `shard.owner.ring-256`.
+  /// A dot-separated name, from general to specific, such as `shard.owner.ring-256`.
   let name: String
-  /// How often it is done to be counted; where operations differ, all that there are.
+  /// The number of operations per measurement, which must cover all variants if operations differ.
   let operationCount: Int
-  /// What an operation brings about, for the rate that is printed.
+  /// The amount of work in one operation, used to print the throughput.
   let output: Output
-  /// Whether its counts are the same each time; with threads or sockets it is only timed.
+  /// Whether the counts are deterministic.
+  ///
+  /// Benchmarks that use threads or sockets are only timed.
   private(set) var isChecked = true
-  /// Makes what is worked on, which counts for nothing, and returns the work.
+  /// Sets up the input data, which isn't measured, and returns the closure to measure.
   let prepare: Preparation
 
   typealias Preparation = @Sendable () throws -> Work
-  /// Does the operation as often as it is told.
+  /// Performs the operation `operationCount` times.
   typealias Work = (_ operationCount: Int) throws -> Void
 
-  /// So many of a unit, which is in the plural.
+  /// A count and its unit, in the plural.
   typealias Output = (count: Int, unit: String)
 
   init(_ name: String, times: Int, each: Output = (1, ""), _ prepare: @escaping Preparation) {
@@ -32,17 +34,17 @@ struct Benchmark: Sendable {
 }
 
 extension Benchmark {
-  /// Every benchmark there is, in the order of the report.
+  /// All benchmarks, in report order.
   static let all = Array(
     [ofSharding, ofWire, ofFrames, ofTable, ofEngine, ofNode, ofView].joined()
   )
 
-  /// Those that `name` stands for: one, or all whose names begin with its parts.
+  /// Returns the benchmark called `name`, or all benchmarks in the family `name`.
   static func named(_ name: String) -> [Benchmark] {
     all.filter { $0.name == name || $0.name.hasPrefix("\(name).") }
   }
 
-  /// Every name that ``named(_:)`` takes.
+  /// Every name that ``named(_:)`` accepts.
   static var allNames: [String] {
     var names: [String] = []
     for benchmark in all {
@@ -55,7 +57,7 @@ extension Benchmark {
     return names
   }
 
-  /// Does an operation `count` times, and keeps the sum of its results.
+  /// Runs `body` `count` times, and passes the sum of its results to ``blackHole(_:)``.
   @inline(__always)
   static func loop<Sum: FixedWidthInteger>(_ count: Int, _ body: (Int) throws -> Sum) rethrows {
     var sum = Sum.zero
@@ -63,11 +65,11 @@ extension Benchmark {
     keep(sum)
   }
 
-  /// Takes what an operation came to, so that the compiler can't leave the operation out.
+  /// Consumes a result, so that the compiler can't optimize away the operation that produced it.
   static func keep(_ value: some FixedWidthInteger) {
     sum.wrappingAdd(UInt64(truncatingIfNeeded: value), ordering: .relaxed)
   }
 
-  /// What was kept; that anyone might read it is what makes it worth computing.
+  /// The sum of all consumed results, which the compiler must assume is read elsewhere.
   static let sum = Atomic<UInt64>(0)
 }

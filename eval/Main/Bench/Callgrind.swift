@@ -1,18 +1,20 @@
 internal import EvalScenarios
 internal import GrapevineCommandLine
 
-/// Counts instructions and allocations by running this program again, under callgrind.
+/// Counts a benchmark's instructions and allocations by running this program under callgrind.
 ///
-/// A benchmark runs in two processes, one of which does the operation a known number of times more;
-/// the difference is what the operations cost, and nothing else. What that one allocated is told by
-/// itself: in a new process, memory is where it was the last time, and so arrays, which grow into
-/// whatever lies unused behind them, do so at the same operation.
+/// Each benchmark runs in two processes, and one of them performs a known number of extra
+/// operations. The difference is exactly the cost of those operations.
+///
+/// That process also reports its own allocations. A fresh process has the same heap layout every
+/// time, so arrays that grow into adjacent free memory reallocate at the same operation in every
+/// run.
 struct Callgrind: ~Copyable {
   private let valgrind: String
   private let folder: TemporaryFolder
   private var program: String { "\(folder.path)/eval" }
 
-  /// Makes the program that is run, with the valgrind at a path.
+  /// Prepares a copy of this executable to run under the valgrind at the given path.
   init(valgrind: String) throws {
     let folder = try TemporaryFolder()
     let image = try readBytes("/proc/self/exe")
@@ -21,17 +23,18 @@ struct Callgrind: ~Copyable {
     self.folder = folder
   }
 
-  /// A program without the table by which its symbols are found: not all releases of valgrind can
-  /// read what compilers write there, and counting needs none of it.
+  /// Returns an ELF image with its section header table disabled.
+  ///
+  /// Some valgrind releases can't read the symbol information that compilers emit, and counting
+  /// doesn't need it.
   static func withoutSections(_ image: [UInt8]) -> [UInt8] {
     var image = image
-    // In the ELF header: where the table lies, and the number of its rows and of the one with
-    // names.
+    // Zero `e_shoff`, `e_shnum` and `e_shstrndx` in the ELF header.
     for offset in [0x28..<0x30, 0x3C..<0x40].joined() { image[offset] = 0 }
     return image
   }
 
-  /// Counts what one operation costs.
+  /// Measures the instructions and allocations of one operation.
   func count(_ benchmark: Benchmark, into figures: inout BenchFigures) throws {
     let count = benchmark.operationCount
     let (without, with) = (try start(benchmark, 0), try start(benchmark, count))
@@ -45,14 +48,14 @@ struct Callgrind: ~Copyable {
   private func start(_ benchmark: Benchmark, _ operations: Int) throws -> ChildProgram {
     let tool = [valgrind, "--tool=callgrind", "--callgrind-out-file=\(file(operations))"]
     let command = [program, "bench", "--only=\(benchmark.name)", "--operations=\(operations)"]
-    // Nothing else of this process's makes a difference; and hashes have one seed.
+    // Use a minimal environment and a fixed hash seed, so that the counts are reproducible.
     let environment = ChildProgram.environment() + ["SWIFT_DETERMINISTIC_HASHING=1"]
     return try ChildProgram(tool + command, environment: environment)
   }
 
   private func file(_ operations: Int) -> String { "\(folder.path)/\(operations).counts" }
 
-  /// Waits for callgrind, and reads the instructions that it has counted.
+  /// Waits for callgrind to exit, and returns its instruction count.
   private func total(_ child: ChildProgram, _ operations: Int) throws -> Int {
     let status = child.wait()
     guard status == 0 else {
@@ -63,7 +66,7 @@ struct Callgrind: ~Copyable {
     throw CommandError("callgrind left no totals in \(file(operations))")
   }
 
-  /// The number of the last line that has totals.
+  /// Parses the instruction count from the last `totals:` line of callgrind's output.
   static func total(_ text: String) -> Int? {
     text.utf8.split(separator: UInt8(ascii: "\n"))
       .last { $0.starts(with: "totals: ".utf8) }

@@ -2,18 +2,18 @@ internal import EvalScenarios
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// Engines that know one another and hear each other at once, and a clock turned by hand.
+/// A cluster of engines for benchmarks, with instant packet delivery and a manually advanced clock.
 struct EngineGroup {
-  /// Sees each packet on its way.
+  /// A callback that sees each packet before it is delivered.
   typealias Look = (_ source: Int, _ target: Int, [UInt8]) -> Void
 
   let interval: Duration
   private(set) var now = Sample.begin
   private var engines: [Engine]
   private var deadlines: [Instant] = []
-  /// Those that may have something to send.
+  /// The engines that may have output to send.
   private var busy: [Int] = []
-  /// Kept for its room.
+  /// A buffer that is reused to avoid allocations.
   private var packet: [UInt8] = []
   /// The other end of each open stream.
   private var farEnds: [StreamEnd: StreamEnd] = [:]
@@ -23,7 +23,7 @@ struct EngineGroup {
     let id: StreamID
   }
 
-  /// Makes engines that have known one another for a while.
+  /// Creates engines, and runs them until they have converged and opened liveness connections.
   init(memberCount: Int, _ configuration: GossipConfiguration = GossipConfiguration()) throws {
     interval = configuration.interval
     engines = try (0..<memberCount).map { try Sample.engine($0, of: memberCount, configuration) }
@@ -37,8 +37,9 @@ struct EngineGroup {
     }
   }
 
-  /// Makes two engines that send nothing but heartbeats, and what these lead to; all entries fit in
-  /// one packet.
+  /// Creates two engines with push disabled, and packets large enough for all entries.
+  ///
+  /// They send only heartbeats and the exchanges that heartbeats trigger.
   static func pair() throws -> EngineGroup {
     var configuration = GossipConfiguration()
     configuration.push = .off
@@ -46,23 +47,23 @@ struct EngineGroup {
     return try EngineGroup(memberCount: 2, configuration)
   }
 
-  /// The engine of a member as it is now.
+  /// Returns a copy of a member's engine.
   subscript(index: Int) -> Engine { engines[index] }
 
-  /// Lets the first member change its own state.
+  /// Applies changes to the first member's own keys.
   mutating func update(_ changes: [Change]) throws {
     _ = try engines[0].update(changes, now: now)
     deadlines[0] = EngineGroup.deadline(of: &engines[0])
   }
 
-  /// Lets the clock run, deadline by deadline.
+  /// Advances the clock by `duration`, stopping at each engine's deadlines.
   mutating func run(for duration: Duration, _ look: Look = { _, _, _ in }) {
     let end = now + duration
     while step(until: end, look) {}
     now = end
   }
 
-  /// Lets the clock run until the first two members hold the same.
+  /// Advances the clock until the first two members have the same fingerprint.
   mutating func settle() throws {
     let end = now + interval * 1_000
     while EngineGroup.fingerprint(of: &engines[0]) != EngineGroup.fingerprint(of: &engines[1]) {
@@ -72,7 +73,7 @@ struct EngineGroup {
     }
   }
 
-  /// Lets the clock run to the next deadline; false if that is after `end`.
+  /// Advances the clock to the next deadline, or returns false if that is after `end`.
   private mutating func step(until end: Instant, _ look: Look) -> Bool {
     var next = 0
     for index in deadlines.indices where deadlines[index] < deadlines[next] { next = index }
@@ -84,7 +85,7 @@ struct EngineGroup {
     return true
   }
 
-  /// Carries what one engine sends to the others.
+  /// Delivers one engine's packets and stream actions to the other engines.
   private mutating func carry(from index: Int, _ look: Look) {
     var packet: [UInt8] = []
     swap(&packet, &self.packet)
@@ -131,7 +132,7 @@ struct EngineGroup {
     busy.append(far.engine)
   }
 
-  // They ask the engine where it lies: as an element's property it would be copied before.
+  // These use `inout` to read the engine in place. Reading `engines[i].property` would copy it.
 
   private static func deadline(of engine: inout Engine) -> Instant { engine.nextDeadline }
 

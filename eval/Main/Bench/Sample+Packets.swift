@@ -2,9 +2,9 @@ internal import EvalScenarios
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-// What engines are told of sample members.
+// Builds packets and engines for the synthetic members that benchmarks use.
 extension Sample {
-  /// The member that an endpoint is of.
+  /// Returns the index of the member with this endpoint.
   static func index(of endpoint: Endpoint) -> Int {
     Int(UInt32(truncatingIfNeeded: endpoint.low) - 0x7F00_0001)
   }
@@ -13,15 +13,16 @@ extension Sample {
     PacketHeader(kind: kind, label: PacketHeader.hash(label: nil), sender: key(index))
   }
 
-  /// A packet that has its header and no body yet.
+  /// Returns a packet with a header and an empty body.
   static func packet(_ kind: PacketKind, from index: Int = 0) -> [UInt8] {
     var bytes: [UInt8] = []
     header(kind, from: index).write(to: &bytes)
     return bytes
   }
 
-  /// A delta packet that tells who some members are, and the first entry of each if there is to be
-  /// one; it calls for no answer.
+  /// Returns a delta packet that introduces `members` and requires no reply.
+  ///
+  /// Each member has one entry at `version`, unless `version` is zero.
   static func introduction(
     _ members: some Sequence<Int>,
     status: MemberStatus = MemberStatus(),
@@ -58,8 +59,9 @@ extension Sample {
     Section.end(mark, in: &bytes)
   }
 
-  /// An engine that knows members besides itself; each of them has an entry at `version`, unless
-  /// that is zero.
+  /// Returns the engine of member `index`, which already knows all other members.
+  ///
+  /// Each other member has one entry at `version`, unless `version` is zero.
   static func engine(
     _ index: Int,
     of memberCount: Int,
@@ -86,7 +88,7 @@ extension Sample {
     return engine
   }
 
-  /// Takes what an engine has to send and to tell, and answers its pings.
+  /// Drains an engine's packets and events, and acknowledges its pings.
   static func answerPings(of engine: inout Engine, now: Instant, _ bytes: inout [UInt8]) throws {
     while let target = engine.nextDatagram(into: &bytes) {
       defer { bytes.removeAll(keepingCapacity: true) }
@@ -99,7 +101,7 @@ extension Sample {
     while engine.nextEvent() != nil {}
   }
 
-  /// Takes what an engine has to send and to tell; the number of packets.
+  /// Discards an engine's packets and events, and returns the number of packets.
   static func drain(_ engine: inout Engine, into bytes: inout [UInt8]) -> Int {
     var count = 0
     bytes.removeAll(keepingCapacity: true)

@@ -3,7 +3,7 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// Two sockets on one event loop, between which a batch of packets goes to and fro.
+/// Benchmarks UDP sockets by bouncing a batch of packets between two sockets on one event loop.
 final class SocketVolley {
   private let loop: EventLoop
   private let players: Players
@@ -16,11 +16,11 @@ final class SocketVolley {
   }
 
   deinit {
-    // The loop holds the players, and they do not hold it.
+    // The loop retains the client, so it must be removed explicitly.
     loop.remove(id)
   }
 
-  /// Lets packets go out and come in, until that many have come.
+  /// Bounces packets until `packetCount` have been received.
   func play(packetCount: Int) throws {
     players.rest.withLock { $0 = packetCount }
     loop.poke(id)
@@ -28,9 +28,9 @@ final class SocketVolley {
     guard isDone == true else { throw CommandError("packets on the loopback got lost") }
   }
 
-  /// What is on the loop.
+  /// The event loop client that owns both sockets.
   private final class Players: EventLoopClient {
-    /// Packets that are to come in.
+    /// The number of packets still to be received.
     let rest = Locked(0)
     private let sockets: [DatagramSocket]
     private let registrations = Locked<[RegistrationID]>([])

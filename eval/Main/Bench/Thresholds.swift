@@ -2,17 +2,17 @@ internal import EvalScenarios
 internal import GrapevineCommand
 internal import GrapevineCommandLine
 
-/// What each benchmark's operation may cost; the figures of an earlier run.
+/// Checks benchmark results against the per-operation limits recorded by an earlier run.
 struct Thresholds: Sendable {
-  /// By how many percent a count may be more, or less, without a word.
+  /// The percentage by which a count may deviate in either direction without being reported.
   static let tolerance = 2.0
 
-  /// The counts of each benchmark.
+  /// The recorded counts, by benchmark name.
   private let limits: JSON
 
-  /// Reads a file that ``json(_:)`` wrote, and an editor may have saved again.
+  /// Parses a file written by ``json(_:)``, which may since have been saved by a text editor.
   ///
-  /// - Throws: ``CommandError``, which names what is wrong.
+  /// - Throws: ``CommandError``, which describes the problem.
   init(file: [UInt8]) throws {
     let json = try JSON(text: SavedText.read(file))
     guard case .object = json else { throw CommandError("it isn't a JSON object") }
@@ -26,7 +26,7 @@ struct Thresholds: Sendable {
     if let flaw = limits.members.compactMap(Thresholds.flaw).first { throw CommandError(flaw) }
   }
 
-  /// What is wrong with the counts of one benchmark; nil if nothing is.
+  /// Returns a message if one benchmark's recorded counts are invalid, or nil if they are valid.
   private static func flaw(_ name: String, _ counts: JSON) -> String? {
     guard case .object(let members) = counts else { return "“\(name)” isn't an object" }
     for (count, value) in members {
@@ -39,16 +39,16 @@ struct Thresholds: Sendable {
 }
 
 extension Thresholds {
-  /// What has become worse by more than may be, and what better.
+  /// The regressions and improvements that exceed the tolerance.
   struct Verdict: Equatable {
     var failures: [String] = []
     var notes: [String] = []
   }
 
-  /// Compares figures with their thresholds.
+  /// Compares benchmark results with their thresholds.
   ///
-  /// Counts that are missing fail. So do thresholds of what is no benchmark any more. What is only
-  /// timed is passed over, but that there be nothing else fails.
+  /// A missing count is a failure, and so is a threshold for a benchmark that no longer exists.
+  /// Benchmarks that are only timed are skipped, but the check fails if all of them are.
   func verdict(on found: [BenchFigures]) -> Verdict {
     var verdict = Verdict()
     for figures in found where figures.isChecked {
@@ -82,7 +82,7 @@ extension Thresholds {
     if isMore { verdict.failures.append(sentence) } else { verdict.notes.append(sentence) }
   }
 
-  /// The object that ``init(file:)`` reads.
+  /// Returns the object that ``init(file:)`` reads.
   static func json(_ found: [BenchFigures]) throws -> JSON {
     try found.filter(\.isChecked).reduce(["build": build]) { all, figures in
       let counts = try BenchFigures.counts.map { count in
@@ -93,13 +93,15 @@ extension Thresholds {
     }
   }
 
-  /// A count as it is recorded: what lies behind is the noise of the process around the operation.
+  /// Rounds a count up to two decimal places, beyond which it is noise from the rest of the
+  /// process.
   ///
-  /// It is rounded up, so that it is enough: few allocations in many operations are not none.
+  /// Rounding up keeps a few allocations in many operations from being recorded as zero.
   private static func recorded(_ value: Double) -> Double { (value * 100).rounded(.up) / 100 }
 
-  /// What counts depend on besides the source and the compiler: calls into a library that is loaded
-  /// take instructions of their own.
+  /// The build properties that affect the counts, apart from the source and the compiler.
+  ///
+  /// Calls into a dynamically linked standard library cost extra instructions.
   static let build: String = {
     let maps = (try? readFile("/proc/self/maps")) ?? ""
     let isStatic = !maps.contains("/libswiftCore.so")

@@ -14,7 +14,8 @@ internal import GrapevineCommandLine
     private let acceptor = LateAcceptor()
     private let serving: Task<Void, any Error>
 
-    /// The server starts first, because the node needs to know its port.
+    /// Forwards streams to a node that is created after the server, because it needs the server's
+    /// port.
     private struct LateAcceptor: StreamAcceptor {
       let node = Locked<Node?>(nil)
 
@@ -49,7 +50,7 @@ internal import GrapevineCommandLine
 
     func serve(_ node: Node) { acceptor.node.withLock { $0 = node } }
 
-    /// Blocks until the server listens.
+    /// Blocks until the server is listening, and returns its port.
     private static func port(of transport: HTTP2ServerTransport.Posix) throws -> UInt16 {
       let port = Locked<Int??>(nil)
       Task {
@@ -63,7 +64,7 @@ internal import GrapevineCommandLine
     }
   }
 #else
-  /// Takes the place of the gRPC server in a build without the trait.
+  /// A stub for builds without the `GRPC` trait.
   struct GRPCHost {
     let port: UInt16
     let dialer: any StreamDialer

@@ -6,42 +6,43 @@ internal import GrapevineTransport
 
 /// A cluster of real nodes in this process, on UDP and TCP sockets of 127.0.0.1.
 ///
-/// What a node holds is asked of the node itself, again and again, rather than told by a watcher:
-/// a watcher would add a queue and a thread per loop to what is measured, and falls behind when
-/// many keys come at once. One look at a node is a lock and a table look-up; with 64 nodes the
-/// looks take less than a twentieth of one processor, but for the first 20 ms of what is waited
-/// for, and the processor willing a time is late by a millisecond at most.
+/// Node state is polled rather than watched. A watcher would add a queue and a thread per loop to
+/// the measurement, and would fall behind when many keys arrive together.
+///
+/// Polling a node costs one lock and one table lookup. With 64 nodes, polling uses less than 5 % of
+/// one processor, except in the first 20 ms of a wait. If a processor is available, measured times
+/// are at most 1 ms too long.
 final class LoopbackCluster: Cluster {
   private let options: Options
   private var seeds: Xoshiro256
   private let loops: [Node.Loop]
   private var slots: [Slot] = []
   private let failedJoins = Locked<[String]>([])
-  /// What the watchers' threads have reported, if that is kept.
+  /// The `down` events from the nodes' watchers, or nil if they aren't being recorded.
   private var downLog: Locked<[DownReport]>?
   private var meter: PeakMeter?
   private var tree: PacketTree?
   private(set) var latenesses: [Double] = []
 
-  /// One node's processes, one after the other.
+  /// The state of one node number across restarts.
   private struct Slot {
-    /// The process that runs, or one that fell silent and still has its sockets.
+    /// The running instance, or a silenced one that still has its sockets open.
     var node: Node?
     var isRunning = true
-    /// What the last process was, once it is gone.
+    /// The ID of the last instance, used after it has stopped.
     var id: MemberID
     let address: Endpoint
     var host: GRPCHost?
   }
 
-  /// Starts the loops and makes sure that the process may open as many files as the nodes need.
+  /// Starts the event loops, and raises the file descriptor limit to what the nodes need.
   init(_ options: Options, seed: UInt64) throws {
-    // A node has two sockets, and there is a stream or two between it and others now and then.
-    // Without UDP it has a connection to each of the others, and one from each, too.
-    // Its six liveness connections may take only a quarter of the limit.
+    // A node has two sockets, and occasionally a stream or two to other nodes. Without UDP, it also
+    // has one connection to and one from every other node. Its six liveness connections may use
+    // only a quarter of the limit.
     let tunnels = options.usesUDP ? 0 : 2 * min(options.nodes, 256)
     let count = options.nodes * (4 + tunnels) + options.loops * 8 + 256
-    // Over gRPC each end of a connection takes three, but not all pairs of nodes are connected.
+    // With gRPC, each end of a connection uses three descriptors, but not all pairs are connected.
     let factor = options.grpcFolder == nil ? 1 : 3
     try DescriptorLimit.require(count, wanting: factor * count + options.nodes * 4 * 7)
     self.options = options
@@ -74,7 +75,7 @@ extension LoopbackCluster {
   func restart(_ node: Int, atSameAddress: Bool) throws {
     precondition(!slots[node].isRunning, "node \(node) runs")
     stop(node)
-    // Another socket can have been given the port meanwhile.
+    // Another socket may have taken the port in the meantime.
     let same = atSameAddress ? try? makeSlot(name(of: node), node, slots[node].address.port) : nil
     slots[node] = try same ?? makeSlot(name(of: node), node)
   }
@@ -86,7 +87,7 @@ extension LoopbackCluster {
     configuration.dialer = host?.dialer
     configuration.name = name
     configuration.gossip = GossipConfiguration(options)
-    // What goes wrong here is made to, and measured.
+    // Don't log: the faults here are deliberate, and the scenario measures their effects.
     configuration.logSink = nil
     configuration.transport = options.hasStreamsOnly ? .streams : .datagramsAndStreams
     configuration.loop = loops[index % loops.count]
@@ -121,8 +122,7 @@ extension LoopbackCluster {
         do throws(NodeError) {
           try await node.join([address])
         } catch {
-          // A node that is told to leave or closed as soon as it is known gives up the rest of its
-          // join.
+          // A node that leaves or closes as soon as it is known abandons the rest of its join.
           guard error.code != .closed, error.code != .left else { return }
           failedJoins.withLock { $0.append("\(node.id.name) could not join: \(error)") }
         }
@@ -134,7 +134,7 @@ extension LoopbackCluster {
 
   func leave(_ node: Int) {
     let node = running(node)
-    // Whether it worked is seen at the other nodes.
+    // Callers check the result on the other nodes.
     Task { _ = try? await node.leave() }
   }
 
@@ -169,7 +169,7 @@ extension LoopbackCluster {
   var downReports: [DownReport] { downLog?.withLock { $0 } ?? [] }
 }
 
-// Faults of the network.
+// MARK: Network faults
 extension LoopbackCluster {
   func split(_ sides: [[Int]]) {
     for (index, side) in sides.enumerated() {
@@ -204,7 +204,7 @@ extension LoopbackCluster {
 }
 
 extension LoopbackCluster {
-  /// Lets the measuring thread sleep for at most a tenth of a second.
+  /// Sleeps for at most 100 ms, and then samples the packet counters.
   private func pause(_ nanoseconds: UInt64) {
     MachineClock.sleep(.nanoseconds(Int64(min(nanoseconds, 100_000_000))))
     meterPackets()
@@ -254,15 +254,14 @@ extension LoopbackCluster {
     }
   }
 
-  /// How long to wait after a look at the nodes that took so long, `elapsed` after what is waited
-  /// for began.
+  /// Returns the nanoseconds to sleep after a poll that took `pollTime`, `elapsed` into the wait.
   ///
-  /// Looks take long where there are many nodes, or where one's lock was held meanwhile. They are
-  /// close at first, when some updates can be nearly everywhere within a millisecond.
+  /// Polls are slow when there are many nodes or a node's lock is contended. They are more frequent
+  /// at the start of a wait, because an update can reach nearly all nodes within a millisecond.
   private static func pause(after look: UInt64, _ elapsed: UInt64) -> UInt64 {
     let isBeginning = elapsed < 20_000_000
     let pause = max(look * (isBeginning ? 3 : 20), isBeginning ? 50_000 : 150_000)
-    // Looks at very many nodes must not take much of the time that these need.
+    // In very large clusters, polling must not take much processor time away from the nodes.
     return min(pause, max(1_000_000, look * 4))
   }
 }

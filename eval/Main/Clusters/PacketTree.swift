@@ -3,7 +3,7 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// Bare sockets on one event loop, which pass one packet along a tree: the least that a push costs.
+/// Forwards one packet along a tree of raw sockets on one event loop, as a lower bound for a push.
 final class PacketTree {
   private let loop: EventLoop
   private let sockets: Sockets
@@ -20,9 +20,9 @@ final class PacketTree {
     loop.remove(id)
   }
 
-  /// The time until all sockets have a packet; nil if one got lost.
+  /// Returns the time until all sockets have received a packet, or nil if a packet was lost.
   ///
-  /// The caller's thread sends the first packets, as it does for an update.
+  /// The calling thread sends the first packets, as it does for a real update.
   func measure() -> Duration? {
     sockets.progress.withLock { $0 = (sockets.all.count - 1, nil) }
     let begin = MachineClock.now
@@ -35,7 +35,7 @@ final class PacketTree {
     let progress = Locked<(rest: Int, doneAt: Instant?)>((0, nil))
     private let registrations = Locked<[RegistrationID]>([])
     private let fanout = GossipConfiguration().pushFanout
-    /// About as large as the push of a short value.
+    /// A payload about the size of a push with a short value.
     private let packet = [UInt8](repeating: 7, count: 80)
 
     init(count: Int) throws {

@@ -2,16 +2,17 @@ internal import EvalScenarios
 internal import Glibc
 internal import GrapevineCommandLine
 
-/// Another program that runs beside this one, and is killed when nobody holds this any more.
+/// A child process that is killed when this object is deinitialized.
 ///
-/// One that is this program too ends with this one, however that ends, if its environment has
-/// ``ParentProcess/setting``: with the thread that started it, in truth, which is to outlive it.
+/// A child `eval` process with ``ParentProcess/environmentEntry`` in its environment also dies with
+/// this process, however this process exits. Strictly, it dies with the thread that started it, so
+/// that thread must outlive the child.
 final class ChildProgram {
   private let folder: TemporaryFolder
   private var process: pid_t = 0
   private var isRunning = false
 
-  /// Starts the program at the path that the first word is.
+  /// Starts the executable at `words[0]`, with `words` as its argument vector.
   init(_ words: [String], environment: [String] = ChildProgram.environment()) throws {
     folder = try TemporaryFolder()
     let output = "\(folder.path)/output"
@@ -25,7 +26,7 @@ final class ChildProgram {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
-    // Signals that this process waits for are not to be lost on the other.
+    // Don't let the child inherit the mask of signals that this process blocks and waits for.
     var blocked = sigset_t()
     sigemptyset(&blocked)
     posix_spawnattr_setsigmask(&attributes, &blocked)
@@ -42,18 +43,18 @@ final class ChildProgram {
 
   deinit { kill() }
 
-  /// The number by which the system knows the process.
+  /// The process ID.
   var number: Int { Int(process) }
 
-  /// What it has printed so far, errors included.
+  /// The child's standard output and standard error so far.
   var output: String { (try? readFile("\(folder.path)/output")) ?? "" }
   var lines: [String] { output.split(separator: "\n").map(String.init) }
 
-  /// How many files the process has open.
+  /// The number of file descriptors that the child has open.
   var descriptorCount: Int {
     guard let folder = opendir("/proc/\(process)/fd") else { return 0 }
     defer { closedir(folder) }
-    // The folder also lists itself and its parent.
+    // Subtract the entries `.` and `..`.
     return sequence(state: folder) { readdir($0) }.count { _ in true } - 2
   }
 
@@ -61,12 +62,12 @@ final class ChildProgram {
     if isRunning { Glibc.kill(process, signal) }
   }
 
-  /// Ends the process as kill -9 does.
+  /// Kills the process with SIGKILL, and waits for it to exit.
   func kill() {
     if isRunning, Glibc.kill(process, SIGKILL) == 0 { _ = wait() }
   }
 
-  /// Waits for the end of the program; its exit status, or 128 and the signal that ended it.
+  /// Waits for the process to exit, and returns its exit status or 128 plus the signal number.
   func wait() -> CInt {
     precondition(isRunning, "process \(process) was waited for before")
     isRunning = false
@@ -76,15 +77,17 @@ final class ChildProgram {
     return signal == 0 ? status >> 8 & 0xFF : 128 + signal
   }
 
-  /// What a child that is `eval` too needs of this process's environment: some variables, and a
-  /// word that it is to end with this process.
+  /// Returns the environment for a child `eval` process.
+  ///
+  /// It contains the library paths of this process, and the entry that makes the child exit with
+  /// its parent.
   static func environment() -> [String] {
     ["LD_LIBRARY_PATH", "VALGRIND_LIB"]
       .compactMap { (name: String) in getenv(name).map { "\(name)=\(String(cString: $0))" } }
       + [ParentProcess.setting]
   }
 
-  /// The program `name` on the search path of this process; nil if there is none.
+  /// Returns the path of the executable `name` in `PATH`, or nil if it isn't found.
   static func find(_ name: String) -> String? {
     guard let path = getenv("PATH") else { return nil }
     return String(cString: path).split(separator: ":")

@@ -2,11 +2,11 @@ internal import EvalScenarios
 internal import Glibc
 internal import GrapevineCommandLine
 
-/// How many files this process may have open.
+/// Raises this process's limit on open file descriptors.
 enum DescriptorLimit {
-  /// Raises the limit to `count`, and on to `wanted` as far as the system allows.
+  /// Raises the limit to at least `count`, and up to `wanted` if the system allows it.
   ///
-  /// - Throws: ``CommandError`` with the limit that the system sets, if that is below `count`.
+  /// - Throws: ``CommandError`` if the hard limit is below `count`.
   static func require(_ count: Int, wanting wanted: Int = 0) throws {
     var limit = rlimit()
     guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0,

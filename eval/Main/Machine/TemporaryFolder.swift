@@ -4,10 +4,10 @@ internal import GrapevineCommand
 internal import GrapevineCommandLine
 internal import GrapevineTransport
 
-/// A folder of this process alone, that goes away with all files in it.
+/// A private temporary directory that is deleted, with its files, on deinitialization.
 struct TemporaryFolder: ~Copyable {
   let path: String
-  /// Where all of them are that have not gone away.
+  /// The paths of all temporary directories that currently exist.
   private static let paths = Locked<[String]>([])
 
   init() throws {
@@ -38,10 +38,10 @@ struct TemporaryFolder: ~Copyable {
 }
 
 extension TemporaryFolder {
-  /// Lets SIGHUP, SIGINT and SIGTERM end this process only after its folders have gone away; to be
-  /// called before any thread is started.
+  /// Makes SIGHUP, SIGINT and SIGTERM delete all temporary directories before ending the process.
   ///
-  /// A thread of its own waits for them, since a handler may call nothing that this takes.
+  /// Call this before starting any thread. A dedicated thread waits for the signals, because the
+  /// cleanup isn't async-signal-safe.
   static func removeAtSignals() throws {
     let signals = StopSignals()
     _ = try WorkerThread {

@@ -4,17 +4,17 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// Numbered broadcasts of one node on one topic, and what the listeners' programs got of them.
+/// Sends numbered broadcasts from one node on one topic, and tracks their delivery to listeners.
 final class Broadcasts: Sendable {
-  /// Checks that each listener gets each number once and in order, and times the last listener.
+  /// Checks that each listener receives every message once and in order, and records latencies.
   struct Ledger {
     private(set) var sentCount = 0
     private(set) var deliveryCount = 0
-    /// Messages that came twice, after a later one, or damaged.
+    /// The number of messages that arrived twice, out of order, or corrupted.
     private(set) var wrongCount = 0
-    /// Milliseconds until the last listener had it, of each message that all have.
+    /// Milliseconds until the last listener received it, for each fully delivered message.
     private(set) var latencies: [Double] = []
-    /// By listener the lowest number that may still come.
+    /// For each listener, the lowest message number that it may still receive.
     private var expected: [Int]
     private var underWay: [Int: (begin: Instant, lackingCount: Int)] = [:]
 
@@ -22,14 +22,14 @@ final class Broadcasts: Sendable {
 
     var missingCount: Int { sentCount * expected.count - deliveryCount }
 
-    /// Returns the number of a message that is sent now.
+    /// Records that a message is being sent, and returns its number.
     mutating func send(at now: Instant) -> Int {
       underWay[sentCount] = (now, expected.count)
       defer { sentCount += 1 }
       return sentCount
     }
 
-    /// Notes what a listener got; a damaged message has no number.
+    /// Records a delivery to `listener`, where `number` is nil for a corrupted message.
     mutating func receive(_ number: Int?, by listener: Int, at now: Instant) {
       guard let number, number >= expected[listener], let (begin, lacking) = underWay[number]
       else { return wrongCount += 1 }
@@ -43,7 +43,7 @@ final class Broadcasts: Sendable {
   let topic: String
   let ledger: Locked<Ledger>
   private let sender: Node
-  /// What follows the eight bytes of the number.
+  /// The payload bytes that follow the 8-byte message number.
   private let filling: [UInt8]
   private let tokens: [WatchToken]
   private let isStopped = Locked(false)
@@ -65,7 +65,10 @@ final class Broadcasts: Sendable {
     for token in tokens { token.cancel() }
   }
 
-  /// Sends `count` messages unless it is stopped; without a rate, as fast as the node takes them.
+  /// Sends `count` messages at `rate` per second, or as fast as the node accepts them if `rate` is
+  /// nil.
+  ///
+  /// Returns early after ``stop()``.
   func send(_ count: Int, rate: Int? = nil, timeout: Duration) async throws {
     let begin = ContinuousClock.now
     for index in 0..<count {
@@ -76,7 +79,7 @@ final class Broadcasts: Sendable {
       if let rate, case let due = begin + .seconds(index + 1) / rate, due > .now {
         try await Task.sleep(until: due)
       } else if index % 256 == 255 {
-        // The listeners need the same few threads.
+        // Yield, because the listeners share the same small thread pool.
         await Task.yield()
       }
     }

@@ -4,14 +4,14 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// One real node broadcasts: how soon all have it, what it costs, and what else it delays.
+/// Measures the latency and cost of broadcasts from a real node, and their effect on other traffic.
 final class MessageLoad {
   private let experiment: Experiment
   private let cluster: LoopbackCluster
   private let options: Options
   private var outcome = Outcome()
   private var times: [(String, Percentiles?)] = []
-  /// The largest buffers that any node was seen to have.
+  /// The largest send and receive buffer sizes sampled on any node.
   private var peak = (send: 0, receive: 0)
 
   init(_ measurement: Measurement) throws {
@@ -47,7 +47,7 @@ final class MessageLoad {
   private var sender: Node { cluster.running(0) }
   private var rate: Int? { options.burstCount == nil ? options.rate : nil }
 
-  /// Measures the broadcasts while nothing else happens.
+  /// Measures the broadcasts on an otherwise idle cluster.
   private func measureLoad() throws {
     experiment.title = "broadcasting"
     let count = options.burstCount ?? Int(options.duration.seconds * Double(options.rate))
@@ -97,7 +97,7 @@ final class MessageLoad {
   }
 }
 
-// What else the cluster does, with the load and without it.
+// MARK: Other operations, with and without load
 extension MessageLoad {
   private var crashCount: Int { min(3, options.nodes / 4) }
 
@@ -124,7 +124,9 @@ extension MessageLoad {
     note("large_broadcast", "quiet: broadcast of 1 MiB", try (0..<3).map { _ in try one(large) })
   }
 
-  /// All but the crashes begin at the noisy node, where they compete with the most.
+  /// Times another topic, a state update, `send`, `ask` and crash detection.
+  ///
+  /// All but the crashes start at the broadcasting node, where contention is highest.
   private func probe(_ phase: String) throws {
     experiment.title = phase
     func sample(_ name: String, _ title: String, _ body: (Int) throws -> Double) throws {
@@ -182,9 +184,9 @@ extension MessageLoad {
   }
 }
 
-// Waiting.
+// MARK: Waiting
 extension MessageLoad {
-  /// Runs `body` in a task and waits for it; returns the milliseconds that it took.
+  /// Runs `body` in a task, blocks until it finishes, and returns its duration in milliseconds.
   @discardableResult
   private func time(
     _ text: @autoclosure () -> String,
@@ -206,7 +208,9 @@ extension MessageLoad {
     }
   }
 
-  /// Waits for what is under way, as long as something arrives; notes a failure unless all does.
+  /// Waits for outstanding deliveries as long as they make progress.
+  ///
+  /// Records a failure if any delivery is missing or invalid.
   private func drain(_ broadcasts: Broadcasts) -> Broadcasts.Ledger {
     var last = (count: 0, time: cluster.now)
     while case let count = broadcasts.ledger.withLock({ $0.missingCount }), count > 0,

@@ -1,7 +1,8 @@
 internal import Glibc
 internal import GrapevineCommandLine
 
-/// A blocking TCP socket on loopback: each message has its length, and is acknowledged by a byte.
+/// A blocking loopback TCP socket that sends length-prefixed messages, each acknowledged by one
+/// byte.
 final class PlainSocket {
   private let descriptor: CInt
   private var buffer: [UInt8] = []
@@ -36,14 +37,14 @@ final class PlainSocket {
     get throws { try Self.withAddress(port: 0) { getsockname(descriptor, $0, &$1) } }
   }
 
-  /// Sends a message, and waits for its acknowledgement.
+  /// Sends a message, and waits for its acknowledgment.
   func send(_ payload: [UInt8]) throws {
     try write((0..<4).map { UInt8(truncatingIfNeeded: payload.count >> (8 * $0)) }, flags: MSG_MORE)
     try write(payload)
     guard try read(1) else { throw CommandError("the plain socket was closed") }
   }
 
-  /// Reads and acknowledges a message; false at the end.
+  /// Reads and acknowledges a message, or returns false at the end of the stream.
   func receive() throws -> Bool {
     guard try read(4), try read(buffer[..<4].reversed().reduce(0) { $0 << 8 | Int($1) }) else {
       return false
@@ -65,7 +66,8 @@ final class PlainSocket {
     try PlainSocket(socket(AF_INET, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0))
   }
 
-  /// Makes a system call with an address on loopback; returns the address's port after it.
+  /// Calls `call` with a loopback address, and returns the port that the address contains
+  /// afterward.
   @discardableResult
   private static func withAddress(
     port: UInt16,

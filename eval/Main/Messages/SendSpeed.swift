@@ -3,10 +3,10 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineTransport
 
-/// One send after the other between two processes, beside the same over a plain TCP socket.
+/// Compares the rate of sequential sends between two processes with that of a plain TCP socket.
 enum SendSpeed {
   private static let sizes = [("1 KiB", 1_024), ("1 MiB", 1 << 20)]
-  /// Both kinds take turns, so that a busy moment of the machine hits both.
+  /// The two transports alternate in rounds, so that a load spike on the machine affects both.
   private static let turnCount = 5
   private static let turnTime = Duration.milliseconds(400)
 
@@ -44,7 +44,8 @@ enum SendSpeed {
     return outcome
   }
 
-  /// The second process: it takes sends, and acknowledges what comes over the plain socket.
+  /// Runs the second process, which receives the sends and acknowledges the plain socket's
+  /// messages.
   static func receive(_ measurement: Measurement) throws -> Outcome {
     let (node, address) = (try makeNode("receiver"), measurement.options.speedSender ?? "")
     try node.receive("speed") { _ in }

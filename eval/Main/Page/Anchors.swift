@@ -1,24 +1,24 @@
-/// A system whose figures stand beside ours.
+/// The other gossip systems that the HTML report compares Grapevine with.
 enum System: String, CaseIterable, Sendable {
   case kite, memberlist, scuttlebutt, chitchat, ckit
   case swimSwift = "SWIM Swift"
 }
 
-/// What another system measures on the same work, as a point of reference.
+/// A result of another system on the same workload, used as a reference point.
 ///
-/// All of them ran unchanged, all nodes in one process over loopback sockets, at their newest
-/// public versions, with their default settings unless `settings` says otherwise.
+/// Each system ran unmodified at its latest public version, with all nodes in one process over
+/// loopback sockets. Settings were the defaults, except as stated in `settings`.
 struct Anchor: Sendable {
   let system: System
-  /// The gossip interval, and what else was set.
+  /// The gossip interval, and any other settings that were changed.
   let settings: String
   var nodes = 64
   var loss = 0.0
   let value: Double
-  /// The values between which the runs lay.
+  /// The range of values across runs.
   var range: ClosedRange<Double>?
 
-  /// What is said of all of them.
+  /// The provenance that the report states for all baselines.
   static let source = "measured separately on the same workload in November 2026"
 
   var least: Double { range?.lowerBound ?? value }
@@ -26,7 +26,7 @@ struct Anchor: Sendable {
 }
 
 extension Anchor {
-  /// From p50 to p99 of the milliseconds until all nodes have an update, by nodes and loss.
+  /// Milliseconds until all nodes have an update, from p50 to p99, by cluster size and packet loss.
   static let updates = [
     update(.kite, "100 ms", nodes: [16: 268...402, 64: 1_071...1_714, 151: 3_137...4_014]),
     update(.kite, "100 ms", loss: [0.1: 1_413...1_986, 0.25: 2_199...3_227]),
@@ -38,7 +38,7 @@ extension Anchor {
     update(.ckit, "200 ms", nodes: [64: 668...51_562]),
   ].flatMap(\.self)
 
-  /// The seconds from an abrupt stop until all others report the node as down, over the runs.
+  /// Seconds from a crash until all other nodes report it, as the range across runs.
   static let crashes = [
     crash(.kite, "100 ms", 79...82), crash(.memberlist, probing, 9.2...12.4),
     crash(.scuttlebutt, "500 ms, a third of them", 48...71),
@@ -46,8 +46,10 @@ extension Anchor {
     crash(.ckit, "200 ms", 45...56), crash(.swimSwift, "1 s", 14...25),
   ]
 
-  /// By the number of nodes: the bytes that an idle node sends in a second, with 28 bytes of
-  /// headers a packet, and its resident memory in KiB.
+  /// The idle traffic and memory of one node, by cluster size.
+  ///
+  /// Traffic is in bytes per second, including 28 bytes of headers per packet. Memory is the
+  /// resident size in KiB.
   private static let idle: [(System, String, bytes: [Int: Double], memory: [Int: Double])] = [
     (.kite, "100 ms", [64: 29_583, 151: 29_589], [64: 365, 151: 298]),
     (.memberlist, probing, [64: 195, 151: 201, 256: 167], [64: 355, 151: 294]),

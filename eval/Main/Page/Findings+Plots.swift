@@ -2,7 +2,7 @@ internal import EvalScenarios
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-// The plots of the page, by section.
+// Defines the plots in each section of the HTML report.
 extension Findings {
   var plotsOfSpreading: [Plot] {
     let carried = trials(.losses) + trials(.push).dropFirst()
@@ -91,7 +91,7 @@ extension Findings {
   private func share(_ trials: [Trial]) -> Plot {
     let ofNodes = { (reach: ReachTimes) in Findings.shares(of: reach.each, among: reach.total) }
     var plot = distribution(of: .propagate, trials, ofNodes)
-    // Real sockets have no say in the scale, so that what is simulated is drawn the same each time.
+    // Scale the axis to the simulated series only, so that they are drawn identically every time.
     plot.x = Plot.Axis(plot.x.title, .decades(of: [0.1] + plot.series.places))
     plot.y.title = "% of nodes"
     guard let spread else { return plot }

@@ -2,9 +2,11 @@ internal import EvalScenarios
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-// The two kinds of plots.
+// Builds the report's two kinds of plots: distributions over time, and trends by size or loss.
 extension Findings {
-  /// A share over time, of runs unless the caller says otherwise, with a line for each trial.
+  /// Returns a cumulative distribution over time, with one line per trial.
+  ///
+  /// The y axis is labeled as a percentage of runs. The caller can change that.
   func distribution(
     of scenario: Scenario,
     _ trials: [Trial],
@@ -26,8 +28,9 @@ extension Findings {
     return Plot(x: x, y: y, series: series, commands: commands)
   }
 
-  /// The share of `total` whose values do not exceed each value, in percent; at most some hundred
-  /// points, which are values that were measured.
+  /// Returns the cumulative distribution of `values`, as a percentage of `total`.
+  ///
+  /// The result has at most 200 points, each at a measured value.
   static func shares(of values: [Double], among total: Int) -> [Plot.Point] {
     let sorted = values.sorted()
     guard total > 0, !sorted.isEmpty else { return [] }
@@ -41,7 +44,7 @@ extension Findings {
     return points
   }
 
-  /// A quantity by the number of nodes or by packet loss: our series beside the other systems.
+  /// Plots a quantity by cluster size or by packet loss, for Grapevine and the other systems.
   func trend(of quantity: Quantity, by set: ComparisonSet, _ ours: [Plot.Series]) -> Plot {
     let anchors = quantity.anchors.filter { set == .sizes ? $0.loss == 0 : $0.nodes == 64 }
     let series = ours + references(anchors) { set == .sizes ? Double($0.nodes) : $0.loss * 100 }
@@ -51,12 +54,12 @@ extension Findings {
       set == .sizes
       ? Plot.Axis("nodes", Scale(.logarithmic, low / 1.15, high * 1.15), ticks: sizes)
       : Plot.Axis("% of packets lost", Scale(.linear, 0, 25), ticks: [0, 5, 10, 25])
-    // Only other systems differ from ours by orders of magnitude.
+    // A logarithmic scale is needed only for other systems, which differ by orders of magnitude.
     let scale: Scale = anchors.isEmpty ? .fromZero(series.heights) : .decades(of: series.heights)
     return Plot(x: x, y: Plot.Axis(quantity.title, scale), series: series, commands: [command(set)])
   }
 
-  /// Our lines through the trials of a set, one for each named figure.
+  /// Returns one Grapevine series for each named column, with a point for each trial in `set`.
   func curves(_ set: ComparisonSet, _ figures: KeyValuePairs<String, Column>) -> [Plot.Series] {
     zip(figures, [Plot.Style(), Plot.Style(dash: "2 3", mark: .square)]).map { figure, style in
       let points = trials(set).compactMap { trial in
@@ -67,9 +70,9 @@ extension Findings {
     }
   }
 
-  /// A series for each other system that has anchors.
+  /// Returns a series for each system that has a result in `baselines`.
   func references(_ anchors: [Anchor], at place: (Anchor) -> Double) -> [Plot.Series] {
-    // Marks that all have one place would hide each other.
+    // Offset the marks if they all have the same x value, so that they don't overlap.
     let spacing = Set(anchors.map(place)).count == 1 ? 5 : 0
     return System.allCases.enumerated().compactMap { index, system in
       let own = anchors.filter { $0.system == system }

@@ -1,23 +1,23 @@
 internal import EvalScenarios
 
-/// All that a page is drawn from.
+/// All measurement results that the HTML report is rendered from.
 struct Findings: Sendable {
-  /// The options of everything that was run, but for what a configuration changes.
+  /// The options shared by all runs, apart from those that a configuration overrides.
   let base: Options
   var sets: [(set: ComparisonSet, trials: [Trial])] = []
-  /// Nodes at rest on real sockets, each number of them in a process of its own.
+  /// The `idle` results on real sockets, with each cluster size measured in its own process.
   var rest: [Real] = []
-  /// An update among nodes on real sockets.
+  /// The `propagate` result on real sockets.
   var spread: Real?
 
-  /// Something that was measured on real sockets.
+  /// A measurement on real sockets.
   typealias Real = (options: Options, outcome: Outcome)
 
   func trials(_ set: ComparisonSet) -> [Trial] {
     sets.first { $0.set == set }?.trials ?? []
   }
 
-  /// The command that prints a set's table.
+  /// Returns the arguments of the command that prints a set's table.
   func command(_ set: ComparisonSet) -> [String] {
     var options = base
     options.scenario = .compare
@@ -30,7 +30,7 @@ struct Findings: Sendable {
     let real = (rest + [spread].compactMap(\.self)).flatMap { real in
       real.outcome.failures.map { "\(PageText.command(real.options.arguments)): \($0)" }
     }
-    // One configuration is part of several sets.
+    // A configuration can belong to several sets, so remove duplicates.
     var seen: Set<String> = []
     return (sets.flatMap(\.trials).flatMap(\.failures) + real).filter { seen.insert($0).inserted }
   }

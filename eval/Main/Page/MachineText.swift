@@ -3,9 +3,9 @@ internal import Glibc
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// What a page says of where and when it was made.
+/// Collects the date, commit and machine details for the header of the HTML report.
 enum MachineText {
-  /// This machine, now.
+  /// The labeled details of this machine and the current time.
   static var rows: [(String, String)] {
     let model = systemWords("model name", in: try? readFile("/proc/cpuinfo")).prefix(1)
     let memory = Double(systemSize("MemTotal", in: "/proc/meminfo")) / 0x1p30
@@ -19,7 +19,7 @@ enum MachineText {
     }
   }
 
-  /// A moment as `2026-11-21 22:30 UTC`.
+  /// Formats a time as `2026-11-21 22:30 UTC`.
   static func date(_ moment: time_t) -> String {
     var moment = moment
     var parts = tm()
@@ -29,7 +29,7 @@ enum MachineText {
     return "\(day) \(two(parts.tm_hour)):\(two(parts.tm_min)) UTC"
   }
 
-  /// The commit that lies in the current folder, if that is this package and git says so.
+  /// The Git commit of the working directory, or nil if that isn't this package or Git fails.
   private static var commit: String? {
     let words = ["describe", "--always", "--dirty", "--abbrev=12", "--exclude=*"]
     guard access("eval/thresholds.json", R_OK) == 0, let git = ChildProgram.find("git"),

@@ -1,11 +1,11 @@
 internal import EvalScenarios
 internal import GrapevineCommandLine
 
-/// The page as a text of HTML that is XML as well, and that refers to nothing outside of itself.
+/// Renders the report as a self-contained HTML page that is also well-formed XML.
 struct Page: Sendable {
   let findings: Findings
   let options: Options
-  /// What differs from one making to the next.
+  /// Header rows that vary between runs, such as the date and the machine.
   let about: [(String, String)]
 
   var html: String {
@@ -123,7 +123,7 @@ struct Page: Sendable {
   }
 }
 
-// The figures that come first, each beside the best of the others.
+// The headline results, each with the best result among the other systems.
 extension Page {
   private var tiles: [String] {
     let (size, plain) = ("\(findings.base.nodes) nodes", findings.trials(.push).first.json)

@@ -1,9 +1,9 @@
-/// The page's look, in light, in dark and on paper.
+/// The CSS of the HTML report, for light mode, dark mode and print.
 enum PageStyle {
   /// The style sheet.
   ///
-  /// People who see some colours alike can tell these apart; each also has a mark and a dash of its
-  /// own. Lighter ones stand on dark ground.
+  /// The colors are distinguishable with color blindness, and each series also has its own mark and
+  /// dash pattern. Dark mode uses lighter colors.
   static let text = """
     :root {
       color-scheme: light dark;

@@ -1,18 +1,18 @@
 internal import EvalScenarios
 internal import GrapevineCommandLine
 
-/// Text within a page.
+/// Formats text, numbers, commands and tables for the HTML report.
 enum PageText {
   private static let markup: [Unicode.Scalar: String] = [
     "&": "&amp;", "<": "&lt;", ">": "&gt;", "\"": "&quot;",
   ]
 
-  /// The text with what would be markup written otherwise.
+  /// Escapes HTML special characters.
   static func escaped(_ text: some StringProtocol) -> String {
     text.unicodeScalars.map { markup[$0] ?? String($0) }.joined()
   }
 
-  /// The number with as many digits as are worth reading, and commas between thousands.
+  /// Formats a number with about three significant digits, and commas as thousands separators.
   static func number(_ value: Double) -> String {
     let magnitude = value.magnitude
     guard magnitude < 1e15 else { return "\(value)" }
@@ -26,7 +26,7 @@ enum PageText {
     return (value < 0 ? "-" : "") + grouped.joined()
   }
 
-  /// The command that a person pastes.
+  /// Returns the full shell command that runs `eval` with `arguments`.
   static func command(_ arguments: [String]) -> String {
     "swift run -c release eval " + arguments.joined(separator: " ")
   }
@@ -35,7 +35,7 @@ enum PageText {
     "<pre>\(commands.map { escaped(command($0)) }.joined(separator: "\n"))</pre>"
   }
 
-  /// A table whose first row is the header, and whose other rows begin with their names.
+  /// Returns an HTML table whose first row and first column are headers.
   static func table(_ rows: [[String]]) -> String {
     let titles = rows[0].map { "<th scope=\"col\">\(escaped($0))</th>" }
     let lines = rows.dropFirst().map { cells in

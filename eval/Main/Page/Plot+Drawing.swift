@@ -1,13 +1,13 @@
 internal import EvalScenarios
 internal import GrapevineCommandLine
 
-/// A plot as an SVG, and what stands around it.
+/// Renders a plot as an SVG, with its caption, legend and data table.
 ///
-/// The SVG is the area between the axes alone, whatever its size: places are shares of it, so that
-/// lines and text keep their weight on a phone and on paper. What stands outside of the axes
-/// overflows into the room that the style sheet leaves.
+/// The SVG covers only the area between the axes. Coordinates are percentages of that area, so
+/// lines and text keep their size on a phone and on paper. Axis labels overflow into padding that
+/// the style sheet provides.
 extension Plot {
-  /// The whole figure.
+  /// The complete `<figure>` element.
   var html: String {
     """
     <figure id="\(name)">
@@ -28,7 +28,7 @@ extension Plot {
   }
 
   var svg: String {
-    // For a reader who does not see the plot.
+    // A text alternative for screen readers.
     let description =
       "\(note) X axis: \(x.title). Y axis: \(y.title). Series: "
       + "\(series.map(\.name).joined(separator: "; ")). The table below has the figures."
@@ -76,8 +76,10 @@ extension Plot {
       + (series.shape == .steps ? [] : series.points.map { mark($0, series) }) + ["</g>"]
   }
 
-  /// The corners of a series' line in a square of 1,000 units that is stretched over the area,
-  /// downwards as an SVG counts.
+  /// Returns the vertices of a series' line, in a 1,000-unit square that is stretched over the
+  /// plot.
+  ///
+  /// The y axis points down, as usual in SVG.
   private func corners(of series: Series) -> [(x: Double, y: Double)] {
     let places = series.points.map { point in
       (x: x.scale.position(point.x) * 1_000, y: (1 - y.scale.position(point.y)) * 1_000)
@@ -102,7 +104,6 @@ extension Plot {
       #"<text class="label" x="\#(across)" y="\#(up)" dx="9" dy="-0.5em">"#
         + "\(PageText.escaped($0))</text>"
     }
-    // What is said of a point that is pointed at.
     let told =
       "\(series.name(of: point)) · \(x.title): \(PageText.number(point.x)) · "
       + "\(y.title): \(point.value("to"))"
@@ -112,7 +113,7 @@ extension Plot {
 
   private func height(_ value: Double) -> String { Plot.percent(1 - y.scale.position(value)) }
 
-  /// A share as percents of the area.
+  /// Formats a fraction as an SVG percentage.
   private static func percent(_ share: Double) -> String {
     NumberText.trimmed(share * 100, 2) + "%"
   }
@@ -122,7 +123,7 @@ extension Plot {
   }
 }
 
-// What stands below the area.
+// MARK: Legend and data table
 extension Plot.Series {
   fileprivate var key: String {
     let line = #"<line class="line" x1="0" x2="34" y1="7" y2="7"\#(style.dashes)/>"#
@@ -132,7 +133,7 @@ extension Plot.Series {
       + "\(shape == .steps ? "" : mark)</g></svg>\(PageText.escaped(name))</li>"
   }
 
-  /// The figures of the points; of a line in steps the first at or above some shares.
+  /// The rows of the data table, which for a step line shows only selected percentiles.
   fileprivate var rows: [[String]] {
     var shown = points
     if shape == .steps {
@@ -151,7 +152,7 @@ extension Plot.Series {
 }
 
 extension Plot.Point {
-  /// The upright value, or the ends of its range with a word between them.
+  /// Formats the y value, or the bounds of its range joined by `separator`.
   fileprivate func value(_ word: String) -> String {
     guard let range else { return PageText.number(y) }
     return "\(PageText.number(range.lowerBound)) \(word) \(PageText.number(range.upperBound))"
@@ -159,11 +160,11 @@ extension Plot.Point {
 }
 
 extension Plot.Style {
-  /// The classes of what is drawn in it.
+  /// The CSS classes for elements in this style.
   fileprivate var group: String { "c\(colour)\(isOurs ? " ours" : "")" }
   fileprivate var dashes: String { dash.isEmpty ? "" : " stroke-dasharray=\"\(dash)\"" }
 
-  /// The attributes of a mark.
+  /// Returns the SVG attributes that draw this style's mark at a position.
   fileprivate func place(_ x: String, _ y: String) -> String {
     "href=\"#mark-\(mark)\" x=\"\(x)\" y=\"\(y)\""
   }

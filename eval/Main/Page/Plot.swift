@@ -1,16 +1,16 @@
-/// A plot of the page: what it shows, and by which command that is printed.
+/// The data of one plot in the HTML report, and the commands that reproduce it.
 struct Plot: Sendable {
-  /// What links and the texts for readers of screens call it.
+  /// The HTML `id`, which links and accessibility labels refer to.
   var name = ""
   var title = ""
-  /// What is seen, in a sentence or two.
+  /// A description of the plot, in one or two sentences.
   var note = ""
   var x: Axis
   var y: Axis
   var series: [Series]
-  /// The arguments of each command that prints the figures.
+  /// The arguments of each command that prints the plotted results.
   var commands: [[String]]
-  /// Figures of real sockets and processes, which differ from run to run.
+  /// Whether the results come from real sockets and processes, and therefore vary between runs.
   var isReal = false
 
   func captioned(_ name: String, _ title: String, _ note: String) -> Plot {
@@ -19,9 +19,8 @@ struct Plot: Sendable {
     return plot
   }
 
-  /// A direction of the plot.
   struct Axis: Sendable {
-    /// With its unit.
+    /// The title, including the unit.
     var title: String
     let scale: Scale
     let ticks: [Double]
@@ -34,9 +33,9 @@ struct Plot: Sendable {
   struct Point: Sendable, Equatable {
     let x: Double
     let y: Double
-    /// What stands beside the point.
+    /// The text drawn next to the point.
     var label: String?
-    /// The values between which the runs lay, where one value does not tell.
+    /// The range of values across runs, if a single value isn't representative.
     var range: ClosedRange<Double>?
 
     init(_ x: Double, _ y: Double, label: String? = nil, range: ClosedRange<Double>? = nil) {
@@ -44,36 +43,36 @@ struct Plot: Sendable {
     }
   }
 
-  /// What is drawn in one style.
+  /// A set of points drawn in one style.
   struct Series: Sendable {
     let name: String
     var style = Style()
     var shape = Shape.line
     let points: [Point]
-    /// How many pixels beside their place marks are drawn, where they would hide each other.
+    /// A horizontal offset in pixels that keeps marks from overlapping.
     var nudge = 0
   }
 
   enum Shape: Sendable {
     /// Points with lines between them.
     case line
-    /// A line that climbs at each point, without marks.
+    /// A step line without marks.
     case steps
-    /// Points alone.
+    /// Points without a line.
     case marks
   }
 
-  /// A colour, a dash and a mark, each of which tells a series from the others.
+  /// A color, dash pattern and mark, each of which distinguishes a series from the others.
   struct Style: Sendable, Equatable {
-    /// The number of the colour in the style sheet.
+    /// The index of the color in the style sheet.
     var colour = 0
     var dash = ""
     var mark = Mark.circle
-    /// Ours are drawn heavier, with filled marks.
+    /// Whether this is a Grapevine series, which is drawn with a thicker line and filled marks.
     var isOurs = true
   }
 
-  /// The shapes of marks, as SVG paths around their middle.
+  /// The shapes of marks, as SVG paths centered on the origin.
   enum Mark: String, Sendable, CaseIterable {
     case circle = "M-4 0a4 4 0 1 0 8 0a4 4 0 1 0 -8 0z"
     case square = "M-3.6 -3.6h7.2v7.2h-7.2z"
@@ -86,12 +85,12 @@ struct Plot: Sendable {
 }
 
 extension Plot.Style {
-  /// The style of one of up to five lines of our own.
+  /// Returns the style for one of up to five Grapevine lines.
   static func ours(_ index: Int = 0) -> Plot.Style {
     Plot.Style(colour: index, dash: ["", "7 3", "2 3", "9 3 2 3", "4 2"][index])
   }
 
-  /// The style of another system, the same in every plot.
+  /// Returns the style for another system, which is the same in every plot.
   static func of(_ system: System) -> Plot.Style {
     let marks: [Plot.Mark] = [.square, .triangle, .wedge, .diamond, .cross, .plus]
     let index = System.allCases.firstIndex(of: system) ?? 0
@@ -99,7 +98,7 @@ extension Plot.Style {
   }
 }
 
-// The values that the axes must hold.
+// The values that the axes must cover.
 extension [Plot.Series] {
   var places: [Double] { flatMap(\.points).map(\.x) }
   var heights: [Double] {

@@ -1,10 +1,10 @@
 internal import EvalScenarios
 
-/// Something by which the page compares systems.
+/// A metric by which the HTML report compares systems.
 struct Quantity: Sendable {
-  /// The title of its axis, which begins with the unit.
+  /// The axis title, which starts with the unit.
   let title: String
-  /// Our figure, and those of the others.
+  /// The column with Grapevine's result.
   let column: Column
   let anchors: [Anchor]
 

@@ -2,14 +2,14 @@ internal import EvalScenarios
 internal import GrapevineCommand
 internal import GrapevineCommandLine
 
-/// One page of HTML with plots of what the other scenarios measure.
+/// Runs the measurements for `eval report`, and writes them as one HTML page with plots.
 enum Report {
-  /// The sizes whose nodes have real sockets.
+  /// The cluster sizes that are measured on real sockets.
   static let realSizes = [16, 64, 151, 256]
-  /// The size where that is not what differs.
+  /// The cluster size for comparisons that vary something other than size.
   static let usualSize = 64
 
-  /// How a scenario is measured on real sockets.
+  /// Runs a scenario on real sockets.
   typealias Real = (Options, Progress) throws -> Outcome
 
   static func run(_ measurement: Measurement, real: Real = onSockets) throws -> Outcome {
@@ -17,7 +17,7 @@ enum Report {
     let begin = MachineClock.now
     let file = try OutputFile(path: options.pagePath)
     let base = options.with { ($0.givenNodes, $0.givenRuns) = (min(usualSize, $0.nodes), $0.runs) }
-    // Where real sockets fail, the page goes without them and says so.
+    // If a measurement on real sockets fails, the page omits it and lists the failure.
     func measure(_ scenario: Scenario, _ change: (inout Options) -> Void) -> Findings.Real {
       let own = base.part(scenario).with { $0.network = .loopback }.with(change)
       progress.prefix = "real sockets, \(own.nodes) nodes, \(scenario): "
@@ -25,7 +25,7 @@ enum Report {
       do { outcome = try real(own, progress) } catch { outcome.failures = ["\(error)"] }
       return (own, outcome)
     }
-    // They come first, while nothing else of this process is kept in memory.
+    // Measure real sockets first, before the simulations increase this process's memory.
     var findings = Findings(base: base)
     findings.rest = realSizes.filter { $0 <= options.nodes }.map { size in
       measure(.idle) { ($0.givenNodes, $0.duration) = (size, .seconds(3)) }
@@ -34,7 +34,7 @@ enum Report {
     for set in [ComparisonSet.push, .losses, .intervals, .sizes] {
       var trials = set.trials(base).filter { $0.options.nodes <= options.nodes }
       for (index, trial) in trials.enumerated() {
-        // Another set may have measured it under another name.
+        // Reuse the results if another set has already measured the same configuration.
         let known = findings.sets.flatMap(\.trials).first { $0.options == trial.options }
         trials[index].outcomes = try (known ?? trial.measured(in: measurement)).outcomes
       }
@@ -46,7 +46,8 @@ enum Report {
     return outcome(findings, page)
   }
 
-  /// Measures on real sockets; idle nodes get a process whose memory nothing else has touched.
+  /// Runs a scenario on real sockets, using a fresh process for `idle` so that its memory is
+  /// accurate.
   private static func onSockets(_ options: Options, _ progress: Progress) throws -> Outcome {
     guard options.scenario == .idle else { return try Program.measured(options, progress) }
     progress.report("measuring in a separate process")
@@ -55,7 +56,7 @@ enum Report {
     let child = try ChildProgram(["/proc/self/exe"] + options.arguments + ["--json", figures])
     let status = child.wait()
     var outcome = Outcome()
-    // What was found counts, though something of it may be a failure.
+    // Keep the results even if the child reported a failure.
     outcome.add((try? JSON(text: readFile(figures))) ?? .null)
     if status != 0 {
       let reason = child.lines.last?.drop { $0 == " " } ?? ""

@@ -1,10 +1,10 @@
 internal import Glibc
 
-/// Where a value lies between the ends of an axis.
+/// Maps values to positions along a plot axis, and chooses the ticks.
 struct Scale: Sendable, Equatable {
   enum Kind: Sendable, Equatable {
     case linear
-    /// Equal factors are equal lengths; only values above zero have a place.
+    /// Equal ratios have equal lengths, so only positive values can be shown.
     case logarithmic
   }
 
@@ -20,7 +20,7 @@ struct Scale: Sendable, Equatable {
     self.high = high
   }
 
-  /// The share of the axis that lies before `value`: from 0 to 1, for what is beyond its ends too.
+  /// Returns the position of `value` as a fraction of the axis, clamped to `0...1`.
   func position(_ value: Double) -> Double {
     let share =
       switch kind {
@@ -31,8 +31,9 @@ struct Scale: Sendable, Equatable {
     return min(1, max(0, share))
   }
 
-  /// A logarithmic scale from a power of ten to one that holds all of `values`; from 1 to 10 if
-  /// there are none above zero.
+  /// Returns a logarithmic scale between the powers of ten that enclose all `values`.
+  ///
+  /// The scale runs from 1 to 10 if no value is positive.
   static func decades(of values: [Double]) -> Scale {
     let positive = values.filter { $0 > 0 && $0.isFinite }
     guard let least = positive.min(), let most = positive.max() else {
@@ -43,7 +44,7 @@ struct Scale: Sendable, Equatable {
     return Scale(.logarithmic, pow(10, low), pow(10, high))
   }
 
-  /// A linear scale from zero to a round number that holds all of `values`.
+  /// Returns a linear scale from zero to a round number that covers all `values`.
   static func fromZero(_ values: [Double]) -> Scale {
     let most = values.filter(\.isFinite).max() ?? 0
     guard most > 0 else { return Scale(.linear, 0, 1) }
@@ -51,7 +52,7 @@ struct Scale: Sendable, Equatable {
     return Scale(.linear, 0, ceil(most / step - 1e-9) * step)
   }
 
-  /// Round values along the axis.
+  /// The tick marks, which lie at round values.
   var ticks: [Double] {
     switch kind {
     case .linear:
@@ -68,7 +69,7 @@ struct Scale: Sendable, Equatable {
     }
   }
 
-  /// 1, 2 or 5 times a power of ten, of which four to ten make the span.
+  /// Returns a tick step of 1, 2 or 5 times a power of ten that divides `span` into 4 to 10 steps.
   private static func step(_ span: Double) -> Double {
     let rough = span / 4
     let power = pow(10, floor(log10(rough) + 1e-9))

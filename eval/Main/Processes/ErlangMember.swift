@@ -2,12 +2,12 @@ internal import Glibc
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// Erlang nodes for a ``Mesh``.
+/// Launches Erlang nodes for a ``Mesh``.
 ///
-/// They need no epmd, which would outlive them: all listen on one port, each at its own loopback
-/// address.
+/// The nodes run without epmd, which would outlive them. Instead, they all listen on the same port,
+/// each on its own loopback address.
 enum ErlangMember {
-  /// Nil if Erlang isn't installed.
+  /// Returns a launcher for Erlang nodes, or nil if Erlang isn't installed.
   static func launcher() throws -> Mesh.Launcher? {
     guard let program = ChildProgram.find("erl") else { return nil }
     let port = try StreamListener(bind: Endpoint(ipv4: 0x7F00_0001, port: 0)).boundEndpoint.port
@@ -26,7 +26,7 @@ enum ErlangMember {
     }
   }
 
-  /// The node halts when this process is gone.
+  /// Returns the Erlang code that a node runs, which halts the node once this process has exited.
   private static func script(joining seed: String?) -> String {
     """
     Say = fun(Format, Words) ->

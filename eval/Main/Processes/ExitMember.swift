@@ -2,9 +2,10 @@ internal import Glibc
 internal import Grapevine
 internal import GrapevineCommandLine
 
-/// One process of ``Exits``: a node that stands for election, and prints what it learns.
+/// One child process of ``Exits``: a node that takes part in a leader election and prints its
+/// events.
 enum ExitMember {
-  /// Makes the process fill 1 GiB of memory.
+  /// The signal that makes the process allocate and write 1 GiB of memory.
   static let growSignal = SIGUSR1
   static let trapSignal = SIGUSR2
 

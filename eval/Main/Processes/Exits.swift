@@ -2,7 +2,8 @@ internal import EvalScenarios
 internal import Glibc
 internal import GrapevineCommandLine
 
-/// Real processes end, and all others find out; the same for Erlang, if it is installed.
+/// Measures how fast a cluster detects that a process has died, for Grapevine and, if installed,
+/// Erlang.
 enum Exits {
   private static let rows = [
     ("kill_ms", "kill -9, known to all"), ("leader_ms", "… of the leader, until the next leads"),
@@ -41,7 +42,7 @@ enum Exits {
         environment: ChildProgram.environment() + (backtrace ?? [])
       )
     }
-    /// Completes the cluster, and returns a member that doesn't lead.
+    /// Restores the cluster to full size, and returns the index of a member that isn't the leader.
     func follower() throws -> Int {
       try mesh.fill(to: options.nodes)
       return try mesh.leader().index == 0 ? 1 : 0

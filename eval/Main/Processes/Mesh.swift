@@ -3,9 +3,10 @@ internal import Glibc
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// A cluster with one process for each member, of Grapevine or of Erlang.
+/// A Grapevine or Erlang cluster with one child process per member.
 ///
-/// Each process prints lines of a time and words: `ready NAME ADDRESS`, `joined NAME`, `down NAME`.
+/// Each process prints one line per event: a timestamp followed by `ready NAME ADDRESS`,
+/// `joined NAME` or `down NAME`.
 final class Mesh {
   struct Member {
     let name: String
@@ -13,7 +14,7 @@ final class Mesh {
     let program: ChildProgram
   }
 
-  /// Starts the process with this number, which joins an address unless it is the first.
+  /// Starts process `number`, which joins `seed` unless it is the first process.
   typealias Launcher = (_ number: Int, _ seed: String?) throws -> ChildProgram
 
   private(set) var members: [Member] = []
@@ -22,7 +23,7 @@ final class Mesh {
 
   private static let patience = Duration.seconds(60)
 
-  /// Microseconds since 1970: Erlang has no other clock that processes share.
+  /// Microseconds since 1970, from the only clock that Erlang processes can share.
   static var now: Int {
     var time = timespec()
     clock_gettime(CLOCK_REALTIME, &time)
@@ -42,18 +43,19 @@ final class Mesh {
       for other in members { try wait(for: "joined \(member.name)", in: other.program, after: 0) }
       members.append(member)
     }
-    // Longer than `lockGrace`, and than observers take to connect.
+    // Wait longer than `lockGrace`, and long enough for observers to connect.
     MachineClock.sleep(.seconds(3))
   }
 
-  /// Sends a member a signal that ends it; returns when that was, and the milliseconds until all
-  /// others reported it.
+  /// Sends a fatal signal to a member, and waits until all others report it as down.
+  ///
+  /// - Returns: The time of the signal, and the milliseconds until the last report.
   func end(_ index: Int, by signal: CInt) throws -> (at: Int, known: Double) {
     let victim = members.remove(at: index)
     ended.insert(victim.name)
     let begin = Self.now
     victim.program.send(signal)
-    // Reading what they print would take the processors from them.
+    // Don't poll yet: reading the members' output would compete with them for processors.
     MachineClock.sleep(.seconds(1))
     let times = try members.map {
       try wait(for: "down \(victim.name)", in: $0.program, after: begin).time
@@ -62,7 +64,8 @@ final class Mesh {
     return (begin, Double((times.max() ?? begin) - begin) / 1_000)
   }
 
-  /// The member that began to lead last, and when; it waits for one that began after `time`.
+  /// Waits until a member has become leader after `time`, and returns the latest leader and its
+  /// start time.
   func leader(after time: Int = 0) throws -> (index: Int, since: Int) {
     try poll("a leader") {
       members.indices.compactMap { index in
@@ -72,7 +75,7 @@ final class Mesh {
     }
   }
 
-  /// How often the members have reported a running one as down.
+  /// The number of times that a member has reported a running member as down.
   var falseDownCount: Int {
     members.flatMap { Self.lines(of: $0.program, "down", after: 0) }
       .count { !ended.contains($0.words[1]) }

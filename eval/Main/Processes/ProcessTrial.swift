@@ -4,14 +4,15 @@ internal import GrapevineCommand
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// One cluster of ``Processes``, whose other nodes are of this process.
+/// One run of ``Processes``: a cluster of a few child processes and many in-process nodes.
 final class ProcessTrial {
   private let others: Experiment
   private var cluster: any Cluster { others.cluster }
-  /// `eval node` in processes of their own; the first is the victim.
+  /// The child processes, which run `eval node`, with the victim first.
   private(set) var processes: [(name: String, program: ChildProgram)] = []
 
-  /// Starts the nodes of this process, then those that are processes, and waits until all know all.
+  /// Starts the in-process nodes and then the child processes, and waits until they all know each
+  /// other.
   init(_ measurement: Measurement, program: String) throws {
     let options = measurement.options
     others = Experiment(measurement)
@@ -31,19 +32,20 @@ final class ProcessTrial {
     }
   }
 
-  /// Watches the idle cluster, then stops a process; returns the figures.
+  /// Measures the idle cluster, then suspends one process and measures the detection time.
   func measure() throws -> JSON {
     let (options, victim) = (others.options, processes[0])
     defer { others.stopCluster() }
     try others.warmUp()
-    // Enough heartbeats, that the few of a window's ends do not matter.
+    // Cover enough heartbeats that the edges of the window don't skew the rate.
     let traffic = try others.idleRate(over: max(options.duration, options.interval * 6))
     let memory = processes.map { ProcessMemory.resident(of: $0.program.number) }
     try checkLife(of: victim.name, memory)
-    // What the processes say of it until then is wrong as well.
+    // The victim is still running, so any report about it so far is a false positive.
     var falseDown = reportedDown.joined().count { $0 == victim.name }
     let killed = cluster.now
-    // ckit finds a crash by silence. A killed process would be known at once.
+    // ckit detects a crash by silence, so use SIGSTOP. A killed process would be detected
+    // immediately.
     victim.program.send(SIGSTOP)
     let times = try others.detection(of: [victim.name], since: killed)
     var isKnown: Bool { reportedDown.dropFirst().allSatisfy { $0.contains(victim.name) } }
@@ -58,10 +60,12 @@ final class ProcessTrial {
     ])
   }
 
-  /// Makes sure that all processes live, and that all nodes of this one consider the victim live:
-  /// otherwise there would be nothing to detect.
+  /// Checks that all child processes are running and that all in-process nodes consider the victim
+  /// live.
+  ///
+  /// Otherwise there would be nothing to detect.
   private func checkLife(of victim: String, _ memory: [Int]) throws {
-    // What is left of a process that has ended has no memory.
+    // A zombie process has no resident memory.
     for (process, size) in zip(processes, memory) where size <= 0 {
       throw CommandError("\(process.name) ended before it was killed\(complaints)")
     }
@@ -84,7 +88,7 @@ final class ProcessTrial {
     }
   }
 
-  /// The first error of each process, for the end of a sentence.
+  /// The first error printed by each process, formatted as the end of a sentence.
   private var complaints: String {
     let errors = processes.compactMap { name, program in
       program.lines.first { $0.contains("error") }.map { "\(name): \($0)" }

@@ -2,18 +2,19 @@ internal import EvalScenarios
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// Some nodes in processes of their own, in a cluster whose other nodes share this process: what
-/// one of them takes, and how soon all know that one has fallen silent.
+/// Measures memory, traffic and crash detection for nodes in separate processes, and compares them
+/// with ckit.
 ///
-/// All of it is measured twice: at an interval, and at a slow one.
+/// The rest of the cluster runs in this process. Everything is measured twice: at the normal gossip
+/// interval and at a slow one.
 enum Processes {
-  /// What ckit claims for each of 151 nodes, and the seconds in which it was measured to see a
-  /// crash.
+  /// ckit's claimed memory and traffic per node in a cluster of 151, and its measured detection
+  /// time.
   private static let claimedMemory = 20e6
   private static let claimedBytes = 50.0
   private static let rivalSeconds = 45.0...56.0
 
-  /// The rows of the table, each with ckit's figure.
+  /// The rows of the table, each with ckit's value.
   private static let shown = [
     (Column("memory of a process, MB", "process_rss_bytes", unit: 1e6, digits: 1), "20"),
     (Column("bytes sent per node and second", "bytes_per_node_per_s", digits: 1), "50"),
@@ -24,7 +25,7 @@ enum Processes {
     (Column("live members reported down", "false_down"), ""),
   ]
 
-  /// Measures with `program` as the one that has the command `node`.
+  /// Runs the scenario, starting the child nodes with `program node`.
   static func run(_ whole: Measurement, program: String = "/proc/self/exe") throws -> Outcome {
     let (usual, slow) = (whole.options.interval, whole.options.slowInterval)
     var outcome = Outcome()
@@ -62,16 +63,18 @@ enum Processes {
     return failures + ["all nodes reported the killed process only after \(last.fixed(1)) s"]
   }
 
-  /// Says whether a cluster of that slow interval is one to compare with ckit's by its bytes.
+  /// Returns whether traffic at this slow interval can be compared with ckit's claim.
   private static func isComparable(_ interval: Duration) -> Bool {
     interval == Options(scenario: .processes).slowInterval
   }
 
-  /// What is wrong beside ckit's bytes, which are those of a cluster that sees a crash as late.
+  /// Returns failures if traffic exceeds ckit's claim, or if detection is too fast for a fair
+  /// comparison.
   static func comparison(_ figures: JSON, at interval: Duration) -> [String] {
     guard isComparable(interval), let last = figures["detection_all_s"] else { return [] }
     var failures: [String] = []
-    // Between two heartbeats, a kill is seen up to half an interval sooner than in the mean.
+    // Depending on when it falls between heartbeats, a kill is detected up to half an interval
+    // early.
     if last < rivalSeconds.lowerBound - interval.seconds / 2 {
       failures.append(
         "the slow interval finds a crash in \(last.fixed(1)) s, too soon to compare bytes"

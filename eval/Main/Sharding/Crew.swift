@@ -2,7 +2,7 @@ internal import Grapevine
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// Real nodes that serve the keys of one lock ring, and a record of who served which when.
+/// A group of real nodes that serve the keys of one lock ring, and record the holder of each key.
 final class Crew: Sendable {
   struct Record {
     var locks: [String: (worker: String, lock: OwnershipLock)] = [:]
@@ -21,7 +21,7 @@ final class Crew: Sendable {
   private let record = Locked(Record())
   private let nodes = Locked<[Node]>([])
 
-  /// The label keeps crews apart when one gets a port that another had.
+  /// Creates a group whose `label` keeps it apart from other groups, even if a port is reused.
   init(label: String, keyCount: Int) {
     self.label = label
     keys = (0..<keyCount).map { "shard-\($0)" }
@@ -43,7 +43,7 @@ final class Crew: Sendable {
     return node
   }
 
-  /// Starts a node that serves keys until it announces its leave or is closed.
+  /// Starts a node that serves keys until it announces that it is leaving, or is closed.
   func startWorker(_ name: String, bind: String = "127.0.0.1:0") async throws -> Node {
     let node = try await start(name, bind: bind)
     Task {
@@ -61,8 +61,9 @@ final class Crew: Sendable {
     return try await node.withLocks(prefix: "shards", placement: placement, evenly: keys, body)
   }
 
-  /// Waits until `count` workers serve even shares of all keys, for half a minute at most; returns
-  /// what has happened since the last call.
+  /// Waits up to 30 s until `count` workers serve all keys in even shares.
+  ///
+  /// - Returns: The statistics since the previous call.
   @discardableResult
   func settle(on count: Int) async throws -> Record {
     var seen = Record()

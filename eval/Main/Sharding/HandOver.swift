@@ -4,11 +4,13 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// How long locks are waited for, and keys have no holder, while members come and go.
+/// Measures lock wait times, and how long keys have no holder, while members join and leave.
 ///
-/// Each trial has a cluster of its own on loopback, and all run at once.
+/// Each trial has its own loopback cluster, and all trials run concurrently.
 enum HandOver {
-  /// Nodes that join one after the other, and what becomes of each; in seconds.
+  /// A pattern of nodes that join periodically and then stay, leave, crash or restart.
+  ///
+  /// Times are in seconds.
   private struct Visitors {
     enum Fate: String {
       case stay, leave, crash, restart
@@ -103,7 +105,7 @@ enum HandOver {
     _ visitors: Visitors,
     until end: ContinuousClock.Instant
   ) async throws {
-    // No other trial takes a port of this address while the process that restarts is away.
+    // Use a separate address, so that no other trial takes the port while the node restarts.
     var address = "127.0.0.2:0"
     for number in 0... {
       guard .now < end else { return }

@@ -4,10 +4,10 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// What a lock ring with many keys costs: until all are served, and when a member joins or leaves.
+/// Measures the cost of a lock ring with many keys at startup, and when a member joins or leaves.
 final class RingLoad: Sendable {
   private struct Record {
-    /// When each key lost its last holder; nil while it has one.
+    /// The time at which each key lost its holder, for keys that currently have none.
     var freedAt: [String: ContinuousClock.Instant] = [:]
     var servedCount = 0
     var startCount = 0
@@ -19,7 +19,8 @@ final class RingLoad: Sendable {
   private let record = Locked(Record())
   private let nodes = Locked<[Node]>([])
 
-  /// A ring has settled when no work has started for this long, which outlasts a grace period.
+  /// A ring has settled when no work has started for this long, which is longer than a grace
+  /// period.
   private static let quietTime = Duration.seconds(3)
   private static let patience = Duration.seconds(300)
 
@@ -98,7 +99,7 @@ final class RingLoad: Sendable {
     }
   }
 
-  /// Makes a change, and returns what it cost until the ring had settled.
+  /// Applies a change, waits until the ring has settled, and returns the cost.
   private func measure(_ change: () async throws -> Void) async throws -> JSON {
     let (begin, processorTime, size) = (ContinuousClock.now, MachineClock.processorTime, sentSize)
     record.withLock { ($0.startCount, $0.longestGap) = (0, .zero) }
@@ -116,7 +117,10 @@ final class RingLoad: Sendable {
     ]
   }
 
-  /// A change of a small ring may move no key; in a large one the first move can take long.
+  /// Returns whether all keys are served and no work has started for ``quietTime``.
+  ///
+  /// A change to a small ring may move no key. In a large ring the first move can take a long time,
+  /// so at least one is required.
   private func isSettled(_ record: Record, since begin: ContinuousClock.Instant) -> Bool {
     let mustMove = keys.count > LockRing.listedKeyLimit
     return record.servedCount >= keys.count && (record.startCount > 0 || !mustMove)

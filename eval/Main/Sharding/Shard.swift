@@ -3,9 +3,9 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineSharding
 
-/// How evenly each algorithm places keys, what it moves, and how fast it is.
+/// Compares placement algorithms by balance, keys moved on membership changes, and speed.
 enum Shard {
-  /// A node with keys to own.
+  /// A synthetic node that can own keys.
   struct Peer: ShardPeer {
     let name: String
     let state = PeerState.participant

@@ -3,15 +3,18 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineSharding
 
-/// The peers and keys by which algorithms are compared.
+/// Measures a placement algorithm on a fixed set of peers and keys.
 struct ShardWork {
   let peers: [Shard.Peer]
   let added: Shard.Peer
   let keys: [ShardKey]
-  /// The peers in another order.
+  /// The same peers in random order.
   let shuffled: [Shard.Peer]
 
-  /// Measures an algorithm; `difference` is that of two placements, among the keys if not given.
+  /// Measures an algorithm, given an instance without peers.
+  ///
+  /// `difference` computes the exact difference between two placements. If it is nil, the
+  /// difference is counted over ``keys``.
   func figures<Placed: Sharder<Shard.Peer>>(
     _ empty: Placed,
     difference: ((_ before: Placed, _ after: Placed) -> OwnershipDifference)? = nil
@@ -19,7 +22,8 @@ struct ShardWork {
     var placed = empty
     placed.replacePeers(with: peers)
     let shares = try balance(placed)
-    // What moves when `peer` comes or goes; ideally its share among all.
+    // Measures the keys that move when `peer` is added or removed. Ideally only its own share
+    // moves.
     func move(_ peer: Shard.Peer, leaving changed: [Shard.Peer], among all: [Shard.Peer]) -> JSON {
       var other = placed
       other.replacePeers(with: changed)
@@ -40,7 +44,7 @@ struct ShardWork {
     ]
   }
 
-  /// Each peer's share of the keys beside the one that its weight asks for.
+  /// Returns each peer's share of the keys, relative to the share that its weight calls for.
   private func balance(_ placed: some Sharder<Shard.Peer>) throws -> [Double] {
     var counts: [String: Int] = [:]
     for key in keys { counts[try placed.owner(of: key, for: .readWrite).name, default: 0] += 1 }
@@ -59,7 +63,7 @@ struct ShardWork {
     return (squares / Double(values.count)).squareRoot()
   }
 
-  /// The nanoseconds that the owners of a key take, if that is asked over and over.
+  /// Returns the median nanoseconds to look up `count` owners of a key.
   private func lookupTime(_ placed: some Sharder<Shard.Peer>, count: Int) throws -> Double {
     func measure(_ keys: ArraySlice<ShardKey>) throws -> Double {
       var length = 0
@@ -75,13 +79,14 @@ struct ShardWork {
       guard length > 0 else { throw CommandError("no key has an owner") }
       return time
     }
-    // As many keys as 20 ms are enough for: of the same few much would be remembered.
+    // Use as many keys as fit in 20 ms. Repeating only a few would mostly hit the processor's
+    // caches.
     let first = try measure(keys.prefix(1_000))
     let keyCount = Int(max(100, min(Double(keys.count), 2e7 / max(first, 0.1))))
     return try (0..<9).map { _ in try measure(keys.prefix(keyCount)) }.sorted()[4]
   }
 
-  /// The milliseconds that it takes to replace peers.
+  /// Returns the median milliseconds to replace all peers.
   private func replacementTime(_ empty: some Sharder<Shard.Peer>, _ peers: [Shard.Peer]) -> Double {
     var placed = empty
     let times = (0..<25).map { _ in

@@ -4,10 +4,10 @@ internal import GrapevineCore
 internal import GrapevineSimulation
 internal import Synchronization
 
-/// Many seeds, each run on one of some threads.
+/// Runs many simulation seeds in parallel on a pool of threads.
 ///
-/// Engine and simulation are values of their run, so what comes of a seed does not depend on the
-/// others, nor on the number of threads.
+/// Each run has its own engines and simulation, so the result of a seed depends neither on other
+/// seeds nor on the number of threads.
 final class Campaign: Sendable {
   let options: Options
   private let makeSwarm: SwarmMaker
@@ -20,7 +20,7 @@ final class Campaign: Sendable {
     var tally = Tally()
   }
 
-  /// Says what the run of a seed is made of.
+  /// Creates the simulation for a seed.
   typealias SwarmMaker = @Sendable (_ seed: UInt64, _ options: Options) -> Swarm
 
   typealias FailureHandler = @Sendable (_ seed: UInt64, Swarm.Failure) -> Void
@@ -35,22 +35,22 @@ final class Campaign: Sendable {
     self.onFailure = onFailure
   }
 
-  /// The run that the seed gives, as far as the options leave it to that.
+  /// Creates the simulation for a seed, which determines everything that the options leave open.
   @Sendable static func swarm(_ seed: UInt64, _ options: Options) -> Swarm {
     let (nodes, duration) = (options.givenNodes, options.givenDuration)
     let chosen = Swarm.drawOptions(seed, nodeCount: nodes, safetyDuration: duration)
     var swarm = Swarm(seed: seed, options: chosen)
-    // Line by line, so that those before a trap are there.
+    // Write each line immediately, so that the trace survives a trap.
     if options.traces { swarm.trace = Trace { StandardOutput.write(lines: [$0]) } }
     return swarm
   }
 
-  /// Runs all seeds, or those up to the first that fails.
+  /// Runs all seeds, stopping after the first failure unless `--keep-going` is set.
   func run(_ progress: EvalScenarios.Progress) throws -> Tally {
     let count = min(options.givenJobs ?? WorkerThread.processorCount, options.seeds)
     state.withLock { $0.workingCount = count }
     for _ in 0..<count {
-      // It is not waited for: what counts is the last that it does.
+      // The thread isn't joined. It decrements `workingCount` as its last step instead.
       _ = try WorkerThread { [self] in
         while let index = nextIndex() { run(index) }
         TrapReport.prepare(nil)
@@ -89,10 +89,10 @@ final class Campaign: Sendable {
   }
 }
 
-/// What runs came to, added up; the order in which they are added does not matter.
+/// The totals over many runs, which don't depend on the order in which runs are added.
 struct Tally: Sendable {
   var seedCount = 0
-  /// A sum over all runs' fingerprints.
+  /// A sum of hashes of all runs' fingerprints.
   var fingerprint: UInt64 = 0
   var virtualMilliseconds = 0
   var processes = 0
@@ -101,17 +101,17 @@ struct Tally: Sendable {
   var streams = 0
   var writes = 0
   var healing: [Double] = []
-  /// Beside each of ``Sometimes/all`` how often it came to pass, and in how many runs.
+  /// For each rare path, how many times it was taken, and in how many runs.
   var counts = [Int](repeating: 0, count: Sometimes.all.count)
   var seedCounts = [Int](repeating: 0, count: Sometimes.all.count)
   var failures: [Failed] = []
 
   typealias Failed = (index: Int, seed: UInt64, failure: Swarm.Failure)
 
-  /// The failure of the smallest seed, which does not depend on who was first.
+  /// The failure with the earliest seed, regardless of which thread finished first.
   var firstFailure: Failed? { failures.min { $0.index < $1.index } }
 
-  /// What no run met.
+  /// The rare paths that no run took.
   var neverHit: [Sometimes] { zip(Sometimes.all, counts).filter { $0.1 == 0 }.map(\.0) }
 
   mutating func add(_ report: Swarm.Report, seed: UInt64) {

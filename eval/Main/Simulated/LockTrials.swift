@@ -3,9 +3,9 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineSimulation
 
-/// How locks stand up to what befalls their holders.
+/// Runs simulated trials of locks under crashes, contention and partitions.
 enum LockTrials {
-  /// What is done to the nodes of a trial.
+  /// The workload and faults of a trial.
   private enum Kind: String, CaseIterable {
     case owned = "owners, crashes"
     case contended = "all compete"

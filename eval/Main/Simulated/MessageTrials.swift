@@ -3,7 +3,7 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineSimulation
 
-/// How messages stand up to what befalls their senders and receivers.
+/// Runs simulated trials of messaging while senders and receivers crash, pause and are partitioned.
 enum MessageTrials {
   static func run(_ measurement: Measurement) throws -> Outcome {
     let fault = measurement.options.plantedFault

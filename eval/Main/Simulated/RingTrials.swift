@@ -3,7 +3,7 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineSimulation
 
-/// Whether lock rings keep their promises under faults.
+/// Runs simulated trials that check the guarantees of lock rings under faults.
 enum RingTrials {
   static func run(_ measurement: Measurement) throws -> Outcome {
     let options = measurement.options

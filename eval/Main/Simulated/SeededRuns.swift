@@ -1,12 +1,12 @@
 internal import EvalScenarios
 internal import GrapevineCommandLine
 
-/// The reports of a simulated trial, which runs once for each seed.
+/// Runs a simulated trial once per seed, and collects the reports and failures.
 struct SeededRuns<Report> {
   private(set) var reports: [Report] = []
   private var failures: [String] = []
 
-  /// Runs `trial`; `command` is the command line that repeats a seed.
+  /// Runs `trial` for each seed, using `command` to build the command line that replays a failure.
   init(
     _ measurement: Measurement,
     command: (_ seed: UInt64) -> String,
@@ -26,7 +26,7 @@ struct SeededRuns<Report> {
     }
   }
 
-  /// The failures, and the sum of each of `fields` over the runs that passed.
+  /// Returns the failures, and the sum of each of `fields` over the runs that passed.
   func outcome(summing fields: KeyValuePairs<String, KeyPath<Report, Int>>) -> Outcome {
     var outcome = Outcome()
     outcome.failures = failures

@@ -3,12 +3,12 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineSimulation
 
-/// What a campaign took of the machine, in seconds.
+/// The wall-clock and processor time of a campaign, in seconds.
 typealias TimeTaken = (wall: Double, processor: Double)
 
-// What people and files are told.
+// Formats the results of `simulate` as text and as JSON.
 extension Simulate {
-  /// The seeds that run; for a single one, all that it determines.
+  /// Returns the range of seeds or, for a single seed, all the settings that it generates.
   static func heading(_ options: Options) -> [String] {
     let first = hex(options.seed)
     if let count = options.givenSeeds {
@@ -79,7 +79,7 @@ extension Simulate {
     return table + [""] + ["never taken:"] + TextLayout.listed(never, 78).map { "  \($0)" }
   }
 
-  /// The object that `--json` writes: nothing in it depends on the machine.
+  /// Returns the object that `--json` writes, which contains nothing machine-dependent.
   static func json(_ tally: Tally, _ options: Options) -> JSON {
     let failure = tally.firstFailure.map { failed -> JSON in
       [

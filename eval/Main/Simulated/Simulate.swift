@@ -3,15 +3,15 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineSimulation
 
-/// Runs in which everything is drawn from a seed.
+/// Runs `eval simulate`: randomized simulations in which a seed determines everything.
 enum Simulate {
-  /// How many seeds must take every rare path among them, whichever they are.
+  /// The number of seeds that is expected to cover every rare path, whichever seeds they are.
   static let smokeCount = 200
 
-  /// Runs what the options ask for.
+  /// Runs the simulations that the options specify.
   ///
-  /// - Returns: the exit status: 0; 1 when a run did not converge; 3 when an invariant was
-  ///   violated; 4 when a rare path was never taken.
+  /// - Returns: The exit status: 0 on success, 1 if a run did not converge, 3 if an invariant was
+  ///   violated, and 4 if a rare path was never taken.
   static func run(_ options: Options) throws -> CInt {
     try check(options)
     let options = withFirstSeed(options)
@@ -25,7 +25,7 @@ enum Simulate {
     let begin = (MachineClock.now, MachineClock.processorTime)
     StandardOutput.write(lines: heading(options) + [""])
     let progress = Progress()
-    // A long campaign reports each failure at once.
+    // A long campaign reports each failure immediately.
     let isLong = options.keepsGoing && options.givenSeeds != nil
     let campaign = Campaign(options, swarms: Campaign.swarm) { seed, failure in
       if isLong { StandardError.write("failed: \(hex(seed)): \(failure)\n") }
@@ -40,7 +40,7 @@ enum Simulate {
     return status(tally, options)
   }
 
-  /// Refuses a fault that this build can't have.
+  /// Rejects `--fault` in a build that doesn't support mutations.
   static func check(_ options: Options) throws {
     guard let fault = options.plantedFault, !canPlantFaults else { return }
     throw UsageError(
@@ -49,13 +49,13 @@ enum Simulate {
     )
   }
 
-  /// The options with the seed to begin at: for many seeds a fresh one, unless one is given.
+  /// Returns the options with a random first seed if `--seeds` was given without `--seed`.
   static func withFirstSeed(_ given: Options) -> Options {
     guard given.givenSeeds != nil, given.givenSeed == nil else { return given }
     return given.with { $0.givenSeed = UInt64(UInt32.random(in: 0 ... .max)) }
   }
 
-  /// The exit status that a campaign ends with.
+  /// Returns the exit status for a finished campaign.
   static func status(_ tally: Tally, _ options: Options) -> CInt {
     switch tally.firstFailure?.failure.kind {
     case .brokenInvariant: 3
@@ -64,7 +64,7 @@ enum Simulate {
     }
   }
 
-  /// Says whether a rare path was not taken that should have been.
+  /// Returns whether the campaign should have covered every rare path but didn't.
   static func missesPaths(_ tally: Tally, _ options: Options) -> Bool {
     let isNarrowed =
       options.givenNodes != nil || options.givenDuration != nil || options.plantedFault != nil
@@ -72,18 +72,18 @@ enum Simulate {
   }
 }
 
-// Commands to paste.
+// MARK: Replay commands
 extension Simulate {
   static func hex(_ seed: UInt64) -> String { "0x" + String(seed, radix: 16) }
 
-  /// The program's call, as it stands in a shell.
+  /// Returns the shell command that runs this program, with or without mutation support.
   static func command(ofBuildWithFaults hasFaults: Bool) -> String {
     hasFaults
       ? "swift run -c release --traits PlantedFaults --scratch-path .build-faults eval"
       : "swift run -c release eval"
   }
 
-  /// What runs one seed again, with the options that were given.
+  /// Returns the command that replays one seed with the same options.
   static func replay(_ seed: UInt64, _ options: Options) -> String {
     var words = [command(ofBuildWithFaults: options.plantedFault != nil), "simulate"]
     words += ["--seed", hex(seed)]
@@ -93,13 +93,13 @@ extension Simulate {
     return words.joined(separator: " ")
   }
 
-  /// What is said of a seed that traps.
+  /// Returns the message to print if a seed traps.
   static func trapLine(_ seed: UInt64, _ options: Options) -> String {
     "\nfailed: seed \(hex(seed)) trapped; to replay it:\n  \(replay(seed, options))\n"
   }
 }
 
-// Planted faults.
+// MARK: Mutations
 extension Simulate {
   #if PlantedFaults
     static let canPlantFaults = true
@@ -107,7 +107,7 @@ extension Simulate {
     static let canPlantFaults = false
   #endif
 
-  /// Switches on the fault that the options name, if any.
+  /// Enables the mutation that `--fault` names, if any.
   static func injectFault(_ options: Options) throws {
     try check(options)
     #if PlantedFaults

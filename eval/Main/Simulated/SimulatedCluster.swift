@@ -3,10 +3,10 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineSimulation
 
-/// A cluster under the simulator: its clock is virtual, and its nodes are the production engines.
+/// A cluster of production engines that runs in the simulator, on a virtual clock.
 ///
-/// A node can change what it holds only when something is delivered to it, so it is looked at after
-/// each of its own steps and at no other time: the times are exact and cost nearly nothing.
+/// A node's state changes only during its own steps, so conditions are checked after each step and
+/// never polled. Measured times are therefore exact and nearly free.
 final class SimulatedCluster: Cluster {
   let simulation: Simulation
   private let configuration: GossipConfiguration
@@ -35,7 +35,7 @@ final class SimulatedCluster: Cluster {
     }
     guard case .joinFinished(_, let outcome) = observed.event else { return }
     let name = name(of: observed.node)
-    // A node that is told to leave as soon as it is known gives up the rest of its join.
+    // A node that leaves right after it becomes known abandons the rest of its join.
     if case .failed(let reason) = outcome, reason != .closed {
       complaints.append("\(name) could not join: \(reason)")
     } else if case .full(let limit) = outcome {
@@ -70,7 +70,7 @@ final class SimulatedCluster: Cluster {
   func keepDownReports() { isKeepingDownReports = true }
 }
 
-// Faults.
+// MARK: Faults
 extension SimulatedCluster {
   func kill(_ node: Int, _ kind: Kill) {
     guard simulation.state(of: node).isAlive else { return }
@@ -102,8 +102,9 @@ extension SimulatedCluster {
 }
 
 extension SimulatedCluster {
-  /// Lets time pass until `end` or until `look`, called after each step of a node, returns false;
-  /// calls `watch` now and then.
+  /// Runs the simulation until `end` or until `visit` returns false.
+  ///
+  /// Calls `visit` after each step of a node, and `onProgress` periodically.
   private func run(until end: Instant, watch: () -> Void = {}, _ look: (Int) -> Bool) throws {
     var steps = 0
     _ = try CommandError.explaining("the simulator found a violated invariant") {

@@ -1,14 +1,13 @@
 internal import Glibc
 
-/// Says what a thread was at when the process traps.
+/// Prints what a thread was working on when the process traps.
 ///
-/// A trap ends the process by its signal. Before that a handler writes the line that the thread has
-/// prepared, with calls that a handler may make, and leaves the rest to whoever handled the signal
-/// before.
+/// A trap raises a fatal signal. The handler writes the thread's prepared message, using only calls
+/// that are safe in a signal handler, and then restores the previous handler.
 enum TrapReport {
   private static let signals = [SIGILL, SIGTRAP, SIGABRT, SIGSEGV, SIGBUS, SIGFPE]
 
-  /// Where a thread's line is, as a C string.
+  /// The thread-local key under which each thread stores its message as a C string.
   private static let key: pthread_key_t = {
     var key = pthread_key_t()
     let code = pthread_key_create(&key) { free($0) }
@@ -16,7 +15,7 @@ enum TrapReport {
     return key
   }()
 
-  /// The address of the former actions, by the signal's number.
+  /// The address of an array of the previous signal actions, indexed by signal number.
   private static let formerActions: UInt = {
     let actions = UnsafeMutablePointer<sigaction>.allocate(capacity: 65)
     actions.initialize(repeating: sigaction(), count: 65)
@@ -29,24 +28,24 @@ enum TrapReport {
     return UInt(bitPattern: actions)
   }()
 
-  /// Lets traps be reported from now on.
+  /// Installs the signal handlers.
   static func install() {
     _ = key
     _ = formerActions
   }
 
-  /// Makes `line` what is written if the calling thread traps; nil for nothing.
+  /// Sets the message to print if the calling thread traps, or clears it if `line` is nil.
   static func prepare(_ line: String?) {
     let former = pthread_getspecific(key)
     pthread_setspecific(key, line.flatMap { strdup($0) })
     free(former)
   }
 
-  /// The handler: it allocates nothing and takes no lock.
+  /// Handles a fatal signal without allocating or taking a lock.
   private static func tell(_ signal: CInt) {
     if let line = pthread_getspecific(key) { _ = write(STDERR_FILENO, line, strlen(line)) }
     guard let actions = UnsafeMutablePointer<sigaction>(bitPattern: formerActions) else { return }
-    // What trapped traps again once this returns.
+    // Restore the previous action. The faulting instruction traps again when this handler returns.
     sigaction(signal, actions + Int(signal), nil)
   }
 }

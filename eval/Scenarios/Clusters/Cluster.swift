@@ -1,58 +1,66 @@
 package import GrapevineCore
 
-/// A cluster to be measured, driven in one way whatever carries its packets.
+/// The interface through which scenarios drive a cluster, whether simulated or on real sockets.
 ///
-/// Nodes are numbered as they are started; the number of one that was stopped is not used again.
+/// Nodes are numbered in start order. The number of a stopped node is not reused.
 package protocol Cluster: AnyObject {
   var now: Instant { get }
 
-  /// Starts a node that knows no other.
+  /// Starts a node without joining it to the cluster, and returns its number.
   func start(_ name: String) throws -> Int
-  /// Ends a node at once; one that was silenced can still be closed.
+  /// Kills a node immediately.
+  ///
+  /// A node that was killed with `.silence` can still be killed with `.close` later.
   func kill(_ node: Int, _ kind: Kill)
-  /// Starts the next instance of a node that was killed; it knows no other node.
+  /// Starts a new instance of a killed node, without joining it to the cluster.
   func restart(_ node: Int, atSameAddress: Bool) throws
-  /// Lets each node join another, all at the same moment, and does not wait for the outcome.
+  /// Starts a join through `member` on all of `nodes` simultaneously, and returns without waiting.
   func join(_ nodes: [Int], through member: Int)
-  /// Lets a node leave and does not wait until the others know.
+  /// Makes a node leave, and returns without waiting for the other nodes to notice.
   func leave(_ node: Int)
   func update(_ node: Int, _ changes: [Change]) throws
 
-  /// The identity of a node's present or last instance.
+  /// Returns the ID of the node's current instance, or of its last one if it has stopped.
   func id(of node: Int) -> MemberID
-  /// Lets `body` read a node's engine, with the time on the node's clock.
+  /// Calls `body` with the node's engine and the current time on the node's clock.
   func read<Result>(_ node: Int, _ body: (borrowing Engine, Instant) -> Result) -> Result
-  /// What the node would tell a monitoring system; nil where there is no such text.
+  /// Returns the node's metrics in Prometheus text format, or nil if this cluster exports none.
   func exposition(of node: Int) -> String?
-  /// The time that one bare packet for each node takes along a tree; nil without UDP sockets.
+  /// Measures how long it takes to forward one raw UDP packet to every node along a tree.
+  ///
+  /// Returns nil if the cluster has no UDP sockets.
   func bareTreeTime() throws -> Duration?
-  /// Begins to keep ``downReports``, of nodes that are started from now on.
+  /// Starts collecting ``downReports`` from the nodes that start after this call.
   func keepDownReports()
-  /// Each time that a node was told that a member is down.
+  /// Every `down` event that a node has emitted.
   var downReports: [DownReport] { get }
-  /// Begins to watch for ``packetPeak(of:)`` anew.
+  /// Starts a new measurement period for ``packetPeak(of:)``.
   func resetPacketPeaks()
-  /// The most packets that one of the nodes sent in any second; nil where that is not known.
+  /// Returns the most packets that any of `nodes` sent in one second, or nil if unknown.
   func packetPeak(of nodes: [Int]) -> Int?
-  /// Cuts the network so that nothing passes from one of the sides to another.
+  /// Partitions the network so that no traffic passes between the sides.
   func split(_ sides: [[Int]])
-  /// Lets nothing pass from each source to its target, while all else passes.
+  /// Drops traffic from each source to its target, and leaves the reverse direction intact.
   func cutOneWay(_ links: [(source: Int, target: Int)])
-  /// Ends every cut.
+  /// Removes all partitions and one-way cuts.
   func heal()
-  /// What went wrong without being waited for, such as a join that failed.
+  /// Errors from background operations, such as failed joins.
   var complaints: [String] { get }
 
-  /// By how many milliseconds the last time of each call of ``times(of:since:limit:_:until:)``
-  /// can be late, since nobody looked before; none where times are exact.
+  /// The polling error of each call to ``times(of:since:limit:_:until:)``, in milliseconds.
+  ///
+  /// Each value is the most by which the call's last time can be too long. The array is empty if
+  /// the cluster measures exact times.
   var latenesses: [Double] { get }
 
-  /// Lets time pass.
+  /// Waits for `duration`, and calls `onProgress` periodically.
   func sleep(_ duration: Duration, _ watch: () -> Void) throws
 
-  /// Looks at `nodes` until `isReached` holds on each, or `limit` has passed since `begin`.
+  /// Waits until `isReached` is true for each of `nodes`, or until `limit` has passed since
+  /// `begin`.
   ///
-  /// - Returns: for each node the time from `begin` until it held; nil where it never did.
+  /// - Returns: For each node, the time from `begin` until `isReached` became true, or nil if it
+  ///   timed out.
   func times(
     of nodes: [Int],
     since begin: Instant,
@@ -61,27 +69,29 @@ package protocol Cluster: AnyObject {
     until isReached: (Int) -> Bool
   ) throws -> [Duration?]
 
-  /// Lets time pass until `end` or until `look` returns false, and shows it every node that runs,
-  /// again and again: whenever what that one holds may have changed, or at short pauses.
+  /// Calls `visit` repeatedly for each running node, until `end` or until `visit` returns false.
+  ///
+  /// A simulated cluster visits a node whenever its state may have changed. A real cluster polls at
+  /// short intervals.
   func observe(until end: Instant, _ look: (_ node: Int) -> Bool) throws
 }
 
 /// How a node is killed.
 package enum Kill: String, Sendable, CaseIterable {
-  /// As a host dies: nothing answers any more.
+  /// Like a host failure: the node stops responding.
   case silence
-  /// As a process dies: its host refuses packets and connections.
+  /// Like a process crash: the host refuses packets and connections.
   case close
 }
 
-/// What nodes are to agree on.
+/// The part of the cluster state that nodes must agree on.
 enum Agreement {
   case everything
-  /// The live members: one that is gone may have expired at one node and not yet at another.
+  /// Only live members, because a departed member may expire on one node earlier than on another.
   case living
 }
 
-/// A node was told that a member is down.
+/// A `down` event that `node` emitted for `member`.
 package typealias DownReport = (time: Instant, node: Int, member: MemberID)
 
 extension Cluster {
@@ -91,34 +101,34 @@ extension Cluster {
 
   package func name(of node: Int) -> String { id(of: node).name }
 
-  /// The version that `node` holds of the member `name`; nil if it does not know it.
+  /// Returns the version of `node`'s replica of the member `name`, or nil if the member is unknown.
   func version(of name: String, at node: Int) -> Version? {
     read(node) { engine, _ in engine.version(of: name) }
   }
 
-  /// Says whether `node` holds at least this version of the member `name`.
+  /// Returns whether `node`'s replica of the member `name` is at `version` or later.
   func holds(_ version: Version, of name: String, at node: Int) -> Bool {
     self.version(of: name, at: node).map { $0 >= version } ?? false
   }
 
-  /// The number of live members that a node knows, itself included.
+  /// Returns the number of live members that a node knows, including itself.
   package func liveMemberCount(at node: Int) -> Int {
     read(node) { engine, _ in engine.liveMemberCount }
   }
 
   package func metrics(of node: Int) -> GossipMetrics { read(node) { engine, _ in engine.metrics } }
 
-  /// What `node` knows of the member `name`; nil if that is nothing.
+  /// Returns `node`'s view of the member `name`, or nil if the member is unknown.
   package func member(_ name: String, at node: Int) -> Member? {
     read(node) { engine, now in engine.member(named: name, now: now) }
   }
 
-  /// All members that a node knows, without their entries.
+  /// Returns all members that a node knows, without their entries.
   func members(at node: Int) -> [Member] {
     read(node) { engine, now in engine.memberSummaries(now: now) }
   }
 
-  /// Says whether all nodes hold the same, and as many members live as they are.
+  /// Returns whether all `nodes` have the same state and each sees `nodes.count` live members.
   func agree(_ nodes: [Int], on subject: Agreement) -> Bool {
     guard let first = nodes.first,
       nodes.allSatisfy({ liveMemberCount(at: $0) == nodes.count })
@@ -136,7 +146,7 @@ extension Cluster {
 }
 
 extension GossipConfiguration {
-  /// What the options say of every node.
+  /// Creates the configuration that the command-line options specify for every node.
   package init(_ options: Options) {
     self.init()
     interval = options.interval

@@ -1,28 +1,28 @@
 package import GrapevineCommandLine
 internal import GrapevineCore
 
-/// What nodes have sent, and by which means.
+/// Counters of the packets, streams and bytes that nodes have sent.
 package struct TrafficCount: Equatable {
   package var packets = 0.0
   var packetBytes = 0.0
   package var streamBytes = 0.0
   /// Streams opened.
   var streams = 0.0
-  /// Pushes begun, of own updates or others'.
+  /// Pushes started, for the node's own updates or forwarded ones.
   var pushes = 0.0
   var pushPackets = 0.0
   var pulls = 0.0
 
-  /// The bytes of an IPv4 and a UDP header.
+  /// The combined size of an IPv4 and a UDP header, in bytes.
   static let headerSize = 28.0
 
-  /// Bytes of packets with their IP and UDP headers.
+  /// Packet bytes, including IP and UDP headers.
   package var wireBytes: Double { packetBytes + TrafficCount.headerSize * packets }
 
-  /// The same and the bytes of streams, of which headers are not known.
+  /// ``wireBytes`` plus stream bytes, which exclude TCP headers because their size is unknown.
   var allBytes: Double { wireBytes + streamBytes }
 
-  /// The figures of what one node sends in a second.
+  /// The JSON fields for a count that has been scaled to one node and one second.
   package var figures: JSON {
     [
       "bytes_per_node_per_s": wireBytes, "packets_per_node_per_s": packets,
@@ -30,7 +30,9 @@ package struct TrafficCount: Equatable {
     ]
   }
 
-  /// Says whether this was counted after `earlier` and before `later`, as counts only grow.
+  /// Returns whether the packet and packet byte counts lie between those of `earlier` and `later`.
+  ///
+  /// Counters only grow, so this must be true of any sample taken between the other two.
   func lies(between earlier: TrafficCount, and later: TrafficCount) -> Bool {
     earlier.packets <= packets && packets <= later.packets
       && earlier.packetBytes <= packetBytes && packetBytes <= later.packetBytes
@@ -56,7 +58,7 @@ package struct TrafficCount: Equatable {
 }
 
 extension Cluster {
-  /// What the nodes have sent since they were started.
+  /// Returns the total traffic that the nodes have sent since they started.
   package func traffic(of nodes: [Int]) -> TrafficCount {
     nodes.reduce(into: TrafficCount()) { sum, node in
       let metrics = metrics(of: node)
@@ -70,8 +72,9 @@ extension Cluster {
     }
   }
 
-  /// What the nodes have sent since they were started as a monitoring system would read it; nil
-  /// where there is nothing to read.
+  /// Returns the total traffic that the nodes report in their Prometheus metrics.
+  ///
+  /// Returns nil if the cluster exports no metrics.
   func scrapedTraffic(of nodes: [Int]) -> TrafficCount? {
     var sum = TrafficCount()
     for node in nodes {

@@ -1,24 +1,24 @@
 package import GrapevineCommandLine
 internal import GrapevineCore
 
-/// What the arguments ask for.
+/// Parses the command line of `eval` into the action to perform.
 package enum Command: Equatable, Sendable {
-  /// The help of a scenario, or the first screen.
+  /// The help for a scenario, or the overview if nil.
   case help(Scenario?)
   /// All scenarios, options and exit statuses.
   case fullHelp
   case version
   case run(Options)
-  /// The help of `node`.
+  /// The help for `eval node`.
   case nodeHelp
-  /// A node, with the arguments that follow.
+  /// Runs a node with the arguments that follow `node`.
   case node([Argument])
 }
 
 extension Command {
-  /// Reads the arguments that follow the program's name.
+  /// Parses the arguments that follow the program name.
   ///
-  /// - Throws: ``UsageError``, which names the argument and says what would be right.
+  /// - Throws: ``UsageError``, which names the invalid argument and the accepted values.
   package init(arguments: [Argument]) throws {
     let rest = arguments.filter { !$0.isGeneral }
     if arguments.first == "help" {
@@ -90,7 +90,7 @@ extension Option {
 }
 
 extension Options {
-  /// Takes the word behind the scenario's name.
+  /// Applies the positional argument that follows the scenario name.
   fileprivate mutating func take(operand: String) throws {
     if scenario == .report {
       guard let path = ValueText.path(operand) else {
@@ -104,7 +104,7 @@ extension Options {
     }
   }
 
-  /// Checks what one option alone can't know.
+  /// Validates the constraints that involve more than one option.
   fileprivate func check(_ given: [Option<Options>]) throws {
     if scenario == .messages, network == .simulated {
       throw UsageError("messages runs on loopback only: simulate-messages uses the simulator")
@@ -136,22 +136,22 @@ extension Options {
     guard shape.sizes(of: nodes) != nil else {
       throw UsageError("the sides of --shape must add up to \(nodes), the value of --nodes")
     }
-    // What a node takes of others by default is twice that.
+    // This is half of the state that a node accepts from other members by default.
     let (total, limit) = (keyCount * valueSize, 1 << 29)
     guard total <= limit else {
       throw UsageError("--keys × --value-size is \(total) bytes: it must be at most \(limit)")
     }
   }
 
-  /// What the scenario demands of the number of nodes, if that isn't met.
+  /// The scenario's constraint on `--nodes` if it is violated, or nil otherwise.
   private var brokenNodesRule: String? {
     switch scenario {
-    // A run with 1,024 nodes takes some 20 s and 150 MB.
+    // A run with 1,024 nodes takes about 20 s and 150 MB.
     case .compareDetection where nodes > 1_024: "at most 1024"
     case .processes where nodes < Options.processCount + 2: "at least \(Options.processCount + 2)"
     case .exits where nodes > 1_000: "at most 1000"
     case .messages where hasProbes && nodes < 4: "at least 4 with --probes, which kills nodes"
-    // Memory grows with the square of the number.
+    // Memory grows quadratically with the number of nodes.
     case .scale where !(64...10_000 ~= nodes): "at least 64 and at most 10000, which takes 5 GB"
     default: nil
     }

@@ -1,8 +1,8 @@
 internal import GrapevineCommandLine
 
-// The help of `eval`.
+// Builds the help texts of `eval`.
 extension Help {
-  /// The help of `scenario`, or the first screen if that is nil.
+  /// Returns the help for `scenario`, or the overview if it is nil.
   package static func text(_ scenario: Scenario?) -> String {
     (scenario.map(lines) ?? firstScreen).joined(separator: "\n")
   }
@@ -11,7 +11,7 @@ extension Help {
   private static let purpose =
     "eval measures how a Grapevine cluster behaves, simulated or on real sockets."
 
-  /// What most people want, each as arguments that can be pasted behind `eval`.
+  /// The most common uses, each as arguments that can be pasted after `eval`.
   static let examples = [
     ("node --bind :7000 --name web-1", "run one real node and type commands to it"),
     ("propagate --loss 0.1", "time an update until all nodes have it"),
@@ -57,7 +57,7 @@ extension Help {
     return lines.joined(separator: "\n")
   }
 
-  /// What the program ends with; `node` has more to say of its own.
+  /// The exit statuses of `eval`, apart from those that `eval node` documents separately.
   private static let statuses = [
     ("0", "Success."),
     (
@@ -86,12 +86,12 @@ extension Help {
       + section("options:", options, 22)
   }
 
-  /// The first lines of the help of one command.
+  /// Returns the first lines of a command's help: its summary and usage.
   private static func opening(_ name: String, _ summary: String, _ call: String) -> [String] {
     ["eval \(name): \(summary)", "", "usage: \(command) \(call) [OPTIONS]", ""]
   }
 
-  /// For which scenarios an option is, or for which ones it is not, whatever is shorter.
+  /// Lists the scenarios that an option applies to, or the exceptions if there are at most two.
   private static func only(_ option: Option<Options>) -> String {
     let others = Scenario.allCases.filter { !option.scenarios.contains($0) }
     guard !others.isEmpty else { return "" }
@@ -102,7 +102,7 @@ extension Help {
     option.network.map { " Only with --network \($0.rawValue)." } ?? ""
   }
 
-  /// The defaults of all scenarios, the first one's first: `64; sync: 2`.
+  /// Formats an option's defaults, starting with that of its first scenario: `64; sync: 2`.
   private static func standards(of option: Option<Options>) -> String {
     let standards = option.scenarios.map { option.standard(Options(scenario: $0)) }
     var text = standards[0]

@@ -1,10 +1,11 @@
 internal import GrapevineCommandLine
 
+/// Restricts options to certain scenarios and networks.
 extension Options: OptionTarget {
   /// The scenarios that an option applies to.
   package struct Scope: Sendable {
     let scenarios: [Scenario]
-    /// The only network on which the option means something; nil for both.
+    /// The only network that the option applies to, or nil for both.
     let network: Network?
   }
 }

@@ -1,10 +1,11 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
+/// Defines the name, help text and parser of every command-line option of `eval`.
 extension Options {
   private typealias Row = Option<Options>
 
-  /// Every option there is, in the order of the help.
+  /// All options, in the order in which the help lists them.
   static let table: [Option<Options>] =
     general + ofScenarios + ofFaults + ofMessages + ofSimulate + ofDebugging + ofShard + ofBench
     + ofReport

@@ -1,7 +1,7 @@
 internal import GrapevineCommandLine
 package import GrapevineCore
 
-/// What a person asked for, with the default of everything that was not said.
+/// The parsed command-line options of `eval`, with defaults for those that were omitted.
 package struct Options: Sendable, Equatable {
   package var scenario: Scenario
   package var network: Network
@@ -30,7 +30,7 @@ package struct Options: Sendable, Equatable {
   package var burstCount: Int?
   package var hasProbes = false
   package var comparesWithTCP = false
-  /// The address of the process for which this one is the receiver of that comparison.
+  /// The address of the sending process, if this process is the receiver for `--speed`.
   package var speedSender: String?
   /// The address that this process joins as a member of `exits`.
   package var exitSeed: String?
@@ -67,7 +67,9 @@ package struct Options: Sendable, Equatable {
   package var seed: UInt64 { givenSeed ?? (scenario == .simulate ? 0 : 1) }
   package var usesUDP: Bool { !hasStreamsOnly && grpcFolder == nil }
   package var seeds: Int { givenSeeds ?? 1 }
-  /// The number of nodes; a sync without `--live` needs only a holder and a new node.
+  /// The number of nodes.
+  ///
+  /// Without `--live`, `sync` needs only two: the owner of the keys and the new node.
   package var nodes: Int { givenNodes ?? (isLive ? 64 : scenario.outline.nodes) }
   package var runs: Int { givenRuns ?? scenario.outline.runs ?? 1 }
   package var duration: Duration {
@@ -75,19 +77,19 @@ package struct Options: Sendable, Equatable {
     set { givenDuration = newValue }
   }
 
-  /// A copy with a change.
+  /// Returns a copy with `change` applied.
   package func with(_ change: (inout Options) -> Void) -> Options {
     var options = self
     change(&options)
     return options
   }
 
-  /// Says whether all times are virtual.
+  /// Whether all measured times are virtual.
   var isSimulated: Bool {
     network == .simulated && ![.shard, .bench, .report].contains(scenario)
   }
 
-  /// The nodes of `processes` that are processes.
+  /// The number of nodes that the `processes` scenario runs in separate processes.
   package static let processCount = 3
 
   func standardDuration(on network: Network) -> Duration {
@@ -101,9 +103,9 @@ package struct Options: Sendable, Equatable {
     }
   }
 
-  /// The arguments that ask for this; what is as it would be without a word is not said.
+  /// The command-line arguments that reproduce these options, omitting defaults.
   ///
-  /// Options of scenarios that no page runs are left out.
+  /// Only the options that the HTML report uses are included.
   package var arguments: [String] {
     let plain = Options(scenario: scenario)
     var words = [scenario.rawValue]

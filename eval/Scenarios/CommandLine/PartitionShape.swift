@@ -1,15 +1,15 @@
 internal import GrapevineCommandLine
 
-/// How many nodes are on each side of a split network.
+/// The number of nodes on each side of a network partition.
 package enum PartitionShape: Sendable, Equatable {
-  /// The number of nodes of each side.
+  /// An explicit node count for each side.
   case sides([Int])
-  /// The share of the nodes that are on the first of two sides.
+  /// The fraction of the nodes that is on the first of two sides.
   case share(Double)
 
   static let halves = PartitionShape.share(0.5)
 
-  /// Reads sides such as `32/32`, or a share such as `0.25`.
+  /// Parses side sizes such as `32/32`, or a fraction such as `0.25`.
   init?(_ text: String) {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
     if parts.count == 1 {
@@ -22,12 +22,13 @@ package enum PartitionShape: Sendable, Equatable {
     }
   }
 
-  /// The sizes of the sides of `count` nodes, of which each side has one at least; nil if the
-  /// numbers are those of another count.
+  /// Returns the size of each side, at least one node, for a cluster of `count` nodes.
+  ///
+  /// Returns nil if explicit sizes don't add up to `count`.
   func sizes(of count: Int) -> [Int]? {
     switch self {
     case .sides(let sizes):
-      // Only sizes of some nodes can be added up without running over.
+      // Check each size first, so that the sum can't overflow.
       return sizes.allSatisfy { $0 < count } && sizes.reduce(0, +) == count ? sizes : nil
     case .share(let share):
       let first = min(max(Int((share * Double(count)).rounded()), 1), count - 1)
@@ -36,7 +37,7 @@ package enum PartitionShape: Sendable, Equatable {
   }
 }
 
-/// An algorithm that says who owns what.
+/// An algorithm that assigns keys to nodes.
 package enum ShardAlgorithm: String, Sendable, CaseIterable {
   case ring
   case rendezvous

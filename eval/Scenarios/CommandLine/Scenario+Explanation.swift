@@ -1,8 +1,9 @@
+/// Contains the long help text of each scenario.
 extension Scenario {
   private static let sets =
     ComparisonSet.allCases.map { "\($0.rawValue) (\($0.varies.summary))" }.joined(separator: "; ")
 
-  /// How each is measured, for the help.
+  /// The description of what each scenario measures, and how.
   static let explanations: [Scenario: String] = [
     .propagate: """
     Starts a cluster and waits until it is idle. In each run a random node sets one key, and the \

@@ -1,4 +1,4 @@
-/// What can be measured.
+/// The scenarios that `eval` can run, with their summaries and defaults.
 package enum Scenario: String, Sendable, CaseIterable {
   case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput
   case compareDetection = "compare-detection"
@@ -7,22 +7,22 @@ package enum Scenario: String, Sendable, CaseIterable {
   case simulateMessages = "simulate-messages"
   case simulateLocks = "simulate-locks"
 
-  /// The scenario that `name` stands for, by its own name or an alias.
+  /// Looks up a scenario by its name or alias.
   package init?(name: String) {
     guard let named = Scenario.allCases.first(where: { [$0.rawValue, $0.alias].contains(name) })
     else { return nil }
     self = named
   }
 
-  /// Every name that ``init(name:)`` takes.
+  /// Every name that ``init(name:)`` accepts.
   static var allNames: [String] { allCases.map(\.rawValue) + allCases.compactMap(\.alias) }
 
   var alias: String? { [Scenario.propagate: "update", .discover: "discovery"][self] }
 
-  /// What stands in the help for the word behind the scenario's name; nil where there is none.
+  /// The help placeholder for the scenario's positional argument, or nil if it has none.
   var operand: String? { [Scenario.compare: "SET", .report: "FILE.html"][self] }
 
-  /// What is measured, in one line, and the defaults of `--nodes` and, if it applies, `--runs`.
+  /// A one-line summary, and the defaults for `--nodes` and `--runs` (nil if it doesn't apply).
   var outline: (summary: String, nodes: Int, runs: Int?) {
     switch self {
     case .propagate: ("time until all nodes have an update", 64, 30)
@@ -52,19 +52,20 @@ package enum Scenario: String, Sendable, CaseIterable {
     }
   }
 
-  /// The scenarios that take neither a number of nodes nor a seed.
+  /// The scenarios that accept neither `--nodes` nor `--seed`.
   static let fixed = [Scenario.bench, .handover]
 
   /// The scenarios whose seeds determine the number of nodes.
   static let ofTrials = [Scenario.locks, .simulateMessages, .simulateLocks]
 
-  /// The scenarios that repeat what they measure.
+  /// The scenarios that accept `--runs`.
   static let withRuns = allCases.filter { $0.outline.runs != nil }
 
-  /// The scenarios that start a cluster of real nodes on a network.
+  /// The scenarios that run one cluster on the network selected by `--network`.
   static let ofClusters = ofOptions.filter { $0 != .compareDetection && $0 != .scale }
 
-  /// The scenarios of clusters that do what the options say; another one draws it.
+  /// The scenarios whose cluster is configured by the options, rather than fixed or generated from
+  /// a seed.
   static let ofOptions = allCases.filter {
     !(fixed + ofTrials + [.simulate, .shard, .ring, .processes, .exits, .report]).contains($0)
   }
@@ -74,9 +75,9 @@ extension [Scenario] {
   var names: String { map(\.rawValue).joined(separator: ", ") }
 }
 
-/// What carries the packets.
+/// The network that a scenario runs on.
 package enum Network: String, Sendable, CaseIterable {
-  /// A virtual clock and network; one seed gives one run.
+  /// A virtual clock and network, where the same seed always gives the same run.
   case simulated
   /// Real UDP and TCP sockets on 127.0.0.1, all nodes in this process.
   case loopback

@@ -1,6 +1,6 @@
 internal import GrapevineCommandLine
 
-/// A named set of configurations side by side, each measured by the scenarios of those names.
+/// Measures each configuration of a ``ComparisonSet``, and prints the results in one table.
 enum Compare {
   static func run(_ measurement: Measurement) throws -> Outcome {
     let options = measurement.options

@@ -1,13 +1,14 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// Configurations that are measured side by side.
+/// A named set of configurations that differ in one option.
 package enum ComparisonSet: String, Sendable, CaseIterable {
   case push, intervals, losses, sizes
 
   package static let sizesCompared = [16, 64, 151, 512, 1_024]
 
-  /// The option that the set varies, which therefore can't be given, and its values in words.
+  /// The option that the set varies, which the user therefore can't pass, and a summary of its
+  /// values.
   package var varies: (option: String, summary: String) {
     switch self {
     case .push: ("--push", "push on and off")
@@ -17,7 +18,7 @@ package enum ComparisonSet: String, Sendable, CaseIterable {
     }
   }
 
-  /// The trials, not yet measured; all that the set doesn't vary is as in `options`.
+  /// Returns one unmeasured trial per configuration, with all other settings taken from `options`.
   package func trials(_ options: Options) -> [Trial] {
     func trial(_ name: String, _ change: (inout Options) -> Void) -> Trial {
       Trial(name: name, options: options.with(change))

@@ -1,49 +1,51 @@
 internal import GrapevineCore
 
-/// Failure detection by phi over random gossip as kite has it, in synchronous rounds.
+/// A model of kite's failure detector, phi accrual over random gossip, in synchronous rounds.
 ///
-/// Its rule is that of kite's descendant, piko (`pkg/gossip`: `gossip.go`, `failuredetector.go`):
+/// The rules are those of piko, kite's descendant (`pkg/gossip`: `gossip.go`,
+/// `failuredetector.go`):
 ///
-/// - In each round every node begins an exchange with one random peer that it holds for live, and
-///   one with a random peer that it holds for down, if there is one. In an exchange both sides hear
-///   directly from each other, once. Nothing else is a sign of life, least of all what others tell.
-/// - Per peer a node keeps the last 50 gaps between such contacts. When it comes to know the peer,
-///   it puts a made-up gap of 2 rounds there.
-/// - Phi is the time since the last contact divided by the mean of these gaps. The peer is down
-///   while phi exceeds 20, which is looked at at the end of each round.
+/// - In each round, every node starts an exchange with one random peer that it considers live, and
+///   with one that it considers down, if any. An exchange is one direct contact for both sides.
+///   Only direct contact counts as a sign of life; reports from other nodes don't.
+/// - For each peer, a node stores the last 50 gaps between contacts. When it first learns of the
+///   peer, it stores an artificial gap of 2 rounds.
+/// - Phi is the time since the last contact divided by the mean gap. The peer is down while phi
+///   exceeds 20, which is checked at the end of each round.
 ///
-/// An exchange takes no time here, no packet is lost, and all nodes know each other from the start.
-/// So two nodes hear from each other at the same moments, and what one knows of the other is what
-/// the other knows of it. Times are whole rounds, and phi is compared without a division, so that
-/// one seed gives one outcome everywhere.
+/// In this model, exchanges are instantaneous, no packets are lost, and all nodes know each other
+/// from the start. The two nodes of a pair therefore have the same contact history, which is stored
+/// once. Times are whole rounds and phi is compared in integer arithmetic, so a seed gives the same
+/// result on every platform.
 ///
-/// Piko also forgets a peer that was down for a minute, and its gaps with it; this is left out.
+/// Piko also forgets a peer, including its gaps, after it has been down for a minute. The model
+/// omits this.
 struct DirectContactModel: Sendable {
   let nodes: Int
-  /// The rounds that have passed.
+  /// The number of completed rounds.
   private(set) var round = 0
 
   private let threshold: Int
   private let window = 50
   private var random: Xoshiro256
   private var pairs: [Pair]
-  /// The last gaps of the pairs, `window` places for each.
+  /// The most recent gaps, as one ring buffer of `window` elements per pair.
   private var gaps: [Int32]
-  /// Per node a round before which none of its peers turns down, so that there is no need to look.
+  /// For each node, a round before which none of its peers can be down, so the scan can be skipped.
   private var quietUntil: [Int]
 
-  /// What two nodes know of each other.
+  /// The contact history of two nodes.
   private struct Pair {
     var lastContact = 0
     var gapCount = 0
     var gapSum = 0
-    /// The first round at whose end phi exceeds the threshold, if there is no contact before.
+    /// The first round at whose end phi exceeds the threshold, unless a contact comes first.
     var downAt = 0
-    /// How often the two met again after they had held each other for down.
+    /// The number of times that the two nodes made contact after considering each other down.
     var recoveries = 0
   }
 
-  /// Creates a cluster whose nodes just came to know each other.
+  /// Creates a cluster whose nodes have just learned of each other.
   init(nodes: Int, threshold: Int = 20, seed: UInt64) {
     precondition(nodes >= 2 && threshold > 0, "there is no such cluster")
     self.nodes = nodes
@@ -62,11 +64,11 @@ struct DirectContactModel: Sendable {
 }
 
 extension DirectContactModel {
-  /// Lets rounds pass.
+  /// Advances the model by `rounds` rounds.
   mutating func run(rounds: Int) {
     var exchanges: [(Int, Int)] = []
     for _ in 0..<rounds {
-      // All choose by what they held at the end of the round before.
+      // Every node chooses peers from its view at the end of the previous round.
       for node in 0..<nodes { choosePeers(of: node, &exchanges) }
       round += 1
       for (node, peer) in exchanges { contact(node, peer) }
@@ -101,7 +103,8 @@ extension DirectContactModel {
     add(round - pair.lastContact, first, second)
   }
 
-  /// Puts a gap in the place of the oldest one and sees when the two will be down for each other.
+  /// Replaces the pair's oldest gap, and recomputes when the two nodes will consider each other
+  /// down.
   private mutating func add(_ gap: Int, _ first: Int, _ second: Int) {
     let index = index(first, second)
     let place = index * window + pairs[index].gapCount % window
@@ -109,7 +112,7 @@ extension DirectContactModel {
     pairs[index].gapCount += 1
     gaps[place] = Int32(gap)
     let count = min(pairs[index].gapCount, window)
-    // Down when elapsed / (sum / count) > threshold: the first whole number of rounds above that.
+    // A peer is down once elapsed / (sum / count) > threshold. Find the first such whole round.
     let downAt = pairs[index].lastContact + threshold * pairs[index].gapSum / count + 1
     pairs[index].downAt = downAt
     quietUntil[first] = min(quietUntil[first], downAt)
@@ -123,11 +126,10 @@ extension DirectContactModel {
 }
 
 extension DirectContactModel {
-  /// If one of two nodes crashed now: in how many rounds the other would hold it for down.
+  /// For each pair, the rounds that one node would need to detect a crash of the other right now.
   ///
-  /// One number for each two nodes that don't hold each other for down already. Nothing of what
-  /// happens after a crash changes what was heard from the crashed node, so that one cluster tells
-  /// of every crash that could happen.
+  /// Pairs that already consider each other down are omitted. Events after a crash can't change the
+  /// contact history of the crashed node, so one cluster yields a sample for every possible crash.
   var detectionRounds: [Int] {
     pairs.compactMap { $0.downAt > round ? $0.downAt - round : nil }
   }
@@ -135,12 +137,14 @@ extension DirectContactModel {
   /// The number of ordered pairs of nodes.
   var orderedPairs: Int { 2 * pairs.count }
 
-  /// The ordered pairs of which the one, so far, ever held the other for down; all are alive.
+  /// The number of ordered pairs that have had at least one false positive.
   var falseDownPairs: Int {
     2 * pairs.count { $0.recoveries > 0 || $0.downAt <= round }
   }
 
-  /// How often a node, so far, came to hold another for down; all are alive.
+  /// The total number of false positives so far.
+  ///
+  /// No node crashes in the model, so every transition to down is one.
   var falseDowns: Int {
     2 * pairs.reduce(0) { $0 + $1.recoveries + ($1.downAt <= round ? 1 : 0) }
   }

@@ -1,7 +1,7 @@
 package import GrapevineCommandLine
 internal import GrapevineCore
 
-/// One configuration, and what `propagate`, `idle` and `detect` found with it.
+/// One configuration of a comparison, with its `propagate`, `idle` and `detect` results.
 package struct Trial: Sendable, Figure {
   package let name: String
   package let options: Options
@@ -11,7 +11,7 @@ package struct Trial: Sendable, Figure {
 
   package subscript(scenario: Scenario) -> Outcome { outcomes[scenario] ?? Outcome() }
 
-  /// Runs the scenarios one after the other; what goes wrong in them is kept in ``failures``.
+  /// Runs the three scenarios in sequence, and returns a copy with their outcomes and ``failures``.
   package func measured(in whole: Measurement) throws -> Trial {
     defer { whole.progress.prefix = "" }
     return try Trial.scenarios.reduce(into: self) { trial, scenario in
@@ -36,14 +36,14 @@ package struct Trial: Sendable, Figure {
       .adding(self[.detect].only("detection_all_ms", "false_down"))
   }
 
-  /// The header and the rows of a table of trials.
+  /// Returns the cells of a table of trials, header row first.
   package static func table(_ corner: String, _ trials: [Trial]) -> [[String]] {
     let columns: [Column] = [.update, .slowUpdate, .bytes, .packets, .crash, .slowCrash]
     return Column.cells(corner, columns, trials.map { ($0.name, $0.json) })
   }
 }
 
-// The figures by which trials are compared, in tables and plots.
+// The columns that tables and plots use to compare trials.
 extension Column {
   package static let update = Column("p50 ms", "propagation_ms.p50", as: NumberText.milliseconds)
   package static let slowUpdate =
@@ -56,12 +56,12 @@ extension Column {
 }
 
 extension Options {
-  /// The options of a scenario that is part of a comparison.
+  /// Returns the options for running `scenario` as part of a comparison.
   package func part(_ scenario: Scenario) -> Options {
     with {
       $0.scenario = scenario
       if scenario != .idle { $0.givenDuration = nil }
-      // A run with more nodes costs much more and tells more, so there are fewer of them.
+      // A run of a large cluster costs much more but also yields more samples, so use fewer runs.
       $0.givenRuns = scenario == .idle ? nil : max(min(runs, 5), runs * 64 / max(64, nodes))
     }
   }

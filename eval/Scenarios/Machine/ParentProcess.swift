@@ -2,21 +2,21 @@ internal import CAllocations
 internal import Glibc
 internal import GrapevineCommandLine
 
-/// The process that started this one, if both are `eval`.
+/// Makes a child `eval` process exit when its parent `eval` process does.
 package enum ParentProcess {
   private static let name = "GRAPEVINE_EVAL_PARENT"
 
-  /// Says to a child, in its environment, that it is to end with this process.
+  /// The environment entry that makes a child exit with this process.
   ///
-  /// It has the same size in each process: where a child's memory lies depends on that of its
-  /// environment.
+  /// The PID is padded to a fixed width, because the size of the environment affects the child's
+  /// memory layout.
   package static var setting: String { "\(name)=" + "\(getpid())".aligned(to: 10, with: "0") }
 
-  /// Lets this process end with its parent, if that has said so.
+  /// Arranges for this process to die with its parent, if the parent set ``environmentEntry``.
   package static func endWithIt() {
     guard let text = getenv(name), let parent = pid_t(String(cString: text)) else { return }
     parent_takes_along()
-    // It may have ended before this one has asked to be told.
+    // The parent may have exited before the call above took effect.
     if getppid() != parent { _exit(1) }
   }
 }

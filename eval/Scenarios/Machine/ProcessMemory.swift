@@ -1,15 +1,15 @@
 internal import GrapevineCommandLine
 
-/// The resident memory of processes, in bytes.
+/// Reads the resident memory of processes, in bytes.
 package enum ProcessMemory {
   package static var resident: Int { systemSize("VmRSS", in: "/proc/self/status") }
 
-  /// That of another process; zero if it has ended.
+  /// Returns the resident memory of another process, or zero if it has exited.
   package static func resident(of number: Int) -> Int {
     systemSize("VmRSS", in: "/proc/\(number)/status")
   }
 
-  /// The most that this process has had since ``resetPeak()``.
+  /// The peak resident memory of this process since the last ``resetPeak()``.
   package static var peak: Int { systemSize("VmHWM", in: "/proc/self/status") }
 
   /// Resets ``peak``; see proc_pid_clear_refs(5).

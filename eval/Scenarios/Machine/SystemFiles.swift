@@ -1,7 +1,7 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// The words behind the colon, for each line `name: …` of a file in `/proc`.
+/// Parses a `/proc` file, and returns the fields after the colon of each `name: …` line.
 package func systemWords(_ name: String, in text: String?) -> [[String]] {
   (text ?? "").split(separator: "\n").compactMap { line in
     let parts = line.split(separator: ":", maxSplits: 1)
@@ -10,7 +10,8 @@ package func systemWords(_ name: String, in text: String?) -> [[String]] {
   }
 }
 
-/// The bytes that a file in `/proc` states in a line `name: 123 kB`; zero if there is none.
+/// Returns the size in bytes from the `name: 123 kB` line of a `/proc` file, or zero if it has
+/// none.
 package func systemSize(_ name: String, in path: String) -> Int {
   let kibibytes = systemWords(name, in: try? readFile(path)).first?.first
   return (kibibytes.flatMap { Int($0) } ?? 0) * 1_024

@@ -1,15 +1,16 @@
 package import GrapevineCommandLine
 
-/// How people are shown one figure of a JSON object.
+/// A table column that selects one number from a JSON object and formats it.
 ///
-/// A scenario states each figure once, as `--json` writes it. Tables and plots read it from there.
+/// A scenario records each result once, in the form that `--json` writes. Tables and plots read it
+/// from that object.
 package struct Column: Sendable {
   package typealias Rows = [(name: String, value: JSON)]
   package typealias Format = @Sendable (Double) -> String
 
   package let title: String
   private let path: String
-  /// What the figure is divided by: 1,000 shows milliseconds as seconds.
+  /// The divisor for display: 1,000 shows milliseconds as seconds.
   private let unit: Double
   private let format: Format
 
@@ -25,7 +26,7 @@ package struct Column: Sendable {
 
   package func cell(in object: JSON) -> String { value(in: object).map(format) ?? "-" }
 
-  /// The header and the rows of a table.
+  /// Returns the cells of a table, header row first.
   package static func cells(_ corner: String, _ columns: [Column], _ rows: Rows) -> [[String]] {
     let header = [corner] + columns.map(\.title)
     return [header] + rows.map { name, object in [name] + columns.map { $0.cell(in: object) } }

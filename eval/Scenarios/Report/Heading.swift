@@ -1,14 +1,17 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
+/// Builds the heading that `eval` prints before a scenario runs.
 extension Evaluation {
-  /// What is measured, and under which conditions.
+  /// Returns lines that describe the scenario and the conditions it runs under.
   static func heading(_ options: Options) -> [String] {
     TextLayout.wrapped("\(options.scenario.rawValue): \(options.scenario.outline.summary)")
       + TextLayout.listed(conditions(options)) + TextLayout.wrapped(details(options) ?? "")
   }
 
-  /// Says so if the build spoils the times; virtual ones are the same in every build.
+  /// Returns a warning if a debug build would distort the measured times.
+  ///
+  /// Virtual times are the same in every build.
   static func caveat(_ options: Options, isOptimized: Bool) -> [String] {
     guard !isOptimized, !options.isSimulated else { return [] }
     return ["a debug build is slow: for times that count, use swift run -c release eval"]
@@ -54,7 +57,7 @@ extension Evaluation {
     }
   }
 
-  /// What else is said of a scenario, in lines of its own.
+  /// Returns scenario-specific details, which are printed below the conditions.
   private static func details(_ options: Options) -> String? {
     let size = NumberText.bytes(options.valueSize)
     switch options.scenario {

@@ -1,17 +1,17 @@
 package import GrapevineCommandLine
 
-/// Percentiles of a sample by the nearest rank.
+/// Percentiles of a sample, computed by the nearest-rank method.
 ///
-/// The p-th percentile is the smallest value of the sample that at least p % of its values do not
-/// exceed: always a value that was measured, never one between two. Of fewer than 100 values p99 is
-/// the largest.
+/// The p-th percentile is the smallest sample value that is greater than or equal to p % of the
+/// values. It is always a measured value, never an interpolated one. With fewer than 100 values,
+/// p99 is the maximum.
 package struct Percentiles: Sendable, Equatable, Figure {
   package let p50: Double
   package let p95: Double
   package let p99: Double
   package let max: Double
 
-  /// Takes the percentiles of `sample`; nil if that is empty.
+  /// Computes the percentiles of `sample`, or returns nil if it is empty.
   package init?(_ sample: [Double]) {
     let sorted = sample.sorted()
     guard let last = sorted.last else { return nil }

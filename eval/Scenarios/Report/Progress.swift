@@ -1,20 +1,20 @@
 internal import GrapevineCommandLine
 package import GrapevineCore
 
-/// Tells a waiting person how far a measurement is.
+/// Prints the progress of a measurement to standard error.
 ///
-/// It says nothing within the first two seconds. On a terminal one line is rewritten, at most ten
-/// times a second; elsewhere a line is added every ten seconds.
+/// Nothing is printed for the first two seconds. A terminal shows a single line that is updated at
+/// most ten times a second. Other outputs get a new line every ten seconds.
 package final class Progress {
   private let isTerminal: Bool
   private let clock: () -> Instant
   private let write: (String) -> Void
   private var due: Instant
   private var isLineOpen = false
-  /// What stands before each text: the part of the whole that is under way.
+  /// Text printed before each message, to name the current part of a larger measurement.
   package var prefix = ""
 
-  /// Creates the progress of something that begins now.
+  /// Creates a progress reporter for a measurement that starts now.
   package init(
     isTerminal: Bool = StandardError.isTerminal,
     clock: @escaping () -> Instant = { MachineClock.now },
@@ -26,7 +26,7 @@ package final class Progress {
     due = clock() + .seconds(2)
   }
 
-  /// Says how far it is, if it is time to.
+  /// Prints `text` if the next report is due.
   package func report(_ text: @autoclosure () -> String) {
     let now = clock()
     guard now >= due else { return }
@@ -35,7 +35,7 @@ package final class Progress {
     write(isTerminal ? "\r\u{1B}[K\(prefix)\(text())" : "\(prefix)\(text())\n")
   }
 
-  /// Wipes the line away, so that results begin on a clean one.
+  /// Erases the progress line, so that results start on a clean line.
   package func finish() {
     guard isLineOpen else { return }
     isLineOpen = false

@@ -1,14 +1,15 @@
 internal import GrapevineCommandLine
 
-/// A text plot of the share of nodes that something had reached, over time.
+/// Draws a text plot of the percentage of nodes reached over time.
 package enum SharePlot {
   private static let width = 72
   private static let height = 10
   private static let bars: [Character] = [" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"]
 
-  /// Draws `times` (milliseconds, those of all runs together) as a share of `total` that waited.
+  /// Plots the cumulative distribution of `times` as a percentage of `total`.
   ///
-  /// What was never reached is missing in `times` and so keeps the plot below 100 %.
+  /// `times` contains the milliseconds of all runs. Nodes that were never reached have no time, so
+  /// they keep the plot below 100 %.
   package static func lines(_ times: [Double], of total: Int) -> [String] {
     guard let last = times.max(), total > 0 else { return ["(no node was reached)"] }
     let end = Swift.max(last, 0.001)

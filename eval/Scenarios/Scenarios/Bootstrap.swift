@@ -1,6 +1,6 @@
 internal import GrapevineCommandLine
 
-/// All nodes join through one seed at once until all know all.
+/// Measures how long nodes that join one seed simultaneously take to discover each other.
 final class Bootstrap: Experiment {
   override func measure() throws {
     var streams: [Double] = []

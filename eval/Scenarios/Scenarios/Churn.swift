@@ -1,22 +1,22 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// Nodes come, crash, leave and start again under writes.
+/// Measures write replication while nodes join, crash, leave and restart.
 ///
-/// ``nodes`` are those that are members: they know the others, and the others them.
+/// ``nodes`` contains only the nodes that have finished joining.
 final class Churn: Experiment {
-  /// Nodes that have begun to join, and when they did last.
+  /// Nodes that are joining, with the start time of their latest attempt.
   private var joining: [(node: Int, since: Instant)] = []
-  /// Nodes that are about to stop after they left.
+  /// Nodes that have left, with the time at which to stop them.
   private var leaving: [(node: Int, until: Instant)] = []
-  /// Nodes that are gone and can start again.
+  /// Stopped nodes, which can be restarted.
   private var gone: [Int] = []
   private var lag = WriteLag()
   private lazy var hunt = GhostHunt(patience: options.expiry + options.interval * 10)
   private var counts: [Deed: Int] = [:]
   private var lastAgreement: Duration?
 
-  /// What can be done to a cluster.
+  /// A change to the cluster's membership.
   private enum Deed: String, CaseIterable {
     case start = "started"
     case restart = "restarted"
@@ -31,7 +31,7 @@ final class Churn: Experiment {
     try idleRate()
     cluster.resetPacketPeaks()
     try disturb()
-    // Waits until all who joined are members, and all who left are stopped.
+    // Wait for pending joins, leaves and writes to finish.
     let end = cluster.now + patience
     while cluster.now < end, !joining.isEmpty || !leaving.isEmpty || lag.pendingCount > 0 {
       try observe(until: cluster.now + options.interval / 2)
@@ -50,7 +50,7 @@ final class Churn: Experiment {
     }
   }
 
-  /// Lets things happen until the time is over.
+  /// Performs writes and membership changes for `--duration`.
   private func disturb() throws {
     let begin = cluster.now
     let end = begin + options.duration
@@ -59,7 +59,7 @@ final class Churn: Experiment {
     while cluster.now < end {
       try observe(until: min(end, nextDeed, nextWrite))
       if cluster.now >= nextWrite {
-        // Before the write, whose lag it would add to.
+        // Scan before the write, so that the scan doesn't add to the measured lag.
         hunt.look(at: nodes, of: cluster, deaths)
         try write()
         nextWrite = nextWrite + options.interval
@@ -89,7 +89,7 @@ final class Churn: Experiment {
   }
 }
 
-// What happens to nodes.
+// MARK: Membership changes
 extension Churn {
   private func act() throws {
     let deed = chooseDeed()
@@ -99,7 +99,7 @@ extension Churn {
     case .restart:
       let node = gone.remove(at: measurement.random.index(gone.count))
       let isSame = measurement.random.chance(1, outOf: 2)
-      // Its last instance is over for all as soon as they know the next one.
+      // Every node should drop the previous instance as soon as it learns of the new one.
       hunt.noteEnd(cluster.id(of: node), at: cluster.now)
       try cluster.restart(node, atSameAddress: isSame)
       join(node)
@@ -118,7 +118,7 @@ extension Churn {
     }
   }
 
-  /// Chooses at random what happens next so that the number of nodes stays about what it was.
+  /// Picks a random action that keeps the cluster near its initial size.
   private func chooseDeed() -> Deed {
     let count = nodes.count + joining.count
     let comes: [Deed] = gone.isEmpty ? [.start] : [.start, .restart]
@@ -133,7 +133,9 @@ extension Churn {
     cluster.join([node], through: pick(nodes))
   }
 
-  /// Takes in who has joined, lets those try again whose contact died, and stops who has left.
+  /// Promotes nodes that have joined, retries stalled joins, and stops nodes that have left.
+  ///
+  /// A join stalls if the member that it contacted has died.
   private func proceed() throws {
     let waiting = joining
     joining = []

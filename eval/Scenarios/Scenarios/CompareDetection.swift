@@ -1,19 +1,22 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// How long kite's rule takes to detect a crash, by a model of it.
+/// Measures the crash detection time of kite's failure detector, using a model of it.
 ///
-/// The model counts as kite's if it reproduces what is documented of another model of that rule,
-/// as simple and made apart from it. Then its curve over the nodes can stand beside ours.
+/// The model is validated first: it must reproduce the documented results of an independent,
+/// equally simple model of the same detector. Its curve by cluster size can then be compared with
+/// Grapevine's.
 final class CompareDetection: Experiment {
-  /// What is documented of kite's rule with kite's defaults and intervals of 500 ms: the median
-  /// time of detection in seconds, and how many false positives there were in the first 300 s.
+  /// The documented results for kite's defaults at an interval of 500 ms.
+  ///
+  /// Each has the median detection time in seconds and the number of false positives in the first
+  /// 300 s.
   private static let documented: [(nodes: Int, detection: Double, falseDowns: Int?)] = [
     (3, 8.8, nil), (8, 37, nil), (32, 148, 88), (64, 283, 1278),
   ]
-  /// The rounds of 300 s at the documented interval.
+  /// The number of rounds in 300 s at the documented interval.
   ///
-  /// When the crashes were is not documented; they are taken to have been then too.
+  /// The crash time is not documented, so crashes are assumed to occur after this many rounds.
   private static let startRounds = 600
 
   override func measure() {
@@ -42,12 +45,12 @@ final class CompareDetection: Experiment {
     for name in ["documented_s", "reproduced_s", "difference", "false_down"] { add(name, of: rows) }
   }
 
-  /// Adds one figure of the rows, by their numbers of nodes.
+  /// Adds the field `name` of each row to the outcome, keyed by cluster size.
   private func add(_ name: String, of rows: Column.Rows) {
     outcome.add([name: JSON.object(rows.map { ($0, $1.member(name).json) })])
   }
 
-  /// What is wrong with a median if it is more than a fifth off.
+  /// Returns a failure message if `median` differs from the documented value by more than 20 %.
   static func complaint(_ median: Double, _ documented: Double, nodes: Int) -> String? {
     let difference = median / documented - 1
     guard difference.magnitude > 0.2 else { return nil }
@@ -58,8 +61,8 @@ final class CompareDetection: Experiment {
   private func drawCurve() {
     let sizes = options.givenNodes.map { [$0] } ?? [8, 16, 32, 64, 128, 256]
     let rows: Column.Rows = sizes.map { nodes in
-      // Two nodes meet twice in nodes - 1 rounds: a hundred times, so that the fifty gaps that are
-      // kept were all seen long after the start.
+      // On average, two nodes make contact twice in `nodes - 1` rounds. Run for 100 contacts, so
+      // that the 50 gaps in the window all date from well after startup.
       let found = sample(nodes, interval: options.interval.seconds, crashRound: 50 * (nodes - 1))
       let perPeer = found.times.map { $0.p50 / Double(nodes - 1) }
       return ("\(nodes)", ["detection_s": found.times, "peer": perPeer, "false": found.falseShare])
@@ -76,13 +79,15 @@ final class CompareDetection: Experiment {
     add("detection_s", of: rows)
   }
 
-  /// The seconds to detect a crash; and the mean number of false positives within ``startRounds``,
-  /// with the share of pairs that had one.
+  /// The results of the model for one cluster size.
+  ///
+  /// `times` are detection times in seconds. `falseDowns` is the mean number of false positives
+  /// within ``initialRounds``, and `falseShare` is the fraction of pairs that had one.
   private typealias Sample = (times: Percentiles?, falseDowns: Double, falseShare: Double)
 
   private func sample(_ nodes: Int, interval: Double, crashRound: Int) -> Sample {
     var (times, falseDowns, falseShare) = ([Double](), 0.0, 0.0)
-    // A small cluster has few pairs, and its median would be a random one.
+    // A small cluster has few pairs, so it needs more runs for a stable median.
     let runs = options.runs * max(1, 64 / nodes)
     for run in 1...runs {
       var model = DirectContactModel(nodes: nodes, seed: measurement.random.next())

@@ -1,17 +1,17 @@
 internal import GrapevineCore
 
-/// When which process ended: what a report that it is down is judged by.
+/// Records when each process stopped, to distinguish correct `down` events from false positives.
 struct Deaths {
   private var times: [MemberID: Instant] = [:]
 
-  /// Notes that a process ends now, or begins to leave.
+  /// Records that a node stops, or starts to leave, at the current time.
   mutating func note(_ node: Int, of cluster: any Cluster) {
     times[cluster.id(of: node)] = cluster.now
   }
 
   func time(of member: MemberID) -> Instant? { times[member] }
 
-  /// The reports of members that were live.
+  /// Returns the reports about members that were still running at the time.
   func wrong(_ reports: [DownReport]) -> [DownReport] {
     reports.filter { report in times[report.member].map { report.time < $0 } ?? true }
   }

@@ -1,11 +1,11 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// Nodes are killed until all others say that they are down.
+/// Kills nodes and measures how long the survivors take to report them as down.
 final class Detect: Experiment {
   /// Milliseconds until the first survivor reported each crash.
   private var firsts: [Double] = []
-  /// Milliseconds until all did, by how the node was killed.
+  /// Milliseconds until all survivors reported each crash, by kill mode.
   private var completions: [Kill: [Double]] = [:]
   private var pushes: [Double] = []
   private var falseDown = 0

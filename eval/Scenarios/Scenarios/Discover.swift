@@ -1,7 +1,7 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// A new node joins until all nodes know it.
+/// Measures how long a cluster takes to learn of a new member.
 final class Discover: Experiment {
   override func measure() throws {
     try startSteady()
@@ -15,7 +15,7 @@ final class Discover: Experiment {
         cluster.version(of: name, at: $0) != nil
       }
       note(reached, "know \(name)")
-      // Each run is to have a cluster of the same size.
+      // Keep the cluster the same size for every run.
       try dismiss(newcomer)
     }
     outcome.lines = times.lines(until: "know the new one") + notes

@@ -1,24 +1,24 @@
 internal import GrapevineCommandLine
 package import GrapevineCore
 
-/// A scenario with a cluster: it measures some runs, collects times and failures, and reports.
+/// The base class of cluster scenarios, which starts the cluster, waits for conditions, and
+/// collects results.
 ///
-/// A scenario overrides ``measure()``. It blocks its thread, so that no executor's queue is part of
-/// a time that is taken. On loopback that must not be one of the threads that tasks run on: the
-/// nodes' joins need those.
+/// Subclasses override ``measure()``. It blocks its thread, so that measured times include no
+/// executor queueing. On loopback it must not run on a thread of the cooperative pool, because the
+/// nodes' join tasks need those threads.
 package class Experiment {
   let measurement: Measurement
   package let options: Options
   package let progress: Progress
-  /// What is under way.
+  /// The current step, shown in progress and error messages.
   package var title = "starting"
   private var number = 0
   private var current: (any Cluster)?
-  /// The nodes of the cluster that are measured.
+  /// The nodes under measurement.
   package var nodes: [Int] = []
   var times = ReachTimes()
   var peak = PacketPeak()
-  /// Which processes of the cluster ended, and when.
   var deaths = Deaths()
   var outcome = Outcome()
 
@@ -28,7 +28,7 @@ package class Experiment {
     progress = measurement.progress
   }
 
-  /// Measures, and puts what was found into ``outcome``.
+  /// Runs the scenario and stores the results in ``outcome``.
   func measure() throws {}
 
   final func run() throws -> Outcome {
@@ -37,7 +37,7 @@ package class Experiment {
     return outcome
   }
 
-  /// Calls `body` as often as `--runs` says, with the run's number from 1.
+  /// Calls `body` once for each of the `--runs` runs, which are numbered from 1.
   final func eachRun(_ body: (_ run: Int) throws -> Void) throws {
     for run in 1...options.runs {
       (number, title) = (run, "run \(run) of \(options.runs)")
@@ -46,7 +46,7 @@ package class Experiment {
   }
 }
 
-// Words.
+// MARK: Reporting
 extension Experiment {
   package func say(_ text: @autoclosure () -> String) { progress.report("\(title): \(text())") }
 
@@ -55,32 +55,32 @@ extension Experiment {
 
   func fail(_ text: String) { outcome.failures.append(text) }
 
-  /// Adds a failure of the run under way.
+  /// Records a failure of the current run.
   func failRun(_ text: String) { fail("run \(number): \(text)") }
 
-  /// It is a failure if live members were reported as down.
+  /// Records a failure if any live member was reported as down.
   func checkFalseDown(_ count: Int) {
     if count > 0 { fail("live members reported down: \(count)") }
   }
 
-  /// The end of a sentence about what didn't happen in time, with all known reasons.
+  /// The end of a timeout message: "within 30s", followed by any background errors.
   package var inTime: String { "within \(patience.text)" + Measurement.list(cluster.complaints) }
 
-  /// What went wrong on the way, as lines of the report.
+  /// Report lines that list the cluster's background errors.
   var notes: [String] { Measurement.notes(cluster.complaints) }
 }
 
-// The cluster.
+// MARK: Cluster setup
 extension Experiment {
   package var cluster: any Cluster {
     guard let current else { preconditionFailure("no cluster was started") }
     return current
   }
 
-  /// The time within which a run must converge: 60 gossip intervals, and 30 s at least.
+  /// The time within which a run must converge: 60 gossip intervals, but at least 30 s.
   package var patience: Duration { max(.seconds(30), options.interval * 60) }
 
-  /// Starts a cluster of nodes that know no other.
+  /// Creates a cluster and starts `count` nodes, without joining them.
   package func start(_ count: Int, keepingDownReports: Bool = false) throws {
     let cluster = try measurement.makeCluster()
     current = cluster
@@ -93,7 +93,7 @@ extension Experiment {
     }
   }
 
-  /// Starts a cluster, lets its nodes join through the first one, and waits until it is idle.
+  /// Starts a cluster, joins its nodes, and waits until it is idle.
   package func startSteady(_ count: Int? = nil, keepingDownReports: Bool = false) throws {
     let outerTitle = title
     title = "starting"
@@ -103,7 +103,7 @@ extension Experiment {
     try settle()
   }
 
-  /// Spreads out the TLS handshakes, since all nodes share this machine's processors.
+  /// Joins the nodes sequentially, so that their TLS handshakes don't compete for processors.
   private func joinOneByOne() throws {
     for (index, node) in nodes.enumerated().dropFirst() {
       cluster.join([node], through: nodes[index - 1])
@@ -115,7 +115,8 @@ extension Experiment {
     }
   }
 
-  /// Lets all nodes join; returns the milliseconds until all knew all.
+  /// Joins all nodes and returns the milliseconds until they all know each other, or throws on
+  /// timeout.
   @discardableResult
   func requireBootstrap() throws -> Double {
     let reached = try bootstrap()
@@ -124,18 +125,19 @@ extension Experiment {
     throw CommandError("the cluster did not start: \(missing) did not know all others \(inTime)")
   }
 
-  /// Ends all nodes, and frees their memory.
+  /// Stops all nodes and frees their memory.
   package func stopCluster() {
-    // Simulated nodes go with their cluster.
+    // Simulated nodes are freed with their cluster.
     if options.network == .loopback { for node in nodes { cluster.stop(node) } }
     current = nil
   }
 
-  /// Lets all join through the first one at once; the times at which each knew all.
+  /// Joins all nodes through the first one simultaneously, and returns how long each took to learn
+  /// of all others.
   package func bootstrap() throws -> [Duration?] {
     let begin = cluster.now
     cluster.join(Array(nodes.dropFirst()), through: nodes[0])
-    // In a large cluster no node knows all for minutes.
+    // In a large cluster it takes minutes before any node knows all others, so show the mean.
     var mean: Int { nodes.reduce(0) { $0 + cluster.liveMemberCount(at: $1) } / nodes.count }
     return try wait(for: nodes, since: begin, "nodes know all others, \(mean) on average") {
       cluster.liveMemberCount(at: $0) == nodes.count
@@ -152,17 +154,17 @@ extension Experiment {
     return Array(pool.prefix(count))
   }
 
-  /// Kills a node, which is no longer one of ``nodes``.
+  /// Kills a node and removes it from ``nodes``.
   package func kill(_ node: Int, _ kind: Kill = .silence) {
     nodes.removeAll { $0 == node }
     deaths.note(node, of: cluster)
     cluster.kill(node, kind)
   }
 
-  /// How often a live member was reported as down.
+  /// The number of times that a live member was reported as down.
   package var falseDownCount: Int { deaths.wrong(cluster.downReports).count }
 
-  /// The members that the nodes list though no such process runs.
+  /// The members that some node still lists although they are no longer running.
   var ghosts: Set<MemberID> {
     var found: Set<MemberID> = []
     for node in nodes { found.formUnion(cluster.members(at: node).map(\.id)) }
@@ -170,9 +172,10 @@ extension Experiment {
   }
 }
 
-// Waiting.
+// MARK: Waiting
 extension Experiment {
-  /// The times until something holds at each of the nodes; nil where it never did.
+  /// Waits until `isReached` is true for each node, and returns each node's time, or nil if it
+  /// timed out.
   package func wait(
     for nodes: [Int],
     since begin: Instant,
@@ -183,7 +186,7 @@ extension Experiment {
     return try cluster.times(of: nodes, since: begin, limit: patience, watch, until: isReached)
   }
 
-  /// The times until each of the nodes has all that `writer` has written.
+  /// Waits until each node has all of `writer`'s writes, and returns each node's time.
   package func spread(from writer: Int, to nodes: [Int], since begin: Instant) throws -> [Duration?]
   {
     let name = cluster.name(of: writer)
@@ -193,14 +196,14 @@ extension Experiment {
     }
   }
 
-  /// The times until each node reports all these members as down.
+  /// Waits until each node reports all of `names` as down, and returns each node's time.
   package func detection(of names: [String], since begin: Instant) throws -> [Duration?] {
     try wait(for: nodes, since: begin, "survivors report the crash") { node in
       names.allSatisfy { cluster.member($0, at: node)?.isDown ?? false }
     }
   }
 
-  /// Adds the times of a run; it is a failure if some nodes never did what they should.
+  /// Records the times of a run, and a failure if any node timed out.
   func note(_ reached: [Duration?], _ goal: String, of whom: String = "nodes", _ why: String = "") {
     times.add(reached)
     guard reached.missingCount > 0 else { return }
@@ -208,28 +211,28 @@ extension Experiment {
     failRun("\(missing) did not \(goal) within \(patience.text)\(why)")
   }
 
-  /// How much of a duration has passed, as `12 s of 2min`.
+  /// Formats the elapsed part of `duration`, for example `12 s of 2min`.
   func elapsed(since begin: Instant, of duration: Duration) -> String {
     "\(cluster.now.passed(since: begin).seconds.fixed(0)) s of \(duration.text)"
   }
 
-  /// Lets time pass.
+  /// Waits for `duration` while showing `text` as progress.
   package func sleep(_ duration: Duration, _ text: String? = nil) throws {
     try cluster.sleep(duration) { progress.report(text.map { "\(title): \($0)" } ?? title) }
   }
 
-  /// Lets up to an interval pass: heartbeats come at fixed times, and runs must not fall in step.
+  /// Waits for a random part of an interval, so that runs don't synchronize with the heartbeats.
   package func pauseRandomly() throws {
     let pause = measurement.random.below(UInt64(options.interval.nanoseconds))
     try sleep(.nanoseconds(Int64(pause)))
   }
 
-  /// Lets enough time pass for those that observe a node to have come to know its heartbeats.
+  /// Waits long enough for observers to collect heartbeat statistics.
   package func warmUp() throws {
     try sleep(options.interval * 10, "warming up the failure detectors")
   }
 
-  /// Lets time pass until nobody has sent a digest or a delta for two intervals.
+  /// Waits until no node has sent a digest or a delta for two intervals.
   func settle() throws {
     var exchanges = -1
     for _ in 0..<60 {
@@ -244,10 +247,11 @@ extension Experiment {
     throw CommandError("\(title): the cluster did not become idle within 120 intervals")
   }
 
-  /// What all nodes together send in a second while nothing changes; ``peak`` is beside it.
+  /// Measures the idle traffic of the whole cluster per second, and records it as the baseline of
+  /// ``peak``.
   @discardableResult
   package func idleRate(over window: Duration? = nil) throws -> TrafficCount {
-    // A virtual interval costs nothing, and a longer window a better mean.
+    // Virtual time is cheap, and a longer window gives a more accurate mean.
     let intervals = options.network == .simulated ? 40 : 10
     let before = cluster.traffic(of: nodes)
     let begin = cluster.now
@@ -258,7 +262,9 @@ extension Experiment {
     return rate
   }
 
-  /// Waits until all nodes hold the same and consider each other live; nil if that takes too long.
+  /// Waits until all nodes have the same state and consider each other live.
+  ///
+  /// - Returns: The time that this took, or nil on timeout.
   func agreement(on subject: Agreement, within limit: Duration? = nil) throws -> Duration? {
     let begin = cluster.now
     var looks = 0
@@ -273,7 +279,8 @@ extension Experiment {
     return time
   }
 
-  /// Lets a node leave, waits until all others know and the cluster is idle, and ends the node.
+  /// Makes a node leave, stops it once all others have noticed, and waits until the cluster is
+  /// idle.
   func dismiss(_ node: Int) throws {
     cluster.leave(node)
     let gone = try wait(for: nodes, since: cluster.now, "nodes know that the new node left") {
@@ -286,7 +293,7 @@ extension Experiment {
     try settle()
   }
 
-  /// Compares keys at each node that has the first node's last version with what that one wrote.
+  /// Verifies that each node that is up to date with the first node has the values that it wrote.
   func check(_ keys: Range<Int>, at nodes: [Int], _ written: (Int) -> (String, [UInt8])) {
     let owner = cluster.name(of: self.nodes[0])
     let version = cluster.version(of: owner, at: self.nodes[0])

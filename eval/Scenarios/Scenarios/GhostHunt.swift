@@ -1,8 +1,8 @@
 internal import GrapevineCore
 
-/// Finds members that are listed though they should have expired.
+/// Finds ghosts: members that a node still lists although they should have expired.
 struct GhostHunt {
-  /// The time after the first report that a member is gone at which nobody may list it.
+  /// How long a member may stay listed after it was first reported as gone.
   let patience: Duration
   private var ends: [MemberID: Instant] = [:]
   private var seenReports = 0
@@ -12,12 +12,12 @@ struct GhostHunt {
     self.patience = patience
   }
 
-  /// Notes that it was said that a member is gone.
+  /// Records that a member was reported as gone, keeping the earliest time.
   mutating func noteEnd(_ member: MemberID, at time: Instant) {
     ends[member] = min(ends[member] ?? time, time)
   }
 
-  /// Looks for members that the nodes have listed for too long.
+  /// Adds members that any of `nodes` lists past the grace period to ``found``.
   mutating func look(at nodes: [Int], of cluster: any Cluster, _ deaths: Deaths) {
     let reports = cluster.downReports
     for report in reports.dropFirst(seenReports) where deaths.time(of: report.member) != nil {

@@ -1,13 +1,13 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// The network is split, and heals until all nodes agree again.
+/// Partitions the network and measures how long the nodes take to converge after it heals.
 final class Heal: Experiment {
   private var healed: [Double] = []
   private var falseDown = 0
-  /// Reports about the other side from after the cut.
+  /// The number of `down` events about the other side that were emitted after the partition healed.
   private var lateDown = 0
-  /// Reports about victims beyond each node's first.
+  /// The number of duplicate `down` events about victims.
   private var repeatedDown = 0
   private var ghostCount = 0
 
@@ -44,7 +44,7 @@ final class Heal: Experiment {
     try write(on: sides.map { $0.filter { !victims.contains($0) } }.filter { !$0.isEmpty })
     cluster.heal()
     let healing = cluster.now
-    // Twice of what is promised.
+    // Allow twice the guaranteed convergence time.
     let limit = max(.seconds(120), options.interval * 240)
     let time = try agreement(on: .everything, within: limit)
     if let time {
@@ -52,7 +52,7 @@ final class Heal: Experiment {
     } else {
       failRun("the nodes did not agree within \(limit.text)")
     }
-    // A late report of the split would come now, and the victims must have expired.
+    // Wait for late `down` events caused by the partition, and for the victims to expire.
     let rest = options.interval * 10 + (victims.isEmpty ? .zero : options.expiry)
     try sleep(rest, "after the split")
     if time != nil, !cluster.agree(nodes, on: .everything) {
@@ -72,7 +72,7 @@ final class Heal: Experiment {
     }
   }
 
-  /// Lets nodes of each side in turn write until the split is over.
+  /// Writes on each side in round-robin order for the length of the partition.
   private func write(on sides: [[Int]]) throws {
     let begin = cluster.now
     let end = begin + options.length
@@ -88,7 +88,7 @@ final class Heal: Experiment {
     }
   }
 
-  /// Counts what was reported wrongly.
+  /// Counts the false, late and duplicate `down` events.
   private func judge(_ sides: [[Int]], _ healing: Instant) {
     var sideOf: [String: Int] = [:]
     for (index, side) in sides.enumerated() {

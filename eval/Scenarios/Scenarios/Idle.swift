@@ -1,12 +1,13 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// What an idle cluster sends, computes and keeps in memory.
+/// Measures the traffic, processor time and memory of an idle cluster.
 final class Idle: Experiment {
   override func measure() throws {
     let emptyProcess = ProcessMemory.resident
     try startSteady(keepingDownReports: true)
-    // Observers connect once, up to three rounds after the last change of the members.
+    // Observers open their liveness connections up to three rounds after the last membership
+    // change.
     try sleep(options.interval * 3, "waiting for the liveness connections")
     cluster.resetPacketPeaks()
     let kernelBefore = KernelCounters.current
@@ -19,7 +20,7 @@ final class Idle: Experiment {
     let kernel = KernelCounters.current.map { $0 - (kernelBefore ?? $0) }
     let seconds = cluster.now.passed(since: begin).seconds
     let memory = Double(ProcessMemory.resident - emptyProcess) / Double(nodes.count)
-    // Last, since the text takes memory and time.
+    // Scrape last, because rendering the metrics uses memory and processor time.
     let scraped = cluster.scrapedTraffic(of: nodes).map { $0 - before }
     if let scraped, !scraped.lies(between: traffic, and: cluster.traffic(of: nodes) - before) {
       fail("the nodes' Prometheus metrics differ from the counted traffic")
@@ -28,7 +29,7 @@ final class Idle: Experiment {
     checkFalseDown(cluster.downReports.count)
     outcome.failures += Idle.streamFailures(traffic * share, options)
 
-    // In the simulator, processor time and memory would be the simulator's own.
+    // In a simulation, processor time and memory would measure the simulator instead of the nodes.
     let isReal = options.network == .loopback
     let own = isReal ? (load: processor * share, memory: memory, kernel: kernel) : nil
     outcome.add((traffic * share).figures)
@@ -65,8 +66,8 @@ final class Idle: Experiment {
     Column("live members reported down", "false_down"),
   ]
 
-  /// What is wrong if streams carry more than a hundredth of what packets do, though nothing has to
-  /// go by them.
+  /// Returns a failure if stream bytes exceed 1 % of packet bytes although no traffic needs a
+  /// stream.
   static func streamFailures(_ traffic: TrafficCount, _ options: Options) -> [String] {
     guard options.usesUDP, options.loss == 0,
       traffic.streamBytes > traffic.wireBytes / 100
@@ -75,7 +76,7 @@ final class Idle: Experiment {
     return ["an idle node sends \(bytes) bytes/s over streams, more than 1 % of its packet bytes"]
   }
 
-  /// Lets the time pass, each minute of it with other links cut if any are to be.
+  /// Waits for `--duration`, and cuts a new set of links every minute if `--one-way-cuts` is set.
   private func watch(since begin: Instant) throws {
     let end = begin + options.duration
     while cluster.now < end {
@@ -89,7 +90,7 @@ final class Idle: Experiment {
     }
   }
 
-  /// Chooses directed links, as few from each node and to each node as can be.
+  /// Chooses `count` directed links, distributed as evenly as possible over sources and targets.
   private func chooseLinks(_ count: Int) -> [(source: Int, target: Int)] {
     guard count > 0 else { return [] }
     let order = choose(nodes.count, of: nodes)

@@ -1,14 +1,15 @@
 internal import GrapevineCommandLine
 package import GrapevineCore
 
-/// What every scenario works with: the options, randomness, and a way to say how far it is.
+/// The context that every scenario runs in: options, random generator, progress and cluster
+/// factory.
 package final class Measurement {
   package let options: Options
   package let progress: Progress
   package var random: Xoshiro256
   private let clusters: ClusterMaker
 
-  /// Makes a cluster without nodes; the seed is the run's.
+  /// Creates an empty cluster from the seed of a run.
   package typealias ClusterMaker = (Options, _ seed: UInt64) throws -> any Cluster
 
   package init(options: Options, progress: Progress, clusters: @escaping ClusterMaker) {
@@ -18,28 +19,28 @@ package final class Measurement {
     random = Xoshiro256(seed: options.seed)
   }
 
-  /// Makes a cluster without nodes; one run's differs from the next one's.
+  /// Creates an empty cluster with a new random seed.
   func makeCluster() throws -> any Cluster {
     try clusters(options, random.next())
   }
 
-  /// A measurement that is part of this one.
+  /// Returns a measurement with other options that shares this one's progress and cluster factory.
   package func part(_ options: Options) -> Measurement {
     Measurement(options: options, progress: progress, clusters: clusters)
   }
 
-  /// The name of a node, with as many digits as the largest number needs.
+  /// Returns the name of a node, zero-padded so that all `count` names have the same length.
   package static func name(_ index: Int, of count: Int) -> String {
     "node-" + String(index).aligned(to: String(count - 1).count, with: "0")
   }
 
-  /// What went wrong on the way but did not keep a run from converging, as lines of the report.
+  /// Formats background errors that didn't prevent convergence as report lines.
   static func notes(_ complaints: [String]) -> [String] {
     guard !complaints.isEmpty else { return [] }
     return TextLayout.wrapped("problems during the runs" + list(complaints))
   }
 
-  /// A few lines of text behind a sentence, and how many more there are.
+  /// Formats the first three of `lines`, and a count of the rest, as the end of a sentence.
   package static func list(_ lines: [String]) -> String {
     guard !lines.isEmpty else { return "" }
     let more = lines.count > 3 ? "; and \(lines.count - 3) more" : ""

@@ -2,9 +2,9 @@ internal import CAllocations
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// The memory that a member takes in a node's table, and an entry of it.
+/// Measures the memory that a member, and each of its entries, occupies in the member table.
 enum MemberCost {
-  /// The bytes that the allocator has in use for a member with so many entries.
+  /// Returns the heap bytes used by one member with the given number of entries.
   static func measure(entries: Int) -> Double {
     let members = min(20_000, max(100, 32_000 / max(1, entries)))
     let before = Double(allocations_in_use())
@@ -12,7 +12,7 @@ enum MemberCost {
     return withExtendedLifetime(table) { Double(allocations_in_use()) - before } / Double(members)
   }
 
-  /// Reports members with each number of entries; the first number must be zero.
+  /// Reports the size of a member for each entry count in `counts`, which must start with zero.
   static func report(_ counts: [Int], to outcome: inout Outcome, _ size: (Int) -> Double) {
     let sizes = counts.map(size)
     let rows: Column.Rows = zip(counts, sizes).map { count, bytes in

@@ -1,24 +1,24 @@
 package import GrapevineCommandLine
 
-/// What a scenario found.
+/// The results of a scenario: JSON fields, printed lines and failures.
 package struct Outcome: Sendable {
-  /// The scenario's own fields of the JSON object.
+  /// The scenario-specific fields of the JSON output.
   package var figures: [(name: String, value: JSON)] = []
-  /// When nodes were reached, where that is what was measured.
+  /// The time until each node was reached, if the scenario measures it.
   package var reach = ReachTimes()
-  /// What people are shown.
+  /// The human-readable report.
   package var lines: [String] = []
-  /// What did not converge, in sentences; none if all did.
+  /// One message per failure, or none if the scenario passed.
   package var failures: [String] = []
 
   package init() {}
 
   package var json: JSON { .object(figures) }
 
-  /// Adds the members of an object to the figures.
+  /// Appends the fields of `object` to ``figures``.
   package mutating func add(_ object: JSON) { figures += object.members }
 
-  /// The object with only these of the figures.
+  /// Returns an object with only the named fields.
   package func only(_ names: String...) -> JSON {
     .object(figures.filter { names.contains($0.name) })
   }

@@ -1,8 +1,8 @@
 internal import GrapevineCommandLine
 
-/// The most packets that one node sent in a second, beside what one sends when idle.
+/// Tracks the highest per-second packet count of any node, and compares it with the idle rate.
 struct PacketPeak {
-  /// What a node of each cluster sends in a second when idle.
+  /// The idle packet rate per node and second, for each cluster measured.
   var idle: [Double] = []
   private var peak: Int?
 

@@ -1,22 +1,22 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// One update on one node until all nodes hold it.
+/// Measures how long one update takes to reach all nodes, and how much traffic it causes.
 final class Propagate: Experiment {
   private var idle = TrafficCount()
-  /// What all nodes sent because of each update that reached all.
+  /// The traffic above the idle rate for each update that reached all nodes.
   private var spent: [TrafficCount] = []
-  /// The most hops that a push took to a node, per run in which one brought something.
+  /// The highest hop count of each run in which a push delivered the update.
   private var hops: [Double] = []
-  /// Nodes that got an update otherwise than by a push.
+  /// The number of nodes that received an update by some means other than a push.
   private var pulledCount = 0
-  /// The milliseconds that bare packets took along a tree, after each run.
+  /// Milliseconds that raw packets took along a tree, measured after each run as a lower bound.
   private var floors: [Double] = []
 
   override func measure() throws {
     try startSteady()
     idle = try idleRate()
-    // All pushes and pulls count as the update's.
+    // Attribute all pushes and pulls to the update, not to idle traffic.
     idle.pushPackets = 0
     idle.pulls = 0
     let startCalls = cluster.latenesses.count
@@ -47,7 +47,7 @@ final class Propagate: Experiment {
     spent.append(cluster.traffic(of: nodes) - before - idle * seconds)
   }
 
-  /// The mean over the runs that converged; nil if none did.
+  /// Returns the mean over the runs that converged, or nil if none did.
   private func mean(_ value: (TrafficCount) -> Double) -> Double? {
     spent.isEmpty ? nil : spent.reduce(0) { $0 + value($1) } / Double(spent.count)
   }

@@ -1,18 +1,18 @@
 internal import GrapevineCommandLine
 
-/// When nodes were reached, over several runs.
+/// Collects, over several runs, the time that a change took to reach each node.
 package struct ReachTimes: Sendable {
-  /// Milliseconds until all nodes of a run were reached, of runs in which they were.
+  /// Milliseconds until all nodes were reached, for each run that reached them all.
   package private(set) var completions: [Double] = []
-  /// Milliseconds until half of the nodes of a run were reached, of runs in which they were.
+  /// Milliseconds until half of the nodes were reached, for each run that got that far.
   private(set) var halves: [Double] = []
-  /// Milliseconds until a node was reached, of all runs.
+  /// Milliseconds until each individual node was reached, across all runs.
   package private(set) var each: [Double] = []
-  /// How many nodes were to be reached, in all runs.
+  /// The number of nodes that should have been reached, summed over all runs.
   package private(set) var total = 0
   package private(set) var runCount = 0
 
-  /// Adds a run's times; those of a node that was never reached are nil.
+  /// Adds the times of one run, where nil stands for a node that was never reached.
   mutating func add(_ times: [Duration?]) {
     let reached = times.compactMap { $0?.milliseconds }.sorted()
     runCount += 1
@@ -23,12 +23,12 @@ package struct ReachTimes: Sendable {
     if let last = times.completion { completions.append(last) }
   }
 
-  /// The share of runs in which all nodes were reached.
+  /// The fraction of runs in which all nodes were reached.
   var convergedShare: Double { runCount == 0 ? 0 : Double(completions.count) / Double(runCount) }
 
   var verdict: String { "runs that converged: \(completions.count) of \(runCount)" }
 
-  /// How long it takes until nodes do something, such as “have the update”.
+  /// Returns the standard table and plot, labeled with a `condition` such as "have the update".
   func lines(until nodesDo: String) -> [String] {
     let rows = [
       ("until half the nodes \(nodesDo)", Percentiles(halves)),
@@ -37,7 +37,7 @@ package struct ReachTimes: Sendable {
     return lines(rows, shareOf: "nodes that \(nodesDo)")
   }
 
-  /// A table of times, and how the share of those who were reached grew.
+  /// Returns a table of times, followed by a plot of the fraction of nodes reached over time.
   func lines(_ rows: [(String, Percentiles?)], shareOf whom: String) -> [String] {
     TextTable.times(rows) + ["", "share of \(whom), over all runs:"]
       + SharePlot.lines(each, of: total) + ["", verdict]

@@ -1,7 +1,7 @@
 package import GrapevineCore
 internal import GrapevineHashing
 
-/// Members whose cost is measured.
+/// Builds synthetic members for benchmarks and memory measurements.
 package enum Sample {
   package static let begin = Instant(nanoseconds: 1_000_000_000)
 
@@ -12,11 +12,11 @@ package enum Sample {
   package static func key(_ index: Int) -> MemberKey { MemberKey(id(index)) }
 
   package static func endpoint(_ index: Int) -> Endpoint {
-    // Of the machine itself, as a real node may send something there.
+    // Use a loopback address, because a real node may send packets to it.
     Endpoint(ipv4: 0x7F00_0001 + UInt32(index), port: 7_000)
   }
 
-  /// An entry of 8 bytes of key and 11 of value.
+  /// Returns an entry with an 8-byte key and an 11-byte value.
   package static func entry(_ version: Version) -> StoredEntry {
     StoredEntry(
       key: "key-\(1_000 + version % 9_000)",
@@ -29,7 +29,7 @@ package enum Sample {
   private static let hash = SipHash(key0: 1, key1: 2)
   private static let empty = VersionedState(hash: hash)
 
-  /// A member as others hold it.
+  /// Returns the record that other nodes store for a member.
   package static func record(_ index: Int, entryCount: Int = 0) -> MemberRecord {
     var record = MemberRecord(
       id: id(index),
@@ -42,12 +42,13 @@ package enum Sample {
     return record
   }
 
-  /// Members in the order of their keys; to add them so to a large table takes the least time.
+  /// Sorts member indices by member key, which is the fastest order for inserting into a large
+  /// table.
   package static func inKeyOrder(_ members: some Sequence<Int>) -> [Int] {
     members.map { (key: key($0), index: $0) }.sorted { $0.key < $1.key }.map(\.index)
   }
 
-  /// A table of members, in slots that go by the order of their keys.
+  /// Returns a member table whose slots are in key order.
   package static func table(memberCount: Int, entryCount: Int = 0) -> MemberTable {
     var table = MemberTable(hash: hash)
     for index in inKeyOrder(0..<memberCount) {

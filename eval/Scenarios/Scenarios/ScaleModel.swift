@@ -1,11 +1,11 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// What a cluster of any size should take, computed from the configuration.
+/// Predicts the traffic, latencies and memory of a cluster of any size from the configuration.
 struct ScaleModel: Sendable {
-  /// Seconds.
+  /// The gossip interval, in seconds.
   let interval: Double
-  /// Milliseconds that a packet travels, in the mean.
+  /// The mean one-way latency, in milliseconds.
   let latency: Double
   let configuration = GossipConfiguration()
 
@@ -15,10 +15,10 @@ struct ScaleModel: Sendable {
       (options.latency.lowerBound.milliseconds + options.latency.upperBound.milliseconds) / 2
   }
 
-  /// The predictions, under the names of the figures that ``ScaleSweep`` measures.
+  /// Returns the predictions, under the same field names as the results of ``ScaleSweep``.
   func figures(of size: Int) -> JSON {
-    // A heartbeat to one observer every interval; every sixteenth one to a random member, and a
-    // ping with its answer.
+    // A node sends a heartbeat to one observer in every interval. In every 16th interval it also
+    // sends a heartbeat to a random member, a ping, and an ack.
     let heartbeats = (1 + 1.0 / 16) / interval
     let pings = 2.0 / 16 / interval
     let bytes = heartbeats * ScaleModel.heartbeatSize + pings * ScaleModel.pingSize
@@ -31,21 +31,26 @@ struct ScaleModel: Sendable {
     ])
   }
 
-  /// A tree with so many branches at each member reaches that many times as many with each hop, and
-  /// the fewer are left of an arc the more of them are its heads.
+  /// Returns the depth of the push tree for a cluster of `size` nodes.
+  ///
+  /// Each hop splits the remaining arc of members into `pushFanout` parts.
   private func hops(_ size: Int) -> Int {
     var hops = 0
     var arc = size - 1
     while arc > 0 {
       hops += 1
-      // One of each part's members is its head, and the rest are one hop further.
+      // The first member of each part receives the push, and the rest are one hop further away.
       arc = (arc + configuration.pushFanout - 1) / configuration.pushFanout - 1
     }
     return hops
   }
 
-  /// The silence that phi allows, less the half of an interval that has passed of it; the probes,
-  /// and the time in which the suspect may refute; the suspicion and the declaration travel.
+  /// Returns the milliseconds from a crash until all nodes report it.
+  ///
+  /// This is the sum of the silence that phi tolerates, the probes, the time allowed for a
+  /// refutation, and the propagation of the suspicion and of the down declaration. Half an interval
+  /// is subtracted, because on average that much of the silence has passed at the time of the
+  /// crash.
   private func crash(_ hops: Int) -> Double {
     var rhythm = Rhythm(configuration)
     let (length, count) = (configuration.interval, configuration.observerCount)
@@ -55,19 +60,21 @@ struct ScaleModel: Sendable {
       now = now + length * count
       rhythm.noteArrival(at: now)
     }
-    // The last heartbeat went to the observer whose turn comes before this one's.
+    // The last heartbeat went to the observer that precedes this one in the rotation.
     let probeAt = rhythm.deadlines(heardAt: now, phi: configuration.suspicionThreshold).probe
     let silence = probeAt.passed(since: now) / length - Double(count - 1)
     let intervals = silence - 0.5 + 1 + Double(configuration.suspicionGrace)
     return intervals * interval * 1_000 + 2 * Double(hops) * latency
   }
 
-  /// Bytes of a heartbeat, and of a ping without a member status.
+  /// The sizes in bytes of a heartbeat, and of a ping that carries no member status.
   static let heartbeatSize = 26.0
   static let pingSize = 34.0
-  /// Bytes of memory for a member that holds nothing: its packed name and address, its place in the
-  /// order, its name's cell, and what arrays keep to grow.
+  /// The bytes of memory for a member without entries.
+  ///
+  /// This covers its packed name and address, its position in the sort order, its cell in the name
+  /// index, and spare array capacity.
   static let member = 52.0
-  /// Bytes of memory for a node beside its members, in the simulator.
+  /// The bytes of memory for a simulated node, excluding its members.
   static let node = 20_000.0
 }

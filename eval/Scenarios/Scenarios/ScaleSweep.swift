@@ -2,15 +2,15 @@ internal import CAllocations
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// One cluster of each size, beside what ``ScaleModel`` predicts.
+/// Measures clusters of increasing size, and compares them with the predictions of ``ScaleModel``.
 final class ScaleSweep: Experiment {
-  /// The sizes that are measured on the way to `--nodes`.
+  /// The standard cluster sizes, which are measured if they are below `--nodes`.
   static let sizes = [64, 100, 1_000, 10_000]
 
-  /// The sizes that are measured for so many `--nodes`, which come last.
+  /// Returns the standard sizes below `nodes`, followed by `nodes` itself.
   static func sizes(upTo nodes: Int) -> [Int] { sizes.filter { $0 < nodes } + [nodes] }
 
-  /// Nodes that die in each cluster.
+  /// The number of nodes to kill in each cluster.
   static let crashCount = 5
 
   private static let columns: [Column] = [
@@ -24,7 +24,8 @@ final class ScaleSweep: Experiment {
   ]
 
   override func measure() throws {
-    // Lets arrays that have grown large give back what they leave behind.
+    // Allocate large arrays with `mmap`, so that their old buffers go back to the system as they
+    // grow.
     allocations_map_from(131_072)
     let sizes = Self.sizes(upTo: options.nodes)
     let found = try sizes.map(figures)
@@ -45,7 +46,7 @@ final class ScaleSweep: Experiment {
     MemberCost.report([0, 1, 4, 16, 64, 1_000], to: &outcome, MemberCost.measure)
   }
 
-  /// How a cluster of one size starts, spreads updates and detects crashes, and what it costs.
+  /// Measures bootstrap, propagation, crash detection, traffic and memory for one cluster size.
   private func figures(of size: Int) throws -> JSON {
     title = "\(size) nodes"
     allocations_give_back()
@@ -76,7 +77,7 @@ final class ScaleSweep: Experiment {
       try pauseRandomly()
       kill(victim)
       add(try detection(of: [cluster.name(of: victim)], since: cluster.now), to: &crashes)
-      // Whoever observed it observes others now, and gets to know their heartbeats.
+      // The victim's observers now observe other members, and need heartbeat statistics for them.
       try warmUp()
     }
     let falseDown = deaths.wrong(cluster.downReports).count
@@ -92,7 +93,7 @@ final class ScaleSweep: Experiment {
     ])
   }
 
-  /// Adds the time until all nodes were reached, or a failure.
+  /// Appends the time until all nodes were reached, or records a failure.
   private func add(_ reached: [Duration?], to times: inout [Double]) {
     if let time = reached.completion { return times.append(time) }
     fail("\(title): \(reached.missingCount) nodes were not reached")

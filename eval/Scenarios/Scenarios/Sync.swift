@@ -1,7 +1,8 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// Many keys until a new node, or a whole cluster, holds them; the first node is their owner.
+/// Measures how long a new node, or a whole cluster, takes to receive many keys from the first
+/// node.
 final class Sync: Experiment {
   private let emptyProcess = ProcessMemory.resident
   private var bytes: [Double] = []
@@ -68,7 +69,7 @@ final class Sync: Experiment {
       show("peak memory of this process, above that at its start: \(NumberText.bytes(memoryPeak))")
     }
     outcome.lines += notes
-    // In the simulator the memory would be the simulator's own.
+    // In a simulation, this would measure the simulator's memory instead of the nodes'.
     let ownMemory: Int? = isReal ? memoryPeak : nil
     outcome.add(["sync_ms": all, "bytes": mean, "rss_peak_bytes": ownMemory])
   }

@@ -1,8 +1,8 @@
 internal import GrapevineCore
 
-/// Keys with values of random bytes, each drawn anew from the seed when it is asked for.
+/// Generates the keys and random values for ``Sync`` from a seed, on demand.
 ///
-/// Nothing is kept, so that the memory measured is the cluster's.
+/// Nothing is cached, so that the measured memory belongs to the cluster alone.
 struct SyncPayload {
   private let base: UInt64
   private let options: Options
@@ -18,7 +18,8 @@ struct SyncPayload {
 
   func entry(_ index: Int) -> (key: String, value: [UInt8]) { (key(index), value(index)) }
 
-  /// The large value stands in the middle: there are values before and behind it.
+  /// Returns the size of a value, placing the large one in the middle so that others precede and
+  /// follow it.
   private func valueSize(_ index: Int) -> Int {
     index == keyCount / 2 ? options.bigValueSize ?? options.valueSize : options.valueSize
   }
@@ -34,7 +35,7 @@ struct SyncPayload {
     return bytes
   }
 
-  /// The bytes of all keys and values.
+  /// The total size of all keys and values, in bytes.
   var size: Int { (0..<keyCount).reduce(0) { $0 + key($1).utf8.count + valueSize($1) } }
 
   /// Sets all keys, in batches.

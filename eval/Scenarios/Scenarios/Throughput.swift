@@ -1,11 +1,11 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// One node overwrites its keys in turn at a steady rate until all nodes are equal.
+/// Overwrites one node's keys at a steady rate, and measures how long the others take to catch up.
 final class Throughput: Experiment {
   private var updates = 0
   private var seconds = 0.0
-  /// What the node that writes, and all nodes, sent.
+  /// The traffic sent by the writer, and by all nodes together.
   private var byWriter = TrafficCount()
   private var byAll = TrafficCount()
 
@@ -52,7 +52,7 @@ final class Throughput: Experiment {
       try cluster.sleep(.milliseconds(1)) {}
     }
     let end = cluster.now
-    // An update stands for the time until the next one, the last one too.
+    // Every update, including the last, accounts for one full period at the requested rate.
     let time = max(end.passed(since: begin).seconds, Double(total) / Double(options.rate))
     if let shortfall = Throughput.shortfall(run, total, in: time, of: options.rate) {
       fail(shortfall)
@@ -65,14 +65,14 @@ final class Throughput: Experiment {
     check(max(0, total - options.keyCount)..<total, at: nodes) { entry($0, run) }
   }
 
-  /// What is wrong if so many updates in so many seconds are not the rate that was asked for.
+  /// Returns a failure message if `count` updates in `seconds` are less than 90 % of `rate`.
   static func shortfall(_ run: Int, _ count: Int, in seconds: Double, of rate: Int) -> String? {
     let found = Double(count) / seconds
     guard found < 0.9 * Double(rate) else { return nil }
     return "run \(run): only \(found.fixed(0)) updates/s, less than 90 % of \(rate)"
   }
 
-  /// The key of an update, and the number of the update and of the run, repeated.
+  /// Returns the entry for an update, whose value repeats the run number and the update number.
   private func entry(_ count: Int, _ run: Int) -> (key: String, value: [UInt8]) {
     let text = Array("\(run).\(count) ".utf8)
     let value = (0..<options.valueSize).map { text[$0 % text.count] }

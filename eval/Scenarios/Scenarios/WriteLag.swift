@@ -1,27 +1,27 @@
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// How long each of many writes takes until all hold it that were to.
+/// Tracks how long each of many concurrent writes takes to reach all of its target nodes.
 struct WriteLag {
   private struct Write {
     let writer: Int
     let name: String
     let version: Version
     let begin: Instant
-    /// The nodes that are still to come to hold it.
+    /// The nodes that haven't received the write yet.
     var missing: Set<Int>
   }
 
   private var pending: [Write] = []
   private(set) var writeCount = 0
-  /// Writes whose writer was gone before all held them.
+  /// The number of writes whose writer left or died before they reached all nodes.
   private(set) var voidCount = 0
-  /// Milliseconds of the writes that all hold.
+  /// The lag of each completed write, in milliseconds.
   private(set) var lags: [Double] = []
 
   var pendingCount: Int { pending.count }
 
-  /// Adds a write that `nodes`, other than the writer, are to come to hold.
+  /// Starts tracking `writer`'s latest write, which must reach all other `nodes`.
   mutating func add(by writer: Int, of cluster: any Cluster, at begin: Instant, for nodes: [Int]) {
     writeCount += 1
     let missing = Set(nodes).subtracting([writer])
@@ -33,7 +33,7 @@ struct WriteLag {
     )
   }
 
-  /// Notes what a node has come to hold.
+  /// Records which pending writes have reached `node`.
   mutating func look(at node: Int, of cluster: any Cluster) {
     for index in pending.indices.reversed() where pending[index].missing.contains(node) {
       let write = pending[index]
@@ -45,7 +45,7 @@ struct WriteLag {
     }
   }
 
-  /// Waits no longer for a node that is gone, nor for what it wrote itself.
+  /// Stops waiting for a node that is gone, and abandons its own pending writes.
   mutating func remove(_ node: Int) {
     for index in pending.indices { pending[index].missing.remove(node) }
     pending.removeAll(where: \.missing.isEmpty)
