@@ -1,7 +1,7 @@
 public import GrapevineCore
 public import GrapevineSharding
 
-// Former names, which go on to compile and work.
+// Deprecated aliases that keep the former public names working.
 
 extension Node {
   /// Waits until every live member holds this node's state up to `version`.

@@ -1,8 +1,8 @@
-/// The members that a node told of its leave, and those that acknowledged it.
+/// The members that a leaving node notified, and which of them acknowledged the leave.
 public struct LeaveReport: Sendable, Hashable, Codable {
-  /// The live members that the node told, at most 12; empty if no other member was live.
+  /// The live members that the node notified, at most 12; empty if no other member was live.
   public let asked: [MemberID]
-  /// The members among ``asked`` that acknowledged it.
+  /// The members in ``asked`` that acknowledged the leave.
   public let acknowledged: [MemberID]
 
   package init(asked: [MemberID], acknowledged: [MemberID]) {

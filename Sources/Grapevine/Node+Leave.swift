@@ -1,10 +1,11 @@
 import GrapevineCore
 
+/// Shuts a node down: the announcement, the drain period, the leave and the close.
 extension Node {
   /// Announces that this node is about to leave: others see ``/GrapevineCore/Member/isLeaving``.
   ///
   /// The node stays a member and can still change its state, so that it can hand over its work. The
-  /// announcement can't be taken back. Calling this again does nothing.
+  /// announcement can't be withdrawn. Calling this again does nothing.
   ///
   /// - Throws: ``NodeError`` with the code `left`, `nameTaken` or `closed`.
   public func announceLeaving() throws(NodeError) {
@@ -21,23 +22,24 @@ extension Node {
     log.write(.info, "about to leave", [:])
   }
 
-  /// Leaves the cluster: tells live members until three have acknowledged it.
+  /// Leaves the cluster, notifying live members until three have acknowledged the leave.
   ///
   /// With a `handOver` the node first calls ``announceLeaving()`` and waits for that long, unless
-  /// no other member is live. Its state can still change in this drain period, and can't after it.
-  /// Once it has left, the node still passes on updates until you close it. A further call waits
-  /// for the same outcome; one without a `handOver` ends the drain period at once.
+  /// no other member is live. Its state can still change during this drain period, but not after
+  /// it. Once it has left, the node still forwards updates until you close it. A further call waits
+  /// for the same outcome; a call without a `handOver` ends the drain period immediately.
   ///
-  /// One gossip interval into the drain period, the node begins to refuse sends and questions.
-  /// After the drain period, those that it has taken get two more seconds, and its own messages two
-  /// more to arrive. It also waits for receivers to read the sends that it has acknowledged. It
-  /// gives up on them if they read none for ten seconds, or for `handOver` if that is longer.
+  /// One gossip interval into the drain period, or halfway through if that is sooner, the node
+  /// begins to refuse sends and questions. After the drain period, it allows two seconds to finish
+  /// the ones it has accepted, and two more to deliver its own messages. It also waits for
+  /// receivers to read the sends that it has acknowledged. It stops waiting if they read nothing
+  /// for ten seconds, or for `handOver` if that is longer.
   ///
-  /// - Parameter handOver: The drain period: how long before it leaves the node announces it.
-  /// - Returns: Which members were told and which of them acknowledged it.
-  /// - Throws: ``NodeError`` with the code `leaveFailed` if live members were told and none
-  ///   acknowledged it, `closed` or `cancelled`. The node has left all the same, unless the task
-  ///   was cancelled in the drain period: then it is still a member that is about to leave. With a
+  /// - Parameter handOver: The drain period: the time between the announcement and the leave.
+  /// - Returns: The members that were notified, and which of them acknowledged the leave.
+  /// - Throws: ``NodeError`` with the code `leaveFailed` if live members were notified and none
+  ///   acknowledged, `closed` or `cancelled`. The node has left anyway, unless the task was
+  ///   canceled during the drain period: then it is still a member that is about to leave. With a
   ///   `handOver`, `nameTaken` if another process has taken the node's name.
   @discardableResult
   public func leave(handOver: Duration = .zero) async throws(NodeError) -> LeaveReport {
@@ -46,7 +48,7 @@ extension Node {
     return try await depart(afterDraining: handOver)
   }
 
-  /// Finishes the node's messages, and tells the others that it has left.
+  /// Finishes pending messages, then notifies other members that this node has left.
   func depart(afterDraining drainPeriod: Duration) async throws(NodeError) -> LeaveReport {
     await finishMessages(handOver: drainPeriod)
     let promise = Promise<LeaveReport?>()
@@ -65,12 +67,12 @@ extension Node {
     )
   }
 
-  /// Announces that the node leaves, and waits until the time is over or another call leaves.
+  /// Announces the leave, then waits until the drain period ends or another call starts the leave.
   func drain(for time: Duration) async throws(NodeError) {
     guard time > .zero, !hub.isLeaving else { return }
     try announceLeaving()
     guard runtime.inspectEngine({ engine, _ in engine.livePeerCount > 0 }) else { return }
-    // Callers need a moment to learn of the announcement.
+    // Keep accepting calls briefly, until the announcement has reached the callers.
     let notice = min(time / 2, runtime.inspectEngine { engine, _ in engine.configuration.interval })
     await waitUnlessLeft(for: notice)
     setRefusesCalls(true)
@@ -88,18 +90,18 @@ extension Node {
     }
   }
 
-  /// Stops the node at once.
+  /// Stops the node immediately.
   ///
   /// Call ``leave(handOver:)`` first, or the other members declare the node down. Watchers and
-  /// event streams still get the events that were waiting for them; then the streams end. Observers
-  /// of peers aren't called any more once this method has returned. It waits for one that is
-  /// running, so don't hold a lock that an observer takes. Closing a node twice does nothing.
+  /// event streams still get their queued events; then the streams end. Peer observers aren't
+  /// called after this method returns. It waits for a running observer, so don't hold a lock that
+  /// an observer acquires. Closing a node twice does nothing.
   public func close() {
     guard stop() else { return }
     board.waitForObservers()
   }
 
-  /// Stops the node without waiting for anybody; false if that was done before.
+  /// Stops the node without waiting for observers; returns false if it was already stopped.
   @discardableResult
   func stop() -> Bool {
     guard hub.beginClosing() else { return false }

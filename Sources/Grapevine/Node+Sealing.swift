@@ -1,6 +1,7 @@
 public import GrapevineCore
 import GrapevineTransport
 
+/// Changes a node's encryption mode, and publishes its encryption status to the cluster.
 extension Node {
   /// Whether the node encrypts and what it accepts; nil if it has no ``Configuration/sealer``.
   public var sealingMode: SealingMode? { sealing?.mode }
@@ -13,9 +14,9 @@ extension Node {
   ///
   /// To turn encryption on in a running cluster, set ``/GrapevineCore/SealingMode/accept`` on all
   /// nodes, then ``/GrapevineCore/SealingMode/seal`` on all, then
-  /// ``/GrapevineCore/SealingMode/require``. Before each step check that all members have taken the
-  /// one before: ``/GrapevineCore/Member/sealing`` has a member's mode. With the last step
-  /// unencrypted streams end and are opened again.
+  /// ``/GrapevineCore/SealingMode/require``. Before each step, check that all members have
+  /// completed the previous one: ``/GrapevineCore/Member/sealing`` has a member's mode. The last
+  /// step closes unencrypted streams, which are then reopened.
   ///
   /// - Throws: ``NodeError`` with the code `invalidConfiguration` if the node has no
   ///   ``Configuration/sealer``, or `closed`.
@@ -33,24 +34,25 @@ extension Node {
     log.write(.info, "changed sealing", ["to": mode.rawValue])
   }
 
-  /// Follows the keys as they change, for as long as the node lives.
+  /// Republishes the sealing status whenever the keys change, until the node is closed.
   func followKeys() {
     guard let sealing else { return }
-    // The keys may outlive the node, and must not keep it.
+    // The sealer may outlive the node, so it must not retain the node.
     sealing.sealer.observeKeys { [weak runtime, weak hub, weak sealing] in
       guard let runtime, let hub, let sealing, !hub.isClosed else { return false }
       Self.publish(sealing, runtime)
       return true
     }
-    // They may have changed since the engine was made.
+    // The keys may have changed since the engine was created.
     Self.publish(sealing, runtime)
   }
 
-  /// Tells the others; what is told is read where only one thread at a time can be, so that the
-  /// latest is told last.
+  /// Publishes the node's sealing status to the other members.
+  ///
+  /// The status is read under the engine's lock, so concurrent calls publish the latest value last.
   private static func publish(_ sealing: NodeSealing, _ runtime: NodeRuntime) {
     runtime.withEngine { engine, now in
-      // A node that has left or lost its name has nothing to tell any more.
+      // This fails only if the node has left or lost its name; then there is no need to publish.
       _ = try? engine.publish(sealing.published, now: now)
     }
   }

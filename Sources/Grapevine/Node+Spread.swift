@@ -1,12 +1,13 @@
 public import GrapevineCore
 
+/// Waits until a change has replicated to all live members.
 extension Node {
   /// Waits until every live member holds this node's state up to `version`.
   ///
-  /// Use it for a change that others must know of before the next step, not after every change: the
-  /// node asks each member what it holds. The call returns at once if no other member is live. It
-  /// doesn't wait for members that leave or go down meanwhile; it does wait for members that join
-  /// or come up again.
+  /// Use it for a change that others must have before the next step, not after every change: the
+  /// node asks each member for its version. The call returns immediately if no other member is
+  /// live. It doesn't wait for members that leave or go down meanwhile; it does wait for members
+  /// that join or come up again.
   ///
   /// ```swift
   /// let version = try node.set("shard-7", "closed")
@@ -18,9 +19,9 @@ extension Node {
   ///   - timeout: The longest time to wait.
   /// - Returns: The version that all live members hold.
   /// - Throws: ``NodeError`` with the code `replicationIncomplete` if the timeout expired, with the
-  ///   ``NodeError/members`` that didn't confirm the version; `busy` if as many calls wait already
-  ///   as ``/GrapevineCore/GossipConfiguration/spreadLimit`` allows; `invalidChange` for a version
-  ///   that the state hasn't reached; or `left`, `nameTaken`, `closed` or `cancelled`.
+  ///   ``NodeError/members`` that didn't confirm the version; `busy` if the number of waiting calls
+  ///   has reached ``/GrapevineCore/GossipConfiguration/replicationWaitLimit``; `invalidChange` for
+  ///   a version that the state hasn't reached; or `left`, `nameTaken`, `closed` or `cancelled`.
   @discardableResult
   public func waitForReplication(
     of version: Version? = nil,

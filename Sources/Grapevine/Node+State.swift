@@ -1,5 +1,6 @@
 public import GrapevineCore
 
+/// Writes a node's own keys, and reads members and their keys.
 extension Node {
   /// Sets `key` to the UTF-8 bytes of `value`.
   ///
@@ -19,8 +20,7 @@ extension Node {
     try set(key, Array(value.utf8), timeToLive: timeToLive)
   }
 
-  /// Sets `key` to the text of a number, a Boolean or another value that can be read back from its
-  /// text.
+  /// Sets `key` to the text of a number, a Boolean or another losslessly convertible value.
   ///
   /// ```swift
   /// try node.set("load", 0.5)
@@ -69,7 +69,7 @@ extension Node {
 
   /// Makes several changes in order, all or none.
   ///
-  /// Readers of this node see all of them at once; other members can receive them in parts.
+  /// Readers on this node see the changes atomically; other members can receive them in parts.
   ///
   /// - Complexity: O(number of changes and their bytes).
   /// - Returns: The version of the node's state after the changes.
@@ -147,7 +147,7 @@ extension Node {
 
   /// The version of a member's state that this node holds; nil if it doesn't know the member.
   ///
-  /// A change has arrived once this is at least the version that the change returned on its member.
+  /// A change has arrived once this is at least the version that the write returned on that member.
   public func stateVersion(ofMember name: String) -> Version? {
     runtime.inspectEngine { engine, _ in engine.version(of: name) }
       ?? name.retriedWithoutWhiteSpace { stateVersion(ofMember: $0) }
@@ -166,10 +166,10 @@ extension Node {
 }
 
 extension String {
-  /// What `find` finds by the name without white space at its ends; nil if it has none there.
+  /// Retries a lookup with this name trimmed; returns nil if there is no white space to trim.
   ///
-  /// Nodes trim their names, so a name read from the same file must find its member. Nodes of
-  /// earlier versions don't, so the name as given is tried first.
+  /// Nodes trim their names, so an untrimmed name read from the same file must still find its
+  /// member. Older releases don't trim, so callers try the untrimmed name first.
   fileprivate func retriedWithoutWhiteSpace<Found>(_ find: (String) -> Found?) -> Found? {
     let name = trimmed
     return name.hasSameBytes(as: self) ? nil : find(name)

@@ -1,22 +1,23 @@
 public import GrapevineCore
 
 extension Node {
-  /// Whether a node takes part in its cluster, as far as the node itself knows.
+  /// A node's own view of whether it participates in its cluster.
   public enum Status: Sendable, Hashable {
-    /// It takes part. It can be alone, or about to leave.
+    /// The node participates, though it may be alone or about to leave.
     case active
-    /// It has left, or is telling the others that it leaves.
+    /// The node has left, or is notifying the other members of its leave.
     case left
-    /// Another live process has the node's name and keeps it. This node has stopped for good: start
-    /// a new one under another name.
+    /// Another live process keeps the node's name, so this node has stopped permanently.
+    ///
+    /// Start a new node under another name.
     case nameTaken(by: MemberID)
-    /// It was closed.
+    /// The node was closed.
     case closed
   }
 
-  /// Whether the node takes part in its cluster.
+  /// Whether the node participates in its cluster.
   ///
-  /// A node that has stopped taking part never does again.
+  /// A node that is no longer active never becomes active again.
   public var status: Status { hub.status }
 }
 

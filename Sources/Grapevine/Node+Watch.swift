@@ -1,10 +1,11 @@
 public import GrapevineCore
 
+/// Subscribes watchers and event streams to a node's events.
 extension Node {
-  /// Calls `watcher` with everything that happens to other members from now on.
+  /// Calls `watcher` with every event about other members from now on.
   ///
-  /// The returned members are a snapshot of the same moment. The watcher's first event follows on
-  /// from it, without a gap or a repetition.
+  /// The returned members are a snapshot taken at the moment of subscription. The watcher's first
+  /// event follows that snapshot, without a gap or a duplicate.
   ///
   /// - Complexity: O(number of all members' entries).
   @discardableResult
@@ -16,9 +17,9 @@ extension Node {
 
   /// Calls `body` with each event of one kind from now on.
   ///
-  /// It runs where the methods of a ``Watcher`` do. Events of other kinds take no room in its
-  /// queue. If `body` is so slow that the queue fills up, `onMissed` gets the number of missed
-  /// events and a snapshot of all members; the next event follows on from that.
+  /// `body` runs on the same thread as the methods of a ``Watcher``. Events of other kinds don't
+  /// count toward its queue limit. If `body` is so slow that the queue fills up, `onMissed` gets
+  /// the number of missed events and a snapshot of all members; events resume from that snapshot.
   @discardableResult
   public func watch<Payload>(
     _ kind: EventKind<Payload>,
@@ -36,7 +37,7 @@ extension Node {
     return WatchToken(subscriber: subscriber, hub: hub)
   }
 
-  /// Everything that happens to other members from now on, as an asynchronous sequence.
+  /// Returns every event about other members from now on, as an asynchronous sequence.
   ///
   /// - Complexity: O(number of all members' entries), for the snapshot in ``EventStream/members``.
   public func events() -> EventStream {

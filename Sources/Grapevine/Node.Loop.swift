@@ -3,9 +3,9 @@ package import GrapevineTransport
 extension Node {
   /// An event loop that several nodes of a process can share.
   ///
-  /// One thread serves the sockets and the protocol of all its nodes. A second one, started when it
-  /// is first needed, calls watchers, observers and log sinks; a third serves status pages. The
-  /// loop ends with the last reference to it; each of its nodes holds one.
+  /// One thread serves the sockets and the protocol of all its nodes. A second thread, started on
+  /// demand, calls watchers, observers and log sinks; a third serves status pages. The loop stops
+  /// when its last reference is released; each of its nodes retains it.
   public final class Loop: Sendable {
     package let eventLoop: EventLoop
     let delivery = DeliveryThread()
@@ -32,7 +32,7 @@ extension Node {
       }
     }
 
-    /// The event loop of the nodes' status pages, which the first call starts.
+    /// Returns the event loop for the nodes' status pages, starting it on the first call.
     func pageLoop() throws(SystemError) -> EventLoop {
       try statusPages.withLock { (known) throws(SystemError) in
         let loop = if let known { known } else { try EventLoop(name: "grapevine-page") }

@@ -6,14 +6,14 @@ import GrapevineTransport
 /// theirs.
 ///
 /// Call its methods from any thread, including from watchers. Those that aren't `async` return
-/// quickly and never wait for the network. A value that you set can be read back at once.
+/// quickly and never wait for the network. A value that you set can be read back immediately.
 ///
-/// ``withNode(_:drain:_:)`` starts a node and ends it for you. Without it, keep a reference to the
-/// node for as long as it should run. When the last reference goes, the node stops without leaving,
-/// and the others declare it down. Views, watchers and event streams hold no reference. In an
-/// optimized build a local variable is released after its last use, not at the end of its scope:
-/// end the scope with ``leave(handOver:)`` or begin it with `defer { node.close() }`.
-/// A watcher's closure should capture the node weakly.
+/// ``withNode(_:drain:_:)`` starts and stops a node for you. Without it, keep a reference to the
+/// node for as long as it should run. When the last reference is released, the node stops without
+/// leaving, and the others declare it down. Views, watchers and event streams don't retain it. In
+/// an optimized build a local variable is released after its last use, not at the end of its scope:
+/// end the scope with ``leave(handOver:)`` or begin it with `defer { node.close() }`. A watcher's
+/// closure should capture the node weakly.
 ///
 /// ```swift
 /// let node = try Node()
@@ -40,7 +40,7 @@ public final class Node: Sendable {
   let watcherQueueLimit: Int
   let watcherQueueByteLimit: Int
   let sealing: NodeSealing?
-  /// The streams from the program's server; nil without a dialer.
+  /// The backlog of inbound streams from the program's server; nil without a dialer.
   let backlog: MemoryBacklog?
   let statusRoutes: StatusRoutes?
 
@@ -140,7 +140,7 @@ public final class Node: Sendable {
     stop()
   }
 
-  /// Nine lower-case letters and digits from the system's secure source.
+  /// Returns nine lowercase letters and digits from the system's secure random generator.
   private static func randomName() -> String {
     let characters = Array("0123456789abcdefghijklmnopqrstuvwxyz".utf8)
     var source = SystemRandomNumberGenerator()

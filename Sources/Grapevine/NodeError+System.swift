@@ -1,8 +1,9 @@
 import Glibc
 import GrapevineTransport
 
+/// Maps failed system calls to node errors.
 extension NodeError {
-  /// Wraps a system call that failed; `value` is what the user gave that led to it.
+  /// Wraps a failed system call; `value` is the user input that led to the call.
   init(_ error: SystemError, value: String) {
     let code: Code =
       switch error.code {

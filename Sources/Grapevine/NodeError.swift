@@ -1,14 +1,14 @@
 public import GrapevineCore
 
-/// Why a call to a node failed.
+/// The error that a node's methods throw.
 public struct NodeError: Error, Sendable {
   /// The kind of failure.
   ///
-  /// Give a `switch` over it a default: later versions may add kinds.
+  /// Give a `switch` over it a `default` case: later versions may add kinds.
   public let code: Code
   /// The value that can't be used, such as an address, a key or a setting.
   public let value: String
-  /// What is wrong, and what to do about it, in words.
+  /// A description of the problem and how to fix it.
   public let reason: String
   /// For ``Code/joinFailed``, why each address failed; otherwise empty.
   public let failures: [AddressFailure]
@@ -70,8 +70,7 @@ extension NodeError {
 
     private let kind: Kind
 
-    /// A value of the configuration breaks its rule; the cause is an
-    /// ``/GrapevineCore/InvalidConfiguration``.
+    /// A setting is invalid; the cause is an ``/GrapevineCore/InvalidConfiguration``.
     public static let invalidConfiguration = Code(kind: .invalidConfiguration)
     /// Another socket already uses the port.
     public static let addressInUse = Code(kind: .addressInUse)
@@ -81,16 +80,15 @@ extension NodeError {
     public static let permissionDenied = Code(kind: .permissionDenied)
     /// Another system call failed; the cause has its error number.
     public static let systemFailure = Code(kind: .systemFailure)
-    /// A key or value breaks its rule or exceeds a limit; the cause is a
-    /// ``/GrapevineCore/StateError``.
+    /// A key or value is invalid or exceeds a limit; the cause is a ``/GrapevineCore/StateError``.
     public static let invalidChange = Code(kind: .invalidChange)
     /// No address could be joined; ``NodeError/failures`` says why each one failed.
     public static let joinFailed = Code(kind: .joinFailed)
-    /// The node has left, but none of the live members that it told acknowledged it.
+    /// The node has left, but none of the live members that it notified acknowledged the leave.
     public static let leaveFailed = Code(kind: .leaveFailed)
     /// The timeout expired before all live members had replicated a version.
     public static let replicationIncomplete = Code(kind: .spreadIncomplete)
-    /// The node can't change from its present state to the one given; the cause is a
+    /// The node can't change from its current shard state to the requested one; the cause is a
     /// `StateTransitionError`.
     public static let invalidTransition = Code(kind: .invalidTransition)
     /// The timeout expired before enough members were live.
@@ -105,20 +103,20 @@ extension NodeError {
     public static let invalidMessage = Code(kind: .invalidMessage)
     /// A value can't be encoded or decoded.
     public static let invalidValue = Code(kind: .invalidValue)
-    /// The node has no room for a message now; the reason names the setting.
+    /// The node's message queue is full; the reason names the setting that limits it.
     public static let queueFull = Code(kind: .queueFull)
-    /// The member didn't take the message, or didn't answer it; the cause is a
+    /// The member didn't accept the message, or didn't answer it; the cause is a
     /// ``/GrapevineCore/ClusterMessage/Failure``.
     public static let sendFailed = Code(kind: .sendFailed)
     /// Too many calls of this kind are in progress.
     public static let busy = Code(kind: .busy)
-    /// Another live process has the node's name and keeps it; this node has stopped for good.
+    /// Another live process keeps the node's name, so this node has stopped permanently.
     public static let nameTaken = Code(kind: .nameTaken)
     /// The node has left its cluster.
     public static let left = Code(kind: .left)
     /// The node was closed.
     public static let closed = Code(kind: .closed)
-    /// The waiting task was cancelled.
+    /// The waiting task was canceled.
     public static let cancelled = Code(kind: .cancelled)
   }
 }
@@ -126,14 +124,15 @@ extension NodeError {
 extension NodeError.Code: CustomStringConvertible {
   /// The code's name, such as `addressInUse`.
   ///
-  /// That of ``replicationIncomplete`` is still `spreadIncomplete`, for programs that compare it.
+  /// ``replicationIncomplete`` still prints as `spreadIncomplete`, for programs that compare the
+  /// text.
   public var description: String { kind.rawValue }
 }
 
 extension NodeError: CustomStringConvertible {
-  /// The value and what is wrong with it, then a line for each address that failed.
+  /// The offending value and the reason, then a line for each address that failed.
   ///
-  /// Control characters and invisible ones are escaped, as in `\r`.
+  /// Control characters and invisible characters are escaped, as in `\r`.
   public var description: String {
     failures.reduce("“\(value)”: \(reason)".printable) { "\($0)\n  \($1)" }
   }
@@ -170,7 +169,7 @@ extension NodeError {
     )
   }
 
-  /// Wraps what the engine of the node `name` said about a change.
+  /// Wraps the error with which the engine of the node `name` rejected a change.
   init(_ error: StateError, name: String) {
     let code: Code
     let value: String

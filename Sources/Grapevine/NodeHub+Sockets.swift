@@ -1,6 +1,6 @@
 import GrapevineTransport
 
-// What the log says of sockets that fail.
+// Logs socket failures and recoveries.
 extension NodeHub {
   func socketFailed(_ socket: String, _ error: SystemError, obstacle: SystemError?) {
     let next = obstacle.map { "tried again every second (\($0))" } ?? "opened again"

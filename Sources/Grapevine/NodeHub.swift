@@ -2,13 +2,13 @@ import GrapevineCore
 import GrapevineTransport
 import Synchronization
 
-/// Takes what the engine has to tell and hands it to those who wait for it.
+/// Dispatches the engine's events to watchers, views, waiting calls and the log.
 ///
-/// `collect` runs under the engine's lock and only puts things into queues; `deliver` runs after
-/// unlocking and wakes who has something in his. The hub's own lock is taken inside the engine's
-/// and never the other way round.
+/// `collect` runs under the engine's lock and only enqueues. `deliver` runs after unlocking and
+/// wakes the consumers that have queued items. The hub's lock may be acquired while the engine's
+/// lock is held, never in the opposite order.
 final class NodeHub: Sendable {
-  /// How far the node has left.
+  /// The progress of the node's leave.
   private enum Leaving {
     case notAsked
     case asked([Promise<LeaveReport?>])
@@ -18,10 +18,10 @@ final class NodeHub: Sendable {
   private struct State {
     var subscribers = ObjectList<Subscriber>()
     var leaving = Leaving.notAsked
-    /// Who goes on under the node's name in its place.
+    /// The instance that won a name conflict with this node and keeps the name.
     var successor: MemberID?
     var isClosed = false
-    /// What `deliver` has to do besides waking the subscribers.
+    /// Callbacks that `deliver` runs after waking the subscribers.
     var errands: [@Sendable () -> Void] = []
 
     var isLeaving: Bool {
@@ -39,16 +39,17 @@ final class NodeHub: Sendable {
   let messages: MessageRouter
   let views = ViewRouter()
   let decodingFailures: DecodingFailures
-  /// Nil without a status page.
+  /// Recent changes, for the status page; nil without one.
   let journal: ChangeJournal?
-  /// Nil without a status page.
+  /// The state of lock rings, for the status page; nil without one.
   let rings: RingMonitor?
-  /// Who waits for the time before leaving to be over.
+  /// Tasks that wait for the drain period to end.
   let handOvers = Waiters()
   private let board: PeerBoard
 
-  /// Creates the hub of the node `name`; `peerWasLost` is called, outside every lock, when a peer
-  /// left or went down.
+  /// Creates the hub of the node `name`.
+  ///
+  /// `onPeerLost` is called, outside all locks, when a peer leaves, goes down or expires.
   init(
     name: String,
     log: NodeLog,
@@ -67,16 +68,16 @@ final class NodeHub: Sendable {
     self.peerWasLost = peerWasLost
   }
 
-  /// Says whether ``close()`` was called.
+  /// Whether the node has been closed.
   var isClosed: Bool { state.withLock { $0.isClosed } }
 
-  /// Watchers and event streams.
+  /// The number of watchers and event streams.
   var subscriberCount: Int { state.withLock { $0.subscribers.count } }
 
-  /// Says whether the node has begun to leave.
+  /// Whether the leave has started or finished; false during the drain period.
   var isLeaving: Bool { state.withLock { $0.isLeaving } }
 
-  /// Says whether the node still takes part, as far as it itself is concerned.
+  /// The node's own view of whether it participates in the cluster.
   var status: Node.Status {
     state.withLock { state in
       if state.isClosed { return .closed }
@@ -85,14 +86,15 @@ final class NodeHub: Sendable {
     }
   }
 
-  /// Why the node `name` has nothing more to tell; nil while it may have.
+  /// Returns why the node emits no more events (closed or name taken), or nil if it is still
+  /// running.
   func endReason(_ name: String) -> NodeError? {
     let (successor, isClosed) = state.withLock { ($0.successor, $0.isClosed) }
     if let successor { return NodeError(StateError.nameTaken(by: successor), name: name) }
     return isClosed ? .closed(name) : nil
   }
 
-  /// Checks that the node `name` still takes part, as far as it itself is concerned.
+  /// Throws if the node has left, lost its name or been closed.
   func checkTakesPart(_ name: String) throws(NodeError) {
     switch status {
     case .active: break
@@ -124,7 +126,7 @@ extension NodeHub: NodeRuntimeDelegate {
   func collect(_ event: EngineEvent, now: Instant) {
     if case .message(let event) = event {
       messages.collect(event, now: now)
-      // The other kinds concern no watcher and no log, so they wake none.
+      // Only missed messages are logged; other message events need not wake watchers or the log.
       guard case .missed = event else { return }
     }
     state.withLock { state in
@@ -150,7 +152,7 @@ extension NodeHub: NodeRuntimeDelegate {
       case .superseded(let rival, _):
         state.successor = rival
         board.noteChange()
-        // What was told before is still read.
+        // Subscribers can still read the events that are already queued.
         let subscribers = state.subscribers
         state.subscribers = ObjectList()
         state.errands.append { for subscriber in subscribers { subscriber.finish() } }
@@ -194,9 +196,10 @@ extension NodeHub: NodeRuntimeDelegate {
 }
 
 extension NodeHub {
-  /// Has `subscriber` told of what comes from now on; a closed hub has nothing to tell.
+  /// Registers `subscriber` for future events, or finishes its queue if the node has stopped.
   ///
-  /// Under the engine's lock this is one step with what else is done there, such as a snapshot.
+  /// Call this under the engine's lock to make it atomic with another operation, such as a
+  /// snapshot.
   func add(_ subscriber: Subscriber) {
     state.withLock { state in
       if state.isClosed || state.successor != nil {
@@ -211,11 +214,10 @@ extension NodeHub {
     state.withLock { $0.subscribers.remove(subscriber) }
   }
 
-  /// Has `promise` fulfilled with the report once the node has left, or with nil if it is closed
-  /// first.
+  /// Registers `promise` to receive the leave report, or nil if the node is closed first.
   ///
-  /// Returns whether the node has to be told to leave, since nobody asked before. To be called
-  /// under the engine's lock, in one step with that.
+  /// Returns true for the first request only. The caller must then start the engine's leave,
+  /// without releasing the engine's lock in between.
   func expectLeaveReport(_ promise: Promise<LeaveReport?>) -> Bool {
     state.withLock { state in
       defer { hasNews.store(true, ordering: .sequentiallyConsistent) }
@@ -232,7 +234,7 @@ extension NodeHub {
     }
   }
 
-  /// Lets no further wait begin; returns false if that was done before.
+  /// Marks the hub as closed so that no new wait starts; returns false if it was already closed.
   func beginClosing() -> Bool {
     state.withLock { state in
       defer { state.isClosed = true }
@@ -240,7 +242,7 @@ extension NodeHub {
     }
   }
 
-  /// Ends every subscription and every wait, once the runtime has been closed.
+  /// Ends all subscriptions and waits; call this after closing the runtime.
   func finishClosing() {
     let last = state.withLock { state in
       let last = state
@@ -262,8 +264,7 @@ extension NodeHub {
 }
 
 extension Event {
-  /// Says whether the list of live members, or what one of them owns, may be another after the
-  /// event.
+  /// Whether the event can change the list of live members or the shard keys that they own.
   fileprivate var mayChangePeers: Bool {
     switch self {
     case .joined, .leaving, .left, .down, .up, .replaced: true
@@ -271,7 +272,7 @@ extension Event {
     }
   }
 
-  /// Says whether a live peer fewer may be there after the event.
+  /// Whether the event can reduce the number of live peers.
   fileprivate var mayLeaveNodeAlone: Bool {
     switch self {
     case .left, .down, .expired: true

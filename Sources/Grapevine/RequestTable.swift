@@ -1,7 +1,7 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Something that the engine is asked for, and reports on later.
+/// An asynchronous engine operation whose result arrives later as an event.
 enum EngineRequest: Hashable, Sendable {
   case join(JoinTicket)
   case replication(SpreadTicket)
@@ -9,12 +9,12 @@ enum EngineRequest: Hashable, Sendable {
   case lock(LockID)
 }
 
-/// The requests that the engine has yet to report on, and who waits for each.
+/// Maps pending engine requests to the handlers that wait for their results.
 ///
-/// `expect` and `report` are called under the engine's lock and call no handler; `deliver` follows
-/// after unlocking and calls them.
+/// `register` and `report` run under the engine's lock and call no handler. `deliver` calls the
+/// handlers after unlocking.
 final class RequestTable: Sendable {
-  /// Takes each event on a request, and nil if the node is closed or the request is displaced.
+  /// A callback that receives a request's events, or nil if the node closes or it is replaced.
   final class Handler: Sendable {
     fileprivate let take: @Sendable (EngineEvent?) -> Void
 
@@ -38,12 +38,12 @@ final class RequestTable: Sendable {
   }
 }
 
-// What calls that wait use.
+// MARK: Requests
 extension RequestTable {
-  /// Has the engine begin a request, and returns the first event on it, or nil if the node is
-  /// closed or the request is displaced.
+  /// Starts an engine request and waits for its result.
   ///
-  /// If the task is cancelled, so is the request. `onQueued` and `onLoss` are for a lock.
+  /// Returns nil if the node is closed or another handler replaces this one. Canceling the task
+  /// cancels the request. `onQueued` and `onLoss` apply only to lock requests.
   func firstEvent(
     from runtime: NodeRuntime,
     onQueued: @escaping @Sendable () -> Void = {},
@@ -65,7 +65,7 @@ extension RequestTable {
     deliver()
     let result = await promise.value { [name] in promise.fulfil(.failure(.cancelled(name))) }
     if Task.isCancelled {
-      // A lock is still in the table after it was granted.
+      // A granted lock stays in the table, so it is released here too.
       let isCancelled = runtime.withEngine { engine, now in
         guard forget(request, handler) else { return false }
         engine.cancel(request, now: now)
@@ -76,9 +76,9 @@ extension RequestTable {
     return try result.get()
   }
 
-  /// Has `handler` called with what the engine reports on `request`, in place of an earlier one.
+  /// Sets the handler for the events of `request`, replacing any earlier handler.
   ///
-  /// To be called in one step with the request.
+  /// Call this under the engine's lock, atomically with starting the request.
   func expect(_ request: EngineRequest, _ handler: Handler) {
     state.withLock { state in
       let refused = state.hasEnded ? handler : state.handlers.updateValue(handler, forKey: request)
@@ -86,7 +86,7 @@ extension RequestTable {
     }
   }
 
-  /// Forgets a request; false if `handler` is given and doesn't wait for it any more.
+  /// Removes a request; returns false if `handler` is given and is no longer registered for it.
   @discardableResult
   func forget(_ request: EngineRequest, _ handler: Handler? = nil) -> Bool {
     state.withLock { state in
@@ -97,7 +97,7 @@ extension RequestTable {
   }
 }
 
-// What the hub calls.
+// MARK: Event delivery
 extension RequestTable {
   func report(_ event: EngineEvent, on request: EngineRequest) {
     state.withLock { state in
@@ -118,11 +118,11 @@ extension RequestTable {
     for (handler, event) in reports { handler.take(event) }
   }
 
-  /// Ends all requests, those to come included, once the runtime has been closed.
+  /// Ends all pending and future requests; call this after closing the runtime.
   func end() {
     state.withLock { state in
       state.hasEnded = true
-      // Their order does not matter: each waits for its own outcome.
+      // Dictionary order is fine here: the handlers are independent of each other.
       for handler in state.handlers.values { state.reports.append((handler, nil)) }
       state.handlers = [:]
     }

@@ -2,6 +2,7 @@ import GrapevineCore
 import Glibc
 import GrapevineTransport
 
+/// Finds a node's sockets among those passed by systemd socket activation.
 extension BoundSockets {
   /// The sockets that systemd passed to this process for a node; nil if it passed none.
   ///
@@ -9,15 +10,15 @@ extension BoundSockets {
   /// `FileDescriptorName=grapevine`. With the transport ``Node/Transport/streams``, one
   /// `ListenStream=` is enough.
   ///
-  /// If no unit has that name, the call takes sockets without a `FileDescriptorName=`, if there is
-  /// only one choice: a UDP socket and the listener on its address and port, or a listener that is
-  /// the only socket passed.
+  /// If no unit has that name, the call uses sockets without a `FileDescriptorName=`, provided the
+  /// choice is unambiguous: a UDP socket and the listener on its address and port, or a listener
+  /// that is the only socket passed.
   ///
-  /// Each call returns the same sockets, so they are for one node. Programs that this process
-  /// starts inherit none of the passed sockets.
+  /// Every call returns the same sockets, so only one node can use them. Child processes don't
+  /// inherit the passed sockets.
   ///
-  /// - Throws: ``NodeError`` with the code `invalidConfiguration` if no passed socket fits, or more
-  ///   than one choice does; it lists all that were passed.
+  /// - Throws: ``NodeError`` with the code `invalidConfiguration` if no passed socket fits, or the
+  ///   choice is ambiguous. The error lists all passed sockets.
   public static func fromSystemd() throws(NodeError) -> BoundSockets? {
     try passed(named: nil)
   }
@@ -33,18 +34,18 @@ extension BoundSockets {
     try passed(named: name)
   }
 
-  /// The name that is preferred if the caller gives none.
+  /// The `FileDescriptorName=` to look for if the caller gives no name.
   private static let preferredName = "grapevine"
-  /// systemd passes descriptors from the one after standard error on.
+  /// The first descriptor that systemd passes, right after standard error.
   private static let firstDescriptor: Int32 = 3
   private static let descriptorLimit: Int32 = 1_024
 
-  /// The passed sockets, read once: a descriptor that a node has closed can be anything later.
+  /// The passed sockets, inspected only once because a closed descriptor's number can be reused.
   private static let passed: [PassedSocket]? = {
     guard number("LISTEN_PID") == UInt64(getpid()),
       let count = number("LISTEN_FDS").map({ Int32(clamping: $0) }), count > 0
     else { return nil }
-    // Process numbers are reused, and a container has its own.
+    // The PID alone is ambiguous: PIDs are reused, and containers have their own PID namespace.
     if let meant = number("LISTEN_PIDFDID"), let own = System.processNumber, meant != own {
       return nil
     }
@@ -55,8 +56,9 @@ extension BoundSockets {
     }
   }()
 
-  /// The chosen sockets by their listener: calls that choose the same sockets get the same object,
-  /// which only one node can take.
+  /// The chosen sockets, keyed by listener descriptor.
+  ///
+  /// Calls that choose the same sockets get the same object, so only one node can claim them.
   private static let chosen = Locked<[Int32: BoundSockets]>([:])
 
   private static func passed(named name: String?) throws(NodeError) -> BoundSockets? {
@@ -82,7 +84,7 @@ extension BoundSockets {
       listeners.filter { $0.endpoint == socket.endpoint }.map { (socket.descriptor, $0.descriptor) }
     }
     if pairs.count == 1 { return BoundSockets(datagrams: pairs[0].0, listener: pairs[0].1) }
-    // Next to other sockets, a listener without a name is most likely another service's.
+    // If other sockets were passed too, an unnamed listener probably belongs to another service.
     if datagrams.isEmpty, listeners.count == 1, !named.isEmpty || all.count == 1 {
       return BoundSockets(listener: listeners[0].descriptor)
     }
@@ -103,11 +105,11 @@ extension BoundSockets {
   }
 }
 
-/// A descriptor that systemd passed; programs that this process starts don't inherit it.
+/// A descriptor passed by systemd, marked close-on-exec so that child processes don't inherit it.
 package struct PassedSocket: Sendable, CustomStringConvertible {
   let descriptor: Int32
   let name: String
-  /// Nil if a node can't use it.
+  /// The kind of socket; nil if a node can't use it.
   let role: System.SocketRole?
   let endpoint: Endpoint?
 
@@ -120,8 +122,9 @@ package struct PassedSocket: Sendable, CustomStringConvertible {
     endpoint = found?.endpoint
   }
 
-  /// Whether its unit has no `FileDescriptorName=`: systemd then passes the unit's own name, and
-  /// other service managers pass none.
+  /// Whether the socket's unit has no `FileDescriptorName=`.
+  ///
+  /// In that case systemd passes the unit's own name, and other service managers pass no name.
   var hasDefaultName: Bool { name == "unknown" || name.hasSuffix(".socket") }
 
   /// The socket as `3 “web.socket” (TCP [::]:7000)`.

@@ -3,10 +3,10 @@ import GrapevineTransport
 /// A UDP and a TCP socket that are already bound to the same address and port, by systemd or by a
 /// process that this one replaces.
 ///
-/// Give them to one node, by ``Node/Configuration/sockets``. If the configuration is valid, the
-/// node owns the sockets from then on: it closes them when it ends or fails to start. It leaves a
-/// descriptor alone that is not such a socket. With the transport ``Node/Transport/streams`` it
-/// needs only the TCP socket, and closes the other.
+/// Pass them to one node in ``Node/Configuration/sockets``. If the configuration is valid, the node
+/// owns the sockets from then on: it closes them when it stops or fails to start. It doesn't close
+/// a descriptor that is not such a socket. With the transport ``Node/Transport/streams`` it needs
+/// only the TCP socket, and closes the UDP socket.
 public final class BoundSockets: Sendable {
   /// The descriptor of the UDP socket; nil if there is none.
   public let datagrams: Int32?
@@ -20,14 +20,14 @@ public final class BoundSockets: Sendable {
     self.listener = listener
   }
 
-  /// Creates it from the descriptor of a TCP socket, for a node with the transport
+  /// Creates an instance with only a TCP socket, for a node with the transport
   /// ``Node/Transport/streams``.
   public init(listener: Int32) {
     datagrams = nil
     self.listener = listener
   }
 
-  /// Gives the sockets to a node, once.
+  /// Claims the sockets for a node; throws if another node has already claimed them.
   func take() throws(NodeError) -> BoundSockets {
     let isFirst = isTaken.withLock { isTaken in
       defer { isTaken = true }

@@ -2,8 +2,9 @@ import GrapevineCore
 import Glibc
 import GrapevineTransport
 
+/// Builds a node's sockets, engine and advertised address from its configuration.
 extension Node.Configuration {
-  /// Binds the sockets and makes the engine.
+  /// Binds the sockets and creates the engine.
   func makeRuntime(
     for id: MemberID,
     on loop: Node.Loop,
@@ -34,7 +35,7 @@ extension Node.Configuration {
       } catch let error as SystemError
         where sockets == nil && isBoundToAll && error.code == EAFNOSUPPORT
       {
-        // On a machine without IPv6, all addresses are IPv4.
+        // The machine has no IPv6, so bind the IPv4 wildcard address instead.
         return try bound(to: Endpoint(ipv4: 0, port: endpoint.port))
       }
     } catch let error as InvalidConfiguration {
@@ -54,7 +55,7 @@ extension Node.Configuration {
     }
   }
 
-  /// Makes what stands for the sockets of a node with a dialer; nil for other nodes.
+  /// Creates the network that replaces the sockets of a node with a dialer; nil for other nodes.
   func makeDialerNetwork(log: NodeLog) throws(NodeError) -> DialerNetwork? {
     guard let dialer, let endpoint = try? bindEndpoint() else { return nil }
     do {
@@ -64,12 +65,12 @@ extension Node.Configuration {
     }
   }
 
-  /// The limits of packets over streams; nil if packets go over UDP.
+  /// The tunnel limits, adjusted for the other settings; nil if packets go over UDP.
   package var usedTunnelLimits: TunnelLimits? {
     guard transport == .streams || dialer != nil else { return nil }
     var limits = tunnelLimits
     if dialer != nil {
-      // A dialer's stream may cost a TLS handshake, so it is kept for longer.
+      // Opening a dialer's stream may cost a TLS handshake, so keep idle tunnels longer.
       limits.idleTime *= 10
       limits.inboundIdleTime *= 10
     }
@@ -84,7 +85,7 @@ extension Node.Configuration {
   ) throws(StateError) -> Engine {
     var gossip = gossip
     if sealing != nil { gossip.maximumPacketSize -= Seal.packetOverhead }
-    // The end of a dialer's stream doesn't show that a process has ended.
+    // A dialer's stream can close without the peer's process having exited.
     if dialer != nil { gossip.fastDetection = false }
     let now = MonotonicClock.now()
     var engine = Engine(
@@ -98,7 +99,7 @@ extension Node.Configuration {
     return engine
   }
 
-  /// The address to advertise: the given one, else the bound one, else that of an interface.
+  /// Returns the address to advertise: `advertise`, else the bound address, else an interface's.
   private func advertisedEndpoint(bound: Endpoint) throws -> Endpoint {
     if let given = try advertiseEndpoint(boundPort: bound.port) { return given }
     guard !bound.isOfOneLink else {
@@ -112,7 +113,8 @@ extension Node.Configuration {
     return try keeper.firstAddress().with(port: bound.port)
   }
 
-  /// Keeps the advertised address right; nil if the address is given or bound.
+  /// Creates the selector for the advertised address; nil if `advertise` or `bind` fixes the
+  /// address.
   private func addressKeeper(for bound: Endpoint) -> AddressKeeper? {
     guard advertise == nil, bound.isUnspecified else { return nil }
     return AddressKeeper(interfaces: interfaces, takesIPv6: bound.isIPv6)

@@ -11,54 +11,54 @@ extension Node {
 
     /// Opens the node's streams with the program's own client; nil to use the node's sockets.
     ///
-    /// A node with a dialer binds no port, and ``bind`` says where the program's server listens.
-    /// That server passes its streams to ``Node/accept(_:from:)``. Packets go over streams whatever
-    /// ``transport`` says, and crashes are found by silence alone.
+    /// A node with a dialer binds no port, and ``bind`` is the address of the program's server.
+    /// That server passes its streams to ``Node/accept(_:from:)``. Packets go over streams
+    /// regardless of ``transport``, and crashes are detected only by missing heartbeats.
     public var dialer: (any StreamDialer)?
 
     /// The address and port to bind, for both UDP and TCP.
     ///
-    /// `:7000` binds all addresses; `127.0.0.1:7000` or `[::1]:7000` binds one. Port 0 takes a free
+    /// `:7000` binds all addresses; `127.0.0.1:7000` or `[::1]:7000` binds one. Port 0 picks a free
     /// port.
     public var bind = ":7000"
 
     /// Sockets that are already bound, such as those that systemd passes; nil to bind new ones.
     ///
-    /// They take the place of ``bind``, which must still be valid. Only one node can use them.
+    /// They replace ``bind``, which must still be valid. Only one node can use them.
     public var sockets: BoundSockets?
 
     /// The node's name, 1 to 255 bytes of UTF-8; nil for nine random letters and digits.
     ///
-    /// White space around it, such as the line end of a file, is ignored.
+    /// White space around it, such as a file's trailing newline, is ignored.
     public var name: String?
 
-    /// The number that tells this instance of the name from previous ones; nil for the milliseconds
-    /// since 1970.
+    /// The number that distinguishes this instance from previous ones with the same name; nil for
+    /// the milliseconds since 1970.
     ///
     /// It must be higher than that of any previous instance.
     public var generation: UInt64?
 
-    /// The address at which other members reach this node; without a port, the bound one.
+    /// The address at which other members reach this node; the port defaults to the bound port.
     ///
-    /// Set it if others see another address than the machine has, as behind NAT or with a published
-    /// container port. If nil, the node advertises the address in ``bind``. If that binds all
-    /// addresses, the node finds out which one the other members reach, and follows when it
-    /// changes.
+    /// Set it if others reach the node at an address that the machine doesn't have, as behind NAT
+    /// or with a published container port. If nil, the node advertises the address in ``bind``. If
+    /// that binds all addresses, the node detects which one the other members can reach, and tracks
+    /// changes to it.
     public var advertise: String?
 
-    /// The network interfaces whose address the node can advertise, such as `["eth0", "en0"]`; if
-    /// empty, all of the machine's.
+    /// The network interfaces whose address the node can advertise, such as `["eth0", "en0"]`;
+    /// empty for all interfaces.
     ///
     /// They matter only if ``bind`` binds all addresses and ``advertise`` is nil. The node prefers
     /// an IPv4 address that isn't link-local, then such an IPv6 address, then a link-local IPv4
-    /// address; among equals, that of the interface named first.
+    /// address. On a tie, the interface listed first wins.
     public var interfaces: [String] = []
 
     /// The settings of the protocol; `.local`, `.lan` (the default) and `.wan` are presets.
     public var gossip = GossipConfiguration()
 
     /// Addresses of other nodes, such as `["gossip.internal:7000"]`, in the form that
-    /// ``Node/join(_:timeout:)`` takes.
+    /// ``Node/join(_:timeout:)`` accepts.
     ///
     /// The node contacts them at the start, repeatedly while no other member is live, and otherwise
     /// every ``seedInterval``. If ``seeds`` is set too, the node uses both.
@@ -80,21 +80,22 @@ extension Node {
     /// Encrypts and authenticates what the node sends, and decrypts and checks what it receives;
     /// nil to send everything unencrypted.
     ///
-    /// All nodes of a cluster need the same keys. Encryption takes 48 bytes of each packet;
-    /// ``/GrapevineCore/GossipConfiguration/maximumPacketSize`` includes them.
+    /// All nodes of a cluster need the same keys. Encryption adds 48 bytes to each packet, which
+    /// count toward ``/GrapevineCore/GossipConfiguration/maximumPacketSize``.
     public var sealer: (any PacketSealer)?
 
     /// Whether a node with a ``sealer`` also sends or accepts unencrypted packets when it starts.
     ///
-    /// Use other modes than ``/GrapevineCore/SealingMode/require`` only to introduce keys in a
+    /// Use modes other than ``/GrapevineCore/SealingMode/require`` only to introduce keys in a
     /// running cluster. Until all nodes require encryption, anyone who can reach a node can talk to
     /// it.
     public var sealingMode = SealingMode.require
 
-    /// Who can look into the node with a browser, `grapevine`, Prometheus or a probe.
+    /// Controls access to the status page for browsers, `grapevine`, Prometheus and health probes.
     public var statusPage = StatusPage.off
 
-    /// Says whether the program can take work, for `/ready` of the ``statusPage``; nil for always.
+    /// Returns whether the program can accept work, for `/ready` of the ``statusPage``; nil means
+    /// always.
     ///
     /// A node that is leaving or has stopped is never ready. The page waits for this closure, so it
     /// must not block.
@@ -108,13 +109,13 @@ extension Node {
     /// By default, warnings and errors go to standard error.
     public var logSink: (any LogSink)? = StandardErrorSink(minimumLevel: .warning)
 
-    /// The most events that queue up for one watcher or event stream; 1 to 16,777,216.
+    /// The maximum number of events queued for one watcher or event stream; 1 to 16,777,216.
     ///
     /// Further events are dropped, and the watcher gets their number and a snapshot instead. The
-    /// same limits hold for each receiver of messages.
+    /// same limits apply to each receiver of messages.
     public var watcherQueueLimit = 10_000
 
-    /// The most bytes of keys and values that queue up for one watcher or event stream; 1 to
+    /// The maximum bytes of keys and values queued for one watcher or event stream; 1 to
     /// 1,099,511,627,776.
     ///
     /// Events that don't fit are dropped, as for ``watcherQueueLimit``.
@@ -123,10 +124,10 @@ extension Node {
     /// The in-memory network to use; nil for the system's.
     package var memoryNetwork: (any SubstituteNetwork)?
 
-    /// The packets to lose on purpose, for tests and evaluations.
+    /// Injected packet loss, for tests and evaluations.
     package var sendLoss: SendLoss?
 
-    /// The limits of packets over TCP.
+    /// The limits for tunnels, which carry packets over TCP.
     package var tunnelLimits = TunnelLimits()
 
     /// Creates a configuration with the defaults.
@@ -237,7 +238,7 @@ extension Node.Configuration {
     )
   }
 
-  /// The endpoint in ``bind``.
+  /// Parses ``bind`` into an endpoint.
   func bindEndpoint() throws(InvalidConfiguration) -> Endpoint {
     let rule = "“:port”, “IPv4 address:port” or “[IPv6 address]:port”"
     do throws(AddressProblem) {
@@ -246,7 +247,7 @@ extension Node.Configuration {
         throw AddressProblem("there is no port in it: it must be \(rule)")
       }
       switch parts.host {
-      // An IPv6 socket on all addresses takes IPv4 too.
+      // An IPv6 wildcard socket accepts IPv4 too.
       case nil: return Endpoint(ipv6: 0, 0, port: port)
       case .address(let endpoint)?: return endpoint.with(port: port)
       case .name?: throw AddressProblem("there is a host name in it: it must be \(rule)")
@@ -261,8 +262,10 @@ extension Node.Configuration {
     }
   }
 
-  /// Checks every setting and trims white space around the name and the label, so that a name read
-  /// from a file is the same as one typed elsewhere; `changes` are the settings before trimming.
+  /// Validates every setting, and trims white space around the name and the label.
+  ///
+  /// Trimming makes a name read from a file equal to the same name typed elsewhere. `changes` lists
+  /// the trimmed settings with their original values.
   func checked() throws(NodeError) -> (
     Node.Configuration, changes: [(setting: String, given: String)]
   ) {
@@ -283,10 +286,10 @@ extension Node.Configuration {
     return (configuration, changes)
   }
 
-  /// Whether ``bind`` is only a port.
+  /// Whether ``bind`` has only a port, and therefore binds all addresses.
   var isBoundToAll: Bool { bind.trimmed.utf8.first == UInt8(ascii: ":") }
 
-  /// The endpoint in ``advertise``; nil if that is nil.
+  /// Parses ``advertise`` into an endpoint; nil if it isn't set.
   func advertiseEndpoint(boundPort: UInt16) throws(InvalidConfiguration) -> Endpoint? {
     guard let advertise else { return nil }
     let rule = "an IPv4 or IPv6 address that others can reach, with or without a port"
@@ -319,7 +322,8 @@ extension Node.Configuration {
 }
 
 extension Endpoint {
-  /// Whether it is a link-local IPv6 address: other members don't learn which link, so they can't
-  /// reach it.
+  /// Whether this is a link-local IPv6 address.
+  ///
+  /// Other members can't reach such an address, because they don't learn which link it is on.
   var isOfOneLink: Bool { isIPv6 && isLinkLocal }
 }

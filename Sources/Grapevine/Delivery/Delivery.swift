@@ -1,18 +1,18 @@
 import Synchronization
 
-/// What one watcher or log sink is told on the delivery thread: one thing after the other, in
-/// turns.
+/// Schedules the callbacks of one watcher or log sink on the delivery thread, in order and in
+/// batches.
 package final class Delivery: Sendable {
   private let thread: DeliveryThread
   private let hasNews: @Sendable () -> Bool
   private let tellNext: @Sendable () -> Bool
-  /// Set from the moment that a turn is asked for until the turn is over.
+  /// Whether a batch is scheduled or running.
   private let isScheduled = Atomic(false)
 
-  /// The most things that are told in a turn, before the others of the loop have theirs.
+  /// The maximum number of items delivered before yielding to the thread's other deliveries.
   private static var turn: Int { 64 }
 
-  /// Creates a delivery; `tellNext` tells one thing, and returns false if there was none.
+  /// Creates a delivery; `deliverNext` delivers one item, or returns false if none is pending.
   package init(
     thread: DeliveryThread,
     hasNews: @escaping @Sendable () -> Bool,
@@ -23,28 +23,29 @@ package final class Delivery: Sendable {
     self.tellNext = tellNext
   }
 
-  /// Asks for a turn if there is news and none was asked for yet.
+  /// Schedules a batch if items are pending and no batch is scheduled yet.
   package func wake() {
     guard hasNews(), claimTurn() else { return }
     thread.schedule(self)
   }
 
-  /// Tells some of the news; returns whether another turn is needed.
+  /// Delivers one batch; returns whether another batch is needed.
   func takeTurn() -> Bool {
     for _ in 0..<Self.turn {
       guard !tellNext() else { continue }
       isScheduled.store(false, ordering: .sequentiallyConsistent)
-      // What came between the last look and the store was not scheduled by its sender.
+      // Check again: an item enqueued just before the flag was cleared didn't schedule a batch.
       return hasNews() && claimTurn()
     }
     return true
   }
 
-  /// Ends a turn that never came; the next news ask for another.
+  /// Cancels a scheduled batch that can't run, so that the next `wake` schedules another.
   func giveUpTurn() {
     isScheduled.store(false, ordering: .sequentiallyConsistent)
   }
 
+  /// Sets `isScheduled`; returns false if it was already set.
   private func claimTurn() -> Bool {
     !isScheduled.exchange(true, ordering: .sequentiallyConsistent)
   }

@@ -1,8 +1,8 @@
 package import GrapevineTransport
 
-/// The thread on which the watchers and log sinks of one loop are called, each in turn.
+/// The thread that calls the watchers and log sinks of one event loop, in round-robin order.
 ///
-/// It starts with the first news and ends with its loop, having told what was still to be told.
+/// It starts with the first delivery. When its loop ends, it delivers all pending items and exits.
 package final class DeliveryThread: Sendable {
   /// Starts a thread that runs the closure.
   package typealias Starter = @Sendable (@escaping @Sendable () -> Void) throws(SystemError) -> Void
@@ -16,12 +16,12 @@ package final class DeliveryThread: Sendable {
   private let start: Starter
   private let state = Locked(State())
 
-  /// Creates what needs no thread yet; the system gives it unless `start` takes its place.
+  /// Creates the object without starting a thread; tests can replace `start`.
   package init(start: @escaping Starter = startNative) {
     self.start = start
   }
 
-  /// Has the system start a thread.
+  /// Starts an operating system thread.
   @Sendable
   package static func startNative(
     _ body: @escaping @Sendable () -> Void
@@ -31,10 +31,10 @@ package final class DeliveryThread: Sendable {
 }
 
 extension DeliveryThread {
-  /// Gives `delivery` a turn; not to be called again for it before that turn was over.
+  /// Schedules one batch of `delivery`, which must not be scheduled or running already.
   ///
-  /// If the system has no thread to give, its turn is over, as is that of all who asked meanwhile:
-  /// they have to wait for another try.
+  /// If the thread can't be started, all scheduled batches are canceled. Each delivery retries on
+  /// its next `wake`.
   func schedule(_ delivery: Delivery) {
     let mustStart = state.withLockNotifying { state in
       state.ready.append(delivery)
@@ -53,7 +53,7 @@ extension DeliveryThread {
     }
   }
 
-  /// Ends the thread once nothing is left to tell.
+  /// Makes the thread exit once all pending items are delivered.
   package func stop() {
     state.withLockNotifying { $0.isStopped = true }
   }
@@ -65,7 +65,7 @@ extension DeliveryThread {
     }
   }
 
-  /// Waits for something to be ready; nil if the thread has to end.
+  /// Blocks until deliveries are scheduled and returns them; nil if the thread must exit.
   private func takeBatch() -> [Delivery]? {
     state.wait { (state) -> [Delivery]?? in
       if !state.ready.isEmpty {

@@ -9,9 +9,9 @@ public struct ByteStream: AsyncSequence, Sendable {
   /// Creates a stream from its two directions.
   ///
   /// - Parameters:
-  ///   - incoming: The bytes that the peer sends, in pieces of any size.
-  ///   - write: Sends bytes to the peer at once. It waits while the peer doesn't read, and ends
-  ///     when its task is cancelled.
+  ///   - incoming: The bytes that the peer sends, in chunks of any size.
+  ///   - write: Sends bytes to the peer without buffering. It suspends while the peer isn't
+  ///     reading, and must end when its task is canceled.
   public init<Incoming: AsyncSequence & Sendable>(
     reading incoming: Incoming,
     writing write: @escaping @Sendable ([UInt8]) async throws -> Void
@@ -24,9 +24,9 @@ public struct ByteStream: AsyncSequence, Sendable {
     writer = write
   }
 
-  /// Writes `bytes`, and waits while the other end doesn't read.
+  /// Writes `bytes`, suspending while the other end isn't reading.
   ///
-  /// - Throws: An error if the stream has ended, or the task is cancelled.
+  /// - Throws: An error if the stream has ended, or the task is canceled.
   public func write(_ bytes: [UInt8]) async throws {
     try await writer(bytes)
   }

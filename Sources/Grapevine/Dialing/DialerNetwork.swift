@@ -1,11 +1,12 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Takes the place of a node's sockets when its streams go over the program's own transport.
+/// Replaces a node's sockets when its streams go over the program's own transport.
 ///
-/// The node's listener holds it. When that closes, the backlog refuses further streams.
+/// The node's listener retains this object. Once the listener closes, the backlog refuses new
+/// streams.
 final class DialerNetwork: SubstituteNetwork, SubstituteListener {
-  /// The streams that the program has passed to the node, until the event loop takes them.
+  /// Inbound streams from the program's server that the event loop has not accepted yet.
   let backlog: MemoryBacklog
   private let signal: MemorySignal
   private let dialer: any StreamDialer
@@ -31,7 +32,8 @@ final class DialerNetwork: SubstituteNetwork, SubstituteListener {
     try backlog.accept()
   }
 
-  /// Returns a connection that counts as established at once; a failed dial ends it.
+  /// Returns a connection that is immediately reported as established, and closes if the dial
+  /// fails.
   func connect(to address: Endpoint) throws(SystemError) -> StreamConnection {
     let signal = try MemorySignal()
     let descriptor = try signal.makeDescriptor()

@@ -1,18 +1,20 @@
 public import GrapevineCore
 import GrapevineTransport
 
+/// Accepts inbound streams from the program's own server.
 extension Node: StreamAcceptor {
-  /// Reads and writes a stream that another node's ``StreamDialer`` has opened, until it is over.
+  /// Serves a stream that another node's ``StreamDialer`` has opened, until the stream ends.
   ///
   /// The node trusts the stream, so authenticate the client first. End the response when this
-  /// returns. It returns at once when the node is closed.
+  /// returns. It returns immediately when the node is closed.
   ///
   /// - Parameters:
-  ///   - stream: The request's bytes, and a way to write the response's.
+  ///   - stream: The request body to read and the response body to write.
   ///   - source: The client's address, if you know it. Limits on streams are shared fairly between
   ///     hosts.
-  /// - Throws: What the stream throws. ``NodeError`` with the code `invalidConfiguration` if the
-  ///   node has no ``Configuration/dialer``, `closed`, or `busy` if too many streams wait.
+  /// - Throws: Any error that the stream throws. ``NodeError`` with the code `invalidConfiguration`
+  ///   if the node has no ``Configuration/dialer``, `closed`, or `busy` if too many streams are
+  ///   queued.
   public func accept(_ stream: ByteStream, from source: Endpoint? = nil) async throws {
     guard let backlog else {
       let rule = "a StreamDialer, if the node is to accept streams from your server"

@@ -1,9 +1,9 @@
 package import GrapevineCore
 package import GrapevineTransport
 
-/// The tasks' end of a bounded pipe whose other end is a connection on a node's event loop.
+/// Bridges an async `ByteStream` to a connection on a node's event loop through a bounded pipe.
 package final class StreamBridge: Sendable {
-  /// The most bytes that wait in each direction.
+  /// The maximum number of bytes buffered in each direction.
   package static let capacity = 65_536
 
   private let end: MemoryEnd
@@ -19,10 +19,10 @@ package final class StreamBridge: Sendable {
 
   package var pipe: MemoryPipe { end.pipe }
 
-  /// Whether the peer has sent a byte.
+  /// Whether the peer has sent any bytes.
   var hasAnswer: Bool { isAnswered.withLock { $0 } }
 
-  /// Has `dialer` carry the stream until it is over.
+  /// Dials `address` and lets `dialer` transfer the stream's bytes until the stream ends.
   package func dial(_ address: Endpoint, with dialer: any StreamDialer) async throws {
     let stream = ByteStream(reading: AsyncThrowingStream { await self.read() }) { bytes in
       self.isAnswered.withLock { $0 = true }
@@ -31,12 +31,12 @@ package final class StreamBridge: Sendable {
     try await run { try await dialer.dial(address, carrying: stream) }
   }
 
-  /// Carries a stream from the program's server until it is over.
+  /// Transfers the bytes of a stream from the program's server until the stream ends.
   package func accept(_ stream: ByteStream) async throws {
     try await run { try await self.exchange(with: stream) }
   }
 
-  /// Runs `body`, cancels it when the node closes its end, and then closes this one.
+  /// Runs `body`, canceling it if the node closes its end of the pipe, and then closes this end.
   private func run(_ body: @escaping @Sendable () async throws -> Void) async throws {
     defer { end.close() }
     try await withThrowingTaskGroup { group in
@@ -47,7 +47,7 @@ package final class StreamBridge: Sendable {
     }
   }
 
-  /// Copies bytes both ways, until the node has sent everything.
+  /// Copies bytes in both directions until the node has finished writing.
   private func exchange(with stream: ByteStream) async throws {
     try await withThrowingTaskGroup { group in
       group.addTask { [self] in
@@ -65,7 +65,7 @@ package final class StreamBridge: Sendable {
     }
   }
 
-  /// Waits for the node's next bytes; nil at their end, or if the task is cancelled.
+  /// Waits for the node's next bytes; nil at the end of the stream, or if the task is canceled.
   private func read() async -> [UInt8]? {
     let bytes: [UInt8]?? = await pipe.attempt { state in
       switch state.read(atMost: Self.capacity, by: end.side, { Array($0) }) {
@@ -77,7 +77,7 @@ package final class StreamBridge: Sendable {
     return bytes ?? nil
   }
 
-  /// Passes `bytes` to the node; false if it has closed its end, or the task is cancelled.
+  /// Writes `bytes` to the node; returns false if the node closed its end or the task is canceled.
   private func write(_ bytes: [UInt8]) async -> Bool {
     var rest = bytes[...]
     let isWritten: Bool? = await pipe.attempt { state in

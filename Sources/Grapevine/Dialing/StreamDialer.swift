@@ -7,9 +7,9 @@ public import GrapevineCore
 public protocol StreamDialer: Sendable {
   /// Opens a stream to the server at `address`, and carries bytes both ways until it ends.
   ///
-  /// Send the bytes that you read from `stream` at once, and end your side when it ends. Write the
-  /// server's bytes to `stream`, and return when the server has ended its side. The node cancels
-  /// the task when it no longer needs the stream.
+  /// Forward the bytes that you read from `stream` immediately, and close your side when `stream`
+  /// ends. Write the server's bytes to `stream`, and return when the server has closed its side.
+  /// The node cancels the task when it no longer needs the stream.
   ///
   /// The node has timeouts and retries of its own, so don't add any.
   ///
@@ -17,14 +17,14 @@ public protocol StreamDialer: Sendable {
   func dial(_ address: Endpoint, carrying stream: ByteStream) async throws
 }
 
-/// Takes the streams that arrive at the program's own server; ``Node`` is one.
+/// Accepts the streams that arrive at the program's own server; ``Node`` conforms.
 public protocol StreamAcceptor: Sendable {
-  /// Reads and writes `stream` until it is over; end the response when this returns.
+  /// Serves `stream` until it ends; finish the response when this returns.
   ///
   /// - Parameters:
-  ///   - stream: The request's bytes, and a way to write the response's.
+  ///   - stream: The request body to read and the response body to write.
   ///   - source: The client's address, if you know it. Limits on streams are shared fairly between
   ///     hosts.
-  /// - Throws: What the stream throws, or why it is refused.
+  /// - Throws: Any error that the stream throws, or the reason for refusing the stream.
   func accept(_ stream: ByteStream, from source: Endpoint?) async throws
 }

@@ -4,17 +4,17 @@ public import GrapevineCore
 public struct AddressFailure: Sendable, Hashable {
   /// The address as given.
   public let address: String
-  /// The endpoint that was tried; nil if the address didn't lead to one.
+  /// The endpoint that was tried; nil if the address didn't resolve to one.
   public let endpoint: Endpoint?
   /// What went wrong.
   public let reason: Reason
-  /// The ``/GrapevineCore/GossipConfiguration/memberLimit`` that was reached, on the node there or
+  /// The ``/GrapevineCore/GossipConfiguration/memberLimit`` that was reached, on the remote node or
   /// on this one; nil if the failure has another reason.
   public let memberLimit: Int?
 
   /// What went wrong with an address.
   public enum Reason: Sendable, Hashable {
-    /// The text isn't an address; the rule says what one looks like.
+    /// The text isn't a valid address; `rule` describes the expected format.
     case malformed(rule: String)
     /// The name didn't resolve; the text is the resolver's reason.
     case unresolved(String)
@@ -33,11 +33,10 @@ public struct AddressFailure: Sendable, Hashable {
 }
 
 extension AddressFailure: CustomStringConvertible {
-  /// The address, the endpoint where it differs, and the reason.
+  /// The address, the endpoint if it differs, and the reason.
   public var description: String { "\(place): \(words)".printable }
 
-  /// The reason in words; where a limit is reached, which one, and of a text that is no address
-  /// what is wrong with it.
+  /// The reason as text, including the limit that was reached or the address's syntax error.
   var words: String {
     if let memberLimit {
       return "there is no room for another member: gossip.memberLimit is \(memberLimit)"
@@ -48,7 +47,7 @@ extension AddressFailure: CustomStringConvertible {
     return reason.description
   }
 
-  /// The address, and the endpoint where it differs; between quotes if there is nothing to be seen.
+  /// The address, followed by the endpoint if it differs; quoted if the address is blank.
   var place: String {
     let text = address.trimmed
     guard !text.isEmpty else { return "“\(address)”" }
@@ -72,10 +71,10 @@ extension AddressFailure.Reason: CustomStringConvertible {
 }
 
 extension AddressFailure.Reason {
-  /// Says whether nobody answered, so that this node may be the first one of its cluster.
+  /// Whether no node answered, in which case this node may be the first of its cluster.
   ///
-  /// A node that has no room for this one, or other keys, has answered. And a text that is no
-  /// address is a mistake, which nobody would notice if the node started alone.
+  /// A rejection for a member limit or for mismatched keys counts as an answer. A malformed address
+  /// doesn't qualify either: the mistake would go unnoticed if the node just started alone.
   package var isSilence: Bool {
     switch self {
     case .unresolved, .deadlinePassed, .notJoined(.refused), .notJoined(.unreachable),

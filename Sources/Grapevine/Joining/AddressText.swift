@@ -1,8 +1,8 @@
 import GrapevineCore
 
-/// Why a text isn't an address, or isn't one that can be used here.
+/// An error for an address that is malformed or not allowed in its context.
 struct AddressProblem: Error {
-  /// What is wrong, and what would be right: `the port is 65536: it must be at most 65535`.
+  /// The problem and the expected form, such as `the port is 65536: it must be at most 65535`.
   let description: String
 
   init(_ description: String) {
@@ -10,22 +10,22 @@ struct AddressProblem: Error {
   }
 }
 
-/// An address as people type it, taken apart.
+/// Parses a user-supplied address into host and port.
 ///
-/// All that takes an address reads it here, so that a mistake has the same words everywhere.
+/// All address input goes through this parser, so that error messages are the same everywhere.
 struct AddressText {
   enum Host {
-    /// An address, with port 0.
+    /// An IP address, with port 0.
     case address(Endpoint)
     case name(String)
   }
 
-  /// Nil where a port stands alone, as in `:7000`.
+  /// The host; nil if the text has only a port, as in `:7000`.
   let host: Host?
-  /// Nil where a host stands alone.
+  /// The port; nil if the text has only a host.
   let port: UInt16?
 
-  /// Takes `text` apart, without the white space at its ends.
+  /// Parses `text`, ignoring surrounding white space.
   init(_ text: String) throws(AddressProblem) {
     let text = text.trimmed
     guard !text.isEmpty else {
@@ -59,7 +59,8 @@ extension AddressText {
     }
     let rest = text[text.index(after: colon)...]
     guard rest.contains(":") else { return (text[..<colon], rest) }
-    // What has more than one colon is an IPv6 address, and `::1:7000` is one that no node has.
+    // Several colons mean IPv6. Reject text like `::1:7000`, which is valid IPv6 but almost
+    // certainly an address and a port without brackets.
     if let endpoint = Endpoint(address: text, port: 0), endpoint.isIPv6, endpoint.high == 0,
       (0x1000...0xFFFF_FFFF).contains(endpoint.low)
     {
@@ -108,7 +109,7 @@ extension AddressText {
     guard let last = labels.last, text.utf8.count <= 253 else {
       throw AddressProblem("it is not a host name: it must have 1 to 253 characters, not only dots")
     }
-    // The resolver would take `1.2.3` for the IPv4 address 1.2.0.3.
+    // Reject a numeric last label: the resolver would read `1.2.3` as the IPv4 address 1.2.0.3.
     guard last.allSatisfy(isDigit) else { return .name(text) }
     throw AddressProblem(
       text.utf8.allSatisfy(isDigit)

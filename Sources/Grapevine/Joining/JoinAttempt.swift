@@ -1,18 +1,18 @@
 package import GrapevineCore
 
-/// What has come of joining one of the addresses that were given.
+/// The results of joining one address, which may resolve to several endpoints.
 package struct JoinAttempt: Sendable {
   let address: String
   package private(set) var joined: [MemberID] = []
   package private(set) var failures: [AddressFailure] = []
-  /// Says whether the address leads to the node itself, alone or among others.
+  /// Whether any endpoint of the address is this node itself.
   private(set) var ledToSelf = false
 
   init(address: String) {
     self.address = address
   }
 
-  /// Adds what came of one endpoint; `isLate` says that the deadline had passed by then.
+  /// Records the outcome for one endpoint; `isLate` is true if the deadline had already passed.
   mutating func add(_ outcome: JoinOutcome, of endpoint: Endpoint, isLate: Bool) {
     switch outcome {
     case .joined(let id): joined.append(id)
@@ -40,14 +40,15 @@ package struct JoinAttempt: Sendable {
 }
 
 extension [JoinAttempt] {
-  /// The names of all that were joined, each once, in the order of the addresses.
+  /// The names of the joined nodes, without duplicates, in the order of the addresses.
   package var joinedNames: [String] {
     var seen: Set<NameKey> = []
     return flatMap(\.joined).map(\.name).filter { seen.insert(NameKey(name: $0)).inserted }
   }
 
-  /// Says whether the node is the first one of its cluster, as far as the addresses tell: it found
-  /// itself at one of them, and nobody answered at the others.
+  /// Whether this node appears to be the first of its cluster.
+  ///
+  /// That is the case if it found itself at one address and no node answered at the others.
   package var showFirstNode: Bool {
     contains(where: \.ledToSelf)
       && allSatisfy { $0.joined.isEmpty && $0.failures.allSatisfy(\.reason.isSilence) }

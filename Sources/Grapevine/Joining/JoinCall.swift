@@ -1,10 +1,10 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// One call of `join`: tries all addresses side by side, and goes on with the rest in the
-/// background once the caller has its answer.
+/// Runs one call of `join`: tries all addresses concurrently, and decides when the call returns.
 ///
-/// It does not hold the node: when that leaves, is closed or let go of, the tries end.
+/// Attempts that are still running then continue in the background. They don't retain the node, and
+/// they end when it leaves, closes or is deallocated.
 struct JoinCall: Sendable {
   let addresses: [String]
   let timeout: Duration?
@@ -14,20 +14,20 @@ struct JoinCall: Sendable {
   let seedKeeper: SeedKeeper
   let log: NodeLog
 
-  /// What happens next, and to the address with which index.
+  /// The result of a child task; the `Int` is the index of the address.
   private enum Step: Sendable {
     case resolved(Int, [Endpoint])
     case failed(Int, AddressFailure.Reason)
     case tried(Int, Endpoint, JoinOutcome)
-    /// The caller has waited long enough.
+    /// The timeout, or the grace period after the first success, has expired.
     case waited
   }
 }
 
 extension JoinCall {
-  /// Returns what has come of each address by the time that the caller need not wait any longer.
+  /// Returns the results for each address as soon as the caller can stop waiting.
   ///
-  /// If the task is cancelled all tries end.
+  /// Canceling the task cancels all attempts.
   func run() async -> [JoinAttempt] {
     let answer = Promise<[JoinAttempt]>()
     let tries = Task { await tryAll(answer) }
@@ -70,13 +70,13 @@ extension JoinCall {
           group.cancelAll()
         }
       }
-      // What is left are timers.
+      // Only timers can still be running.
       group.cancelAll()
     }
     answer.fulfil(attempts)
   }
 
-  /// Logs what failed after the caller had its answer, unless it failed because the node has gone.
+  /// Logs a failure that occurred after `join` returned, unless the node is leaving or closed.
   private func logLastFailure(of attempt: JoinAttempt) {
     guard !hub.isClosed, !hub.isLeaving, let failure = attempt.failures.last else { return }
     log.write(.warning, failure)

@@ -1,8 +1,8 @@
+/// Starts a join and exposes its result for each address.
 extension Node {
-  /// Tries the addresses as ``join(_:timeout:)`` does, and returns when that would, with what has
-  /// come of each address by then.
+  /// Tries the addresses like ``join(_:timeout:)``, but returns the results for each address.
   ///
-  /// - Throws: ``NodeError`` with the code `left` or `closed`, if the node joins nobody any more.
+  /// - Throws: ``NodeError`` with the code `left` or `closed` if the node can no longer join.
   package func tryToJoin(
     _ addresses: [String],
     timeout: Duration? = nil

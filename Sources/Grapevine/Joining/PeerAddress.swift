@@ -1,28 +1,29 @@
 package import GrapevineCore
 
-/// An address of another node as a user writes it.
+/// The parsed address of another node: an IP endpoint, or a host name with a port.
 package enum PeerAddress: Hashable, Sendable {
   case endpoint(Endpoint)
   case host(String, port: UInt16)
 
-  /// What a right one looks like.
+  /// A description of the valid formats, for error messages.
   package static var rule: String {
     "an IPv4 address, an IPv6 address or a host name, with or without a port"
   }
 
-  /// Reads `10.1.2.3`, `10.1.2.3:7000`, `::1`, `[::1]`, `[::1]:7000`, `host` or `host:7000`,
-  /// without white space at the ends; nil if `text` is none of these.
+  /// Parses `10.1.2.3`, `10.1.2.3:7000`, `::1`, `[::1]`, `[::1]:7000`, `host` or `host:7000`,
+  /// ignoring surrounding white space; nil if `text` is none of these.
   package init?(_ text: String, defaultPort: UInt16) {
     guard let address = try? Self.read(text, defaultPort: defaultPort) else { return nil }
     self = address
   }
 
-  /// What is wrong with `text` as an address to join, and what would be right; nil if nothing is.
+  /// Returns why `text` is not a valid address to join, or nil if it is valid.
   ///
-  /// It is to stand after the text and a colon: `the port is 65536: it must be at most 65535`.
+  /// The message is meant to follow the text and a colon, as in
+  /// `the port is 65536: it must be at most 65535`.
   package static func problem(with text: String) -> String? {
     do throws(AddressProblem) {
-      // Which port it would be says nothing of the text.
+      // Any nonzero default port works; it doesn't affect whether the text is valid.
       _ = try Self.read(text, defaultPort: 1)
       return nil
     } catch {
@@ -30,7 +31,7 @@ package enum PeerAddress: Hashable, Sendable {
     }
   }
 
-  /// Reads an address as ``init(_:defaultPort:)`` does, and says what is wrong with it.
+  /// Parses an address like ``init(_:defaultPort:)``, but throws an error that explains a failure.
   static func read(
     _ text: String,
     defaultPort: UInt16

@@ -1,39 +1,43 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Keeps a node in touch with the host names it was given: they are resolved again and again, and
-/// what is found there and not known is joined.
+/// Periodically resolves a node's seeds and host names, and joins endpoints that have no live
+/// member.
 ///
-/// That heals a split, and brings back a node that was cut off for so long that all others expired.
-/// An address that they lead to no more is forgotten: it may be a stranger's by now.
-/// It starts its thread when there is a first name to look after.
+/// This heals partitions, and reconnects a node that was isolated until all other members expired.
+/// An endpoint that no name resolves to any more is dropped, because it may now belong to an
+/// unrelated host. The thread starts when there is a first seed or host name.
 final class SeedKeeper: Sendable {
-  /// The most unknown endpoints that are contacted at a time: of those given as addresses, and of
-  /// those that names led to.
-  private static var contactLimit: Int { 16 }
-  /// After how many rounds a node that is still alone says so.
+  /// The maximum number of unknown endpoints contacted per round.
   ///
-  /// Nodes that start together have some seconds to find each other.
+  /// The limit applies separately to literal addresses and to resolved ones.
+  private static var contactLimit: Int { 16 }
+  /// The number of rounds after which a node that is still alone logs a warning.
+  ///
+  /// The delay gives nodes that start together a few seconds to find each other.
   private static var patientRounds: Int { 3 }
 
   fileprivate struct State {
+    /// The host names passed to `join`, oldest first.
     var names: [PeerAddress] = []
-    /// What the configuration lists.
+    /// The configuration's `seedAddresses`, parsed.
     var listed: Set<PeerAddress> = []
-    /// What the seeds told when they last had anything to tell.
+    /// The last non-empty result of the `seeds` closure.
     var told: Set<PeerAddress> = []
-    /// Where each name and seed led to when it last led anywhere.
+    /// The endpoints of each name and seed, from its last successful resolution.
     var found: [PeerAddress: Set<Endpoint>] = [:]
-    /// Endpoints that were given as such, and are not forgotten.
+    /// Literal endpoints passed to `join`, which are never removed from the engine's seeds.
     var given: Set<Endpoint> = []
-    /// Endpoints that led to the node itself, each until it is tried again: behind an address that
-    /// several share another may answer then.
+    /// Endpoints at which the node reached itself, each with the time of its next retry.
+    ///
+    /// They are retried because another node may answer at a shared address.
     var reflecting: [Endpoint: Instant] = [:]
-    /// Endpoints at which a node of another cluster answered, and which the log has.
+    /// Endpoints at which a node of another cluster answered, so that each is warned about only
+    /// once.
     var strangers: Set<Endpoint> = []
-    /// What last went wrong at an endpoint, until a peer is live.
+    /// The last failure at each endpoint; cleared when a peer is live.
     var failures: [Endpoint: AddressFailure] = [:]
-    /// Endpoints that are being joined: one that is silent must not have all streams to itself.
+    /// Endpoints with a join in progress, so that retries to a silent one can't use up all streams.
     var underWay: Set<Endpoint> = []
     var node: (runtime: NodeRuntime, hub: NodeHub)?
     var isRunning = false
@@ -41,24 +45,24 @@ final class SeedKeeper: Sendable {
     var isStopped = false
   }
 
-  /// What is to be asked once where it leads to.
+  /// The addresses to resolve in one round.
   private struct Addresses {
-    /// What the seeds told; nil if there are none, or they had nothing to tell.
+    /// The result of the `seeds` closure; nil if there is no closure or it returned nothing.
     var told: Set<PeerAddress>?
-    /// That, what the configuration lists, and the names.
+    /// The union of `provided`, the configured seed addresses and the host names.
     var all: Set<PeerAddress>
 
-    /// Those that need not be resolved.
+    /// The IP addresses in `all`, which need no resolution.
     var literal: Set<Endpoint> {
       Set(all.compactMap { if case .endpoint(let endpoint) = $0 { endpoint } else { nil } })
     }
   }
 
-  /// What came of asking the seeds and the names once.
+  /// The result of resolving the seeds and host names in one round.
   fileprivate struct Finding {
-    /// Nil if there are no seeds, or they had nothing to tell.
+    /// The result of the `seeds` closure; nil if there is no closure or it returned nothing.
     var told: Set<PeerAddress>?
-    /// Without those that did not resolve.
+    /// The endpoints of each address; names that failed to resolve are omitted.
     var endpoints: [PeerAddress: Set<Endpoint>] = [:]
 
     var all: Set<Endpoint> { endpoints.values.reduce(into: []) { $0.formUnion($1) } }
@@ -71,12 +75,12 @@ final class SeedKeeper: Sendable {
   }
 
   private let seeds: (@Sendable () -> [String])?
-  /// Seeds that never change, each of which is an address.
+  /// The fixed seeds from the configuration, already validated.
   private let seedAddresses: [String]
-  /// The pause while a peer is live, and the longest while none is.
+  /// The interval between rounds while a peer is live, and the back-off cap while none is.
   private let longestPause: Duration
   private let shortestPause: Duration
-  /// The most names that are remembered; the oldest goes first.
+  /// The maximum number of host names remembered; the oldest is evicted first.
   private let nameLimit: Int
   private let resolver: Resolver
   private let log: NodeLog
@@ -102,7 +106,7 @@ final class SeedKeeper: Sendable {
 }
 
 extension SeedKeeper {
-  /// Begins to ask the seeds, if there are any.
+  /// Attaches to the node, and starts the thread if there are seeds.
   func start(runtime: NodeRuntime, hub: NodeHub) throws(SystemError) {
     let port = runtime.boundEndpoint.port
     let listed = Set(seedAddresses.compactMap { PeerAddress($0, defaultPort: port) })
@@ -115,7 +119,7 @@ extension SeedKeeper {
 
   private var hasSeeds: Bool { seeds != nil || !seedAddresses.isEmpty }
 
-  /// Looks after `name` too from now on.
+  /// Adds a host name to resolve periodically.
   func remember(_ name: PeerAddress) {
     state.withLock { state in
       guard !state.names.contains(name) else { return }
@@ -129,24 +133,24 @@ extension SeedKeeper {
     }
   }
 
-  /// Notes where a name led to when it was joined.
+  /// Records the endpoints that `join` resolved a host name to.
   func noteFound(_ endpoints: [Endpoint], of name: PeerAddress) {
     state.withLock { $0.found[name, default: []].formUnion(endpoints) }
   }
 
-  /// Notes an address that was given as such.
+  /// Pins a literal endpoint that was passed to `join`, so that it stays a seed.
   func noteGiven(_ endpoint: Endpoint) {
     state.withLock { state in
       if state.given.count < nameLimit { state.given.insert(endpoint) }
     }
   }
 
-  /// Says that a peer left or went down, so that the node may be alone now.
+  /// Wakes the thread after a peer left or went down, since the node may now be alone.
   func peerWasLost() {
     state.withLockNotifying { $0.peerWasLost = true }
   }
 
-  /// Ends the thread, as soon as the seeds and the resolver let it.
+  /// Stops the thread as soon as any running call to the `seeds` closure or the resolver returns.
   func stop() {
     state.withLockNotifying { state in
       state.isStopped = true
@@ -170,14 +174,14 @@ extension SeedKeeper {
   }
 }
 
-// What the thread does.
+// MARK: Background thread
 extension SeedKeeper {
   private func run() {
     var lastAsked = MonotonicClock.now()
     var pause = shortestPause
     var lonelyRounds = 0
     var hasWarned = false
-    // Without seeds it is a name that `join` is looking up right now.
+    // Without seeds, `join` started this thread and is resolving the name itself, so wait first.
     var due = hasSeeds ? lastAsked : lastAsked + pause
     while true {
       switch waitUntil(due) {
@@ -214,7 +218,7 @@ extension SeedKeeper {
     } ?? .due
   }
 
-  /// The pause within 10 % each way, so that nodes that started together drift apart.
+  /// Adds ±10 % jitter to an interval, so that nodes that started together drift apart.
   private func jittered(_ pause: Duration) -> Duration {
     pause * Int.random(in: 90...110) / 100
   }
@@ -224,15 +228,14 @@ extension SeedKeeper {
     return runtime.inspectEngine { engine, _ in engine.liveMemberCount } <= 1
   }
 
-  /// Says whether the node still has a use for others: one that left, or gave way to another under
-  /// its name, joins nobody.
+  /// Whether the node should still join others; false once it has left, lost its name or closed.
   private var takesPart: Bool {
     state.withLock { $0.node }?.hub.status == .active
   }
 
-  /// Warns of all seeds that fail, if any did.
+  /// Logs one warning that lists all failing seeds; returns whether it logged.
   ///
-  /// Each alone is no news, as it is tried again.
+  /// A single failure doesn't merit a warning, because the seed is retried.
   private func warnOfLoneliness() -> Bool {
     let failures = state.withLock { $0.failures.values.map(\.description).sorted() }
     guard hasSeeds, !failures.isEmpty else { return false }
@@ -246,7 +249,7 @@ extension SeedKeeper {
 
   private func contactUnknown() {
     let addresses = ask()
-    // What is an address already waits for no name.
+    // Contact literal addresses first, so that slow name resolution doesn't delay them.
     contactUnknown(among: addresses.literal)
     let finding = Finding(told: addresses.told, endpoints: endpoints(of: addresses.all))
     guard let (runtime, _) = state.withLock({ $0.node }) else { return }
@@ -261,7 +264,7 @@ extension SeedKeeper {
     let live = members.filter(\.isLive).map(\.address)
     let known = state.withLock { $0.known(at: MonotonicClock.now()) }
       .union(live + [runtime.boundEndpoint])
-    // Those that are left over have their turn when these are known, or by the next draw.
+    // Endpoints beyond the limit get their chance in a later round's random sample.
     for endpoint in endpoints.subtracting(known).shuffled().prefix(Self.contactLimit) {
       state.withLock { _ = $0.underWay.insert(endpoint) }
       runtime.withEngine { engine, now in
@@ -289,12 +292,12 @@ extension SeedKeeper {
       state.failures[endpoint] = attempt.failures.first
     }
     for failure in attempt.failures where failure.reason != .notJoined(.closed) {
-      // With another label the node would be alone for ever, and nobody would know why.
+      // Warn once about a label mismatch, or the node would stay alone with no explanation.
       log.write(isNewStranger ? .warning : .debug, failure)
     }
   }
 
-  /// Asks the seeds, which may take their time.
+  /// Calls the `seeds` closure, which may block, and adds the configured addresses and host names.
   private func ask() -> Addresses {
     let texts = seeds?() ?? []
     let (node, known) = state.withLock { ($0.node, $0.listed.union($0.names)) }
@@ -314,7 +317,7 @@ extension SeedKeeper {
     return Addresses(told: texts.isEmpty ? nil : told, all: told.union(known))
   }
 
-  /// Resolves all names side by side and waits for the last of them.
+  /// Resolves all host names concurrently, and blocks until all lookups have finished.
   private func endpoints(of addresses: Set<PeerAddress>) -> [PeerAddress: Set<Endpoint>] {
     var endpoints: [PeerAddress: Set<Endpoint>] = [:]
     var nameCount = 0
@@ -341,17 +344,16 @@ extension SeedKeeper {
 }
 
 extension SeedKeeper.State {
-  /// What is not to be contacted now whoever may be there: addresses that led to the node, and
-  /// those that are being joined.
+  /// Returns the endpoints to skip for now: this node's own, and those with a join in progress.
   fileprivate mutating func known(at now: Instant) -> Set<Endpoint> {
     reflecting = reflecting.filter { $0.value > now }
     return underWay.union(reflecting.keys)
   }
 
-  /// Takes note of what was found; returns what nothing leads to any more.
+  /// Stores a round's results, and returns the endpoints that no seed or name resolves to any more.
   ///
-  /// A name that did not resolve leads to where it led before, and so do seeds that had nothing to
-  /// tell. What is asked for no more leads nowhere.
+  /// A name that failed to resolve keeps its previous endpoints, and an empty result of the `seeds`
+  /// closure keeps the previous seeds. An address that is no longer listed loses its endpoints.
   fileprivate mutating func take(_ finding: SeedKeeper.Finding) -> Set<Endpoint> {
     func known() -> Set<Endpoint> { found.values.reduce(into: []) { $0.formUnion($1) } }
     let before = known()

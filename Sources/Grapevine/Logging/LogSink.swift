@@ -11,7 +11,7 @@ public enum LogLevel: Int, Sendable, Hashable, Codable, CaseIterable {
 }
 
 extension LogLevel: Comparable {
-  /// Says whether the first level is less severe than the second.
+  /// Returns whether the first level is less severe than the second.
   public static func < (first: LogLevel, second: LogLevel) -> Bool {
     first.rawValue < second.rawValue
   }
@@ -35,7 +35,7 @@ public struct LogRecord: Sendable, Hashable, Codable {
   public let level: LogLevel
   /// The name of the node that wrote it.
   public let node: String
-  /// What happened, always in the same words, so that you can search for them.
+  /// A fixed text for each kind of event, so that you can search for it.
   public let message: String
   /// The details, such as which member it was.
   public let fields: [Field]
@@ -70,22 +70,23 @@ extension LogRecord: CustomStringConvertible {
   }
 }
 
-/// Where a node's log records go.
+/// A destination for a node's log records.
 ///
 /// By default warnings and errors go to standard error, through a ``StandardErrorSink``. The trait
 /// `SwiftLog` adds a sink for swift-log.
 ///
-/// The sink gets one record at a time, in order and outside every lock. It is called on the thread
-/// that also calls the watchers of the node's ``Node/Loop``, so a slow sink delays those, but never
-/// gossip. Up to 1,000 records wait for it; a record of its own counts those dropped beyond that.
+/// The sink gets one record at a time, in order and outside all locks. It is called on the thread
+/// that also calls the watchers of the node's ``Node/Loop``, so a slow sink delays watchers, but
+/// never gossip. Up to 1,000 records are queued. Further records are dropped, and a separate record
+/// reports how many.
 public protocol LogSink: Sendable {
-  /// The lowest level that the sink takes; read once, when the node starts.
+  /// The lowest level that the sink receives; read once, when the node starts.
   var minimumLevel: LogLevel { get }
-  /// Takes one record.
+  /// Handles one record.
   func log(_ record: LogRecord)
 }
 
 extension LogSink {
-  /// ``LogLevel/info``.
+  /// The default minimum level, ``LogLevel/info``.
   public var minimumLevel: LogLevel { .info }
 }

@@ -1,7 +1,7 @@
 import Glibc
 import GrapevineTransport
 
-/// When something happened, as a log shows it.
+/// A wall-clock timestamp, formatted for log lines and HTTP headers.
 package struct LogTime: Sendable {
   private let milliseconds: UInt64
 
@@ -9,14 +9,14 @@ package struct LogTime: Sendable {
     self.milliseconds = milliseconds
   }
 
-  /// The time on the wall clock.
+  /// Returns the current wall-clock time.
   package static func now() -> LogTime {
     LogTime(millisecondsSince1970: WallClock.millisecondsSince1970())
   }
 }
 
 extension LogTime: CustomStringConvertible {
-  /// The time in UTC by ISO 8601, such as `2026-12-19T19:12:21.007Z`.
+  /// The time in ISO 8601 format and UTC, such as `2026-12-19T19:12:21.007Z`.
   package var description: String {
     let parts = parts
     let year = Self.padded(parts.tm_year + 1_900, 4)
@@ -26,7 +26,7 @@ extension LogTime: CustomStringConvertible {
     return "\(year)\(date)T\(time.joined(separator: ":")).\(fraction)Z"
   }
 
-  /// The time as HTTP writes it, such as `Sat, 19 Dec 2026 19:12:21 GMT`.
+  /// The time in HTTP date format, such as `Sat, 19 Dec 2026 19:12:21 GMT`.
   package var httpDate: String {
     let parts = parts
     let day = "Sun Mon Tue Wed Thu Fri Sat".split(separator: " ")[Int(parts.tm_wday)]

@@ -1,11 +1,12 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// A node's way to its log sink: a bounded queue that the delivery thread empties.
+/// Turns a node's events into log records and queues them for its log sink.
 ///
-/// Records can be added anywhere, also under the engine's lock; there, `wake` has to follow.
+/// The queue is bounded, and the delivery thread drains it. Records can be added from any thread. A
+/// caller that adds them under the engine's lock must call `wake` after unlocking.
 final class NodeLog: Sendable {
-  /// The most records that wait for the sink.
+  /// The maximum number of records queued for the sink.
   private static var limit: Int { 1_000 }
 
   private let minimumLevel: LogLevel
@@ -13,7 +14,7 @@ final class NodeLog: Sendable {
   private let records: Locked<BoundedQueue<Entry>>
   private let delivery: Delivery?
 
-  /// A record, and when it was made: a slow watcher may hold up the sink.
+  /// A record with its creation time, since a slow watcher may delay its delivery to the sink.
   private struct Entry {
     let record: LogRecord
     let time = LogTime.now()
@@ -37,7 +38,7 @@ final class NodeLog: Sendable {
     }
   }
 
-  /// Adds a record and wakes the sink; not to be called under the engine's lock.
+  /// Adds a record and wakes the sink; don't call this under the engine's lock.
   func write(
     _ level: LogLevel,
     _ message: @autoclosure () -> String,
@@ -47,12 +48,12 @@ final class NodeLog: Sendable {
     wake()
   }
 
-  /// Sees to it that the sink is handed what was added.
+  /// Schedules delivery of the queued records to the sink.
   func wake() {
     delivery?.wake()
   }
 
-  /// Adds the record of an address that was tried in vain, for which it is the only one.
+  /// Logs a failed join; this is the only record written for the failure.
   func write(_ level: LogLevel, _ failure: AddressFailure) {
     write(level, "could not join", ["address": failure.place, "reason": failure.words])
   }
@@ -87,14 +88,14 @@ final class NodeLog: Sendable {
 }
 
 extension NodeLog {
-  /// Adds a record of what the engine told; to be called under the engine's lock.
+  /// Adds the record for an engine event, if it has one; call this under the engine's lock.
   func collect(_ event: EngineEvent) {
     guard delivery != nil else { return }
     switch event {
     case .member(let event): collect(event)
     case .joinFinished(_, .joined(let id)): append(.info, "joined", ["through": "\(id)"])
     case .joinFinished(_, .isSelf): append(.debug, "an address led to this node itself", [:])
-    // Whoever asked knows the address, and says it.
+    // The caller that started the join logs the failure, because it knows the address.
     case .joinFinished(_, .failed), .joinFinished(_, .full): break
     case .leaveFinished(let asked, let acknowledged):
       append(.info, "left", ["asked": "\(asked.count)", "acknowledged": "\(acknowledged.count)"])
@@ -164,7 +165,8 @@ extension NodeLog {
     case .joined(let id): append(.info, "member joined", ["member": "\(id)"])
     case .leaving(let id): append(.info, "member is leaving", ["member": "\(id)"])
     case .left(let id): append(.info, "member left", ["member": "\(id)"])
-    // Its detail is logged, which says how it was found.
+    // The matching `.detail(.down)` event is logged instead, because it includes the detection
+    // method.
     case .down: break
     case .up(let id): append(.info, "member is up", ["member": "\(id)"])
     case .expired(let id): append(.info, "member expired", ["member": "\(id)"])
@@ -187,7 +189,7 @@ extension NodeLog {
 }
 
 extension Node {
-  /// Writes what a bridge has to say of the node to its log.
+  /// Writes a record to the node's log on behalf of an integration module.
   package func writeLog(
     _ level: LogLevel,
     _ message: String,

@@ -4,7 +4,7 @@ import GrapevineCore
 /// Writes each log record as a line to standard error.
 ///
 /// A line looks like `2026-12-19T19:12:21.007Z warning web-1: member is down member=web-2#7`. The
-/// time is in UTC. Control characters, such as another member may have in its name or keys, are
+/// time is in UTC. Control characters, which another member's name or keys may contain, are
 /// escaped: `\n`, `\u{1b}`.
 public struct StandardErrorSink: LogSink {
   /// The lowest level that is written.
@@ -21,7 +21,7 @@ public struct StandardErrorSink: LogSink {
     self.descriptor = descriptor
   }
 
-  /// Writes the record; what standard error doesn't take within a second is lost.
+  /// Writes the record, dropping the rest of it if standard error stays blocked for a second.
   public func log(_ record: LogRecord) {
     log(record, at: .now())
   }
@@ -29,8 +29,8 @@ public struct StandardErrorSink: LogSink {
   package func log(_ record: LogRecord, at time: LogTime) {
     let line = "\(time) \(record)".printable + "\n"
     var rest = Array(line.utf8)[...]
-    // Watchers are called by the same thread, and a pipe may have a reader that sleeps: where there
-    // is room at all, there is for this much.
+    // Never block indefinitely: watchers share this thread, and a pipe's reader may stall. A pipe
+    // that polls as writable accepts 4,096 bytes without blocking.
     while !rest.isEmpty, hasRoom() {
       let count = rest.prefix(4_096).withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
       guard count > 0 else { return }
@@ -38,7 +38,7 @@ public struct StandardErrorSink: LogSink {
     }
   }
 
-  /// Waits until something can be written, for a second at most.
+  /// Waits up to one second for the descriptor to become writable; returns whether it did.
   private func hasRoom() -> Bool {
     var state = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
     return poll(&state, 1, 1_000) == 1 && state.revents == Int16(POLLOUT)

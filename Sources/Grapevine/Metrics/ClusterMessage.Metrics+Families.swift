@@ -1,5 +1,6 @@
 import GrapevineCore
 
+/// Defines the exported metrics for messages, `grapevine_topic_…`.
 extension ClusterMessage.Metrics {
   func list(in list: inout FamilyList) {
     list.family("grapevine_topic_messages_total", .counter, "Broadcasts, and sends or asks.") {

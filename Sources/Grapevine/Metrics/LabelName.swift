@@ -1,4 +1,4 @@
-/// The names of all labels that metrics have themselves.
+/// The label names of the built-in metrics, which user-supplied labels must not clash with.
 package enum LabelName: String, CaseIterable {
   case node
   case generation
@@ -16,9 +16,9 @@ extension MetricFamily.Label {
   /// Returns labels to add to all samples, with names that never clash with a metric's own.
   ///
   /// Characters other than letters, digits and underscores become underscores, and a leading digit
-  /// gets one before it. A name that any metric uses itself, or that Prometheus reserves, gets the
-  /// prefix `exported_`, even while that metric has no samples: otherwise series would be renamed
-  /// as members come and go. If a name occurs twice, the last value counts.
+  /// is prefixed with one. A name that a built-in metric uses, or that Prometheus reserves, gets
+  /// the prefix `exported_`. This applies even while that metric has no samples; otherwise series
+  /// would be renamed as members come and go. If a name occurs twice, the last value wins.
   package static func constant(_ labels: KeyValuePairs<String, String>) -> [MetricFamily.Label] {
     var constant: [MetricFamily.Label] = []
     for (name, value) in labels {

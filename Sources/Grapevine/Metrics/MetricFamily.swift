@@ -1,4 +1,4 @@
-/// A metric with its samples, as Prometheus and other systems understand it.
+/// A metric with its samples, in the data model of Prometheus and similar systems.
 public struct MetricFamily: Sendable, Hashable, Codable {
   /// The name, such as `grapevine_packets_total`; the names of counters end in `_total`.
   public let name: String
@@ -52,7 +52,7 @@ public struct MetricFamily: Sendable, Hashable, Codable {
   }
 }
 
-/// Metrics as they are listed one after the other.
+/// A builder for an ordered list of metric families.
 struct FamilyList {
   private(set) var families: [MetricFamily] = []
 
@@ -64,7 +64,7 @@ struct FamilyList {
     family(name, .gauge, help) { $0.add(value) }
   }
 
-  /// A metric with the samples that `body` adds; none, and there is no such metric.
+  /// Appends a metric with the samples that `body` adds; a metric without samples is omitted.
   mutating func family(
     _ name: String,
     _ kind: MetricFamily.Kind,

@@ -1,16 +1,17 @@
 public import GrapevineCore
 
+/// Diagnoses which network paths to a member work.
 extension Node {
   /// Tries to reach the member `name` by packet, by stream and through other members.
   ///
   /// Use it to find out which path to a member is broken, and for which protocol. The call does not
-  /// change the member's status, and returns as soon as all have answered. With the transport
-  /// ``Transport/streams`` packets travel over TCP as well, on connections of their own.
+  /// change the member's status, and returns as soon as all paths have answered. With the transport
+  /// ``Transport/streams`` packets travel over TCP as well, on separate connections.
   ///
   /// - Parameters:
   ///   - name: The member's name; the member may be down.
   ///   - timeout: How long to wait for answers.
-  /// - Returns: What answered, even if nothing did.
+  /// - Returns: The result for each path, even if none answered.
   /// - Throws: ``NodeError`` with the code `unknownMember` if the node knows no other member with
   ///   this name; `busy` if too many attempts are in progress, or all streams are in use
   ///   (``/GrapevineCore/GossipConfiguration/outboundStreamLimit``, half of it for these attempts);
@@ -22,7 +23,7 @@ extension Node {
     try hub.checkTakesPart(self.name)
     let event = try await hub.requests.firstEvent(from: runtime) {
       (engine, now) throws(NodeError) in
-      // As in `member(named:)`, a name with white space around it may be that of an older node.
+      // Try the untrimmed name first, as `member(named:)` does: older nodes don't trim their names.
       let known = engine.version(of: name) == nil ? name.trimmed : name
       guard engine.version(of: known) != nil, !known.hasSameBytes(as: engine.localID.name) else {
         throw .unknownMember(name)

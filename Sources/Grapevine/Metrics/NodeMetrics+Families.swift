@@ -1,6 +1,7 @@
 import GrapevineCore
 import GrapevineSharding
 
+/// Defines the name, help text and labels of each metric that a node exports.
 extension NodeMetrics {
   /// All metrics, in a fixed order: the basis of ``prometheusText(labels:)`` and of other
   /// exporters.
@@ -45,7 +46,7 @@ extension NodeMetrics {
       "Live members that an observer suspects.",
       members.accused
     )
-    // A gauge is a double, which holds whole numbers below 2^53.
+    // A gauge is a `Double`, which is exact only below 2^53, so export 48 bits.
     list.family(
       "grapevine_fingerprint",
       .gauge,
@@ -344,7 +345,7 @@ extension NodeMetrics {
 
   private func listPeers(in list: inout FamilyList) {
     let live = peers.filter(\.isLive)
-    /// A sample for each live peer of which `value` is known.
+    /// Adds a gauge with a sample for each live peer for which `value` is not nil.
     func family(_ name: String, _ help: String, _ value: (PeerReport) -> Double?) {
       list.family(name, .gauge, help) { samples in
         for peer in live {
@@ -399,7 +400,7 @@ extension GossipMetrics.DropReason {
 }
 
 extension String {
-  /// A name in words that are joined by underscores, made of one in which capitals begin them.
+  /// This camel-case name converted to snake case.
   fileprivate var snakeCased: String {
     var words = ""
     var last: Character?

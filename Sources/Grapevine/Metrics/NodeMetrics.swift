@@ -2,8 +2,8 @@ public import GrapevineCore
 public import GrapevineSharding
 package import GrapevineTransport
 
-/// A snapshot of a node's metrics: its counters, what it holds, and its connection to every other
-/// member.
+/// A snapshot of a node's metrics: its counters, the size of its state, and its connection to every
+/// other member.
 ///
 /// You can read the counters of ``/GrapevineCore/GossipMetrics`` directly, as in
 /// `node.metrics.packetsOut`.
@@ -13,13 +13,13 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   public let id: MemberID
   /// The address that the node advertises.
   public let address: Endpoint
-  /// The node's part in owning shard keys.
+  /// The node's role in shard placement.
   public let state: PeerState
   /// The node's incarnation, which rises when it refutes a suspicion or changes its address.
   public let incarnation: UInt64
   /// The version of the node's own state.
   public let version: Version
-  /// A hash of all state that the node holds; nodes with the same fingerprint hold the same.
+  /// A hash of all state that the node holds; equal fingerprints mean equal state.
   public let fingerprint: UInt64
   /// The factor by which the node raises its suspicion threshold because its process runs late;
   /// normally 1.
@@ -36,7 +36,7 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   /// How often a typed key or message was skipped because it didn't decode; nil only in metrics
   /// decoded from a release without this counter.
   public let undecodableValueCount: Int?
-  /// The members that went down, by how the node found out; nil only in metrics decoded from a
+  /// The members that went down, counted by detection method; nil only in metrics decoded from a
   /// release without fast detection.
   public let detections: DetectionCounts?
   /// The number of observed members to which the node has a liveness connection; nil only in
@@ -64,7 +64,7 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
 }
 
 extension NodeMetrics {
-  /// The same metrics without ``peers``, so that ``families`` has no series for single members.
+  /// The same metrics without ``peers``, so that ``families`` has no per-member series.
   ///
   /// There are about eight such series for each live member: 8,000 on each node of a cluster of
   /// 1,000, and 8 million in a Prometheus server that scrapes them all.
@@ -80,7 +80,7 @@ extension NodeMetrics {
 }
 
 extension NodeMetrics: CustomStringConvertible {
-  /// The node on one line, with everything that helps in a bug report.
+  /// A one-line summary with the details that help in a bug report.
   public var description: String {
     """
     \(id) at \(address), \(state): members \(members.live) live (\(members.accused) suspected), \
@@ -128,10 +128,10 @@ extension Node {
   /// The protocol's counters since the node started; O(1).
   public var counters: GossipMetrics { runtime.inspectEngine { engine, _ in engine.metrics } }
 
-  /// What the node holds for others at this moment.
+  /// The resources that the engine currently holds on behalf of other members.
   package var holdings: Holdings { runtime.inspectEngine { engine, _ in engine.holdings } }
 
-  /// What the sockets have counted: everything that went wrong there and ended nothing.
+  /// The sockets' counters of non-fatal errors.
   package var transportMetrics: TransportMetrics { runtime.transportMetrics }
 }
 

@@ -1,3 +1,4 @@
+/// Renders node metrics in the Prometheus text format.
 extension NodeMetrics {
   /// Returns the metrics in the Prometheus text format.
   ///
@@ -5,9 +6,9 @@ extension NodeMetrics {
   /// describes each metric.
   ///
   /// - Parameter labels: Labels to add to all samples, such as `["cluster": "eu"]`. Invalid
-  ///   characters in names become underscores. A name that any metric uses itself, such as `node`,
-  ///   or that begins with two underscores, gets the prefix `exported_`, as Prometheus does. If a
-  ///   name occurs twice, the last value counts.
+  ///   characters in names become underscores. A name that a built-in metric uses, such as `node`,
+  ///   or that begins with two underscores, gets the prefix `exported_`, as in Prometheus. If a
+  ///   name occurs twice, the last value wins.
   /// - Returns: The text. The metrics `grapevine_peer_…` have a sample for each peer; in a large
   ///   cluster leave them out with ``withoutPeers``.
   /// - Complexity: O(members).
@@ -19,8 +20,8 @@ extension NodeMetrics {
 
   /// Returns the metrics of several nodes in one process as one page.
   ///
-  /// Prometheus rejects a page that describes a metric twice, so you can't join the texts of
-  /// ``prometheusText(labels:)``.
+  /// Prometheus rejects a page that describes a metric twice, so you can't concatenate the results
+  /// of ``prometheusText(labels:)``.
   ///
   /// ```swift
   /// let nodes = [node]
@@ -54,12 +55,11 @@ extension NodeMetrics {
   }
 }
 
-/// Metrics in the text format that Prometheus reads (exposition format, version 0.0.4), which wants
-/// all samples of a metric together.
+/// Builds a page in the Prometheus exposition format 0.0.4, which groups samples by metric.
 private struct PrometheusPage {
-  /// Each metric's description and samples, in the order in which the metrics came.
+  /// Each metric's header and samples, in order of first appearance.
   private var sections: [String] = []
-  /// Where each metric's section is, by its name.
+  /// The index in `sections` for each metric name.
   private var places: [String: Int] = [:]
   private let constantLabels: [MetricFamily.Label]
 
@@ -69,7 +69,7 @@ private struct PrometheusPage {
 
   var text: String { sections.joined() }
 
-  /// Adds metrics, with the label `node` if that is not nil.
+  /// Adds metrics, with a `node` label unless `node` is nil.
   mutating func write(_ families: [MetricFamily], of node: String? = nil) {
     let label = node.map { MetricFamily.Label(LabelName.node.rawValue, $0) }
     var shared = constantLabels
@@ -83,7 +83,7 @@ private struct PrometheusPage {
     }
   }
 
-  /// Where the metric's section is, which begins with its description.
+  /// Returns the index of the metric's section, creating it with its header if needed.
   private mutating func place(of family: MetricFamily) -> Int {
     if let place = places[family.name] { return place }
     places[family.name] = sections.count
@@ -102,7 +102,7 @@ private struct PrometheusPage {
     return "\(name)\(labels.isEmpty ? "" : "{\(labels)}") \(number(value))\n"
   }
 
-  /// Whole numbers without a point, as far as a double tells them from one another.
+  /// Formats a value, omitting the decimal point for integers that a `Double` represents exactly.
   private static func number(_ value: Double) -> String {
     guard abs(value) < 0x1p53, value == value.rounded() else { return "\(value)" }
     return "\(Int(value))"

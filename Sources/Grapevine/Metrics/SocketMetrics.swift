@@ -49,13 +49,13 @@ public struct SocketMetrics: Sendable, Hashable, Codable {
   public enum TunnelRefusal: String, Sendable, Hashable, CaseIterable, Codable,
     CodingKeyRepresentable
   {
-    /// This node uses UDP, so the peer has another transport.
+    /// This node uses UDP, so the peer is configured with a different transport.
     case unwanted
     /// The peer violated the wire format.
     case malformed
     /// The peer did not identify the connection in time.
     case late
-    /// The node had as many connections as allowed, and another took its place.
+    /// The node was at its connection limit, and evicted this connection for a new one.
     case displaced
   }
 

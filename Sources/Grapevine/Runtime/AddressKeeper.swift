@@ -1,25 +1,24 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Keeps the address that others are told one by which they reach this node, where the user has not
-/// given one.
+/// Chooses and updates the address that a node advertises when the user has not configured one.
 ///
-/// It goes by evidence, the surest first: the local address of a connection that works, as long as
-/// nobody else is known; then the address from which the system sends to the other members; and
-/// where there are none, the machine's own idea of its best address.
+/// While the node is alone, it prefers the local address of a working connection. Once peers are
+/// known, it uses the source address of the system's routes to them. With neither, it uses the
+/// machine's preferred interface address.
 package struct AddressKeeper: Sendable {
-  /// The interfaces that the address is to be on; all if empty.
+  /// The interfaces whose addresses may be advertised; empty for all.
   let interfaces: [String]
-  /// Whether the node's sockets take IPv6.
+  /// Whether the node's sockets support IPv6.
   let takesIPv6: Bool
-  /// The local address of the last connection that worked while nobody else was known.
+  /// The local address of the last connection that succeeded while the node was alone.
   var evidence: Endpoint?
-  /// When to look again.
+  /// The time of the next check.
   private(set) var nextLook = Instant.zero
 
-  /// The time between two looks: addresses come, go and change while a node runs.
+  /// The interval between checks; a machine's addresses can change while a node runs.
   static let pause = Duration.seconds(1)
-  /// The members that are asked for at each look; more would rarely say something else.
+  /// The maximum number of peers whose routes are checked; more would rarely change the result.
   package static let peerLimit = 8
 
   init(interfaces: [String], takesIPv6: Bool) {
@@ -27,7 +26,7 @@ package struct AddressKeeper: Sendable {
     self.takesIPv6 = takesIPv6
   }
 
-  /// Says whether it is time to look, and notes that this is done now.
+  /// Returns whether a check is due, and if so schedules the next one.
   mutating func isDue(at now: Instant) -> Bool {
     guard now >= nextLook else { return false }
     nextLook = now + Self.pause
@@ -36,7 +35,8 @@ package struct AddressKeeper: Sendable {
 }
 
 extension AddressKeeper {
-  /// The address to tell at the start: the machine's best, or loopback where it has no other.
+  /// Returns the address to advertise at startup: the machine's preferred address, or else
+  /// loopback.
   ///
   /// - Throws: ``NoUsableAddress`` if interfaces are named and none has an address.
   func firstAddress() throws -> Endpoint {
@@ -48,14 +48,13 @@ extension AddressKeeper {
       ?? Endpoint(ipv4: 127 << 24 | 1, port: 0)
   }
 
-  /// The address to tell in place of `current`, where other members are, or may be, at `peers`; nil
-  /// if that will do.
+  /// Returns a better address to advertise to `peers`, or nil if `current` should stay.
   func betterAddress(than current: Endpoint, towards peers: [Endpoint]) -> Endpoint? {
     let current = current.with(port: 0)
     if interfaces.isEmpty, !peers.isEmpty {
       let sources = peers.compactMap { source(towards: $0) }
       if !sources.isEmpty { return Self.favourite(of: sources, over: current) }
-      // A route that is lost for a moment says nothing about the address.
+      // Routes can vanish briefly, so keep the current address unless it is loopback.
       guard current.isLoopback else { return nil }
     }
     guard let addresses = try? machineAddresses() else { return nil }
@@ -70,10 +69,10 @@ extension AddressKeeper {
     return try? Interfaces.preferredAddress(of: addresses, named: interfaces)
   }
 
-  /// The address from which the system sends to `peer`; nil if that is no evidence.
+  /// Returns the source address of the route to `peer`; nil if there is no usable one.
   ///
-  /// A peer may tell an address that this machine has too, such as that of a bridge between
-  /// containers. The system would then send to the machine itself, from that very address.
+  /// A peer may advertise an address that this machine has too, such as a container bridge's. The
+  /// route then leads to this machine itself and has that address as its source, so it is ignored.
   private func source(towards peer: Endpoint) -> Endpoint? {
     guard let source = Route.source(towards: peer), source != peer.with(port: 0),
       isTellable(source)
@@ -81,11 +80,12 @@ extension AddressKeeper {
     return source
   }
 
-  /// Says whether the local address of a connection that works may be told.
+  /// Returns whether the local address of a working connection may be advertised.
   func isEvidence(_ local: Endpoint) -> Bool { interfaces.isEmpty && isTellable(local) }
 
-  /// The address that most peers are sent to from, if they are more than twice as many as those
-  /// that see the current one: what two networks share alike stays as it is.
+  /// Returns the most common source address if it occurs more than twice as often as `current`.
+  ///
+  /// The margin keeps the address stable when the peers are split evenly between two networks.
   package static func favourite(of sources: [Endpoint], over current: Endpoint) -> Endpoint? {
     var counts: [(address: Endpoint, count: Int)] = []
     for address in sources.sorted() {
@@ -102,7 +102,7 @@ extension AddressKeeper {
     return best.address
   }
 
-  /// Says whether others on other machines can use the address.
+  /// Returns whether nodes on other machines can use the address.
   private func isTellable(_ address: Endpoint) -> Bool {
     !address.isLoopback && !address.isUnspecified && !address.isOfOneLink
       && (takesIPv6 || !address.isIPv6)

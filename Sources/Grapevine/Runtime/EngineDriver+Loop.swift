@@ -1,6 +1,7 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
+/// Handles the event loop's callbacks for a node: socket readiness, deadlines and wake-ups.
 extension EngineDriver: EventLoopClient {
   func attach(to context: EventLoop.Context, as id: ClientID) throws(SystemError) {
     let delegate = try table.withLock { (table) throws(SystemError) -> (any NodeRuntimeDelegate)? in
@@ -39,7 +40,8 @@ extension EngineDriver: EventLoopClient {
 
   func deadlineReached(in context: EventLoop.Context) {
     work(in: context) { turn in
-      // What came while the thread was at work elsewhere was no silence.
+      // Read queued packets first, so that a busy loop doesn't mistake its own delay for silent
+      // peers.
       if isLate { turn.receiveWaitingDatagrams() }
       turn.feed { engine, now in engine.advance(to: now) }
       let now = MonotonicClock.now()
@@ -77,12 +79,13 @@ extension EngineDriver: EventLoopClient {
 }
 
 extension EngineDriver {
-  /// Says that the loop is so late for the engine's deadline that packets can have come meanwhile.
+  /// Whether the loop is so far past the engine's deadline that packets may have queued up
+  /// meanwhile.
   private var isLate: Bool {
     state.withLock { MonotonicClock.now().since($0.knownDeadline) >= Self.lateness }
   }
 
-  /// Ten milliseconds: less than any pause after which silence means something.
+  /// Ten milliseconds in nanoseconds, shorter than any timeout that treats silence as a failure.
   private static let lateness: UInt64 = 10_000_000
 
   private func work(in context: EventLoop.Context, _ body: (inout LoopTurn) -> Void) {
@@ -92,13 +95,13 @@ extension EngineDriver {
     delegate?.deliver()
   }
 
-  /// Does one piece of work, and what follows from it; returns who has events to deliver.
+  /// Runs `body` and its follow-up work; returns the delegate if it has events to deliver.
   private func turn(
     _ table: inout StreamTable,
     in context: EventLoop.Context,
     _ body: (inout LoopTurn) -> Void
   ) -> (any NodeRuntimeDelegate)? {
-    // Moved there and back: a copy would have its dictionaries copied at the first change.
+    // Move the table in and out: a copy would trigger copy-on-write of its dictionaries.
     var turn = LoopTurn(self, context, consume table)
     body(&turn)
     turn.settle()

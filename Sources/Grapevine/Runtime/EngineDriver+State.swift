@@ -1,50 +1,51 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
+/// Holds the state behind the engine's lock, and drains the engine's outputs.
 extension EngineDriver {
-  /// What the engine's lock protects.
+  /// The state that the engine's lock protects.
   struct State {
     var engine: Engine
     var delegate: (any NodeRuntimeDelegate)?
-    /// The socket that any thread may send by; nil after the end, and where there is none.
+    /// The UDP socket, which any thread may send on; nil after shutdown or without UDP.
     var socket: DatagramSocket?
-    /// The driver's place on the loop, once it has one.
+    /// The driver's ID on the event loop; nil until it is attached.
     var clientID: ClientID?
     var hasEnded = false
-    /// What the engine wants of streams, for the loop to do in order.
+    /// Stream actions from the engine, queued for the loop to perform in order.
     var actions: [StreamAction] = []
-    /// The deadline that the loop knows.
+    /// The engine deadline that the loop's timer was last set for.
     var knownDeadline = Instant.never
-    /// Whether the loop was poked and has not come yet.
+    /// Whether a wake-up of the loop is pending.
     var isPoked = false
-    /// The version of the node's own state that the delegate knows.
+    /// The last version of the node's own state that was reported to the delegate.
     var ownVersion: Version = 0
-    /// What is lost on purpose; nil but in tests and evaluations.
+    /// Injected packet loss; nil except in tests and evaluations.
     var loss: SendLoss?
   }
 
-  /// What is to be done after unlocking.
+  /// The work to do after releasing the engine's lock.
   struct Outcome {
-    /// Packets to send, and by which socket.
+    /// The packets to send on `socket`.
     var outbox: DatagramOutbox?
     var socket: DatagramSocket?
-    /// Whom to tell that events were collected.
+    /// The delegate to call `deliver` on; nil if it collected nothing.
     var delegate: (any NodeRuntimeDelegate)?
-    /// Whom to poke, for stream actions or an earlier deadline.
+    /// The loop client to wake for stream actions or an earlier deadline; nil if there is no need.
     var poke: ClientID?
-    /// The driver's place on the loop.
+    /// The driver's ID on the event loop.
     var client: ClientID?
-    /// Whether a batch was not enough for the packets.
+    /// Whether the batch filled up, so that the engine may have more packets.
     var isUnfinished = false
   }
 }
 
 extension EngineDriver.State {
-  /// Whether what the engine wants is done.
+  /// Whether the driver is attached to a loop and has not been shut down.
   var isRunning: Bool { clientID != nil && !hasEnded }
 
-  /// Takes what the engine wants: events go to the delegate, stream actions are queued, and one
-  /// batch of packets, if there are any, goes into `outbox`.
+  /// Drains the engine's outputs: events to the delegate, stream actions to the queue, and at most
+  /// one batch of packets to `outbox`.
   mutating func pull(
     into outbox: @autoclosure () -> DatagramOutbox,
     at now: Instant
@@ -78,8 +79,9 @@ extension EngineDriver.State {
     return outcome
   }
 
-  /// The same for a thread other than the loop's, which takes a box of the loop's spare ones, and
-  /// then may have to poke the loop.
+  /// Drains the engine's outputs on a thread other than the loop's.
+  ///
+  /// It borrows a spare outbox from the loop, and determines whether the loop must be woken.
   mutating func pull(at now: Instant, on loop: EventLoop) -> EngineDriver.Outcome {
     guard isRunning else { return EngineDriver.Outcome() }
     var outcome = pull(into: loop.takeOutbox(), at: now)

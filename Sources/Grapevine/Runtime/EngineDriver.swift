@@ -1,21 +1,21 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// What moves an engine: it feeds it what the sockets bring, and does what the engine wants.
+/// Drives an engine: feeds it input from the sockets and performs the I/O that it requests.
 ///
-/// Two locks, always taken in this order: `table` belongs to the loop's thread, which holds it
-/// while it works; `state` is the engine's, held for a batch at most and never during a call to
-/// the system. Packets are sent by whichever thread caused them, after unlocking; stream actions
-/// wait, in order, for the loop.
+/// There are two locks, always acquired in the order `table`, `state`. The loop's thread holds
+/// `table` for a whole turn. `state` is the engine's lock; it is held for at most one batch, and
+/// never during a system call. The thread that produced packets sends them after unlocking. Stream
+/// actions are queued in order for the loop.
 final class EngineDriver: Sendable {
   let state: Locked<State>
   let table: Locked<StreamTable>
   let metrics = Locked(TransportMetrics())
-  /// Where packets wait for the loop to put them into tunnels; nil if they go by UDP.
+  /// The queue of packets that the loop sends through tunnels; nil if packets go over UDP.
   let mailbox: TunnelMailbox?
-  /// What seals; nil if everything is plain.
+  /// The node's encryption state; nil without encryption.
   let sealing: NodeSealing?
-  /// How long a finished stream may take for its rest.
+  /// How long a finished stream may take to flush its remaining bytes.
   let streamTimeout: Duration
 
   init(
@@ -46,11 +46,11 @@ final class EngineDriver: Sendable {
   }
 }
 
-// What any thread calls.
+// MARK: Calls from any thread
 extension EngineDriver {
   func start(on loop: EventLoop) throws(SystemError) {
     let id = try loop.add(self)
-    // Who ended it meanwhile may have found nothing to remove.
+    // A concurrent `end` may have run before the driver had an ID, and so removed nothing.
     if state.withLock({ $0.hasEnded }) { loop.remove(id) }
   }
 
@@ -75,8 +75,9 @@ extension EngineDriver {
     }
   }
 
-  /// Stops: nothing that the engine wants is done any more, and `remove` is to take the driver off
-  /// its loop.
+  /// Shuts the driver down, so that the engine's outputs are ignored from now on.
+  ///
+  /// `remove` must detach the driver from its loop.
   func end(_ remove: (ClientID) -> Void) {
     let (id, delegate) = state.withLock { state in
       state.hasEnded = true
@@ -89,11 +90,11 @@ extension EngineDriver {
     } else {
       table.withLock { $0.closeAll() }
     }
-    // The delegate may go now: outside the lock, since nobody knows what goes with it.
+    // Release the delegate outside the lock, since its deinitializer can run arbitrary code.
     withExtendedLifetime(delegate) {}
   }
 
-  /// Does what an input has led to, outside the lock.
+  /// Sends packets, wakes the loop and delivers events; call this outside the engine's lock.
   private func carryOut(_ outcome: inout Outcome, on loop: EventLoop) {
     while true {
       if let poke = outcome.poke { loop.poke(poke) }
@@ -102,7 +103,7 @@ extension EngineDriver {
       {
         loop.poke(client)
       }
-      // Who hears of it below may close the node, and bind its port anew.
+      // Release the socket first: a callback in `deliver` may close the node and rebind its port.
       outcome.socket = nil
       outcome.delegate?.deliver()
       guard let outbox = outcome.outbox else { return }
@@ -112,7 +113,7 @@ extension EngineDriver {
     }
   }
 
-  /// Sends and empties the box; says whether the loop is to be poked, since it has to do the rest.
+  /// Sends and empties the outbox; returns whether the loop must be woken to send through tunnels.
   @discardableResult
   func send(_ outbox: DatagramOutbox, through socket: DatagramSocket?) -> Bool {
     sealing?.seal(outbox)
@@ -130,7 +131,7 @@ extension EngineDriver {
     return false
   }
 
-  /// Leaves the packets of the box to the loop; says whether that is to be poked for them.
+  /// Moves the outbox's packets to the mailbox; returns whether the loop must be woken.
   private func leave(_ outbox: DatagramOutbox, in mailbox: TunnelMailbox) -> Bool {
     let (wasEmpty, dropped) = mailbox.put(outbox)
     outbox.removeAll()
@@ -140,7 +141,7 @@ extension EngineDriver {
 }
 
 extension Engine {
-  /// Calls `body` with the engine itself: what is read from behind the lock would be copied else.
+  /// Calls `body` with a borrow of the engine, which avoids copying it out of the locked state.
   fileprivate func lend<Result, Failure: Error>(
     to body: (borrowing Engine, Instant) throws(Failure) -> Result,
     at now: Instant

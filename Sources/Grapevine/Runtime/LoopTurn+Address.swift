@@ -1,9 +1,9 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-// The address that others are told, where the user has not given it.
+// Updates the advertised address at run time when the user has not configured one.
 extension LoopTurn {
-  /// Looks now and then whether others reach this node by another address than the one it tells.
+  /// Periodically checks whether peers reach this node at another address, and switches to it.
   mutating func keepAddress(at now: Instant) {
     guard table.addressKeeper?.isDue(at: now) == true, let keeper = table.addressKeeper else {
       return
@@ -15,10 +15,10 @@ extension LoopTurn {
     tell(better.with(port: current.port))
   }
 
-  /// Takes note of what an accepted stream says first.
+  /// Learns the local address from an inbound stream if its first bytes are a member's `Hello`.
   ///
-  /// A connection alone is no evidence of how others reach this node: a load balancer that checks
-  /// the port may come by another network than the members. A member's greeting is.
+  /// A connection alone doesn't show how members reach this node: a load balancer's health check
+  /// may arrive over a different network.
   mutating func noteFirstWords(_ bytes: Span<UInt8>, on stream: OpenStream) {
     guard !stream.seal.isOpener, !stream.hasGreeted else { return }
     stream.hasGreeted = true
@@ -28,8 +28,9 @@ extension LoopTurn {
     noteConnected(stream.connection)
   }
 
-  /// Takes the local address of a connection to or from another node; a node that knows nobody yet
-  /// tells the first member that one.
+  /// Advertises the local address of a connection to or from another node, if this node is alone.
+  ///
+  /// The first peer then learns an address that is known to work.
   mutating func noteConnected(_ connection: StreamConnection) {
     guard let keeper = table.addressKeeper else { return }
     let (current, isAlone) = driver.state.withLock {
@@ -44,7 +45,7 @@ extension LoopTurn {
   private mutating func tell(_ address: Endpoint) {
     feed { engine, now in engine.move(to: address, now: now) }
     table.tunnels.advertised = address
-    // Each has said the former one: the next packet opens another.
+    // These tunnels announced the old address in their preambles. The next packet reopens them.
     for tunnel in table.tunnels.outbound.values { close(tunnel) }
   }
 }

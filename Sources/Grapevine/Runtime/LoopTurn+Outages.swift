@@ -2,17 +2,18 @@ internal import Glibc
 internal import GrapevineCore
 internal import GrapevineTransport
 
-// Sockets that were shut down from elsewhere, or whose calls are refused. The loop would be told of
-// them without end, so it stops watching them and tries them again once a second.
+// Recovers from sockets that were shut down externally or whose system calls keep failing. Such a
+// socket would wake the loop endlessly, so the loop deregisters it and retries once a second.
 extension LoopTurn {
-  /// How often in a row a socket may bring nothing, or an error, before it is left alone.
+  /// The number of consecutive failed or empty reads after which a socket is deregistered.
   private static let failureLimit = 16
-  /// The least time between two attempts to have a socket back.
+  /// The minimum time between two attempts to restore a socket.
   private static let attemptPause = Duration.seconds(1)
 
-  /// Takes note that a socket was ready and brought an error, or nothing if that is nil.
+  /// Records that a ready socket returned an error, or no data if `error` is nil.
   ///
-  /// One that is sound may have had a reason, such as a connection that was broken off.
+  /// A healthy socket can fail occasionally, for example on an aborted connection, so its outage
+  /// begins only after `failureLimit` failures in a row.
   mutating func noteFailure(of role: SocketOutages.Role, _ error: SystemError?) {
     guard let sockets = table.sockets else { return }
     if error != nil { countFailure(of: role) }
@@ -36,7 +37,7 @@ extension LoopTurn {
     }
   }
 
-  /// Stops watching a socket, and has it tried again: at once if that was not done a moment ago.
+  /// Deregisters a socket and schedules a retry, which is immediate unless the last one was recent.
   private mutating func beginOutage(of role: SocketOutages.Role, _ error: SystemError) {
     guard let sockets = table.sockets, let registrations = table.registrations else { return }
     switch role {
@@ -53,7 +54,7 @@ extension LoopTurn {
     table.outages[role].nextAttempt = table.outages[role].earliestAttempt
   }
 
-  /// Tries the sockets again whose time it is.
+  /// Tries to restore each failed socket whose retry is due.
   mutating func restoreSockets(at now: Instant) {
     noteSendsAfterEnd()
     for role in [SocketOutages.Role.datagrams, .listener]
@@ -62,11 +63,11 @@ extension LoopTurn {
     }
   }
 
-  /// A socket that is shut down for sending alone, or destroyed while somebody sends, tells the
-  /// sender and nobody else.
+  /// Begins an outage if sends have failed because the UDP socket was shut down.
   ///
-  /// The present socket may be sound all the same: one that was destroyed works on if the user
-  /// chose its port, and the datagram may have gone by a socket that was replaced since.
+  /// If a socket is shut down only for sending, or destroyed during a send, only the sender sees
+  /// the error. The current socket may still be healthy: a destroyed socket keeps working if the
+  /// user chose its port, and the failed send may have used a socket that has since been replaced.
   private mutating func noteSendsAfterEnd() {
     let count = driver.metrics.withLock { $0.sendsAfterEnd }
     guard count > table.outages.knownSendsAfterEnd else { return }
@@ -94,7 +95,7 @@ extension LoopTurn {
     tell(role, sockets.endpoint, obstacle)
   }
 
-  /// Tells once that a socket failed, and that it works again.
+  /// Notifies the delegate of a socket's failure, once per outage, and of its recovery.
   private mutating func tell(
     _ role: SocketOutages.Role,
     _ endpoint: Endpoint,
@@ -108,7 +109,7 @@ extension LoopTurn {
     if obstacle == nil { delegate?.socketRecovered(name) }
   }
 
-  /// Watches the UDP socket again, or a new one in its place, unless reading it is refused.
+  /// Registers the UDP socket again, replacing it if it is broken; throws if reading still fails.
   private mutating func restoreDatagrams(
     _ sockets: PortPair,
     _ client: ClientID
@@ -130,7 +131,7 @@ extension LoopTurn {
     takeDatagrams()
   }
 
-  /// Watches the listener again, or a new one in its place, unless accepting is refused.
+  /// Registers the listener again, reopening it if it is broken; throws if accepting still fails.
   private mutating func restoreListener(
     _ sockets: PortPair,
     _ client: ClientID

@@ -1,9 +1,9 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-// Between the engine and the sockets of a node that has keys.
+// Encrypts and decrypts traffic between the engine and the sockets of a node that has keys.
 extension LoopTurn {
-  /// Opens what the inbox holds, and then feeds the engine what may be taken.
+  /// Decrypts the packets in the inbox, and feeds the accepted ones to the engine.
   mutating func feedOpened(_ inbox: DatagramInbox, _ sealing: NodeSealing) {
     table.opener.open(inbox, sealing)
     let opener = table.opener
@@ -20,7 +20,7 @@ extension LoopTurn {
     }
   }
 
-  /// Queues what the engine says on a stream.
+  /// Enqueues the engine's bytes on a stream, encrypting them if the node has keys.
   mutating func queue(_ bytes: [UInt8], on stream: OpenStream) {
     guard let sealing = driver.sealing else {
       enqueue([bytes], on: stream)
@@ -33,7 +33,7 @@ extension LoopTurn {
     }
   }
 
-  /// Opens what came on a stream, and then feeds the engine what it says.
+  /// Decrypts bytes received on a stream, and feeds the plaintext to the engine.
   mutating func feedOpened(_ bytes: Span<UInt8>, on stream: OpenStream, _ sealing: NodeSealing) {
     var plain: [UInt8] = []
     var answers: [[UInt8]] = []
@@ -61,7 +61,7 @@ extension LoopTurn {
     table.noteUnflushed(stream)
   }
 
-  /// Breaks a stream off; the peer is told nothing that it could learn from.
+  /// Resets a stream after an encryption fault, without revealing the reason to the peer.
   private mutating func refuse(_ stream: OpenStream, _ fault: SealFault, _ sealing: NodeSealing) {
     sealing.noteRefused(.stream, fault)
     stream.connection.resetOnClose()

@@ -1,12 +1,12 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-// Accepting.
+// Accepts, opens, reads, flushes and closes the TCP connections behind the engine's streams.
 extension LoopTurn {
-  /// The most connections that are accepted in one turn.
+  /// The maximum number of connections accepted in one turn.
   private static let acceptLimit = 16
-  /// How long accepting pauses when there is no descriptor for the next connection, which goes on
-  /// waiting.
+  /// How long to suspend accepting when descriptors run out; connections wait in the listen
+  /// backlog.
   private static let acceptPause = Duration.milliseconds(100)
 
   mutating func acceptStreams() {
@@ -18,7 +18,8 @@ extension LoopTurn {
         guard let accepted else { return }
         take(accepted.connection, from: accepted.source)
       } catch {
-        // Without a descriptor to be had, one that was shut down fails in the same way.
+        // When descriptors run out, a shut-down listener reports exhaustion too, so check its
+        // health.
         guard error.isExhaustion, sockets.listener.isSound else {
           noteFailure(of: .listener, error)
           guard table.registrations?.listener != nil else { return }
@@ -30,7 +31,7 @@ extension LoopTurn {
     }
   }
 
-  /// Takes a connection that was accepted.
+  /// Passes a new connection to the engine, unless it must first be identified by its first bytes.
   mutating func take(_ connection: StreamConnection, from source: Endpoint) {
     if driver.mailbox == nil, table.statusServer == nil {
       adopt(connection, from: source)
@@ -56,7 +57,7 @@ extension LoopTurn {
     context.setInterest(interest, of: sockets.listener, listener)
   }
 
-  /// Gives the engine a stream that somebody opened, and what that has said already.
+  /// Passes an inbound stream to the engine, along with any bytes already read from it.
   mutating func adopt(
     _ connection: StreamConnection,
     from source: Endpoint,
@@ -73,7 +74,7 @@ extension LoopTurn {
   }
 }
 
-// What the engine wants.
+// MARK: Stream actions
 extension LoopTurn {
   mutating func perform(_ action: StreamAction) {
     switch action {
@@ -102,7 +103,7 @@ extension LoopTurn {
 
   private mutating func open(_ id: StreamID, _ endpoint: Endpoint) {
     guard let sockets = table.sockets else { return }
-    // As when no packet of the connection comes through: the engine hears nothing and gives it up.
+    // Simulate an unreachable host: the connection never completes, and the engine times it out.
     let loss = driver.state.withLock { $0.loss }
     guard loss?.unreachable.contains(endpoint) != true else { return }
     do {
@@ -135,7 +136,8 @@ extension LoopTurn {
     feed { engine, now in engine.streamClosed(id, closure, now: now) }
   }
 
-  /// Ends the connection and tells the engine, unless it has finished the stream itself.
+  /// Closes the connection and notifies the engine, unless the engine has already finished the
+  /// stream.
   mutating func close(_ stream: OpenStream, _ closure: StreamClosure) {
     remove(stream)
     guard stream.end == .none else { return }
@@ -149,7 +151,7 @@ extension LoopTurn {
   }
 }
 
-// What the sockets bring.
+// MARK: Reading and writing
 extension LoopTurn {
   mutating func handleStream(_ id: StreamID, _ readiness: Readiness) {
     guard let stream = table.streams[id] else { return }
@@ -177,7 +179,7 @@ extension LoopTurn {
     feed { engine, now in engine.streamOpened(stream.id, from: port, now: now) }
   }
 
-  /// Reads one buffer: what is left makes the socket ready again, after others had their turn.
+  /// Reads at most one buffer, for fairness; remaining bytes make the socket ready again.
   private mutating func read(_ stream: OpenStream) {
     let buffer = context.streamBuffer
     do {
@@ -196,11 +198,11 @@ extension LoopTurn {
     }
   }
 
-  /// Feeds the engine what a stream brought.
+  /// Handles bytes read from a stream: rejects tunnels, decrypts, and feeds the engine.
   private mutating func take(_ bytes: Span<UInt8>, on stream: OpenStream) {
     if !stream.hasSaid {
       stream.hasSaid = true
-      // Packets go by UDP here.
+      // This node sends packets over UDP, so it rejects inbound tunnels.
       guard stream.seal.isOpener || bytes[0] != TunnelFormat.magic else {
         driver.metrics.withLock { $0.tunnelsUnwanted += 1 }
         stream.connection.resetOnClose()
@@ -215,13 +217,13 @@ extension LoopTurn {
     feed(bytes, on: stream)
   }
 
-  /// Feeds the engine what a stream says, once that is in plain.
+  /// Feeds a stream's plaintext to the engine.
   mutating func feed(_ plain: Span<UInt8>, on stream: OpenStream) {
     noteFirstWords(plain, on: stream)
     feed { engine, now in engine.streamReceived(stream.id, plain, now: now) }
   }
 
-  /// Lets every stream that has something to write do so once.
+  /// Flushes each stream that has queued bytes once.
   mutating func flushStreams() {
     var waiting: [StreamID] = []
     swap(&waiting, &table.unflushed)
@@ -240,7 +242,7 @@ extension LoopTurn {
       do {
         written = try stream.connection.flush()
       } catch {
-        // What the peer sent before it broke off is still to be read; then the stream ends.
+        // Keep the stream open until the bytes that the peer already sent have been read.
         stream.writeError = error
         stream.connection.discardQueue()
       }
@@ -259,7 +261,7 @@ extension LoopTurn {
     watch(stream.connection, stream.registration, &stream.interest)
   }
 
-  /// Watches a connection for what it waits for.
+  /// Updates a connection's poll interest: always readable, and writable while bytes are queued.
   func watch(
     _ connection: StreamConnection,
     _ registration: RegistrationID,
@@ -272,9 +274,9 @@ extension LoopTurn {
   }
 }
 
-// The end of streams that the engine has finished.
+// MARK: Graceful shutdown
 extension LoopTurn {
-  /// The most streams that may have a rest to send, or wait for their peers to end.
+  /// The maximum number of finished streams that may be flushing or waiting for the peer to close.
   private static let finishingLimit = 64
 
   private mutating func proceedWithEnd(_ stream: OpenStream, hasWritten: Bool) {
@@ -288,21 +290,22 @@ extension LoopTurn {
     do {
       try stream.connection.shutdownSending()
     } catch {
-      // The peer is gone already.
+      // The peer has already disconnected.
       remove(stream)
     }
   }
 
-  /// Gives up the finished streams that are too many, whatever they wait for.
+  /// Drops finished streams while there are more than `finishingLimit`, even if they have unsent
+  /// bytes.
   private mutating func limitFinishing() {
     while table.finishingCount > Self.finishingLimit, let stream = table.idlestFinished {
-      // The kernel would go on holding for the peer what never becomes whole.
+      // Reset the connection, or the kernel would keep buffering a message that can never complete.
       if stream.connection.queuedByteCount > 0 { stream.connection.resetOnClose() }
       remove(stream)
     }
   }
 
-  /// Gives up finished streams that took too long.
+  /// Drops finished streams whose shutdown has timed out.
   mutating func expireStreams(at now: Instant) {
     guard table.finishingCount > 0 else { return }
     for stream in table.streams.values where stream.expiry <= now {

@@ -1,13 +1,17 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-// A node without a UDP socket, or with a status page, tells connections apart by their first byte.
+// Classifies inbound connections as tunnel, stream or HTTP by their first bytes, and reads inbound
+// tunnels. Only a node without a UDP socket or with a status page needs this.
 extension LoopTurn {
-  /// The most bytes of a tunnel that are taken in one turn: so many that tunnels that bring more
-  /// than can be taken hold up the others for as long as 64 datagrams each would.
+  /// The maximum number of bytes read from a tunnel in one turn.
+  ///
+  /// With this limit, a busy tunnel delays the others about as long as a batch of 64 datagrams
+  /// would.
   private static let turnLimit = 2_048
 
-  /// Waits for what an accepted connection says first: the engine is to know of its streams alone.
+  /// Holds an accepted connection until its first bytes arrive, so that the engine sees only
+  /// streams.
   mutating func hold(_ connection: StreamConnection, from source: Endpoint) {
     guard let client = table.registrations?.client else { return }
     makeRoom(isOpen: false)
@@ -51,9 +55,9 @@ extension LoopTurn {
     }
   }
 
-  /// Feeds the engine the packets among the bytes, by the way that packets of a socket go.
+  /// Parses packets from a tunnel's bytes, and feeds them to the engine like UDP datagrams.
   private mutating func take(_ bytes: Span<UInt8>, from tunnel: InboundTunnel) {
-    // Where all tunnels bring much, a turn is long: what is due is not to wait for its end.
+    // Many busy tunnels make a loop iteration long, so run overdue engine timers now.
     if driver.state.withLock({ $0.knownDeadline }) <= MonotonicClock.now() {
       feed { engine, now in engine.advance(to: now) }
     }
@@ -90,19 +94,19 @@ extension LoopTurn {
     refuse(holder)
   }
 
-  /// Tells the sender that its preamble was understood; says whether the tunnel still stands.
+  /// Acknowledges the sender's preamble; returns whether the tunnel is still open.
   private mutating func accept(_ tunnel: InboundTunnel) -> Bool {
     guard answer(tunnel, TunnelFormat.acceptance) else { return false }
     tunnel.lastUse = MonotonicClock.now()
     table.tunnels.look(at: tunnel.expiry(table.tunnels.limits))
     makeRoom(isOpen: true, besides: tunnel)
     driver.metrics.withLock { $0.tunnelsTaken += 1 }
-    // Who was not there a moment ago is there again.
+    // The sender is evidently reachable again, so clear any back-off for it.
     if let sender = tunnel.reader.sender { table.tunnels.endPause(sender) }
     return true
   }
 
-  /// Writes to the sender, and ends the tunnel if that doesn't read; says whether it still stands.
+  /// Writes to the sender, and resets the tunnel if the write is short; returns whether it is open.
   private mutating func answer(_ tunnel: InboundTunnel, _ bytes: [UInt8]) -> Bool {
     tunnel.connection.enqueue(bytes)
     guard (try? tunnel.connection.flush()) != bytes.count else { return true }

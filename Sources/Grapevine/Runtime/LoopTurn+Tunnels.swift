@@ -1,12 +1,13 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-// What a node without a UDP socket sends goes over tunnels, which belong to the loop's thread.
+// Opens tunnels and sends packets through them, on the loop's thread, for a node without UDP.
 extension LoopTurn {
-  /// How long a tunnel must have stood so that its end is no failure.
+  /// How long a tunnel must have been open before a close by the peer no longer counts as a
+  /// failure.
   private static let settledTime = Duration.seconds(1)
 
-  /// Puts the packets that wait into their tunnels, and lets these write.
+  /// Moves the mailbox's packets to their tunnels, and flushes the tunnels.
   mutating func carryPackets() {
     guard let mailbox = driver.mailbox else { return }
     let packets = mailbox.takeAll()
@@ -76,7 +77,7 @@ extension LoopTurn {
     readAnswer(tunnel)
   }
 
-  /// Reads the acceptance, and after it the confirmations of checks.
+  /// Reads the peer's acceptance, and after that its confirmations of checks.
   private mutating func readAnswer(_ tunnel: OutboundTunnel) {
     let acceptance = TunnelFormat.acceptance
     let buffer = UnsafeMutableBufferPointer(rebasing: context.streamBuffer[..<16])
@@ -120,7 +121,7 @@ extension LoopTurn {
     }
   }
 
-  /// Closes the tunnels, of both directions, that have taken too long or are used no more.
+  /// Closes inbound and outbound tunnels that have timed out or are idle.
   mutating func expireTunnels(at now: Instant) {
     let (outbound, inbound) = table.tunnels.takeExpired(at: now)
     for tunnel in outbound {
@@ -138,10 +139,10 @@ extension LoopTurn {
     }
   }
 
-  /// Takes note that the peer has closed the tunnel or broken it off.
+  /// Handles a tunnel that the peer closed or reset.
   ///
-  /// One that stood was closed for want of room or since its peer has ended, and the next packet
-  /// opens another.
+  /// If the tunnel was open long enough, the peer evicted it or exited. That is not a failure, so
+  /// the next packet opens a new tunnel without back-off.
   private mutating func end(_ tunnel: OutboundTunnel) {
     if case .open(let since) = tunnel.stage, since + Self.settledTime <= MonotonicClock.now() {
       close(tunnel)
@@ -150,7 +151,7 @@ extension LoopTurn {
     }
   }
 
-  /// The kernel enforces the stall limit too, and may be the first to give up.
+  /// Handles a socket error; a timeout is a failure, since the kernel enforces the stall limit too.
   private mutating func end(_ tunnel: OutboundTunnel, by error: SystemError) {
     if StreamClosure(error) == .timedOut { fail(tunnel) } else { end(tunnel) }
   }
@@ -163,7 +164,7 @@ extension LoopTurn {
   }
 
   mutating func close(_ tunnel: OutboundTunnel) {
-    // Before it is open the one thing in the connection is the preamble.
+    // Until the tunnel is open, the connection's queue contains only the preamble, not packets.
     let unsent = tunnel.isOpen ? tunnel.connection.queuedChunkCount : 0
     let lostCount = tunnel.waiting.count + unsent
     if lostCount > 0 { driver.metrics.withLock { $0.sendsWithoutTunnel += lostCount } }

@@ -1,15 +1,15 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// One piece of work on the event loop's thread, and what follows from it.
+/// One event-loop iteration for a node: feeds input to the engine and performs the resulting I/O.
 ///
-/// It has the node's sockets and streams to itself, and uses the engine in batches.
+/// It has exclusive access to the node's sockets and streams, and locks the engine once per batch.
 struct LoopTurn {
   let driver: EngineDriver
   let context: EventLoop.Context
   /// The node's sockets and streams.
   var table: StreamTable
-  /// Who has events to deliver after the turn.
+  /// The delegate to call `deliver` on after the turn; nil if it collected nothing.
   private(set) var delegate: (any NodeRuntimeDelegate)?
 
   init(_ driver: EngineDriver, _ context: EventLoop.Context, _ table: consuming StreamTable) {
@@ -20,10 +20,11 @@ struct LoopTurn {
 }
 
 extension LoopTurn {
-  /// How often in one turn writing to streams may lead to more writing.
+  /// The maximum number of flush rounds per turn, since a flush can make the engine write more.
   private static let roundLimit = 4
 
-  /// Feeds the engine once, sends its packets, and notes the rest for `settle`.
+  /// Runs `body` on the engine and sends the resulting packets; stream actions wait for
+  /// `finishTurn`.
   mutating func feed(_ body: (inout Engine, Instant) -> Void) {
     var isFed = false
     var isUnfinished = true
@@ -43,7 +44,7 @@ extension LoopTurn {
     }
   }
 
-  /// Does what the engine wants of streams, and sets the deadline.
+  /// Performs the queued stream actions, flushes streams and tunnels, and sets the next deadline.
   mutating func settle() {
     guard let registrations = table.registrations else { return }
     var deadline = Instant.zero
@@ -53,7 +54,7 @@ extension LoopTurn {
       if actions.isEmpty, table.unflushed.isEmpty { break }
       for action in actions { perform(action) }
       flushStreams()
-      // What is left comes in the next turn, at once.
+      // If this was the last round, a zero deadline continues the work in the next turn.
       deadline = .zero
     }
     carryPackets()
@@ -71,19 +72,20 @@ extension LoopTurn {
   }
 }
 
-// Datagrams.
+// MARK: Datagrams
 extension LoopTurn {
-  /// Takes all that has come, within bounds: one by one where the system refuses to give many at a
-  /// time.
+  /// Receives all queued datagrams, up to `lateDatagramLimit`.
+  ///
+  /// It continues after a partial batch, because some systems return only one datagram per call.
   mutating func receiveWaitingDatagrams() {
     var rest = Self.lateDatagramLimit
     while rest > 0, let count = receiveDatagrams(), count > 0 { rest -= count }
   }
 
-  /// The datagrams that a late loop takes before it does what was due.
+  /// The maximum number of datagrams that a late loop receives before it runs the engine's timers.
   private static let lateDatagramLimit = 16 * DatagramInbox.capacity
 
-  /// Takes one batch of datagrams; returns how many there were, or nil if the socket failed.
+  /// Receives one batch of datagrams; returns their number, or nil if the socket failed.
   mutating func receiveDatagrams() -> Int? {
     guard let socket = table.sockets?.datagrams, table.registrations?.datagrams != nil else {
       return nil
@@ -99,7 +101,7 @@ extension LoopTurn {
     return count
   }
 
-  /// Feeds the engine the datagrams that the socket has put into the inbox.
+  /// Updates the socket's counters, and feeds the datagrams in the inbox to the engine.
   mutating func takeDatagrams() {
     table.outages[.datagrams].failureCount = 0
     let inbox = context.inbox
@@ -108,7 +110,7 @@ extension LoopTurn {
     feedPackets(inbox)
   }
 
-  /// Feeds the engine the packets of the inbox.
+  /// Feeds the packets in the inbox to the engine, decrypting them first if the node has keys.
   mutating func feedPackets(_ inbox: DatagramInbox) {
     if let sealing = driver.sealing {
       feedOpened(inbox, sealing)

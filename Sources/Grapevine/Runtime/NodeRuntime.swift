@@ -1,35 +1,34 @@
 package import GrapevineCore
 package import GrapevineTransport
 
-/// An engine at work: its sockets, its place on an event loop, and the lock that lets any thread
-/// use it.
+/// Runs an engine on an event loop: owns its sockets and gives any thread locked access to it.
 ///
-/// It ends with `close`, or when nobody holds it any more.
+/// The runtime stops on `close`, or when its last reference is released.
 package final class NodeRuntime: Sendable {
-  /// The address that the sockets are bound to, its port never zero.
+  /// The address that the sockets are bound to; its port is never zero.
   package let boundEndpoint: Endpoint
   let loop: EventLoop
   let driver: EngineDriver
 
-  /// Binds the sockets and makes the engine; nothing moves before `start`.
+  /// Binds the sockets and creates the engine; no I/O happens until `start`.
   ///
   /// - Parameters:
-  ///   - bind: the address of both sockets; with port 0 the system chooses one port for both.
-  ///   - given: sockets that are bound already.
-  ///   - tunnels: what bounds the tunnels that packets go over; nil if they go by UDP.
-  ///   - loop: what drives the engine; the runtime holds it.
-  ///   - delegate: who hears the engine's events. It is held until the runtime ends, so it must
-  ///     not hold the runtime.
-  ///   - sendLoss: packets to lose on purpose.
-  ///   - network: the memory network to bind on; nil for the system's.
-  ///   - streamTimeout: how long a finished stream may take to send its rest.
-  ///   - sealing: what seals packets and streams; nil for plain ones.
-  ///   - advertise: says what address others are told, for the one that was bound.
-  ///   - addressKeeper: what keeps that address right, for the one that was bound; nil if it is to
-  ///     stay.
-  ///   - makeEngine: makes the engine for the address that others are told.
-  /// - Throws: `SystemError` if the address can't be bound, or what `advertise` or `makeEngine`
-  ///   throws.
+  ///   - bind: The address of both sockets; with port 0 the system chooses one port for both.
+  ///   - prebound: Sockets that are already bound, to use instead of `bind`.
+  ///   - tunnels: The limits for tunnels; nil if packets go over UDP.
+  ///   - loop: The event loop that drives the engine; the runtime retains it.
+  ///   - delegate: The receiver of the engine's events. It is retained until the runtime stops, so
+  ///     it must not retain the runtime.
+  ///   - sendLoss: Injected packet loss.
+  ///   - network: The in-memory network to bind on; nil for the system's.
+  ///   - streamTimeout: How long a finished stream may take to flush its remaining bytes.
+  ///   - sealing: The encryption of packets and streams; nil for plaintext.
+  ///   - advertise: Returns the address to advertise, given the bound address.
+  ///   - addressSelector: Returns the selector that updates the advertised address, given the bound
+  ///     address; nil keeps the address fixed.
+  ///   - makeEngine: Creates the engine, given the advertised address.
+  /// - Throws: `SystemError` if the address can't be bound, or any error from `advertise` or
+  ///   `makeEngine`.
   package init(
     bind: Endpoint,
     given: BoundSockets? = nil,
@@ -86,34 +85,35 @@ package final class NodeRuntime: Sendable {
 }
 
 extension NodeRuntime {
-  /// Puts the engine on the loop: from now on it takes and sends.
+  /// Attaches the engine to the loop, so that it starts receiving and sending.
   ///
-  /// To be called once, and not on the loop's own thread.
+  /// Call this once, and not on the loop's own thread.
   package func start() throws(SystemError) {
     try driver.start(on: loop)
   }
 
-  /// Runs `body` on the engine, alone, and sees to what the engine then wants to do.
+  /// Runs `body` under the engine's lock, and then processes the engine's outputs.
   ///
-  /// Events reach the delegate before this returns, and packets the kernel; stream work is left to
-  /// the loop, which is woken only if there is any, or an earlier deadline. After `close` the
-  /// engine can still be read, but nothing that it wants is done any more.
+  /// Before this returns, events have reached the delegate and UDP packets have reached the kernel.
+  /// Stream actions are left to the loop, which is woken only for those or for an earlier deadline.
+  /// After `close` the engine can still be read, but its outputs are ignored.
   package func withEngine<Result, Failure: Error>(
     _ body: (inout Engine, Instant) throws(Failure) -> Result
   ) throws(Failure) -> Result {
     try driver.withEngine(on: loop, body)
   }
 
-  /// Reads the engine, alone: cheaper than `withEngine`, since it can't want anything new.
+  /// Reads the engine under its lock; cheaper than `withEngine`, since there are no outputs to
+  /// drain.
   package func inspectEngine<Result, Failure: Error>(
     _ body: (borrowing Engine, Instant) throws(Failure) -> Result
   ) throws(Failure) -> Result {
     try driver.inspectEngine(body)
   }
 
-  /// All members with their entries; `body` runs in one step with the look at them.
+  /// Returns all members with their entries, and runs `body` atomically with that snapshot.
   func members(_ body: () -> Void = {}) -> [Member] {
-    // The engine is a value: reading a copy doesn't hold up the original.
+    // The engine is a value type, so the list can be built from a copy, outside the lock.
     let (engine, now) = inspectEngine { engine, now in
       body()
       return (copy engine, now)
@@ -121,18 +121,18 @@ extension NodeRuntime {
     return engine.members(now: now)
   }
 
-  /// The address that others are told now.
+  /// The address that the node currently advertises.
   package var advertisedEndpoint: Endpoint {
     inspectEngine { engine, _ in engine.localEndpoint }
   }
 
-  /// What the sockets have counted.
+  /// The sockets' counters.
   package var transportMetrics: TransportMetrics { driver.metrics.withLock { $0 } }
 
-  /// Stops at once and closes the sockets; the cluster takes it for a crash.
+  /// Stops immediately and closes the sockets; to the cluster this looks like a crash.
   ///
-  /// Closing twice is harmless. When it returns, the loop does not call the delegate any more,
-  /// unless it was called on the loop's own thread.
+  /// Closing twice is harmless. After this returns, the loop no longer calls the delegate, unless
+  /// this method was called on the loop's own thread.
   package func close() {
     driver.end { loop.remove($0) }
   }

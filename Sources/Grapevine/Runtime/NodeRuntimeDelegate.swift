@@ -1,24 +1,25 @@
 package import GrapevineCore
 package import GrapevineTransport
 
-/// Who is told what an engine reports.
+/// Receives the engine events and socket failures of a `NodeRuntime`.
 package protocol NodeRuntimeDelegate: AnyObject, Sendable {
-  /// Takes one event, in order, under the engine's lock: it may only put the event in a queue.
+  /// Receives each event in order, under the engine's lock; it must do no more than enqueue it.
   func collect(_ event: EngineEvent, now: Instant)
-  /// Learns, under the engine's lock, that the node's own state has changed after `version`.
+  /// Called under the engine's lock when the node's own state has changed after `version`.
   ///
-  /// It returns whether `deliver` must follow.
+  /// Returns whether `deliver` must be called.
   func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool
-  /// Follows one or more `collect`, outside the lock; it must not take long, and may call the
-  /// runtime.
-  func deliver()
-  /// A socket such as `UDP 10.0.0.1:7000` failed, and is tried again every second; told once.
+  /// Called outside the lock after one or more `collect` calls.
   ///
-  /// The obstacle is why the first attempt to have it back failed; nil if it did not. It comes on
-  /// the loop's thread, outside the engine's lock, as `socketRecovered` does; neither may call the
-  /// runtime.
+  /// It must return quickly, and may call the runtime.
+  func deliver()
+  /// Called once when a socket such as `UDP 10.0.0.1:7000` fails; the runtime retries every second.
+  ///
+  /// `retryError` is the error of the first attempt to restore the socket, or nil if that attempt
+  /// succeeded. This method and `socketRecovered` run on the loop's thread, outside the engine's
+  /// lock. Neither may call the runtime.
   func socketFailed(_ socket: String, _ error: SystemError, obstacle: SystemError?)
-  /// The socket that failed works again.
+  /// Called when a failed socket works again.
   func socketRecovered(_ socket: String)
 }
 

@@ -1,18 +1,17 @@
 package import GrapevineCore
 import GrapevineTransport
 
-/// Loss made on purpose, for tests and evaluations: packets vanish by a seeded draw, or by where
-/// they go.
+/// Injects packet loss for tests and evaluations, at a seeded random rate or by destination.
 package struct SendLoss: Sendable {
-  /// Where nothing gets to: packets vanish, and connecting is without end.
+  /// Destinations to which all packets are dropped and connections never complete.
   package var unreachable: Set<Endpoint> = []
-  /// The number of packets that were lost.
+  /// The number of packets dropped so far.
   package private(set) var count = 0
   private let rate: Double
-  /// Where the draws are (SplitMix64).
+  /// The state of the SplitMix64 random generator.
   private var state: UInt64
 
-  /// Creates a loss of a share of all packets, 0 to 1.
+  /// Creates an injector that drops the fraction `rate` of all packets, from 0 to 1.
   package init(rate: Double = 0, seed: UInt64 = 0) {
     precondition(rate >= 0 && rate <= 1, "a loss of \(rate)")
     self.rate = rate
@@ -32,8 +31,9 @@ package struct SendLoss: Sendable {
 }
 
 extension SendLoss? {
-  /// Has `write` append packets until one is not lost; returns where that goes, or nil if there is
-  /// none.
+  /// Calls `write` until it appends a packet that isn't dropped, and returns its destination.
+  ///
+  /// Returns nil when `write` has no more packets.
   package mutating func next(
     into bytes: inout [UInt8],
     _ write: (inout [UInt8]) -> Endpoint?
@@ -48,7 +48,7 @@ extension SendLoss? {
 }
 
 extension NodeRuntime {
-  /// Reads or changes what is lost on purpose.
+  /// Reads or changes the injected packet loss.
   package func withSendLoss<Result>(_ body: (inout SendLoss) -> Result) -> Result {
     driver.state.withLock { state in
       var loss = state.loss ?? SendLoss()
@@ -57,10 +57,10 @@ extension NodeRuntime {
     }
   }
 
-  /// Stops without a word, as a host does that loses its power.
+  /// Simulates a power failure: the node stops without notifying its peers.
   ///
-  /// The sockets stay open and nobody reads them, so no packet is refused, and a connection is
-  /// taken by the kernel alone: no answer ever comes. `close` still closes them.
+  /// The sockets stay open but unread. No packet is refused, and the kernel still accepts
+  /// connections, but nothing is ever answered. `close` still closes the sockets.
   package func fallSilent() {
     driver.table.withLock { $0.isSilent = true }
     let id = driver.state.withLock { state in
@@ -72,11 +72,10 @@ extension NodeRuntime {
 }
 
 extension Node {
-  /// Stops without a word, as a host does that loses its power: its sockets stay open, and nobody
-  /// reads them or answers.
+  /// Simulates a power failure: the node's sockets stay open, but it no longer reads or answers.
   package func fallSilent() { runtime.fallSilent() }
 
-  /// Lets nothing pass to `endpoints` from now on, but over connections that stand already.
+  /// Blocks packets and new connections to `endpoints`; established connections keep working.
   package func setUnreachable(_ endpoints: Set<Endpoint>) {
     runtime.withSendLoss { $0.unreachable = endpoints }
   }

@@ -1,28 +1,28 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// What goes wrong with a node's own two sockets, and when they are tried again.
+/// Tracks failures and retry times of a node's UDP socket and TCP listener.
 struct SocketOutages {
-  /// One of the two.
+  /// Identifies one of the two sockets.
   enum Role {
     case datagrams
     case listener
   }
 
   struct Outage {
-    /// How often in a row the socket was said to be ready and brought nothing.
+    /// The number of consecutive times that the socket was ready but returned an error or no data.
     var failureCount = 0
-    /// When the socket is tried again; `never` while it works.
+    /// The time of the next retry; `never` while the socket works.
     var nextAttempt = Instant.never
-    /// Before this it is not tried again, whatever happens.
+    /// The earliest time allowed for the next retry, which limits the retry rate.
     var earliestAttempt = Instant.zero
-    /// Why the socket failed; nil once that was told.
+    /// The error that began the outage; nil once the delegate has been notified.
     var error: SystemError?
   }
 
   private var datagrams = Outage()
   private var listener = Outage()
-  /// Datagrams that met the end of a socket, as far as that was looked into.
+  /// The count of sends on a shut-down socket at the last check, to detect new ones.
   var knownSendsAfterEnd = 0
 
   subscript(_ role: Role) -> Outage {
@@ -30,6 +30,6 @@ struct SocketOutages {
     set { if role == .datagrams { datagrams = newValue } else { listener = newValue } }
   }
 
-  /// When the first socket is to be tried again.
+  /// The earliest retry time of either socket.
   var nextAttempt: Instant { min(datagrams.nextAttempt, listener.nextAttempt) }
 }

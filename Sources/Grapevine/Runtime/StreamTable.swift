@@ -1,38 +1,38 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// A node's sockets and streams as the loop's thread sees them.
+/// A node's sockets, streams and tunnels, owned by the event loop's thread.
 struct StreamTable {
-  /// The sockets; nil after the end.
+  /// The sockets; nil after shutdown.
   var sockets: PortPair?
-  /// What the loop knows the sockets by, once they are on it.
+  /// The sockets' registrations with the event loop; nil until the driver is attached.
   var registrations: Registrations?
-  /// Streams by the engine's numbers, which it never uses twice.
+  /// The open streams by ID; the engine never reuses an ID.
   var streams: [StreamID: OpenStream] = [:]
-  /// Streams that have something to write, each once.
+  /// The streams that need a flush, without duplicates.
   var unflushed: [StreamID] = []
-  /// Connections that carry packets, where there is no UDP socket.
+  /// The connections that carry packets when the node has no UDP socket.
   var tunnels: TunnelTable
-  /// The streams that the engine has finished and that are not yet at their end.
+  /// The number of streams that the engine has finished but that are still shutting down.
   var finishingCount = 0
-  /// What goes wrong with the sockets.
+  /// The sockets' failures and retry times.
   var outages = SocketOutages()
-  /// When the listener, out of descriptors, tries again; nil while it listens.
+  /// When to resume accepting after descriptors ran out; nil while the listener is accepting.
   var acceptResumption: Instant?
-  /// Whether the sockets are to outlive the driver's time on its loop, unread.
+  /// Whether the sockets stay open, unread, after the driver detaches, to simulate a power failure.
   var isSilent = false
-  /// What keeps the address that others are told right; nil where it is given.
+  /// Updates the advertised address; nil if the address is fixed.
   var addressKeeper: AddressKeeper?
-  /// What opens sealed packets, and knows whose have come.
+  /// Decrypts sealed packets, and tracks their senders.
   var opener = PacketOpener()
-  /// Who takes connections that speak HTTP; nil without a status page.
+  /// The server for HTTP connections; nil without a status page.
   var statusServer: StatusServer?
 
   struct Registrations {
     let client: ClientID
-    /// Nil where there is no UDP socket, or none that works.
+    /// The UDP socket's registration; nil without a UDP socket or during its outage.
     var datagrams: RegistrationID?
-    /// Nil while the listener does not work.
+    /// The listener's registration; nil during its outage.
     var listener: RegistrationID?
   }
 
@@ -44,14 +44,14 @@ struct StreamTable {
 }
 
 extension StreamTable {
-  /// Remembers that a stream has something to write.
+  /// Adds a stream to the list of streams that need a flush.
   mutating func noteUnflushed(_ stream: OpenStream) {
     guard !stream.isUnflushed else { return }
     stream.isUnflushed = true
     unflushed.append(stream.id)
   }
 
-  /// Closes everything; no registration may be left.
+  /// Closes all sockets and connections, which must already be deregistered from the loop.
   mutating func closeAll() {
     sockets = nil
     registrations = nil
@@ -63,8 +63,10 @@ extension StreamTable {
     statusServer.take()?.stop()
   }
 
-  /// The finished stream that is given up first where there are too many: one that has sent all, or
-  /// else the one that has sent nothing for the longest; none that is yet to be flushed.
+  /// The finished stream to drop first when there are too many.
+  ///
+  /// Streams that have sent everything come first, then the stream that has been stalled longest.
+  /// Streams that are waiting for a flush are never chosen.
   ///
   /// - Complexity: O(streams).
   var idlestFinished: OpenStream? {
@@ -76,7 +78,7 @@ extension StreamTable {
       .min { rank($0) < rank($1) }
   }
 
-  /// When the streams themselves want to be looked at.
+  /// The earliest deadline of any socket retry, address check, tunnel or finished stream.
   var nextDeadline: Instant {
     var resumption = min(acceptResumption ?? .never, tunnels.nextSweep, outages.nextAttempt)
     if let addressKeeper { resumption = min(resumption, addressKeeper.nextLook) }
@@ -85,36 +87,38 @@ extension StreamTable {
   }
 }
 
-/// One stream of a node.
+/// The connection and I/O state of one stream.
 final class OpenStream {
   let id: StreamID
   let connection: StreamConnection
   let registration: RegistrationID
   var interest: Interest
   var isConnecting: Bool
-  /// Whether it is among the unflushed.
+  /// Whether the stream is in `StreamTable.unflushed`.
   var isUnflushed = false
-  /// Whether the peer has said anything.
+  /// Whether any bytes have been received from the peer.
   var hasSaid = false
-  /// Whether the engine has been told anything that the peer said.
+  /// Whether an inbound stream's first plaintext has been checked for a `Hello`.
   var hasGreeted = false
-  /// How the stream is sealed; it is not used by a node without keys.
+  /// The stream's encryption state; unused on a node without keys.
   var seal: SealedStream
-  /// Why writing failed; the stream ends with that once all that the peer sent is read.
+  /// The error of a failed write; the stream closes with it once all received bytes are read.
   var writeError: SystemError?
-  /// Set for a liveness connection.
+  /// The stream's share of the descriptor budget; set only for a liveness connection.
   var share: DescriptorShare?
   var end = End.none
-  /// When a finished stream is given up; `never` for others, which the engine watches.
+  /// The shutdown deadline of a finished stream; `never` for others, whose timeouts the engine
+  /// handles.
   var expiry = Instant.never
 
-  /// How far a stream that the engine has finished is.
+  /// The progress of the graceful shutdown that begins when the engine finishes a stream.
   enum End {
     case none
-    /// What is queued still goes out.
+    /// The queued bytes are still being sent.
     case draining
-    /// All is sent and the peer is told; closing before the peer has ended too could reset the
-    /// connection and take from the peer what it has not read.
+    /// All bytes and the FIN are sent, and the stream waits for the peer to close.
+    ///
+    /// Closing earlier could reset the connection and discard bytes that the peer has not read yet.
     case awaitingPeer
   }
 
@@ -134,7 +138,7 @@ final class OpenStream {
   }
 }
 
-/// What a registration of a node stands for.
+/// The socket or connection that an event-loop registration refers to.
 enum EventSource {
   case datagrams
   case listener

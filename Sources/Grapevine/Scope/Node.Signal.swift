@@ -6,7 +6,7 @@ extension Node {
   public struct Signal: Hashable, Sendable {
     private let number: CInt
 
-    /// SIGTERM, by which Kubernetes, systemd and `kill` stop a process.
+    /// SIGTERM, which Kubernetes, systemd and `kill` send to stop a process.
     public static let sigterm = Signal(number: SIGTERM)
     /// SIGINT, which Ctrl-C sends.
     public static let sigint = Signal(number: SIGINT)

@@ -1,11 +1,12 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// A node that is ended in good order when its user is done with it.
+/// Owns the node of a `withNode` call, and drains, leaves and closes it when the body ends.
 final class NodeScope: Sendable {
   let node: Node
   private let drainPeriod: Duration
-  /// The drain period once it has begun, in a task that cancellation does not reach.
+  /// The task that runs the drain period, once started; it is unstructured, so it ignores
+  /// cancellation.
   private let draining = Locked<Task<Void, Never>?>(nil)
 
   init(_ configuration: Node.Configuration, drain: Duration) throws(NodeError) {
@@ -14,7 +15,7 @@ final class NodeScope: Sendable {
     drainPeriod = drain
   }
 
-  /// Runs `body`, and ends the node.
+  /// Runs `body`, and then shuts the node down.
   func run<Value>(_ body: () async throws -> Value) async throws -> Value {
     let result: Result<Value, any Error>
     do {
@@ -23,12 +24,13 @@ final class NodeScope: Sendable {
       result = .failure(error)
     }
     await Task { await end() }.value
-    // The loss of the name ends views and sequences silently.
+    // Losing the name ends views and sequences without an error, so report it here.
     if let loss = node.hub.endReason(node.name), loss.code == .nameTaken { throw loss }
     return try result.get()
   }
 
-  /// Waits for `work`; cancels it a drain period after a signal, or when the node loses its name.
+  /// Waits for `work`, canceling it one drain period after a signal or when the node loses its
+  /// name.
   func supervise(_ work: Task<Void, any Error>, until signalled: Promise<Bool>) async throws {
     let stopper = Task {
       guard await signalled.value(onCancel: { signalled.fulfil(false) }) else { return false }
@@ -49,6 +51,7 @@ final class NodeScope: Sendable {
     guard isCancellation, await stopper.value else { throw error }
   }
 
+  /// Waits until the node stops or the task is canceled; returns whether the node lost its name.
   private func losesName() async -> Bool {
     while !Task.isCancelled {
       let changeCount = node.board.changeCount

@@ -8,16 +8,16 @@ import GrapevineTransport
 /// }
 /// ```
 ///
-/// The node leaves even if the task is cancelled. If no member acknowledges that, as when all stop
-/// at once, it logs a warning. Then its handlers of messages are cancelled, and the call waits for
-/// them.
+/// The node leaves even if the task is canceled. If no member acknowledges the leave, as when all
+/// nodes stop together, it logs a warning. The call then cancels the node's message handlers and
+/// waits for them.
 ///
 /// - Parameters:
 ///   - configuration: The node's settings.
-///   - drain: How long the node stays after it has announced that it leaves, unless it is alone.
+///   - drain: How long the node stays after announcing its leave, unless it is alone.
 ///   - body: Uses the node.
-/// - Returns: What `body` returns.
-/// - Throws: What ``Node/init(_:)`` or `body` throws; ``NodeError`` with the code `nameTaken` if
+/// - Returns: The result of `body`.
+/// - Throws: Any error from ``Node/init(_:)`` or `body`; ``NodeError`` with the code `nameTaken` if
 ///   another process has taken the node's name.
 public func withNode<Result>(
   _ configuration: Node.Configuration = Node.Configuration(),
@@ -36,18 +36,19 @@ public func withNode<Result>(
 /// }
 /// ```
 ///
-/// On a signal the node announces that it leaves, which takes it out of all views. `body` goes on
-/// for the drain period, and is then cancelled. When it has ended, the node leaves as in
-/// ``withNode(_:drain:_:)``, and the call returns. A second SIGINT ends the process at once.
+/// On a signal the node announces its leave, which removes it from all views. `body` keeps running
+/// for the drain period, and is then canceled. When it has ended, the node leaves as in
+/// ``withNode(_:drain:_:)``, and the call returns. A second SIGINT ends the process immediately.
 ///
-/// `body` is also cancelled if another process takes the node's name.
+/// `body` is also canceled if another process takes the node's name.
 ///
 /// - Parameters:
 ///   - configuration: The node's settings.
 ///   - signals: The signals to handle. Their earlier handlers are restored at the end.
-///   - drain: How long the node stays after it has announced that it leaves, unless it is alone.
+///   - drain: How long the node stays after announcing its leave, unless it is alone.
 ///   - body: Uses the node.
-/// - Throws: What ``withNode(_:drain:_:)`` throws, except for the cancellation after a signal.
+/// - Throws: The same errors as ``withNode(_:drain:_:)``, except for the cancellation after a
+///   signal.
 public func withNode(
   _ configuration: Node.Configuration = Node.Configuration(),
   leavingOn signals: Set<Node.Signal>,

@@ -1,7 +1,7 @@
-/// A queue of at most `limit` elements that counts what came while it was full.
+/// A FIFO queue of at most `limit` elements that counts the elements it drops while full.
 ///
-/// Once an element was missed all later ones are too, until ``takeMissed()`` is called, so that
-/// what is in the queue never has a hole in the middle.
+/// After one drop, all later elements are dropped too until ``resetMissed()`` is called. The queued
+/// elements therefore never have a gap.
 package struct BoundedQueue<Element> {
   package let limit: Int
   package private(set) var count = 0
@@ -14,12 +14,12 @@ package struct BoundedQueue<Element> {
     self.limit = limit
   }
 
-  /// Says whether there is an element, or a number of missed ones, to be taken.
+  /// Whether the queue has elements, or a count of missed elements, to report.
   package var hasNews: Bool { count > 0 || missed > 0 }
 
   package var first: Element? { count > 0 ? slots[head] : nil }
 
-  /// Takes an element; false if it was missed.
+  /// Enqueues an element; returns false if it was dropped.
   @discardableResult
   package mutating func append(_ element: Element) -> Bool {
     guard missed == 0, count < limit else {
@@ -32,7 +32,7 @@ package struct BoundedQueue<Element> {
     return true
   }
 
-  /// Counts an element that was missed for a reason of the caller's.
+  /// Counts an element that the caller dropped itself.
   package mutating func miss() { missed += 1 }
 
   @discardableResult
@@ -46,7 +46,7 @@ package struct BoundedQueue<Element> {
     return element
   }
 
-  /// The number of elements missed since the last call.
+  /// Resets the count of missed elements and returns its previous value.
   package mutating func takeMissed() -> Int {
     defer { missed = 0 }
     return missed
@@ -58,7 +58,7 @@ package struct BoundedQueue<Element> {
     releaseSlots()
   }
 
-  /// The slots that an idle queue keeps, so that a trickle of elements allocates nothing.
+  /// The number of slots that an empty queue may keep, so that light traffic doesn't allocate.
   private static var slotsKept: Int { 64 }
 
   private mutating func releaseSlots() {

@@ -1,4 +1,4 @@
-/// Calls a closure when the last value that holds it goes.
+/// Calls a closure when its last reference is released.
 final class Lifetime: Sendable {
   private let end: @Sendable () -> Void
 

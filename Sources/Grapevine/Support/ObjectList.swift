@@ -1,13 +1,14 @@
-/// Objects in the order in which they were added, each there once.
+/// A set of objects, compared by identity and kept in insertion order.
 ///
-/// Adding and removing cost O(1), amortised, however many there are. An element is an instance of a
-/// class, behind a protocol or not.
+/// Adding and removing take amortized O(1) time. Elements must be class instances, optionally
+/// wrapped in a protocol type.
 struct ObjectList<Element> {
   /// The objects in order; nil where one was removed.
   private(set) var places: [Element?] = []
   private var indices: [ObjectIdentifier: Int] = [:]
 
-  /// Vacant places that are let be in the shortest list.
+  /// The number of extra vacant slots allowed before compaction, so that short lists rarely
+  /// compact.
   private static var vacantMinimum: Int { 16 }
 
   var count: Int { indices.count }
@@ -20,7 +21,7 @@ struct ObjectList<Element> {
     places.append(element)
   }
 
-  /// Removes an object; nothing happens if it is not there.
+  /// Removes an object if it is in the list.
   mutating func remove(_ element: Element) {
     guard !isEmpty, let index = indices.removeValue(forKey: id(of: element)) else { return }
     places[index] = nil

@@ -1,6 +1,6 @@
 import GrapevineTransport
 
-/// A value that comes once, from any thread, and the task that waits for it.
+/// A one-shot value that any thread can set and one task can await.
 final class Promise<Value: Sendable>: Sendable {
   private enum State {
     case empty
@@ -12,7 +12,7 @@ final class Promise<Value: Sendable>: Sendable {
 
   var isFulfilled: Bool { state.withLock { if case .fulfilled = $0 { true } else { false } } }
 
-  /// Hands over the value; any but the first is ignored.
+  /// Sets the value and resumes the waiting task; later calls are ignored.
   func fulfil(_ value: Value) {
     let waiting: CheckedContinuation<Value, Never>? = state.withLock { state in
       switch state {
@@ -28,9 +28,9 @@ final class Promise<Value: Sendable>: Sendable {
     waiting?.resume(returning: value)
   }
 
-  /// Waits for the value, which only one task may.
+  /// Waits for the value; only one task may wait.
   ///
-  /// Once the task is cancelled `cancel` is called, which has to see to it that a value comes.
+  /// If the task is canceled, `cancel` is called and must ensure that the promise is fulfilled.
   func value(onCancel cancel: @Sendable () -> Void) async -> Value {
     await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in

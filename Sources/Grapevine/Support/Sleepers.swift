@@ -1,16 +1,16 @@
 import GrapevineCore
 package import GrapevineTransport
 
-/// Those who wait for a time on an event loop.
+/// Timers on an event loop that wake sleeping tasks.
 ///
-/// `Task.sleep` would do, but the runtime keeps its timer until that is due, though the task was
-/// cancelled long before.
+/// This replaces `Task.sleep`, whose timer stays allocated until its deadline even if the task was
+/// canceled long before.
 package final class Sleepers: EventLoopClient {
   private struct State {
     var deadlines = DeadlineHeap()
     var promises: [ClientID: Promise<Void>] = [:]
     var lastNumber: UInt64 = 0
-    /// What the list itself is on the loop.
+    /// This object's own client ID on the event loop.
     var client: ClientID?
   }
 
@@ -18,7 +18,7 @@ package final class Sleepers: EventLoopClient {
 
   package var count: Int { state.withLock { $0.promises.count } }
 
-  /// Has `promise` fulfilled at a time; says whether nobody else is to be woken before.
+  /// Schedules `promise` to be fulfilled at `deadline`; `isFirst` is true if that is the earliest.
   func add(_ promise: Promise<Void>, until deadline: Instant) -> (id: ClientID, isFirst: Bool) {
     state.withLock { state in
       state.lastNumber += 1
@@ -52,7 +52,7 @@ package final class Sleepers: EventLoopClient {
     for promise in due { promise.fulfil(()) }
   }
 
-  // MARK: What the loop calls
+  // MARK: EventLoopClient
 
   package func attach(to context: EventLoop.Context, as id: ClientID) {
     state.withLock { $0.client = id }
@@ -68,12 +68,12 @@ package final class Sleepers: EventLoopClient {
 }
 
 extension Node.Loop {
-  /// Waits for a time, or until the task is cancelled; afterwards nothing is left of it.
+  /// Sleeps for `duration` or until the task is canceled, and then frees the timer.
   func sleep(for duration: Duration) async {
     await wait(for: Promise(), until: MonotonicClock.now() + duration)
   }
 
-  /// Waits for a promise, which it fulfils itself at `deadline` or when the task is cancelled.
+  /// Waits for `promise`, and fulfills it at `deadline` or on cancellation if it is still pending.
   func wait(for promise: Promise<Void>, until deadline: Instant) async {
     let (id, isFirst) = sleepers.add(promise, until: deadline)
     if isFirst { eventLoop.poke(sleepersID) }
@@ -81,7 +81,7 @@ extension Node.Loop {
     sleepers.remove(id)
   }
 
-  /// Runs `body` in a task that is cancelled after `limit`, and with the caller's.
+  /// Runs `body` in a task that is canceled after `limit`, or when the calling task is canceled.
   func run<Result: Sendable>(
     atMost limit: Duration,
     _ body: @escaping @Sendable () async -> Result

@@ -1,16 +1,17 @@
 import GrapevineTransport
 
-/// Tasks that wait until something changes.
+/// An async condition variable: tasks wait on it until a change wakes them all.
 final class Waiters: Sendable {
-  /// Waits that ended by themselves stay in the list until it has doubled.
+  /// The waiters' promises; already fulfilled ones are purged whenever the list has doubled in
+  /// size.
   private let state = Locked((promises: [Promise<Void>](), purgeCount: 16))
 
-  /// Ends all waits; to be called after each change, outside every lock.
+  /// Wakes all waiters; call this after each change, outside all locks.
   func wake() {
     for promise in state.withLock({ exchange(&$0.promises, with: []) }) { promise.fulfil(()) }
   }
 
-  /// Waits for a change, or until the task is cancelled; not at all if `hasChanged` returns true.
+  /// Waits for a change or for cancellation; returns immediately if `hasChanged` returns true.
   func wait(unless hasChanged: () -> Bool) async {
     let promise = Promise<Void>()
     state.withLock { state in
@@ -20,7 +21,7 @@ final class Waiters: Sendable {
       }
       state.promises.append(promise)
     }
-    // A change that is not seen here is followed by `wake`.
+    // The promise is registered first, so any change after this check wakes it.
     if hasChanged() { promise.fulfil(()) }
     await promise.value { promise.fulfil(()) }
   }

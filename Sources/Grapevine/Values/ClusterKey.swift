@@ -1,8 +1,8 @@
 public import GrapevineCore
 
-/// The name of a key, with the type of its values.
+/// A typed key: a key's name together with the type of its values.
 ///
-/// Each member has its own value for a key. ``Node/view(of:)`` has those of all members.
+/// Each member has its own value for a key. ``Node/view(of:)`` shows the values of all members.
 ///
 /// ```swift
 /// let load = ClusterKey<Double>("load")
@@ -21,7 +21,7 @@ public struct ClusterKey<Value: Sendable>: Sendable {
   /// Creates a key; its name is checked when you set it.
   public init(_ name: String) where Value: ClusterValue { self.init(name, codec: Codec()) }
 
-  /// The key whose name is this one's followed by `suffix`, for ``Node/view(withPrefix:)``.
+  /// The key whose name is this key's name plus `suffix`, for use with ``Node/view(withPrefix:)``.
   public subscript(suffix: String) -> ClusterKey { ClusterKey(name + suffix, codec: codec) }
 }
 

@@ -1,6 +1,6 @@
 public import GrapevineCore
 
-/// The name of a topic for questions, with the types of its requests and answers.
+/// A typed topic for questions: its name together with the types of its requests and answers.
 ///
 /// ```swift
 /// let length = ClusterQuestion<String, Int>("length")
@@ -33,7 +33,7 @@ public struct ClusterQuestion<Request: Sendable, Answer: Sendable>: Sendable {
 extension Node {
   /// Asks one member, and returns its answer.
   ///
-  /// - Throws: ``NodeError`` with the code `sendFailed` if no answer came, or none that decodes;
+  /// - Throws: ``NodeError`` with the code `sendFailed` if no answer arrived or it didn't decode;
   ///   its cause is a ``/GrapevineCore/ClusterMessage/Failure``. Or `unknownMember`, `queueFull`,
   ///   `invalidValue`, `invalidMessage`, `left`, `nameTaken`, `closed` or `cancelled`.
   public func ask<Request, Answer>(
@@ -57,7 +57,8 @@ extension Node {
   /// Asks several members, and returns their answers as they arrive.
   ///
   /// - Throws: ``NodeError`` with the code `unknownMember`, `queueFull`, `invalidValue`,
-  ///   `invalidMessage`, `left`, `nameTaken`, `closed` or `cancelled`. Then nobody was asked.
+  ///   `invalidMessage`, `left`, `nameTaken`, `closed` or `cancelled`. In that case no member was
+  ///   asked.
   public func ask<Request, Answer>(
     _ question: ClusterQuestion<Request, Answer>,
     _ request: Request,
@@ -70,12 +71,12 @@ extension Node {
     return TypedAnswers(answers, decoder: ReportingDecoder(question.answer, hub: hub))
   }
 
-  /// Answers `question` from now on, in place of an earlier handler.
+  /// Answers `question` with `handler` from now on, replacing any earlier handler.
   ///
-  /// Each call of `handler` runs in a task of its own, which is cancelled after the asker's
-  /// timeout. If it throws, or the request doesn't decode, the asker gets the error's description.
+  /// Each call of `handler` runs in its own task, which is canceled after the sender's timeout. If
+  /// it throws, or the request doesn't decode, the sender gets the error's description.
   ///
-  /// - Throws: ``NodeError`` with the code `invalidMessage` for an empty or too long topic.
+  /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   @discardableResult
   public func answer<Request, Answer>(
     _ question: ClusterQuestion<Request, Answer>,

@@ -1,6 +1,6 @@
 public import GrapevineCore
 
-/// The name of a topic for broadcasts and sends, with the type of its messages.
+/// A typed topic for broadcasts and sends: its name together with the type of its messages.
 ///
 /// ```swift
 /// let invalidations = ClusterTopic<String>("invalidate")
@@ -30,7 +30,8 @@ extension Node {
     try broadcast(topic.name, try topic.codec.encode(value, for: topic.name))
   }
 
-  /// Broadcasts a value, and waits for room if this node is faster than the cluster.
+  /// Broadcasts a value, waiting for queue capacity if this node sends faster than the cluster
+  /// receives.
   ///
   /// - Throws: ``NodeError`` with the code `queueFull` after `timeout`, `invalidValue`,
   ///   `invalidMessage`, `left`, `nameTaken`, `closed` or `cancelled`. Then nothing was sent.
@@ -45,7 +46,7 @@ extension Node {
 
   /// Sends a value to one member, and returns when a receiver in its program has accepted it.
   ///
-  /// The call also returns if the receiver can't decode the value. To learn of that, ask a
+  /// The call succeeds even if the receiver can't decode the value. To detect that, use a
   /// ``ClusterQuestion`` instead.
   ///
   /// - Throws: ``NodeError`` with the code `sendFailed`, whose cause is a
@@ -62,12 +63,12 @@ extension Node {
     try await send(topic.name, bytes, to: member, timeout: timeout, whenFull: whenFull)
   }
 
-  /// Calls `handler` with each value on `topic` from now on, and its sender, one after the other.
+  /// Calls `handler` with each value on `topic` and its sender from now on, one value at a time.
   ///
   /// A message that doesn't decode is skipped and reported. `onMissed` gets the number of messages
-  /// that are missing at this place; without it, the node logs a warning.
+  /// missing at that point in the sequence; without it, the node logs a warning.
   ///
-  /// - Throws: ``NodeError`` with the code `invalidMessage` for an empty or too long topic.
+  /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   @discardableResult
   public func receive<Value>(
     _ topic: ClusterTopic<Value>,

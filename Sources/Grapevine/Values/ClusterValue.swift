@@ -47,7 +47,7 @@ extension ClusterValue where Self: RawRepresentable, RawValue: ClusterValue {
 }
 
 extension [UInt8]: ClusterValue {
-  /// Takes the bytes as they are.
+  /// Uses the bytes unchanged.
   public init(clusterBytes: [UInt8]) { self = clusterBytes }
 
   /// The bytes themselves.

@@ -1,4 +1,4 @@
-/// How the values of a key or a topic become bytes, and back.
+/// Encodes and decodes the values of a typed key or topic.
 package struct Codec<Value: Sendable>: Sendable {
   private let encoding: @Sendable (Value) throws -> [UInt8]
   let decode: @Sendable ([UInt8]) throws -> Value
@@ -29,6 +29,6 @@ extension Codec where Value: ClusterValue {
 }
 
 extension Codec where Value == Void {
-  /// Sends no bytes, and ignores those that arrive.
+  /// A codec that encodes to no bytes and ignores any bytes when decoding.
   package static var nothing: Codec { Codec(encode: { _ in [] }, decode: { _ in }) }
 }

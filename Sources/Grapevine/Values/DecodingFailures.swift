@@ -1,16 +1,16 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Counts the values that don't decode.
+/// Counts and logs values that fail to decode.
 ///
-/// It logs only the first of each member and type, so that no member can flood the log.
+/// It logs only the first failure per member and type, so that no member can flood the log.
 final class DecodingFailures: Sendable {
   private struct Source: Hashable {
     let member: MemberID
     let type: ObjectIdentifier
   }
 
-  /// The most sources that it remembers; one more makes it start anew.
+  /// The maximum number of sources remembered; the set is cleared when it would exceed this.
   private static var sourceLimit: Int { 4_096 }
 
   private let log: NodeLog
@@ -20,7 +20,7 @@ final class DecodingFailures: Sendable {
 
   var count: Int { state.withLock { $0.count } }
 
-  /// Records that a member's value of the key or topic `name` is no `type`.
+  /// Records that a member's value for the key or topic `name` failed to decode as `type`.
   func record(_ error: any Error, type: Any.Type, of name: String, from member: MemberID) {
     let source = Source(member: member, type: ObjectIdentifier(type))
     let isFirst = state.withLock { state in
@@ -42,7 +42,7 @@ final class DecodingFailures: Sendable {
   }
 }
 
-/// Decodes what members wrote, and reports values that don't decode.
+/// Decodes values from members, and reports failures to `DecodingFailures`.
 struct ReportingDecoder<Value: Sendable>: Sendable {
   private let codec: Codec<Value>
   private let failures: DecodingFailures

@@ -4,8 +4,9 @@ import GrapevineTransport
 extension Node {
   /// The answers to a ``ClusterQuestion``, in the order in which they arrive.
   ///
-  /// The sequence ends when every member that was asked has answered or failed, at the latest with
-  /// the timeout. Then ``unanswered`` says who didn't answer. You can stop reading at any time.
+  /// The sequence ends when every member that was asked has answered or failed, or when the timeout
+  /// expires. ``unanswered`` then lists the members that didn't answer. You can stop reading at any
+  /// time.
   public struct TypedAnswers<Value: Sendable>: AsyncSequence, Sendable {
     private let answers: Answers
     private let decoder: ReportingDecoder<Value>
@@ -19,7 +20,7 @@ extension Node {
     /// The members that were asked, sorted by name.
     public var asked: [MemberID] { answers.asked }
 
-    /// The members that gave no answer, or none that decodes, each with the reason; sorted by name.
+    /// The members whose answer was missing or didn't decode, each with the reason; sorted by name.
     public var unanswered: [ClusterMessage.Failure] {
       (answers.unanswered + invalid.withLock { $0 }).sorted { $0.member < $1.member }
     }
@@ -34,7 +35,7 @@ extension Node {
       fileprivate let answers: TypedAnswers
       fileprivate var messages: Answers.Iterator
 
-      /// The next answer; nil once the sequence has ended or the task is cancelled.
+      /// The next answer; nil once the sequence has ended or the task is canceled.
       public mutating func next(
         isolation actor: isolated (any Actor)? = #isolation
       ) async -> (sender: MemberID, value: Value)? {

@@ -1,13 +1,12 @@
 import GrapevineCore
 
-/// The items of a view, sorted by key and member: an immutable B-tree.
+/// An immutable B-tree that stores a view's items, sorted by key and member.
 ///
-/// A change copies only one path, so a snapshot that a reader keeps costs nothing. Subtrees are
-/// dropped when they are empty, but never merged. The height still stays logarithmic in the number
-/// of insertions.
+/// A change copies only one path, so snapshots share structure and are cheap to keep. Empty
+/// subtrees are dropped, but subtrees are never merged. The height still stays logarithmic in the
+/// number of insertions.
 ///
-/// It doesn't know the type of its items: generic code that isn't specialised is several times
-/// slower.
+/// Items are type-erased, because unspecialized generic code is several times slower.
 struct ItemTree: Sendable {
   typealias Item = any Sendable
 
@@ -23,7 +22,7 @@ struct ItemTree: Sendable {
 
   private static var childLimit: Int { 16 }
 
-  /// Where the least item stands.
+  /// The position of the subtree's first item.
   private let position: ItemPosition
   let count: Int
   private let content: Content
@@ -45,7 +44,7 @@ struct ItemTree: Sendable {
   private var item: Item? { content.item }
   private var isLeaf: Bool { children.isEmpty }
 
-  /// The last child whose position `isReached`, or the first child.
+  /// Returns the index of the last child whose position satisfies `predicate`, or 0 if none does.
   private func lastChild(where isReached: (ItemPosition) -> Bool) -> Int {
     let children = children
     var (lower, upper) = (0, children.count)
@@ -60,7 +59,8 @@ struct ItemTree: Sendable {
 // MARK: Changes
 
 extension ItemTree {
-  /// The tree with `item` at `position`, or with nothing there; nil if it is empty.
+  /// Returns `tree` with the item at `position` set, or removed if `item` is nil; nil if that
+  /// empties it.
   static func replacing(_ position: ItemPosition, with item: Item?, in tree: ItemTree?) -> ItemTree?
   {
     let leaf = item.map { ItemTree(leaf: $0, at: position) }
@@ -70,7 +70,7 @@ extension ItemTree {
     return root
   }
 
-  /// Returns what takes this subtree's place: nothing, one subtree, or two.
+  /// Returns the replacement for this subtree: no subtree, one, or two after a split.
   private func replacing(_ position: ItemPosition, with leaf: ItemTree?) -> [ItemTree] {
     guard !isLeaf else {
       let new = leaf.map { [$0] } ?? []
@@ -100,7 +100,7 @@ extension ItemTree {
     return item
   }
 
-  /// Appends the items of one key.
+  /// Appends all items with `key` to `items`.
   func collect(_ key: String, into items: inout [Item]) {
     guard !isLeaf else {
       if position.key.hasSameBytes(as: key), let item { items.append(item) }
@@ -114,7 +114,7 @@ extension ItemTree {
     }
   }
 
-  /// The subtrees that are yet to be visited; the next one is the last.
+  /// An in-order iterator, implemented as a stack of the subtrees still to visit.
   struct Cursor {
     fileprivate var stack: [ItemTree]
 
@@ -127,7 +127,7 @@ extension ItemTree {
       return nil
     }
 
-    /// Passes the next subtree if it is a leaf, and otherwise enters it.
+    /// Pops the next subtree; returns its item if it is a leaf, and otherwise pushes its children.
     fileprivate mutating func step() -> Item? {
       let tree = stack.removeLast()
       stack += tree.children.reversed()
@@ -135,7 +135,7 @@ extension ItemTree {
     }
   }
 
-  /// The items that only one of two trees has; subtrees that they share are skipped.
+  /// Returns the items added and removed between two trees, skipping the subtrees that they share.
   static func difference(from old: ItemTree?, to new: ItemTree?) -> (added: [Item], removed: [Item])
   {
     var (old, new) = (Cursor(old), Cursor(new))
@@ -156,7 +156,8 @@ extension ItemTree {
     return (added, removed)
   }
 
-  /// Whether this subtree can be a part of `other`, which begins at the same position.
+  /// Returns whether this subtree could be a descendant of `other`, which starts at the same
+  /// position.
   private func isSmaller(than other: ItemTree) -> Bool {
     count < other.count || count == other.count && height < other.height
   }
@@ -164,7 +165,7 @@ extension ItemTree {
   private var height: Int { children.first.map { $0.height + 1 } ?? 0 }
 }
 
-/// Where an item stands in a view.
+/// The sort key of an item in a view: its key, then its member's name.
 struct ItemPosition: Sendable {
   let key: String
   let member: String

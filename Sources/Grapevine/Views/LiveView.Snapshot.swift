@@ -1,5 +1,6 @@
 public import GrapevineCore
 
+/// Defines the immutable snapshots that a view returns, and their items.
 extension LiveView {
   /// One member's value for one key.
   public struct Item: Sendable {
@@ -17,14 +18,14 @@ extension LiveView {
   public struct Snapshot: RandomAccessCollection, Sendable {
     private let root: ItemTree?
 
-    /// Creates an empty snapshot, with which to compare a view's first one.
+    /// Creates an empty snapshot, as a baseline for comparing with a view's first snapshot.
     public init() { root = nil }
 
     init(root: ItemTree?) { self.root = root }
 
     func isSame(as other: Snapshot) -> Bool { root?.identity == other.root?.identity }
 
-    /// Zero.
+    /// The index of the first item, always zero.
     public var startIndex: Int { 0 }
     /// The number of items.
     public var endIndex: Int { root?.count ?? 0 }
@@ -50,12 +51,12 @@ extension LiveView {
     /// All values; O(n).
     public var values: [Value] { reduce(into: []) { $0.append($1.value) } }
 
-    /// All keys, each once; O(n).
+    /// All keys, without duplicates; O(n).
     public var keys: [String] {
       reduce(into: []) { if $0.last?.hasSameBytes(as: $1.key) != true { $0.append($1.key) } }
     }
 
-    /// The items that have come and gone since an earlier snapshot of the same view.
+    /// Returns the items added and removed since an earlier snapshot of the same view.
     ///
     /// If a value has changed, the old item is removed and the new one added.
     ///

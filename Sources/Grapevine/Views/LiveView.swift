@@ -1,7 +1,7 @@
-/// The values of a key, or of all keys with a prefix, on all members that can take work.
+/// A typed view of the values of a key, or of all keys with a prefix, across the available members.
 ///
-/// Those are the live members that aren't about to leave, this node included. Read ``current`` for
-/// each request, or loop over the view to follow it:
+/// A member is available if it is live and isn't about to leave; that includes this node. Read
+/// ``current`` for each request, or loop over the view to follow it:
 ///
 /// ```swift
 /// let servers = node.view(of: ClusterKey<String>("service/web"))
@@ -9,8 +9,8 @@
 /// for await snapshot in servers { print(snapshot.values) }
 /// ```
 ///
-/// A loop gets the present snapshot first, and then a new one after each change. A slow loop skips
-/// to the latest. It ends when the node is closed or loses its name, or when its task is cancelled.
+/// A loop gets the current snapshot first, and then a new one after each change. A slow loop skips
+/// to the latest. It ends when the node is closed or loses its name, or when its task is canceled.
 /// Any number of loops can share a view.
 ///
 /// Create a view once and keep it. Its first read decodes all its values; later ones decode only
@@ -18,12 +18,12 @@
 public struct LiveView<Value: Sendable>: AsyncSequence, Sendable {
   fileprivate let source: ViewSource<Value>
 
-  /// The items that the node knows now, its own latest changes included.
+  /// The items that the node currently knows, including its own latest changes.
   ///
   /// - Complexity: O(1), and O(log n) for each item that has changed since the last read.
   public var current: Snapshot { source.current }
 
-  /// Creates an iterator that starts with the present snapshot.
+  /// Creates an iterator that starts with the current snapshot.
   public func makeAsyncIterator() -> Iterator { Iterator(source: source) }
 
   /// An iterator over the snapshots.
@@ -33,7 +33,7 @@ public struct LiveView<Value: Sendable>: AsyncSequence, Sendable {
 
     fileprivate init(source: ViewSource<Value>) { self.source = source }
 
-    /// The next snapshot; nil once the sequence has ended or the task is cancelled.
+    /// The next snapshot; nil once the sequence has ended or the task is canceled.
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async -> Snapshot? {
@@ -56,7 +56,7 @@ extension Node {
     LiveView(source: ViewSource(.key(key.name), codec: key.codec, node: self))
   }
 
-  /// A view of all keys whose names begin with that of `prefix`; its items leave the prefix out.
+  /// A view of all keys whose names start with the name of `prefix`; item keys omit the prefix.
   ///
   /// ```swift
   /// let users = ClusterKey<String>("user/")

@@ -1,37 +1,38 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// The members and keys that have changed since a view last caught up.
+/// Tracks which members and keys have changed since a view was last read.
 ///
 /// Changes are recorded under the engine's lock, without their values. The view's next reader
 /// fetches and decodes them, so a view that nobody reads costs little, and no queue can overflow.
 final class ViewFeed: Sendable {
-  /// Which keys belong to the view.
+  /// The key or key prefix that the view was created for.
   enum Selection {
     case key(String)
     case prefix(String)
   }
 
-  /// What to read anew of one member.
+  /// The keys of one member that must be reloaded.
   enum Change {
     case keys(Set<NameKey>)
     case everything
   }
 
-  /// The most changed keys that are kept for one member; with more, all its keys are read anew.
+  /// The maximum number of changed keys tracked per member; beyond it, all its keys are reloaded.
   static var keyLimit: Int { 1_024 }
-  /// The most changed members that are kept; with more, all members are read anew.
+  /// The maximum number of changed members tracked; beyond it, all members are reloaded.
   static var memberLimit: Int { 4_096 }
 
   let selection: Selection
   let readers = Waiters()
+  /// The changes by member name; nil if all members must be reloaded.
   private let changes = Locked<[NameKey: Change]?>(nil)
 
   init(_ selection: Selection) { self.selection = selection }
 
   var hasChanges: Bool { changes.withLock { $0?.isEmpty != true } }
 
-  /// Records that a key has changed, or the whole member; returns whether readers must be woken.
+  /// Records a change to `key`, or to the whole member if nil; returns whether to wake the readers.
   func record(_ key: String?, of member: String) -> Bool {
     changes.withLock { changes in
       guard let count = changes?.count else { return false }
@@ -44,13 +45,14 @@ final class ViewFeed: Sendable {
     }
   }
 
-  /// Returns the changes, or nil if all members must be read anew; call it under the engine's lock.
+  /// Removes and returns the changes, or nil to reload all members; call it under the engine's
+  /// lock.
   func takeChanges() -> [NameKey: Change]? { changes.withLock { exchange(&$0, with: [:]) } }
 }
 
 extension ViewFeed.Change {
   fileprivate mutating func add(_ key: String?) {
-    // Taken out first, so that the set isn't copied.
+    // Move the set out of `self` first, to avoid a copy-on-write.
     guard case .keys(var keys) = exchange(&self, with: .everything), let key,
       keys.count < ViewFeed.keyLimit
     else { return }

@@ -1,16 +1,16 @@
 package import GrapevineCore
 
-/// The decoded items of a view, and which of them each member has.
+/// Caches a view's decoded items by member and version, so that only changed entries are decoded.
 package struct ViewIndex<Value: Sendable>: Sendable {
   package typealias Decode = (_ entry: Entry, _ member: MemberID) throws -> Value
 
   private struct Holdings {
     var id: MemberID
-    /// The version of each of its entries in the view, or that didn't decode.
+    /// The version of each of the member's entries, including entries that failed to decode.
     var versions: [NameKey: Version] = [:]
   }
 
-  /// The bytes of a key's name that items leave out.
+  /// The number of prefix bytes to strip from each item's key.
   private let prefixSize: Int
   private var root: ItemTree?
   private var members: [NameKey: Holdings] = [:]
@@ -20,7 +20,7 @@ package struct ViewIndex<Value: Sendable>: Sendable {
   package var snapshot: LiveView<Value>.Snapshot { .init(root: root) }
   var memberNames: [String] { members.keys.map(\.name) }
 
-  /// Sets or deletes one entry of a member that can take work.
+  /// Sets or deletes one entry of a member; an entry that fails to decode removes its item.
   package mutating func apply(_ entry: Entry, of member: MemberID, decode: Decode) {
     let (name, key) = (NameKey(name: member.name), NameKey(name: entry.key))
     guard !entry.isDeleted else {
@@ -33,7 +33,7 @@ package struct ViewIndex<Value: Sendable>: Sendable {
     place((member, value), key, name)
   }
 
-  /// Replaces all entries of a member that can take work; equal versions stay as they are.
+  /// Replaces all entries of a member, skipping entries whose version is unchanged.
   mutating func replaceEntries(of member: MemberID, with entries: [Entry], decode: Decode) {
     let name = NameKey(name: member.name)
     if members[name]?.id != member { remove(member.name) }

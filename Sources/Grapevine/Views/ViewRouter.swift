@@ -1,7 +1,7 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Tells a node's views which members and keys have changed.
+/// Routes key and membership events to the affected views, and wakes their readers.
 ///
 /// `collect` runs under the engine's lock; `deliver` follows after unlocking.
 final class ViewRouter: Sendable {
@@ -57,7 +57,7 @@ final class ViewRouter: Sendable {
     }
   }
 
-  /// Records that a member may have become able or unable to take work.
+  /// Records a change in a member's status, which may add it to or remove it from every view.
   func collectStatus(of member: String) {
     state.withLock { $0.record(nil, of: member, in: $0.all) }
   }
@@ -78,7 +78,7 @@ final class ViewRouter: Sendable {
     for feed in state.withLock({ exchange(&$0.woken, with: []) }) { feed.readers.wake() }
   }
 
-  /// Wakes all readers, because the node has ended.
+  /// Wakes all readers after the node has stopped.
   func end() {
     for feed in state.withLock({ $0.all }) { feed.readers.wake() }
   }

@@ -1,15 +1,19 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Keeps a view's index up to date with the engine, each time that it is read.
+/// Decides what a typed view (`LiveView`) contains: the matching keys of live members that aren't
+/// leaving.
+///
+/// Each read fetches the changed members and keys from the engine and applies them to the view's
+/// index. Values that fail to decode are left out.
 final class ViewSource<Value: Sendable>: Sendable {
-  /// What the engine holds of a member that has changed.
+  /// The engine's current data for a member that has changed.
   private enum Update {
     case unavailable(name: String)
     case keys(MemberID, [Entry])
-    /// Its entries are read after the engine is unlocked.
+    /// A member whose entries are filtered by `prefix` after the engine is unlocked.
     case whole(Member, prefix: String)
-    /// The view's only key, or none.
+    /// The member's entry in a single-key view; nil if the member doesn't have the key.
     case only(MemberID, Entry?)
   }
 
@@ -45,7 +49,7 @@ final class ViewSource<Value: Sendable>: Sendable {
   /// Waits until the view may differ from `snapshot`, or the node has ended.
   func waitForChange(since snapshot: LiveView<Value>.Snapshot) async {
     await feed.readers.wait {
-      // Another reader may have taken the changes already.
+      // Compare snapshots too: another reader may have applied the changes already.
       feed.hasChanges || !index.withLock { $0.snapshot.isSame(as: snapshot) } || hasEnded
     }
   }
@@ -80,6 +84,7 @@ final class ViewSource<Value: Sendable>: Sendable {
     }
   }
 
+  /// Reads a member's changed entries, or reports it as unavailable if it isn't live or is leaving.
   private func read(
     _ change: ViewFeed.Change,
     of name: String,

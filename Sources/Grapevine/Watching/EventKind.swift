@@ -4,7 +4,7 @@
 /// node.watch(.joined) { member in print("\(member) joined") }
 /// ```
 public struct EventKind<Payload: Sendable>: Sendable {
-  /// The content of an event of this kind; nil for other events.
+  /// Extracts the payload from an event of this kind; returns nil for other events.
   let payload: @Sendable (Event) -> Payload?
 }
 

@@ -1,14 +1,13 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// The events that one subscriber has yet to get, bounded in number and size, and the number that
-/// it missed.
+/// One subscriber's queue of undelivered events, bounded in count and bytes.
 ///
-/// Events are appended under the engine's lock. After missed events, the queue takes a snapshot and
-/// accepts events again in one step under that lock, so the next event follows on from the
-/// snapshot.
+/// Events are appended under the engine's lock, and counted as missed when the queue is full. To
+/// recover, the queue takes a snapshot and resumes accepting events atomically under that lock, so
+/// that no event falls between the snapshot and the next queued event.
 final class EventQueue: Sendable {
-  /// The next thing to do.
+  /// The consumer's next action.
   enum Step {
     case tell(Notice)
     case wait
@@ -17,13 +16,13 @@ final class EventQueue: Sendable {
 
   private struct State {
     var events: BoundedQueue<Event>
-    /// The keys and values of the events.
+    /// The total size of the queued events' keys and values.
     var byteCount = 0
     var isFinished = false
-    /// For the snapshot after missed events; released once there is nothing left to deliver.
+    /// The source of the snapshot after missed events; released once nothing is left to deliver.
     var runtime: NodeRuntime?
 
-    /// The runtime, if it is no longer needed: to be released outside the lock.
+    /// Detaches the runtime if it is no longer needed, so that the caller can release it unlocked.
     mutating func takeUnneeded() -> NodeRuntime? {
       isFinished && !events.hasNews ? runtime.take() : nil
     }
@@ -47,7 +46,7 @@ final class EventQueue: Sendable {
     self.log = log
   }
 
-  /// Takes an event; to be called under the engine's lock.
+  /// Enqueues an event if it passes the filter; call this under the engine's lock.
   func append(_ event: Event) {
     guard accepts(event) else { return }
     state.withLock { state in
@@ -79,10 +78,11 @@ final class EventQueue: Sendable {
   /// Whether there is something to deliver.
   var hasNews: Bool { state.withLock { $0.events.hasNews } }
 
-  /// Whether the next step is something else than to wait.
+  /// Whether `next` has a notice or the end of the queue to return.
   var isReady: Bool { state.withLock { $0.events.hasNews || $0.isFinished } }
 
-  /// Takes the next step; to be called without any lock.
+  /// Returns the consumer's next action, dequeuing a notice if there is one; call this outside all
+  /// locks.
   func next() -> Step {
     let (step, runtime) = state.withLock { state -> (Step?, NodeRuntime?) in
       if let event = state.events.popFirst() {
@@ -100,7 +100,7 @@ final class EventQueue: Sendable {
     var count = 0
     let members = runtime.members { count = state.withLock { $0.events.takeMissed() } }
     _ = state.withLock { $0.takeUnneeded() }
-    // Another reader of the same queue may have been first.
+    // Another reader of the same queue may have reported the missed events already.
     guard count > 0 else { return .wait }
     log.write(.warning, "a subscriber was too slow", ["missed": "\(count)"])
     return .tell(.missed(count: count, members: members))
@@ -108,7 +108,7 @@ final class EventQueue: Sendable {
 }
 
 extension Event {
-  /// The bytes of its key and value.
+  /// The size of the event's key and value in bytes.
   fileprivate var contentSize: Int {
     switch self {
     case .keySet(_, let entry): entry.key.utf8.count + entry.value.count

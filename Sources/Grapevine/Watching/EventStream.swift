@@ -8,7 +8,7 @@
 /// The iterators of one sequence share its queue, and each notice goes to only one of them. Call
 /// ``Node/events()`` once for each reader.
 public struct EventStream: AsyncSequence, Sendable {
-  /// A snapshot of the moment at which the sequence began; the first event follows on from it.
+  /// A snapshot of the members at the start of the sequence; events continue from this snapshot.
   public let members: [Member]
   private let subscription: Subscription
   private let node: String
@@ -19,7 +19,7 @@ public struct EventStream: AsyncSequence, Sendable {
     subscription = Subscription(subscriber: subscriber, hub: hub)
   }
 
-  /// Why the sequence has ended; nil while it goes on.
+  /// Why the sequence has ended; nil while it is still running.
   ///
   /// The code is `nameTaken` if another process keeps the node's name, otherwise `closed`.
   public var endReason: NodeError? {
@@ -36,7 +36,7 @@ public struct EventStream: AsyncSequence, Sendable {
   public struct Iterator: AsyncIteratorProtocol {
     fileprivate let subscription: Subscription
 
-    /// The next notice; nil once the sequence has ended or the task is cancelled.
+    /// The next notice; nil once the sequence has ended or the task is canceled.
     public mutating func next(isolation actor: isolated (any Actor)? = #isolation) async -> Notice?
     {
       await subscription.subscriber.next()
@@ -44,7 +44,7 @@ public struct EventStream: AsyncSequence, Sendable {
   }
 }
 
-/// Ends with the last sequence or iterator that holds it.
+/// Unsubscribes when the last sequence or iterator that retains it is released.
 private final class Subscription: Sendable {
   let subscriber: Subscriber
   fileprivate weak let hub: NodeHub?

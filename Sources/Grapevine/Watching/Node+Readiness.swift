@@ -1,10 +1,11 @@
 public import GrapevineCore
 
+/// Finds and waits for members that signal readiness by setting keys.
 extension Node {
   /// The live members that have a value for each of `keys`, sorted by name.
   ///
-  /// Use it to find members that are ready: let each set a key when it is. This node is in the list
-  /// if it has the keys.
+  /// Use it to find members that are ready: have each member set a key once it is ready. This node
+  /// is in the list if it has the keys.
   ///
   /// - Complexity: O(number of all members' entries).
   public func liveMembers(withKeys keys: Set<String>) -> [Member] {
@@ -35,7 +36,7 @@ extension Node {
       func ready() -> Member? {
         self.member(named: name).flatMap { $0.isLive && $0.has(keys) ? $0 : nil }
       }
-      // A node gets no events of its own changes.
+      // Check first: the keys may be set already, and a node gets no events for its own changes.
       if let member = ready() { return member }
       guard !name.trimmed.hasSameBytes(as: self.name) else { return nil }
       while await subscriber.next() != nil {
@@ -57,7 +58,7 @@ extension Member {
 }
 
 extension Event {
-  /// Whether the member `name` can have got its last missing key by this event.
+  /// Returns whether this event could make the member `name` live with all required keys.
   fileprivate func mayComplete(_ name: String) -> Bool {
     switch self {
     case .joined(let id), .up(let id), .keySet(let id, _), .replaced(_, by: let id):

@@ -4,7 +4,7 @@ public enum Notice: Sendable, Hashable, Codable {
   case event(Event)
   /// The reader was so slow that its queue filled up, and `count` events were dropped.
   ///
-  /// `members` is a snapshot from which the next event follows on.
+  /// `members` is a fresh snapshot; events resume from it.
   case missed(count: Int, members: [Member])
 }
 

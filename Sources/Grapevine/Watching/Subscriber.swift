@@ -1,5 +1,5 @@
-/// A receiver of events: a watcher, called on the delivery thread, or an event stream, whose
-/// readers take events from the queue.
+/// Connects an event queue to its consumer: a watcher on the delivery thread, or an event stream's
+/// readers.
 final class Subscriber: Sendable {
   let queue: EventQueue
   /// Calls the watcher; nil for an event stream.
@@ -22,7 +22,7 @@ final class Subscriber: Sendable {
     }
   }
 
-  /// Has the events in the queue delivered; to be called outside every lock.
+  /// Triggers delivery of the queued events; call this outside all locks.
   func wake() {
     if let delivery {
       delivery.wake()
@@ -31,13 +31,13 @@ final class Subscriber: Sendable {
     }
   }
 
-  /// Accepts no more events, and has those in the queue delivered.
+  /// Stops accepting events, and triggers delivery of the queued ones.
   func finish() {
     queue.finish()
     wake()
   }
 
-  /// Waits for the next notice; nil once the subscription has ended or the task is cancelled.
+  /// Waits for the next notice; nil once the subscription has ended or the task is canceled.
   func next() async -> Notice? {
     while !Task.isCancelled {
       switch queue.next() {

@@ -1,6 +1,6 @@
-/// A token with which you can remove a watcher, or a handler of messages.
+/// A token for removing a watcher or a message handler.
 ///
-/// You needn't keep it: without ``cancel()`` the watcher stays for as long as the node.
+/// You needn't keep it: without ``cancel()`` the watcher stays registered for the node's lifetime.
 public struct WatchToken: Sendable {
   private let end: @Sendable () -> Void
 
@@ -18,7 +18,7 @@ public struct WatchToken: Sendable {
 
   /// Removes the watcher and drops its queued events; further calls do nothing.
   ///
-  /// A call of the watcher that has already begun on another thread runs to its end, and one more
-  /// event that was already taken from the queue can follow. A handler's task is cancelled.
+  /// A callback that is already running on another thread completes, and one more event that was
+  /// already dequeued can follow. A handler's task is canceled.
   public func cancel() { end() }
 }

@@ -27,7 +27,7 @@ public protocol Watcher: Sendable {
   func didFindNameConflict(with rival: MemberID, at address: Endpoint)
   /// The watcher was too slow, and `count` events were dropped.
   ///
-  /// `members` is a snapshot from which the next event follows on.
+  /// `members` is a fresh snapshot; events resume from it.
   func didMiss(_ count: Int, members: [Member])
 }
 
@@ -57,7 +57,7 @@ extension Watcher {
 }
 
 extension Watcher {
-  /// Calls the method for `notice`.
+  /// Calls the watcher method that matches `notice`.
   package func receive(_ notice: Notice) {
     switch notice {
     case .missed(let count, let members): didMiss(count, members: members)

@@ -1,7 +1,7 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// A tunnel that the node sends packets over.
+/// The state of one outbound tunnel, a TCP connection over which the node sends packets.
 final class OutboundTunnel {
   let endpoint: Endpoint
   let number: UInt64
@@ -10,23 +10,23 @@ final class OutboundTunnel {
   let began: Instant
   var interest = Interest.writable
   var stage = Stage.connecting
-  /// Packets that wait for the tunnel to be accepted.
+  /// Packets queued until the peer accepts the tunnel.
   var waiting: [[UInt8]] = []
   private(set) var waitingByteCount = 0
-  /// What has come of the acceptance.
+  /// The bytes of the peer's acceptance received so far.
   var answer: [UInt8] = []
-  /// When a packet came for it.
+  /// When the last packet was submitted to the tunnel.
   var lastUse: Instant
-  /// When the peer last took something, or there was nothing for it.
+  /// When a write last made progress, or the queue was last empty.
   var lastProgress: Instant
-  /// Whether it is among the unflushed.
+  /// Whether the tunnel is in `TunnelTable.unflushed`.
   var isUnflushed = false
-  /// When the last check was sent, and how many the peer has confirmed.
+  /// When the last check was sent, and the numbers of checks sent and confirmed.
   private var checks = (sentAt: Instant.zero, count: 0, confirmedCount: 0)
 
   enum Stage: Hashable {
     case connecting
-    /// The preamble is said, or being said.
+    /// The preamble is being sent, or the peer's acceptance is pending.
     case greeting
     case open(since: Instant)
   }
@@ -58,7 +58,7 @@ extension OutboundTunnel {
 
   var queuedByteCount: Int { connection.queuedByteCount + waitingByteCount }
 
-  /// Adds a packet behind those that wait.
+  /// Appends a packet to the send queue.
   func enqueue(_ frame: [UInt8], at now: Instant) {
     if queuedByteCount == 0 { lastProgress = now }
     if isOpen {
@@ -69,7 +69,7 @@ extension OutboundTunnel {
     }
   }
 
-  /// Adds a check behind the packets if one is due: a proxy may read them and forward nothing.
+  /// Enqueues a keep-alive check if one is due, to detect a proxy that reads but doesn't forward.
   func checkIfDue(_ limits: TunnelLimits, at now: Instant) {
     guard isOpen, checks.count == checks.confirmedCount,
       checks.count == 0 || now >= checks.sentAt + limits.checkInterval
@@ -78,18 +78,21 @@ extension OutboundTunnel {
     connection.enqueue(TunnelFormat.frame([TunnelFormat.check].span))
   }
 
-  /// Takes a byte that follows the acceptance; false if it confirms no check.
+  /// Handles a byte received after the acceptance; returns false unless it confirms a pending
+  /// check.
   func confirm(by byte: UInt8) -> Bool {
     checks.confirmedCount += 1
     return byte == TunnelFormat.confirmation && checks.confirmedCount == checks.count
   }
 
-  /// When it counts as dead; never, if the peer has confirmed no check, as old releases don't.
+  /// Returns the deadline for confirming the pending check, or `never` if no check is pending.
+  ///
+  /// The first check has no deadline either, because old releases don't confirm checks.
   func checkDeadline(_ limits: TunnelLimits) -> Instant {
     1..<max(1, checks.count) ~= checks.confirmedCount ? checks.sentAt + limits.checkTimeout : .never
   }
 
-  /// Lets those go that waited for the acceptance.
+  /// Marks the tunnel as open, and moves the queued packets to the connection.
   func open(at now: Instant) {
     stage = .open(since: now)
     lastProgress = now
@@ -98,7 +101,7 @@ extension OutboundTunnel {
     waitingByteCount = 0
   }
 
-  /// When it is over, as things stand.
+  /// Returns when the tunnel times out unless there is further activity.
   func expiry(_ limits: TunnelLimits) -> Instant {
     guard isOpen else { return began + limits.openTimeout }
     let end = queuedByteCount > 0 ? lastProgress + limits.stallLimit : lastUse + limits.idleTime
@@ -106,18 +109,18 @@ extension OutboundTunnel {
   }
 }
 
-/// A connection that the node accepted and that is a tunnel, or may become one.
+/// An accepted connection that is a tunnel or has not been identified yet.
 final class InboundTunnel {
   let number: UInt64
   let connection: StreamConnection
   let registration: RegistrationID
-  /// Where it came from.
+  /// The connection's remote address.
   let source: Endpoint
   let began: Instant
   var reader = TunnelReader()
-  /// Whether its first byte was a tunnel's.
+  /// Whether the first byte identified the connection as a tunnel.
   var hasBegun = false
-  /// When a packet came.
+  /// When the last packet arrived.
   var lastUse: Instant
 
   init(
@@ -137,11 +140,12 @@ final class InboundTunnel {
 }
 
 extension InboundTunnel {
-  /// Whether the preamble was understood.
+  /// Whether a valid preamble has been received.
   var isOpen: Bool { reader.sender != nil }
 
-  /// What stands for the machine at the other end: its IPv4 address, or the network that machines
-  /// have of IPv6, in which they can take any address.
+  /// The key that identifies the remote host: its IPv4 address, or its IPv6 /64 prefix.
+  ///
+  /// An IPv6 host can use any address within its prefix.
   var host: Endpoint {
     source.isIPv6
       ? Endpoint(ipv6: source.high, 0, port: 0) : source.with(port: 0)

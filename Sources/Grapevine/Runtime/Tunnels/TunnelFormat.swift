@@ -1,29 +1,30 @@
 package import GrapevineCore
 
-/// The words of a tunnel; see docs/wire-format.md.
+/// The wire format of tunnels; see docs/wire-format.md.
 package enum TunnelFormat {
-  /// Neither a plain stream nor a sealed one begins with it.
+  /// The first byte of a tunnel; no plain or sealed stream begins with it.
   package static let magic: UInt8 = 0x54
   package static let version: UInt8 = 1
-  /// What the receiver says, once it has understood the preamble.
+  /// The receiver's reply to a valid preamble.
   package static let acceptance: [UInt8] = [0x74, version]
-  /// The packet of one byte by which a sender asks whether its tunnel still leads anywhere.
+  /// A one-byte keep-alive packet with which the sender checks that the tunnel still works.
   package static let check: UInt8 = 0x3F
-  /// What the receiver says to one or more checks; the first releases say nothing.
+  /// The receiver's reply to one or more checks; the earliest releases don't send it.
   package static let confirmation: UInt8 = 0x21
-  /// The bytes of the length before each packet.
+  /// The size in bytes of each packet's length prefix.
   package static let lengthSize = 2
-  /// The largest packet: what UDP over IPv4 takes.
+  /// The maximum packet size, equal to the largest UDP payload over IPv4.
   package static let packetLimit = 65_507
 
-  /// What a sender says first: what this is, and where it can be reached.
+  /// Returns the first bytes that a sender writes: the magic, the version and its advertised
+  /// address.
   package static func preamble(of sender: Endpoint) -> [UInt8] {
     var bytes = [magic, version]
     Section.write(sender, to: &bytes)
     return bytes
   }
 
-  /// A packet as it goes over a tunnel.
+  /// Returns the packet with its length prefix.
   package static func frame(_ packet: Span<UInt8>) -> [UInt8] {
     precondition(1...packetLimit ~= packet.count, "a packet of \(packet.count) bytes")
     var bytes: [UInt8] = []

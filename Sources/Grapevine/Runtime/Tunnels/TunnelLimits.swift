@@ -1,39 +1,40 @@
-/// What bounds the tunnels of a node; see `Node.Transport`.
+/// The limits and timeouts of a node's tunnels; see `Node.Transport`.
 package struct TunnelLimits: Sendable {
-  /// The most tunnels that the node opens at a time.
+  /// The maximum number of outbound tunnels.
   package var outboundLimit = 256
-  /// The most of these that are being opened and have not been accepted.
+  /// The maximum number of outbound tunnels that the peer has not accepted yet.
   package var openingLimit = 64
-  /// The most tunnels that others may hold.
+  /// The maximum number of inbound tunnels.
   package var inboundLimit = 256
-  /// The most connections that may be there and have not said yet what they are.
+  /// The maximum number of inbound connections that have not identified themselves yet.
   package var arrivalLimit = 128
   /// The time without a packet after which the sender closes a tunnel.
   package var idleTime = Duration.seconds(30)
-  /// The time without a packet after which the receiver does, if the sender has not.
+  /// The time without a packet after which the receiver closes a tunnel.
   package var inboundIdleTime = Duration.seconds(60)
-  /// How long a tunnel may take from the first packet until it is accepted.
+  /// The timeout from a tunnel's first queued packet to the peer's acceptance.
   package var openTimeout = Duration.seconds(3)
-  /// The least time between two checks of a tunnel that is in use.
+  /// The minimum time between two keep-alive checks of a tunnel that is in use.
   package var checkInterval = Duration.seconds(2)
-  /// How long a peer that has confirmed a check may take for the next.
+  /// The timeout for confirming a check; it applies once the peer has confirmed its first one.
   package var checkTimeout = Duration.seconds(4)
-  /// How long a connection may take to say what it is.
+  /// The timeout for an inbound connection to identify itself.
   package var preambleTimeout = Duration.seconds(5)
-  /// How long a peer may take no byte of those that wait for it.
+  /// How long queued bytes may make no progress before the tunnel fails.
   package var stallLimit = Duration.seconds(5)
-  /// The most bytes that wait for one tunnel; packets beyond are dropped.
+  /// The maximum number of bytes queued for one tunnel; further packets are dropped.
   package var queueLimit = 64 << 10
-  /// About how many bytes the kernel holds of one tunnel besides.
+  /// The approximate size of a tunnel's kernel send buffer, in addition to `queueLimit`.
   package var kernelBufferSize = 64 << 10
-  /// The most bytes that wait for the loop; packets beyond are dropped.
+  /// The maximum number of bytes queued for the loop; further packets are dropped.
   package var mailboxLimit = 1 << 20
-  /// The most bytes of packets that have come in part, of all tunnels together.
+  /// The maximum total size of partially received packets across all tunnels.
   package var heldLimit = 4 << 20
-  /// How long nothing is sent to where a tunnel has failed: at first, and after many failures.
+  /// The initial back-off after a tunnel fails; it doubles with each failure up to
+  /// `maximumBackoff`.
   package var shortestPause = Duration.milliseconds(200)
   package var longestPause = Duration.seconds(5)
-  /// The most endpoints whose failures are remembered.
+  /// The maximum number of endpoints whose back-off is tracked.
   package var pauseLimit = 1_024
 
   package init() {}

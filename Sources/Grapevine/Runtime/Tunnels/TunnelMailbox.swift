@@ -1,11 +1,12 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// Packets that wait for the loop, which puts them into tunnels.
+/// A bounded queue that passes packets from any thread to the loop, which sends them through
+/// tunnels.
 ///
-/// Any thread puts them in. Who finds it empty has to see to it that the loop comes.
+/// A thread that adds packets to an empty mailbox must wake the loop.
 final class TunnelMailbox: Sendable {
-  /// A packet as it goes over a tunnel, and where to.
+  /// A framed packet and its destination.
   struct Packet {
     let destination: Endpoint
     let frame: [UInt8]
@@ -25,8 +26,9 @@ final class TunnelMailbox: Sendable {
 }
 
 extension TunnelMailbox {
-  /// Adds the packets of `outbox`, but for those that there is no room for; says whether it was
-  /// empty before, and how many were dropped.
+  /// Adds the packets of `outbox`, dropping any that exceed the byte limit.
+  ///
+  /// Returns whether the mailbox was empty before, and the number of dropped packets.
   func put(_ outbox: DatagramOutbox) -> (wasEmpty: Bool, droppedCount: Int) {
     var packets: [Packet] = []
     packets.reserveCapacity(outbox.count)
@@ -48,7 +50,7 @@ extension TunnelMailbox {
     }
   }
 
-  /// Takes all of them.
+  /// Removes and returns all packets.
   func takeAll() -> [Packet] {
     state.withLock { state in
       var packets: [Packet] = []

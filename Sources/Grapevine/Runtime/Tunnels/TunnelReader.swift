@@ -1,29 +1,29 @@
 package import GrapevineCore
 package import GrapevineTransport
 
-/// Takes the bytes of a tunnel apart: the preamble, and then packets.
+/// Parses the bytes of an inbound tunnel into its preamble and packets.
 ///
-/// It holds at most one packet that has come in part, and no more of it than has come.
+/// It buffers at most one partial packet, and allocates only for the bytes that have arrived.
 package struct TunnelReader {
-  /// Where the sender says that it can be reached; nil until the preamble is there.
+  /// The sender's advertised address; nil until the preamble is complete.
   package private(set) var sender: Endpoint?
-  /// Says that a check has come which is still to be confirmed.
+  /// Whether a check has arrived and still needs a confirmation.
   package var hasCheck = false
   private var held: [UInt8] = []
 
   package init() {}
 }
 
-/// A tunnel said what none says.
+/// An error for bytes that violate the tunnel wire format.
 package struct MalformedTunnel: Error {}
 
 extension TunnelReader {
-  /// Bytes of a preamble or a packet that has come in part.
+  /// The number of buffered bytes of a partial preamble or packet.
   package var heldByteCount: Int { held.count }
 
-  /// Takes `bytes` from `offset` on, and puts packets into the inbox until that is full.
+  /// Parses `bytes` from `offset` on, and appends packets to the inbox until it is full.
   ///
-  /// What came before an error is there, too.
+  /// Packets parsed before an error stay in the inbox.
   package mutating func read(
     _ bytes: Span<UInt8>,
     _ offset: inout Int,
@@ -53,7 +53,7 @@ extension TunnelReader {
     }
   }
 
-  /// Puts a packet into the inbox; says whether it is a check instead.
+  /// Appends a packet to the inbox unless it is a check; returns whether it is a check.
   private static func take(_ packet: Span<UInt8>, from sender: Endpoint, _ inbox: DatagramInbox)
     -> Bool
   {
@@ -62,7 +62,7 @@ extension TunnelReader {
     return false
   }
 
-  /// The size of the packet that begins here; nil if not even that is there.
+  /// Reads the length prefix at the start of `bytes`; nil if the prefix is incomplete.
   private func packetSize(_ bytes: Span<UInt8>) throws(MalformedTunnel) -> Int? {
     guard bytes.count >= TunnelFormat.lengthSize else { return nil }
     let size = Int(bytes[0]) | Int(bytes[1]) << 8
@@ -74,7 +74,7 @@ extension TunnelReader {
     _ bytes: Span<UInt8>,
     _ offset: inout Int
   ) throws(MalformedTunnel) {
-    // The magic, the version, and the family of the address.
+    // The magic, the version and the address family.
     let headSize = 3
     guard held.fill(to: headSize, bytes, &offset) else {
       try checkHead()

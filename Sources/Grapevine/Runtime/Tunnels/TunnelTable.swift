@@ -1,24 +1,24 @@
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// The tunnels of a node as the loop's thread sees them.
+/// Tracks a node's tunnels, and decides on their expiry, eviction and reconnect back-off.
 struct TunnelTable {
   let limits: TunnelLimits
-  /// The address that others are told.
+  /// The address that the node advertises.
   var advertised: Endpoint
   private(set) var outbound: [Endpoint: OutboundTunnel] = [:]
   private(set) var inbound: [UInt64: InboundTunnel] = [:]
   private var endpoints: [UInt64: Endpoint] = [:]
   private var pauses: [Endpoint: Pause] = [:]
   private var lastNumber: UInt64 = 0
-  /// Tunnels that have something to write, each once.
+  /// The tunnels that need a flush, without duplicates.
   var unflushed: [OutboundTunnel] = []
-  /// The bytes of packets that have come in part.
+  /// The total size of partially received packets.
   var heldByteCount = 0
-  /// When the tunnels are to be looked through; no time limit of theirs ends earlier.
+  /// When to scan for expired tunnels next; no tunnel expires earlier.
   private(set) var nextSweep = Instant.never
 
-  /// A time in which nothing is sent to an endpoint, since the last tunnel there failed.
+  /// A period after a tunnel failure during which packets to the endpoint are dropped.
   private struct Pause {
     let end: Instant
     let length: Duration
@@ -29,11 +29,11 @@ struct TunnelTable {
     self.advertised = advertised
   }
 
-  /// What the node says first on each tunnel that it opens.
+  /// The first bytes that the node sends on each outbound tunnel.
   var preamble: [UInt8] { TunnelFormat.preamble(of: advertised) }
 }
 
-// What is there.
+// MARK: Bookkeeping
 extension TunnelTable {
   mutating func makeNumber() -> UInt64 {
     lastNumber += 1
@@ -65,7 +65,7 @@ extension TunnelTable {
     heldByteCount -= tunnel.reader.heldByteCount
   }
 
-  /// Closes all of them; no registration may be left.
+  /// Closes all tunnels, which must already be deregistered from the loop.
   mutating func removeAll() {
     outbound = [:]
     inbound = [:]
@@ -81,12 +81,12 @@ extension TunnelTable {
     unflushed.append(tunnel)
   }
 
-  /// Sees to it that the tunnels are looked through no later than at `time`.
+  /// Schedules a scan for expired tunnels no later than `time`.
   mutating func look(at time: Instant) {
     nextSweep = min(nextSweep, time)
   }
 
-  /// Takes those whose time is up, and sets the time of the next look.
+  /// Returns the expired tunnels for the caller to close, and schedules the next scan.
   mutating func takeExpired(at now: Instant) -> ([OutboundTunnel], [InboundTunnel]) {
     guard nextSweep <= now else { return ([], []) }
     nextSweep = .never
@@ -103,12 +103,12 @@ extension TunnelTable {
   }
 }
 
-// Who gives way.
+// MARK: Eviction
 extension TunnelTable {
-  /// The tunnel that has to go before one more is opened, nil if there is room.
+  /// The tunnel to evict before opening another; nil if no limit is reached.
   ///
-  /// Those that nobody has accepted yet have a share of their own: who has the node answer to
-  /// addresses that lead nowhere does not cost it the tunnels that it uses.
+  /// Tunnels that are still opening have a separate limit. A peer that makes the node reply to dead
+  /// addresses therefore can't evict the tunnels in use.
   var outboundInExcess: OutboundTunnel? {
     let opening = outbound.values.lazy.filter { !$0.isOpen }
     if opening.count >= limits.openingLimit { return opening.min { $0.began < $1.began } }
@@ -116,10 +116,10 @@ extension TunnelTable {
     return outbound.values.min { $0.lastUse < $1.lastUse }
   }
 
-  /// The tunnel that has to go before one more is begun or, where `isOpen`, accepted; nil if there
-  /// is room.
+  /// Returns the inbound connection to evict before admitting another; nil if no limit is reached.
   ///
-  /// It is one of the host that has the most, so that nobody crowds the others out.
+  /// `isOpen` selects between open tunnels and unidentified connections. The victim belongs to the
+  /// host with the most connections, so that no host can crowd out the others.
   func inboundInExcess(isOpen: Bool, besides newcomer: InboundTunnel?) -> InboundTunnel? {
     let alike = inbound.values.filter { $0.isOpen == isOpen && $0 !== newcomer }
     guard alike.count >= (isOpen ? limits.inboundLimit : limits.arrivalLimit) else { return nil }
@@ -129,20 +129,20 @@ extension TunnelTable {
     return alike.lazy.filter { counts[$0.host] == most }.min { $0.lastUse < $1.lastUse }
   }
 
-  /// The tunnel that holds the most of a packet that has come in part, if all hold too much.
+  /// The tunnel with the largest partial packet, if the total is over the limit; otherwise nil.
   var holderInExcess: InboundTunnel? {
     guard heldByteCount > limits.heldLimit else { return nil }
     return inbound.values.max { $0.reader.heldByteCount < $1.reader.heldByteCount }
   }
 }
 
-// Pauses after failures.
+// MARK: Back-off
 extension TunnelTable {
   func isPaused(_ endpoint: Endpoint, at now: Instant) -> Bool {
     pauses[endpoint].map { now < $0.end } ?? false
   }
 
-  /// Lets nothing be sent to the endpoint for a while, each time for longer.
+  /// Starts a back-off for the endpoint, twice as long as the last one if that was recent.
   mutating func pause(_ endpoint: Endpoint, at now: Instant) {
     var length = limits.shortestPause
     if let last = pauses[endpoint], now < last.end + limits.longestPause {
