@@ -1,6 +1,7 @@
-// Digests: how two nodes find out of which members one has more.
+// Sends and compares digests, to find the members for which one of two nodes has newer data.
 extension AntiEntropy {
-  /// Tells all that this node holds: every member if they fit in a packet, else sums over parts.
+  /// Sends a digest of all members: an entry for each if they fit in a packet, or range
+  /// fingerprints.
   static func sendDigest(to target: Endpoint, _ node: inout LocalNode) {
     Self.sendDigest(to: target, &node) { members, bytes, limit in
       _ = members.appendAnswer(
@@ -33,7 +34,7 @@ extension AntiEntropy {
     }
   }
 
-  /// Compares a digest, whose format has been checked, with what is known here.
+  /// Compares a validated digest with the member table, and collects the differences in `diff`.
   static func compare(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
@@ -112,10 +113,10 @@ extension AntiEntropy {
     answer.owe(next.rank..<positions.upperBound, of: node.members)
   }
 
-  /// Notes how much a peer says that it holds of this node's state.
+  /// Records the peer's progress with this node's own state.
   ///
-  /// Where that is a bound above this node's own it is asked for all that it holds: it would refuse
-  /// what this node writes, and what it says then lets this node begin a later instance.
+  /// If the peer's compaction bound is above this node's, the peer would refuse this node's writes.
+  /// This node then requests the peer's whole copy, and the reply makes it start a later instance.
   private static func noteReplica(
     _ progress: Progress,
     _ answer: inout DigestAnswer,
@@ -126,7 +127,7 @@ extension AntiEntropy {
     answer.wanted.append(DigestEntry(key: node.key, progress: .none, statusHash: 0))
   }
 
-  /// Takes over a member's compaction from someone who has heard of it, where that is safe.
+  /// Adopts a member's compaction bound from a peer, if the local replica has reached that version.
   private static func adoptCompaction(_ compacted: Version, _ slot: Int, _ node: inout LocalNode) {
     guard compacted > 0 else { return }
     let known = node.members.state(slot).progress
@@ -136,7 +137,7 @@ extension AntiEntropy {
     node.members.update(slot) { $0.state.adopt(compacted: compacted) }
   }
 
-  /// Notes what a peer asks for.
+  /// Handles a peer's request for a member.
   private static func noteWanted(
     _ entry: DigestEntry,
     _ answer: inout DigestAnswer,
@@ -158,13 +159,14 @@ extension AntiEntropy {
     }
   }
 
-  /// Asks for a member that is not known here, unless it has a tombstone.
+  /// Handles a digest entry for an unknown member, usually by requesting the member.
   ///
-  /// Where no more members may be held it asks now and then only, as one may be another instance of
-  /// a member that is known.
+  /// At `memberLimit`, only one request in eight is sent. Requests don't stop entirely, because the
+  /// entry may be a new instance of a known member.
   ///
-  /// If the peer's status of a member differs from the tombstone's, the peer is told the
-  /// tombstone's, once a second at most. Its own is asked for, too: it may be a later incarnation.
+  /// If the member has a tombstone with the same status, nothing happens. If the statuses differ,
+  /// the peer is sent the tombstone, at most once per second. The member is also requested unless
+  /// it was replaced, because the peer may have a later incarnation.
   private static func noteUnknown(
     _ entry: DigestEntry,
     _ answer: inout DigestAnswer,
@@ -172,7 +174,7 @@ extension AntiEntropy {
   ) {
     if let tombstone = node.tombstones.find(entry.key) {
       guard tombstone.status.shortHash != entry.statusHash else { return }
-      // Of a later instance that is known here the peer hears anyhow.
+      // If this node knows a later instance, the peer will learn of it through gossip anyway.
       let isTold = tombstone.isReplaced && node.members.key(named: tombstone.id.name) != nil
       if !isTold, node.tombstones.mayTell(entry.key, now: node.clock) {
         answer.tombstones.append(entry.key)
@@ -184,7 +186,7 @@ extension AntiEntropy {
     answer.wanted.append(DigestEntry(key: entry.key, progress: .none, statusHash: 0))
   }
 
-  /// Asks a peer at once for members of which it has more.
+  /// Immediately requests members for which the peer has newer data.
   static func pull(_ keys: [MemberKey], from source: Endpoint, _ node: inout LocalNode) {
     node.metrics.pullsOut += 1
     var answer = DigestAnswer()

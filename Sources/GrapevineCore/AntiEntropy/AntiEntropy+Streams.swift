@@ -1,6 +1,6 @@
-// When anti-entropy takes a stream, and which exchanges run over streams.
+// Decides when anti-entropy opens a stream, and tracks the exchanges that run over streams.
 extension AntiEntropy {
-  /// The memory that partial snapshots take.
+  /// The memory that partial snapshots use, in bytes.
   var stagedSize: Int { syncs.reduce(0) { $0 + $1.stagedSize } }
 
   func indexOfSync(on id: StreamID) -> Int? { syncs.lastIndex { $0.stream == id } }
@@ -9,21 +9,24 @@ extension AntiEntropy {
     guard let session = node.streams.find(id), session.phase != .exchanging else { return }
     node.streams.begin(.exchanging, on: id)
     node.streams.recordProgress(at: node.clock, on: id)
-    // A node that joins alone learns of all members from the peer, which tells them of it.
+    // A node that joins alone learns all members from the peer, so they already know the peer.
     syncs.append(StreamSync(on: id, isPeerNew: session.isInbound || node.members.liveCount > 1))
   }
 
-  /// Forgets the exchange of a stream that has ended; returns whether it brought an update.
+  /// Removes the exchange of a closed stream, and returns whether it delivered an update.
   @discardableResult
   mutating func endSync(on id: StreamID) -> Bool {
     indexOfSync(on: id).map { syncs.remove(at: $0).hasProgress } ?? false
   }
 
-  /// Opens a stream to a peer that has more than packets can carry, unless one is at work already.
+  /// Opens a sync stream to a peer whose updates packets can't deliver.
   ///
-  /// While streams to it bring no agreement, the pause between them grows to `longestPause`, and
-  /// they go in turn to the address that it has told and to the one that its packet came from: its
-  /// host may have got another.
+  /// Does nothing while an outbound sync stream to this peer is open, or another one has made
+  /// progress within the last second.
+  ///
+  /// While streams to the peer don't lead to agreement, the back-off between them grows up to
+  /// `maxBackoff`. Attempts alternate between the peer's advertised address and the source address
+  /// of its packet, because its host may have a new address.
   mutating func requestSync(
     with peer: MemberKey,
     at source: Endpoint,
@@ -56,8 +59,9 @@ extension AntiEntropy {
     node.open(.sync, to: target, peer: peer, for: .antiEntropy)
   }
 
-  /// Lets a stream to a peer that had no room for one be tried again soon: the next may find some,
-  /// where one that failed otherwise is likely to fail again.
+  /// Shortens the back-off after a peer refused a stream as busy.
+  ///
+  /// A busy peer may have capacity again soon, whereas other failures are likely to repeat.
   mutating func noteBusy(_ peer: MemberKey, _ node: inout LocalNode) {
     let soon = node.clock.advanced(by: node.random.number(in: 250_000_000...1_000_000_000))
     exchanges.update(peer) { exchange in
@@ -66,12 +70,12 @@ extension AntiEntropy {
     }
   }
 
-  /// A peer has sent by stream what a limit has no room for, in a message of `size` bytes.
+  /// Records that a limit made this node refuse state from a stream message of `size` bytes.
   mutating func noteRefused(_ size: Int, by peer: MemberKey, now: Instant) {
     exchanges.update(peer) { $0.noteRefused(size, now: now) }
   }
 
-  /// A stream to a peer has brought something new.
+  /// Resets the back-off after a stream to a peer delivered an update.
   mutating func noteSynced(with peer: MemberKey) {
     exchanges.update(peer) { $0.streamPause = 0 }
   }

@@ -1,14 +1,15 @@
-/// Finds out what two nodes hold differently, and sends each what it lacks.
+/// Reconciles this node's state with a peer's: finds the differences and sends the missing updates.
 ///
-/// A heartbeat tells a sum over all that its sender holds. Where it differs, digests say of which
-/// members one has more, deltas bring that, and a stream what is too large for packets.
+/// A heartbeat carries a fingerprint of its sender's state. If the fingerprints differ, digests
+/// identify the members that differ, and deltas carry the updates. Updates that are too large for
+/// packets go over a stream.
 struct AntiEntropy: Sendable {
   var exchanges = ExchangeTable()
-  /// The exchanges over streams that both sides have begun.
+  /// The exchanges in progress on streams that have completed the handshake.
   var syncs: [StreamSync] = []
-  /// Where the last delta's rotation among members stopped.
+  /// The round-robin cursor that decides which member comes first in the next delta.
   private var rotation = MemberKey.lowest
-  /// The latest members that were asked for since a push showed that there is more.
+  /// The members that were recently requested because a push revealed missing updates.
   var pulls = RecentPulls()
   private(set) var catchUp = CatchUp()
 }
@@ -16,15 +17,16 @@ struct AntiEntropy: Sendable {
 // MARK: Heartbeats
 
 extension AntiEntropy {
-  /// A peer's heartbeat says that the two hold the same.
+  /// Handles a heartbeat whose fingerprint matches this node's.
   mutating func noteAgreement(with peer: MemberKey) {
     guard exchanges.find(peer) != nil else { return }
     exchanges.update(peer) { $0.noteAgreement() }
   }
 
-  /// A peer's heartbeat says that it holds something else: it is told what this node holds.
+  /// Handles a heartbeat whose fingerprint differs from this node's, usually by sending a digest.
   ///
-  /// Says whether a heartbeat is to tell it, since it lacks too many members for a digest to help.
+  /// Returns whether the caller should reply with a heartbeat instead, because the peer lacks too
+  /// many members for a digest to help.
   mutating func noteDifference(
     in heartbeat: Heartbeat,
     from peer: MemberKey,
@@ -42,7 +44,7 @@ extension AntiEntropy {
       return false
     }
     let isStuck = exchanges.update(peer) { exchange in
-      // A peer that is told may wait a little before it fetches, and sends early heartbeats then.
+      // A peer that is far behind may delay its fetch, so its early heartbeats don't count.
       if heartbeat.isScheduled || !isTold { exchange.unanswered += 1 }
       return exchange.isStuck
     }
@@ -56,8 +58,10 @@ extension AntiEntropy {
 // MARK: Deltas
 
 extension AntiEntropy {
-  /// Answers a digest, whose format has been checked, with what its sender lacks, and asks for what
-  /// this node lacks; returns which version of this node's state the sender has, if it said so.
+  /// Answers a validated digest: sends the updates that the peer lacks, and requests its newer
+  /// ones.
+  ///
+  /// Returns the version of this node's state that the peer has, if the digest shows it.
   mutating func takeDigest(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
@@ -66,16 +70,16 @@ extension AntiEntropy {
     _ node: inout LocalNode
   ) -> Version? {
     guard !node.quirks.act(at: .muteDigest) else { return nil }
-    // More than fit in the answer need not be listed, however many there are.
+    // There is no need to list more members than fit in the reply.
     let size = min(
       node.configuration.burst * node.configuration.maximumPacketSize,
       node.outbox.packets.room(to: source)
     )
     var answer = DigestAnswer(strangerLimit: size / Section.wholeSizeMinimum)
     Self.compare(bytes, start, &answer, &node)
-    // One packet of the burst is for the digest that goes back, one for tombstones, and one for an
-    // instance that may go on although a later one of its name took its place here. Where the burst
-    // is too small for all, tombstones go first: of each it is told once a second at most.
+    // Reserve one packet of the burst for the reply digest, one for tombstones, and one to ping a
+    // replaced instance that may still be running. If the burst is too small for all three,
+    // tombstones go first, because each is sent at most once per second.
     let overtaken = answer.tombstones.filter { node.tombstones.find($0)?.isReplaced == true }
     let reserved = (answer.tombstones.isEmpty ? 0 : 1) + (overtaken.isEmpty ? 0 : 1)
     let room = max(0, node.configuration.burst - reserved)
@@ -100,7 +104,7 @@ extension AntiEntropy {
       exchange.take(answer, own: key)
       return (exchange.isStuck, exchange.isRefused)
     }
-    // A peer that refuses this node says why only by stream.
+    // A peer that refuses this node gives its reason only on a stream.
     if isStuck || isRefused { requestSync(with: peer, at: source, isFallback: isStuck, &node) }
     if !answer.isEmpty, room > (hasSent ? 1 : 0) {
       Self.sendDigest(to: source, &node) { members, bytes, limit in
@@ -110,11 +114,10 @@ extension AntiEntropy {
     return answer.confirmed
   }
 
-  /// Sends what is owed by `answer` in at most `count` packets, fairly filled; says whether any was
-  /// sent.
+  /// Sends the updates that the peer lacks in at most `count` packets, shared fairly among members.
   ///
-  /// Of what a stranger may be sent, `reserve` bytes, at most half, are kept for the digest that
-  /// goes back.
+  /// An unknown sender has a limited byte budget. Up to `reserve` bytes of it, but at most half,
+  /// are kept for the reply digest. Returns whether any packet was sent.
   private mutating func sendDeltas(
     _ answer: DigestAnswer,
     to target: Endpoint,
@@ -132,12 +135,13 @@ extension AntiEntropy {
       Self.isForStream(answer, node) || node.quirks.act(at: .eagerStream) ? .stream : []
     var flagsOffset: Int?
     for packet in 0..<count {
-      // Who has no room for more members is to hear of those that it knows all the same.
+      // Put known members first in the last packet, so a peer at its member limit still gets
+      // updates.
       if packet > 0, packet == count - 1 {
         rest = rest.filter(\.isOfKnown) + rest.filter { !$0.isOfKnown }
       }
       guard let filled = Self.sendDelta(&rest, to: target, size: size, &node) else {
-        // Nothing at all fitted: what is left is too large for a packet.
+        // Nothing fit, so the remaining updates are too large for a packet.
         if !rest.isEmpty { flags.insert(.stream) }
         break
       }
@@ -155,7 +159,8 @@ extension AntiEntropy {
     return true
   }
 
-  /// Updates about who is there come first, then members in rotation, so that none starves.
+  /// Puts identity and status updates first, and the rest in round-robin order so that none
+  /// starves.
   private mutating func inOrderOfNeed(_ owed: [Owed], _ node: inout LocalNode) -> [Owed] {
     let urgent = owed.filter { $0.needsIdentity || $0.needsStatus }
     if node.quirks.act(at: .jumpyRotation) { rotation = MemberKey(rawValue: node.quirks.number()) }
@@ -168,10 +173,10 @@ extension AntiEntropy {
     return urgent + others[start...] + others[..<start]
   }
 
-  /// Says whether more is owed than packets should carry.
+  /// Returns whether the peer needs a snapshot, or lacks more than `streamThreshold` bytes.
   ///
-  /// Members that the peer does not know and that are not listed are taken to be as large as those
-  /// that are, which is a guess: if it is wrong, packets or a stream bring the rest, later.
+  /// Members omitted from `diff` are assumed to be as large as the listed members that the peer
+  /// doesn't know. If the estimate is wrong, a later exchange delivers the rest.
   private static func isForStream(_ answer: DigestAnswer, _ node: LocalNode) -> Bool {
     let limit = node.configuration.streamThreshold
     var size = 0
@@ -198,7 +203,7 @@ extension AntiEntropy {
     return size + strangerSize * answer.omittedCount / max(strangerCount, 1) > limit
   }
 
-  /// How many in a row that do not fit end a packet.
+  /// A packet is considered full after this many consecutive sections don't fit.
   private static var missLimit: Int { 8 }
 
   private struct Filled {
@@ -206,7 +211,9 @@ extension AntiEntropy {
     var needsStream: Bool
   }
 
-  /// Sends one packet of what is owed, and leaves in `owed` what did not fit; nil if nothing did.
+  /// Sends one delta packet, and leaves the sections that didn't fit in `pending`.
+  ///
+  /// Returns nil if no packet was sent.
   private static func sendDelta(
     _ owed: inout [Owed],
     to target: Endpoint,
@@ -265,8 +272,10 @@ extension AntiEntropy {
     return Filled(flagsOffset: flagsOffset, needsStream: needsStream)
   }
 
-  /// Sends a peer the tombstones of members that it takes for live, and pings some of those: one
-  /// that lives refutes its tombstone, and joins again.
+  /// Sends a peer the tombstones of members that it considers live, and pings some of those
+  /// members.
+  ///
+  /// A member that is still running refutes its tombstone and rejoins.
   private static func tellOfTombstones(
     _ tombstones: [MemberKey],
     to source: Endpoint,
@@ -276,7 +285,7 @@ extension AntiEntropy {
     var keys = tombstones
     node.random.shuffle(&keys)
     guard node.configuration.burst > 2 || node.random.chance(1, outOf: 2) else {
-      // There is room for one packet, as the last is for what is asked of the peer.
+      // Only one packet is available, because the last one is reserved for requests to the peer.
       return node.pingExpired(keys[0], by: peer, at: source)
     }
     Self.sendTombstones(keys, to: source, &node)
@@ -285,7 +294,7 @@ extension AntiEntropy {
     }
   }
 
-  /// Sends the statuses in some members' tombstones.
+  /// Sends the statuses from the given members' tombstones.
   private static func sendTombstones(
     _ keys: [MemberKey],
     to target: Endpoint,
@@ -306,7 +315,7 @@ extension AntiEntropy {
     if let flagsOffset { node.outbox.packets.setBits(Delta.Flags.final.rawValue, at: flagsOffset) }
   }
 
-  /// Queues a delta packet whose sections `body` writes; returns where its flags lie.
+  /// Queues a delta packet whose sections `body` writes, and returns the offset of its flags.
   private static func appendDelta(
     to target: Endpoint,
     size: Int = .max,
@@ -325,20 +334,20 @@ extension AntiEntropy {
   }
 }
 
-// MARK: After deltas
+// MARK: Received deltas
 
 extension AntiEntropy {
-  /// What a packet with deltas has brought.
+  /// The result of applying a delta packet.
   struct Findings {
-    /// Something was new.
+    /// Whether the packet contained anything new.
     var hasProgress = false
-    /// Members of which the sender has more.
+    /// The members for which the sender has further updates.
     var behind: [MemberKey] = []
-    /// Members that the sender holds for live, and that have a member tombstone here.
+    /// The members that the sender considers live, but that have a member tombstone here.
     var tombstones: [MemberKey] = []
   }
 
-  /// Goes on after a packet with deltas; only the last one of a burst is answered.
+  /// Continues the exchange after a delta packet; only the last packet of a burst is answered.
   mutating func goOn(
     after found: Findings,
     _ flags: Delta.Flags,
@@ -364,7 +373,7 @@ extension AntiEntropy {
 }
 
 extension Exchange {
-  /// Notes what a digest has shown.
+  /// Updates the exchange's counters after a digest.
   fileprivate mutating func take(_ answer: DigestAnswer, own: MemberKey) {
     unanswered = 0
     if !answer.wanted.isEmpty { fruitless += 1 }
@@ -375,7 +384,8 @@ extension Exchange {
     }
   }
 
-  /// Notes what a packet has brought; returns what to ask for after the last one.
+  /// Records the result of a delta packet; after the last of a burst, returns the members to
+  /// request.
   fileprivate mutating func take(
     _ found: AntiEntropy.Findings,
     isFinal: Bool

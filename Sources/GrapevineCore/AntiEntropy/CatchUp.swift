@@ -1,37 +1,39 @@
-/// When a node that lacks many members fetches them by stream, as after many have started at once.
+/// Decides when a node that lacks many members fetches them by stream, such as after a mass start.
 ///
-/// Packets would find those members a few dozen at a time, and every peer would send the same ones.
-/// They are held back only while streams bring members: where one fails, packets go on as usual.
+/// Packets would deliver those members a few dozen at a time, and every peer would send the same
+/// ones. Packet exchanges are suspended only while streams deliver members; if a stream fails, they
+/// resume.
 struct CatchUp: Sendable {
-  /// Another node, as its heartbeat shows it.
+  /// A peer, as described by its heartbeat.
   struct Peer: Sendable {
     let key: MemberKey
     let source: Endpoint
     let memberCount: Int
   }
 
-  /// How to go on after a heartbeat that differs.
+  /// The action to take after a heartbeat with a different fingerprint.
   enum Step {
-    /// Packets are to find the difference.
+    /// Find the difference by exchanging digests in packets.
     case compare
-    /// The peer lacks many members, and is to be told that.
+    /// Notify the peer that it lacks many members.
     case tell
-    /// This node lacks many, and has fetched some a moment ago, or is fetching them.
+    /// Do nothing: this node lacks many members, but is fetching them or has just fetched some.
     case wait
     case fetch(from: Peer)
   }
 
   /// When the node last tried to fetch members, and how many it had then.
   private var attempt: (at: Instant, memberCount: Int)?
-  /// Of the peers that were heard since, the one with the most members.
+  /// The peer with the most members among those that sent a heartbeat since the last attempt.
   private var best: Peer?
 
-  /// Nanoseconds between two streams for each member that the node has: a stream lists them all.
+  /// The delay between two streams, in nanoseconds per known member, because a stream lists them
+  /// all.
   private static let pausePerMember: UInt64 = 150_000
 
   mutating func step(after peer: Peer, _ node: inout LocalNode) -> Step {
     let count = node.members.count
-    // Streams can't be judged by the growth of a cluster that has shrunk.
+    // If the table has shrunk, its growth no longer shows whether the last stream helped.
     if let attempt, count < attempt.memberCount { (self.attempt, best) = (nil, nil) }
     let lacking = min(peer.memberCount, node.configuration.memberLimit) - count
     let isEager = lacking != 0 && node.quirks.act(at: .eagerCatchUp)
@@ -51,7 +53,7 @@ struct CatchUp: Sendable {
     return .fetch(from: best)
   }
 
-  /// Says that the node has lacked many members lately.
+  /// Returns whether the node recently tried to fetch many missing members.
   func isUnderWay(_ node: LocalNode) -> Bool {
     attempt.map { node.clock.since($0.at) < Self.pause(node) + node.interval } ?? false
   }
@@ -62,7 +64,7 @@ struct CatchUp: Sendable {
 }
 
 extension GossipConfiguration {
-  /// The most new members that packets are to bring; more are fetched by stream.
+  /// The maximum number of new members to transfer in packets; more are fetched by stream.
   @inline(__always)
   package var crowdSize: Int { 64 }
 }

@@ -1,4 +1,4 @@
-/// The body of a delta packet: flags, then members' sections to its end.
+/// The body of a delta packet: flags, followed by member sections up to the end of the packet.
 package enum Delta {
   package struct Flags: OptionSet, Sendable {
     package let rawValue: UInt8
@@ -7,17 +7,17 @@ package enum Delta {
       self.rawValue = rawValue
     }
 
-    /// The last packet of a burst; only it is answered.
+    /// Marks the last packet of a burst, the only one that the receiver answers.
     package static let final = Flags(rawValue: 1)
-    /// Members were left out for want of room: ask again.
+    /// Some members didn't fit, so the receiver should ask again.
     package static let more = Flags(rawValue: 2)
-    /// What is owed does not fit in packets: open a stream.
+    /// The missing updates don't fit in packets, so the receiver should open a stream.
     package static let stream = Flags(rawValue: 4)
 
     package static let known: Flags = [.final, .more, .stream]
   }
 
-  /// Checks a whole delta without keeping anything.
+  /// Validates the format of a whole delta without storing anything.
   package static func validate(
     _ bytes: Span<UInt8>,
     _ start: WireReader

@@ -1,34 +1,35 @@
-/// What comes of comparing a peer's digest with one's own members.
+/// The differences between a peer's digest and the member table, from which the reply is built.
 package struct DigestAnswer: Sendable {
-  /// What the peer lacks, in the order of the digest.
+  /// The sections that the peer lacks, in digest order.
   package var owed: [Owed] = []
-  /// How many of those are there since the peer's digest lacks them.
+  /// The number of sections in `missing` for members that are absent from the peer's digest.
   private var strangerCount = 0
-  /// How many more are, for which there is no room.
+  /// The number of further absent members that were omitted because of `newMemberLimit`.
   private(set) var omittedCount = 0
-  /// How many that the peer's digest lacks are listed at most.
+  /// The maximum value of `newMemberCount`.
   private let strangerLimit: Int
-  /// What the peer has more of, as it stands here.
+  /// The members to request from the peer, each with this node's current progress.
   package var wanted: [DigestEntry] = []
-  /// Parts of the key space in which the two differ somewhere.
+  /// The key ranges whose fingerprints differ.
   package var ranges: [(lower: MemberKey, upper: MemberKey)] = []
 
-  /// Members that the peer speaks of, and that have a tombstone here with another status.
+  /// The members in the digest that have a local tombstone with a different status.
   package var tombstones: [MemberKey] = []
 
-  /// The slots of live members whose replica is incomplete here, and which the peer can't complete.
+  /// The slots of live members whose local replica is incomplete, and which the peer can't
+  /// complete.
   var incomplete: [Int] = []
 
-  /// The version of the reader's own state that the peer said it holds, if it did.
+  /// The version of this node's state that the peer has, if the digest shows it.
   package var confirmed: Version?
 
   package init(strangerLimit: Int = .max) {
     self.strangerLimit = strangerLimit
   }
 
-  /// Notes that the peer knows none of the members at `positions`.
+  /// Records that the peer knows none of the members at `positions`.
   ///
-  /// - Complexity: O(those that are listed), not O(`positions`).
+  /// - Complexity: O(members added to `missing`), not O(`positions`).
   mutating func owe(_ positions: Range<Int>, of table: MemberTable) {
     let listed = positions.prefix(strangerLimit - strangerCount)
     table.forEachKey(at: listed) { owed.append(.whole($0)) }
@@ -38,15 +39,14 @@ package struct DigestAnswer: Sendable {
 
   package var isEmpty: Bool { wanted.isEmpty && ranges.isEmpty }
 
-  /// The bytes that the digest which goes back wants, header included: all that is asked for, and
-  /// a first look at what differs.
+  /// The estimated size of the reply digest in bytes: header, requests and one set of fingerprints.
   var sizeEstimate: Int {
     guard !isEmpty else { return 0 }
     let sums = ranges.isEmpty ? 0 : MemberTable.fanout * DigestRange.sizeMaximum
     return wanted.reduce(PacketHeader.size + DigestRange.sizeMaximum + sums) { $0 + $1.size }
   }
 
-  /// Appends the digest that goes back, as far as it fits; the next exchange takes up the rest.
+  /// Appends as much of the reply digest as fits; the next exchange covers the rest.
   package func write(to bytes: inout [UInt8], limit: Int, _ table: MemberTable) {
     var entries: [DigestEntry] = []
     var size = bytes.count + DigestRange.sizeMaximum
@@ -70,13 +70,13 @@ package struct DigestAnswer: Sendable {
 }
 
 extension MemberTable {
-  /// Parts that a range which differs is cut in.
+  /// The number of subranges into which a differing range is split.
   package static let fanout = 16
 
-  /// Appends what is known in a range: every member if they fit, else sums over 16
-  /// parts, or as many as fit.
+  /// Appends a digest of a key range: one entry per member if they fit, or subrange fingerprints.
   ///
-  /// Returns false, and appends nothing, if not even two sums fit below `limit`.
+  /// The range is split into 16 subranges, or as many as fit. Returns false, and appends nothing,
+  /// if not even two fingerprints fit within `limit`.
   package func appendAnswer(
     from lower: MemberKey,
     through upper: MemberKey,
@@ -109,7 +109,9 @@ extension MemberTable {
     return true
   }
 
-  /// Appends every member at `positions`; false, with nothing appended, if they do not fit.
+  /// Appends an entry for each member at `positions`, or nothing if they don't all fit.
+  ///
+  /// Returns whether they fit.
   package func appendEntries(
     _ positions: Range<Int>,
     from lower: MemberKey,

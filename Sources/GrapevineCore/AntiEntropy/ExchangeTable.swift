@@ -1,48 +1,48 @@
-/// What is going on with one peer between packets.
+/// The state of anti-entropy with one peer, which detects stalls and paces fallback streams.
 package struct Exchange: Sendable {
   package let peer: MemberKey
-  /// Members of which the peer has more than it has sent so far, and what this node holds of them
-  /// is behind.
+  /// The members for which the peer has more updates than it has sent so far.
   package var behind: [MemberKey] = []
-  /// Says that something of the burst under way was new.
+  /// Whether the current burst contained anything new.
   package var hasProgress = false
-  /// How often in a row the peer was asked for something and brought nothing new.
+  /// The number of consecutive requests to the peer that returned nothing new.
   package var fruitless = 0
-  /// How many digests in a row were sent to the peer without an answer.
+  /// The number of consecutive digests that the peer didn't answer.
   package var unanswered = 0
-  /// How often in a row the peer did not know this node.
+  /// The number of consecutive digests in which the peer didn't know this node.
   var introductions = 0
 
-  /// Says that packets do not get through as they should.
+  /// Whether the packet exchange has stalled, which suggests that packets aren't getting through.
   package var isStuck: Bool { fruitless >= Self.stuckCount || unanswered > Self.stuckCount }
   package static let stuckCount = 3
-  /// Says that the peer won't have this node for a member, as when another has its name.
+  /// Whether the peer refuses this node as a member, for example because of a name conflict.
   var isRefused: Bool { introductions >= Self.introductionLimit }
   private static let introductionLimit = 8
-  /// No stream is opened to the peer for want of progress before this.
+  /// The earliest time at which another sync stream to the peer may be opened.
   package var streamAllowedAt = Instant.zero
-  /// The next pause after a stream that brought nothing either, in nanoseconds.
+  /// The current back-off between streams that deliver nothing new, in nanoseconds.
   package var streamPause: UInt64 = 0
-  /// Whether the next stream goes to where the peer's packet came from.
+  /// Whether the next stream goes to the source address of the peer's packet.
   package var isSourceNext = false
 
   package static let behindLimit = 64
 
-  /// The longest pause between streams that bring nothing new, in nanoseconds.
+  /// The maximum back-off between streams that deliver nothing new, in nanoseconds.
   static let streamPauseLimit: UInt64 = 30_000_000_000
 
-  /// How long the next stream waits for each byte that a limit had no room for.
+  /// The extra delay before the next stream, in nanoseconds per refused byte.
   private static let pausePerByte: UInt64 = 300_000
 
-  /// The peer has sent by stream what a limit has no room for, in a message of `size` bytes: the
-  /// next one would bring it again.
+  /// Delays the next stream after a limit made this node refuse a message of `size` bytes.
+  ///
+  /// The next stream would deliver the same data again.
   mutating func noteRefused(_ size: Int, now: Instant) {
     let pause = min(UInt64(size), Self.streamPauseLimit / Self.pausePerByte) * Self.pausePerByte
     let next = max(streamAllowedAt, now).advanced(by: pause)
     streamAllowedAt = max(streamAllowedAt, min(next, now.advanced(by: Self.streamPauseLimit)))
   }
 
-  /// The two hold the same.
+  /// Resets the exchange, because both nodes have the same state.
   package mutating func noteAgreement() {
     behind = []
     hasProgress = false
@@ -54,9 +54,9 @@ package struct Exchange: Sendable {
   }
 }
 
-/// The exchanges with the peers heard of last.
+/// An LRU cache of the exchanges with recent peers.
 package struct ExchangeTable: Sendable {
-  /// The most recently used last.
+  /// The exchanges, ordered from least to most recently used.
   private var exchanges: [Exchange] = []
   package static let limit = 64
 
@@ -64,7 +64,8 @@ package struct ExchangeTable: Sendable {
 
   package var count: Int { exchanges.count }
 
-  /// Changes what is known of a peer; the least recently used one makes room.
+  /// Updates or creates a peer's exchange, evicting the least recently used one if the table is
+  /// full.
   package mutating func update<Result>(
     _ peer: MemberKey,
     _ body: (inout Exchange) -> Result
@@ -81,7 +82,7 @@ package struct ExchangeTable: Sendable {
     return result
   }
 
-  /// The peer's exchange as it is, if there is one.
+  /// Returns a peer's exchange, if there is one, without marking it as used.
   package func find(_ peer: MemberKey) -> Exchange? {
     exchanges.last { $0.peer == peer }
   }

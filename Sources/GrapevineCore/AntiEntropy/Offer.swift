@@ -1,4 +1,4 @@
-/// How far a replica has got with one member's state.
+/// A replica's position in a member's history, which decides what it may be sent and may accept.
 package struct Progress: Hashable, Sendable {
   package var version: Version
   package var compacted: Version
@@ -8,26 +8,28 @@ package struct Progress: Hashable, Sendable {
     self.compacted = compacted
   }
 
-  /// The progress of a replica that holds nothing.
+  /// The progress of an empty replica.
   package static let none = Progress(version: 0, compacted: 0)
 
-  /// Says whether this is ahead of `other` in one of its two numbers.
+  /// Returns whether this has a higher version than `other`, or the same and a higher compaction
+  /// bound.
   package func isAhead(of other: Progress) -> Bool {
     version > other.version || (version == other.version && compacted > other.compacted)
   }
 }
 
-/// What a holder of a member's state may send to a replica of it, so that no deletion is ever lost.
+/// The kind of update that a node may send to a replica without losing a deletion.
 package enum Offer: Hashable, Sendable {
   case nothing
-  /// Entries above the replica's version, in order.
+  /// The entries above the replica's version, in order.
   case plain
-  /// The whole state, to be applied at once.
+  /// The whole state, to be applied atomically.
   case snapshot
 
-  /// The rule of the exchange; `own` has adopted the replica's compaction where it may.
+  /// Chooses the update to send; `own` must already include the replica's compaction bound if safe.
   ///
-  /// Only who is whole offers a snapshot: what it lacks would vanish at the replica.
+  /// Only a whole copy offers a snapshot, because the replica would delete any key that the
+  /// snapshot lacks.
   package static func decide(own: Progress, isWhole: Bool, replica: Progress) -> Offer {
     let isFresh = replica.version == 0
     if isFresh, replica.compacted == 0 || replica.compacted == own.compacted { return .plain }
@@ -42,25 +44,25 @@ package enum Offer: Hashable, Sendable {
 }
 
 extension VersionedState {
-  /// What may be sent of this state to a replica at `replica`.
+  /// Returns the kind of update that may be sent to a replica with the given progress.
   package func offer(to replica: Progress) -> Offer {
     Offer.decide(own: progress, isWhole: isWhole, replica: replica)
   }
 }
 
-/// What a replica makes of a section that is offered to it.
+/// A replica's decision about a section that it received.
 package enum Acceptance: Hashable, Sendable {
   case accepted
   /// The section builds on a version that the replica has not reached.
   case gap
-  /// The section was cut for another replica and lacks deletions that this one needs.
+  /// The section was built for another replica, and lacks deletions that this one needs.
   case refused
   /// An entry, or the number of entries, is over a limit.
   case overLimit
-  /// A snapshot lists what the replica would hold if one process had written both.
+  /// The snapshot contradicts the replica, so two processes must have written under one identity.
   case foreign
 
-  /// The rule for a plain section that builds on `base` and was cut at compaction `compacted`.
+  /// Decides whether to accept an incremental section with the given base and compaction bound.
   package static func plain(
     base: Version,
     compacted: Version,
@@ -73,7 +75,7 @@ package enum Acceptance: Hashable, Sendable {
     return .accepted
   }
 
-  /// The rule for a snapshot of a state at `offered`.
+  /// Decides whether to accept a snapshot with the progress `offered`.
   package static func snapshot(_ offered: Progress, own: Progress) -> Acceptance {
     let isCurrent = offered.version >= own.version && offered.compacted >= own.compacted
     return isCurrent || PlantedFault.skipSnapshotCheck.isPlanted ? .accepted : .refused

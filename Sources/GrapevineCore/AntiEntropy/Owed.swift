@@ -1,12 +1,12 @@
-/// What a peer lacks of one member, and how far it has got.
+/// The part of one member's identity, status and entries that still has to be sent to a peer.
 package struct Owed: Sendable, Hashable {
   package var key: MemberKey
   package var replica: Progress
   package var needsIdentity: Bool
   package var needsStatus: Bool
-  /// Says that the peer has heard of the member.
+  /// Whether the peer already knew the member when this value was created.
   let isOfKnown: Bool
-  /// Entries written so far.
+  /// The number of entries written so far.
   package var sentCount = 0
 
   package init(
@@ -22,29 +22,30 @@ package struct Owed: Sendable, Hashable {
     isOfKnown = !needsIdentity
   }
 
-  /// A member that the peer has never heard of.
+  /// Returns the full section for a member that the peer doesn't know.
   package static func whole(_ key: MemberKey) -> Owed {
     Owed(key: key, replica: .none, needsIdentity: true, needsStatus: true)
   }
 }
 
-/// How much of what was owed fitted.
+/// How much of a pending section fit in the buffer.
 package enum SectionOutcome: Sendable, Hashable {
-  /// All of it.
+  /// The whole section was written.
   case complete
-  /// A part; `Owed` says from where to go on.
+  /// Part of the section was written; the `PendingSection` records where to resume.
   case partial
-  /// Nothing: there was no room.
+  /// Nothing was written, because the buffer is full.
   case noRoom
-  /// What comes next does not fit in a packet: a large entry, or a snapshot.
+  /// The next item needs a stream: it is a snapshot, or an entry too large for a packet.
   case needsStream
 }
 
 extension MemberRecord {
-  /// Appends a section with what is owed and fits, and moves `owed` on.
+  /// Appends as much of `pending` as fits, and advances `pending` past the written part.
   ///
-  /// `bytes` grows to at most `limit`; the entries take at most `share` bytes, but one entry is
-  /// always let in if it fits at all. An entry larger than `entryLimit` is never sent so.
+  /// `bytes` grows to at most `limit`. The entries use at most `share` bytes, except that the first
+  /// entry is always written if it fits within `limit`. An entry larger than `entryLimit` is never
+  /// written.
   package func write(
     _ owed: inout Owed,
     to bytes: inout [UInt8],

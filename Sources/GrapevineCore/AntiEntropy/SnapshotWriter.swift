@@ -1,14 +1,15 @@
-/// Cuts a whole state into sections for a replica that may not be sent the plain rest.
+/// Splits a snapshot into sections, for a replica that can't be updated incrementally.
 ///
-/// The state is frozen when the snapshot begins, so that its pieces agree however long they take.
-/// What the replica already has is named by its versions alone; what it lacks is sent.
+/// The writer copies the state when it is created, so the pieces are consistent however long
+/// sending takes. Entries that the replica already has are listed by version only; the others are
+/// sent in full.
 package struct SnapshotWriter: Sendable {
   private let key: MemberKey
   private let entries: EntryLog
-  /// What the replica holds when it has applied the snapshot.
+  /// The replica's progress once it has applied the snapshot.
   package let progress: Progress
   private let base: Version
-  /// The last version that the runs have passed.
+  /// The last version covered by the runs written so far.
   private var retained: Version = 0
   private var last: Version
   private var hasNamedAll: Bool
@@ -23,8 +24,9 @@ package struct SnapshotWriter: Sendable {
     hasNamedAll = base == 0
   }
 
-  /// Appends the next section of about `size` bytes, one run or entry at least; true after the
-  /// last.
+  /// Appends the next section, and returns whether it was the last.
+  ///
+  /// The section has about `size` bytes, and at least one run or entry.
   package mutating func write(to bytes: inout [UInt8], size: Int) -> Bool {
     let limit = bytes.count + size
     let head = Section.begin(key, in: &bytes)

@@ -1,8 +1,8 @@
-// The incoming half of an exchange: the peer's digest, and snapshots in pieces.
+// The receiving side of a stream exchange: handles the peer's digest and reassembles snapshots.
 extension StreamSync {
   /// Handles a piece of the peer's digest, which must begin where the last one ended.
   ///
-  /// Returns the version of this node's state that the peer has, if the piece says so.
+  /// Returns the version of this node's state that the peer has, if the piece shows it.
   mutating func handleDigest(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
@@ -14,12 +14,12 @@ extension StreamSync {
     guard rangeCount == 1, case .entries(let count) = range.body, range.lower == expectedFrom else {
       throw .malformed
     }
-    // A peer that knows many members is no newcomer to them.
+    // A peer that knows many members is already known to them.
     if count > node.configuration.crowdSize { isPeerNew = false }
     var answer = DigestAnswer()
     AntiEntropy.compare(bytes, start, &answer, &node)
     owed += answer.owed
-    // Replicas that make no progress always end in a stream. One member is asked per piece.
+    // A stalled replica always ends up in a stream exchange, so check here: one member per piece.
     if !answer.incomplete.isEmpty {
       node.verifyHighestVersion(answer.incomplete[node.random.index(answer.incomplete.count)])
     }
@@ -28,9 +28,9 @@ extension StreamSync {
     return answer.confirmed
   }
 
-  /// Adds a piece to the snapshot that is on its way; applies it when it is whole.
+  /// Buffers a piece of a snapshot, and applies the snapshot once it is complete.
   ///
-  /// `othersSize` is the memory that partial snapshots of other streams take.
+  /// `othersSize` is the memory that other streams' partial snapshots use.
   mutating func stage(
     _ section: Section,
     _ bytes: Span<UInt8>,
@@ -42,13 +42,13 @@ extension StreamSync {
       throw .malformed
     }
     guard section.key != node.key, let slot = node.members.slot(of: section.key) else {
-      // What was staged would lack this piece if the member were known again by the next.
+      // Discard the buffered pieces: if the member reappeared, the snapshot would lack this one.
       staged = nil
       return true
     }
     var snapshot = StagedSnapshot(state)
     if state.isContinued {
-      // Of one whose beginning was not taken the rest is of no use: the member was not known then.
+      // Ignore the rest of a snapshot whose start was dropped because the member was unknown.
       guard let staged, staged.key == section.key,
         staged.snapshot.isContinued(by: state)
       else {
@@ -73,7 +73,7 @@ extension StreamSync {
     }
     guard let outcome = node.apply(snapshot, to: slot) else { return false }
     if outcome.isForeign, node.members.isLive(slot), !hasMetForeignState {
-      // No exchange mends what two processes wrote under one identity; a later instance does.
+      // Two processes wrote under one identity. Only a new instance can repair that.
       hasMetForeignState = true
       node.retire(slot)
     }

@@ -1,4 +1,4 @@
-// The outgoing half of an exchange: this node's digest, then what the peer lacks.
+// The sending side of a stream exchange: this node's digest, then the updates that the peer lacks.
 extension StreamSync {
   /// Queues the next message; returns false if there is none for now.
   mutating func prepareMessage(_ node: inout LocalNode) -> Bool {
@@ -19,7 +19,7 @@ extension StreamSync {
     return true
   }
 
-  /// Sends how far this node has got with some thousand members; returns where to go on.
+  /// Sends the digest for up to 1,500 members; returns the key to resume at, or nil when done.
   private func sendDigest(from lower: MemberKey, _ node: inout LocalNode)
     -> MemberKey?
   {
@@ -35,7 +35,7 @@ extension StreamSync {
     return isLast ? nil : MemberKey(rawValue: upper.rawValue + 1)
   }
 
-  /// The next sections that the peer lacks, about a frame of them; nil when there are none for now.
+  /// Returns about one frame of the sections that the peer lacks, or nil if none is pending.
   private mutating func nextSections(_ node: inout LocalNode) -> [UInt8]? {
     let limit = FrameKind.payloadLimit
     var payload: [UInt8] = []
@@ -54,7 +54,7 @@ extension StreamSync {
     return payload.isEmpty ? nil : payload
   }
 
-  /// Writes the first of what is owed; false if it must wait for a message of its own.
+  /// Writes the next pending section; returns false if it must wait for the next message.
   private mutating func writeOwed(
     to payload: inout [UInt8],
     limit: Int,
@@ -86,7 +86,7 @@ extension StreamSync {
     )
     let isStopped = outcome == .noRoom || (outcome == .partial && item.sentCount == 0)
     if isStopped, payload.count < 4_096 {
-      // The next entry alone is larger than a frame: it goes in several.
+      // The next entry alone is larger than a frame, so its message spans several frames.
       outcome = node.members[slot].write(
         &item,
         to: &payload,
@@ -111,7 +111,8 @@ extension StreamSync {
     return !isStopped
   }
 
-  /// Says whether a replica that would take the missing entries would also take a snapshot.
+  /// Returns whether a replica that would accept an incremental update would also accept a
+  /// snapshot.
   private func mayBeSnapshot(_ item: Owed, _ slot: Int, _ node: LocalNode) -> Bool {
     guard !item.needsIdentity, !item.needsStatus else { return false }
     let state = node.members.state(slot)
@@ -120,7 +121,7 @@ extension StreamSync {
       && state.version >= state.compacted && state.compacted >= item.replica.compacted
   }
 
-  /// Sends the statuses in some members' tombstones.
+  /// Sends the statuses from the given members' tombstones.
   func sendTombstones(_ keys: [MemberKey], _ node: inout LocalNode) {
     var payload: [UInt8] = []
     for key in keys.prefix(500) { node.tombstones.write(key, to: &payload, now: node.clock) }

@@ -1,33 +1,37 @@
-/// Anti-entropy over one stream, for what packets can't carry, such as large values.
+/// Runs anti-entropy over one stream, for data that packets can't carry, such as large values.
 ///
-/// Both sides send a digest, and then what the other lacks, in messages of any size.
+/// Each side sends its digest, and then the updates that the other side lacks, in messages of any
+/// size.
 struct StreamSync: Sendable {
   let stream: StreamID
-  /// Says that others are to be told of the peer at once if it is new here: not where all whom this
-  /// node can tell come from the peer itself.
+  /// Whether to announce the peer with a push if this node didn't know it before.
+  ///
+  /// False if the other members already know the peer, for example because this node learned of
+  /// them all from the peer.
   var isPeerNew: Bool
 
-  // Going out.
-  /// From where the own digest goes on; nil when it is done.
+  // MARK: Sending
+  /// The key at which this node's digest resumes; nil once all of it is sent.
   var digestFrom: MemberKey? = .lowest
   var owed: [Owed] = []
   var owedIndex = 0
   var snapshot: SnapshotWriter?
   var hasSentDone = false
 
-  // Coming in.
+  // MARK: Receiving
   var staged: (key: MemberKey, snapshot: StagedSnapshot)?
-  /// The member of whom a snapshot began last, and how many of it did.
+  /// The member of the most recent snapshot, and the number of snapshots started for that member.
   private var lastSnapshot: (key: MemberKey, count: Int)?
-  /// From where the peer's digest goes on; nil when it has come whole.
+  /// The key at which the peer's digest must resume; nil once all of it has arrived.
   var expectedFrom: MemberKey? = .lowest
   var hasReceivedDone = false
-  /// Says that a snapshot contradicted what is held here: one member per stream is told so.
+  /// Whether a snapshot has contradicted a local replica; only one member per stream is notified.
   var hasMetForeignState = false
   var hasProgress = false
 
-  /// Snapshots of one member that a stream may bring: more than one if its owner drops tombstones
-  /// while the stream is at work.
+  /// The maximum number of snapshots of one member per stream.
+  ///
+  /// Several are needed if the owner compacts its tombstones during the exchange.
   private static let snapshotLimit = 8
 
   init(on stream: StreamID, isPeerNew: Bool) {
@@ -37,12 +41,12 @@ struct StreamSync: Sendable {
 
   var stagedSize: Int { staged?.snapshot.footprint ?? 0 }
 
-  /// Says that everything that this side has to say has been put into messages.
+  /// Whether this side has queued its digest and its whole reply to the peer's digest.
   var hasSaidAll: Bool {
     digestFrom == nil && expectedFrom == nil && owedIndex == owed.count && snapshot == nil
   }
 
-  /// Moves on to the next member of which the peer lacks something.
+  /// Advances to the next pending section.
   mutating func advanceOwed() {
     owedIndex += 1
     guard owedIndex == owed.count else { return }
@@ -50,9 +54,9 @@ struct StreamSync: Sendable {
     owedIndex = 0
   }
 
-  /// Takes note that a snapshot begins; false where it comes out of order.
+  /// Records the start of a snapshot; returns false if it is out of order or over the limit.
   ///
-  /// Each costs a walk through all that is held of its member, however short it is.
+  /// Even a short snapshot costs a scan of the member's whole replica, so their number is limited.
   mutating func beginSnapshot(of key: MemberKey) -> Bool {
     var count = 1
     if let last = lastSnapshot, last.key >= key {

@@ -1,5 +1,4 @@
-/// A part of the circle that the keys make, both ends included; one whose `lower` is above its
-/// `upper` goes over the top.
+/// A closed range on the circle of member keys, which wraps around if `lower` is above `upper`.
 package struct Arc: Hashable, Sendable {
   package var lower: MemberKey
   package var upper: MemberKey
@@ -9,7 +8,7 @@ package struct Arc: Hashable, Sendable {
     self.upper = upper
   }
 
-  /// The whole circle but `key`.
+  /// Creates the arc that covers every key except `key`.
   package init(around key: MemberKey) {
     self.init(lower: key.next, upper: key.previous)
   }
@@ -20,16 +19,16 @@ package struct Arc: Hashable, Sendable {
 }
 
 extension MemberKey {
-  /// The key that follows on the circle.
+  /// The next key on the circle, wrapping around.
   var next: MemberKey { MemberKey(rawValue: rawValue &+ 1) }
-  /// The key before it on the circle.
+  /// The previous key on the circle, wrapping around.
   var previous: MemberKey { MemberKey(rawValue: rawValue &- 1) }
 }
 
-/// The live members on an arc, in the circle's order, as slots; looked up when they are asked for.
+/// A lazy collection of the slots of the live members on an arc, in circle order.
 struct LiveSlots: RandomAccessCollection {
   private let table: MemberTable
-  /// How many live members of the circle come before the arc's first one.
+  /// The number of live members with keys below the start of the arc.
   private let first: Int
   let endIndex: Int
   var startIndex: Int { 0 }
@@ -37,7 +36,7 @@ struct LiveSlots: RandomAccessCollection {
   init(on arc: Arc, in table: MemberTable) {
     self.table = table
     first = table.liveRank(atOrAbove: arc.lower)
-    // The highest key has no next one, and all come before it.
+    // `next` would wrap around at the highest key, so use the total count there.
     let end = arc.upper == .highest ? table.liveCount : table.liveRank(atOrAbove: arc.upper.next)
     let overTheTop = arc.lower > arc.upper ? table.liveCount : 0
     endIndex = end + overTheTop - first
@@ -49,7 +48,7 @@ struct LiveSlots: RandomAccessCollection {
     return table.slot(atLiveRank: rank < table.liveCount ? rank : rank - table.liveCount)
   }
 
-  /// Where a member is, if it is among them.
+  /// Returns the index of a member, or nil if it is not a live member on the arc.
   ///
   /// - Complexity: O(log(members)).
   func index(of key: MemberKey) -> Int? {
@@ -62,7 +61,7 @@ struct LiveSlots: RandomAccessCollection {
 }
 
 extension MemberTable {
-  /// The live members on an arc, in the circle's order, as slots.
+  /// Returns the slots of the live members on an arc, in circle order.
   ///
   /// - Complexity: O(members on the arc).
   func liveSlots(on arc: Arc) -> [Int] {

@@ -1,26 +1,27 @@
-/// What is to be pushed next.
+/// The updates that are queued for the next push.
 package struct PendingPush: Sendable {
-  /// The own version before the first change that has not been pushed.
+  /// The version of this node's state before its first unpushed change.
   var ownBase: Version?
   /// Members whose status has changed.
   package var statuses: [MemberKey] = []
-  /// Those of `statuses` whose liveness connection this node has seen end.
+  /// The members in `statuses` whose liveness connection to this node has ended.
   var exits: [MemberKey] = []
-  /// Members that nobody else may know yet.
+  /// New members that other nodes may not know yet.
   package var newcomers: [MemberKey] = []
   var dueAt = Instant.never
-  /// Says that there was more, which heartbeats are to tell.
+  /// Whether some updates were dropped from the queue, and are left to heartbeats.
   package var isIncomplete = false
 
-  /// The most members whose status, or coming, is pushed at a time: more than the packets of an
-  /// interval carry.
+  /// The maximum number of queued status changes, and of queued new members.
+  ///
+  /// This is more than the packets of one interval can carry.
   package static let limit = 1_024
 
   package init() {}
 
   var isEmpty: Bool { ownBase == nil && statuses.isEmpty && newcomers.isEmpty }
 
-  /// The members that there are updates about, the node itself first.
+  /// Returns the members with queued updates, starting with this node if its state changed.
   func members(own: MemberKey) -> [MemberKey] {
     var keys = ownBase == nil ? [] : [own]
     for key in statuses + newcomers where !keys.contains(key) { keys.append(key) }
@@ -38,8 +39,8 @@ package struct PendingPush: Sendable {
     statuses.append(key)
   }
 
-  /// Adds the node's own status, before those of others and beyond the limit: nobody else can
-  /// tell it.
+  /// Queues this node's own status first, ignoring the limit, because no other node can announce
+  /// it.
   package mutating func add(ownStatus key: MemberKey) {
     if !statuses.contains(key) { statuses.insert(key, at: 0) }
   }
@@ -51,18 +52,18 @@ package struct PendingPush: Sendable {
   }
 }
 
-/// The latest members that were asked for, so that two copies of a push do not ask twice.
+/// Remembers recent pulls, so that two copies of a push don't trigger the same request twice.
 package struct RecentPulls: Sendable {
   private var pulls: [(key: MemberKey, end: Version, at: Instant)] = []
   package static let limit = 32
-  /// Nanoseconds after which a pull is taken for lost.
+  /// The time after which a pull is considered lost, in nanoseconds.
   package static let patience: UInt64 = 20_000_000
 
   package init() {}
 
   package var count: Int { pulls.count }
 
-  /// Says whether `key` is to be asked for up to `end`, and notes that it is.
+  /// Returns whether to request `key` up to version `end`, and if so records the request.
   package mutating func mayPull(_ key: MemberKey, end: Version, now: Instant) -> Bool {
     pulls.removeAll { now.since($0.at) >= Self.patience }
     guard !pulls.contains(where: { $0.key == key && $0.end >= end }) else { return false }

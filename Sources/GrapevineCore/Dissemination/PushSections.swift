@@ -1,7 +1,7 @@
-/// The sections of a push as they are put together, bounded by the size of a packet.
+/// Assembles the sections of a push, up to the size of one packet.
 struct PushSections: Sendable {
   private(set) var bytes: [UInt8] = []
-  /// Says that there is nothing in it but who lives and who does not; see ``PushHead``.
+  /// Whether the push has only status changes, which are rate limited; see ``PushHeader``.
   private(set) var isRationed = true
   private(set) var isAboutSelf = false
   private let limit: Int
@@ -18,7 +18,7 @@ struct PushSections: Sendable {
     self = PushSections(limit: limit + PacketHeader.size + PushHead.size, own: own)
   }
 
-  /// Marks this node's suspicion of a member, if there is room and the member hasn't refuted it.
+  /// Adds an exit mark to this node's suspicion of a member, if it fits and is not yet refuted.
   mutating func addExitMark(for record: MemberRecord) {
     guard bytes.count + ExitMark.sectionSize <= limit, record.status.suspectedBy.contains(own)
     else { return }
@@ -27,9 +27,9 @@ struct PushSections: Sendable {
     Section.end(head, in: &bytes)
   }
 
-  /// Adds what is owed of a member if all of it fits; else nothing.
+  /// Adds a member's pending section if all of it fits, and otherwise adds nothing.
   ///
-  /// - Returns: `.complete`, `.noRoom` if it may fit in a packet of its own, or `.needsStream`.
+  /// - Returns: `.complete`, `.bufferFull` if it may fit in an empty packet, or `.needsStream`.
   mutating func add(_ owed: Owed, _ record: MemberRecord, now: Instant) -> SectionOutcome {
     let isNews =
       owed.needsIdentity

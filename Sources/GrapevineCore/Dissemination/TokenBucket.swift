@@ -1,10 +1,10 @@
-/// A budget that fills up with time: bursts up to its capacity, and its rate in the long run.
+/// A token bucket rate limiter, which allows bursts up to its capacity and refills at a fixed rate.
 package struct TokenBucket: Sendable {
   package let capacity: Int
-  /// Nanoseconds in which one token comes.
+  /// The time to refill one token, in nanoseconds.
   private let pause: UInt64
   private var count: Int
-  /// Up to when tokens have been counted in.
+  /// The time up to which refills are included in `count`.
   private var filledAt: Instant
 
   package init(capacity: Int, pause: UInt64, now: Instant) {
@@ -14,12 +14,12 @@ package struct TokenBucket: Sendable {
     filledAt = now
   }
 
-  /// The tokens that are there now.
+  /// Returns the number of available tokens.
   package func level(now: Instant) -> Int {
     count + Int(min(now.since(filledAt) / pause, UInt64(capacity - count)))
   }
 
-  /// Takes `wanted` tokens if that many are there; else none.
+  /// Consumes `tokens` tokens if that many are available, and returns whether it did.
   package mutating func take(_ wanted: Int, now: Instant) -> Bool {
     let level = level(now: now)
     guard level >= wanted else { return false }

@@ -1,20 +1,20 @@
-// How a push is cut: which member gets it next, and which arc that one answers for.
+// Builds the push tree: chooses the next receivers, and the arc that each of them forwards to.
 //
-// The members of the circle are cut in as many parts of equal number as the fanout says. The one
-// that cuts is itself never inside a part, so each member is reached once: N − 1 packets, and
-// log(N) to the base of the fanout hops.
+// A node splits the members of its arc into `fanout` parts of equal size. The node itself is never
+// inside a part, so each member is reached exactly once. A push to N members takes N − 1 packets
+// and log(N) hops, where the base of the logarithm is the fanout.
 extension TreePush {
   package struct Branch: Hashable, Sendable {
     package var slot: Int
     package var arc: Arc
   }
 
-  /// The branches of `arc`; none holds `own`.
+  /// Splits `arc` into branches, none of which contains `own`.
   ///
-  /// Of each part a random member is chosen, a suspected one or one in `avoided` only if no other
-  /// turns up. Where many have just been lost, the suspected are left out, and one that was heard
-  /// of since `lossAt` is preferred.
-  /// - Complexity: O(fanout × log(members)); O(members on the arc) where many have been lost.
+  /// Each branch goes to a random member of its part. Suspected members and members in `avoided`
+  /// are chosen only if a few retries find no other. During a mass failure (`lossAt` is set),
+  /// suspected members are excluded, and members that sent a packet since `lossAt` are preferred.
+  /// - Complexity: O(fanout × log(members)); O(members on the arc) during a mass failure.
   package static func branches(
     of arc: Arc,
     own: MemberKey,
@@ -37,8 +37,9 @@ extension TreePush {
     return cutter.branches
   }
 
-  /// How many of `fanout` parts go to `count` of `total` members: a fair share, and one at least
-  /// for either side that has members.
+  /// Returns how many of `fanout` parts go to the side with `count` of `total` members.
+  ///
+  /// The share is proportional, but each side that has members gets at least one part.
   private static func partCount(_ count: Int, of total: Int, _ fanout: Int) -> Int {
     guard count > 0 else { return 0 }
     guard count < total else { return fanout }
@@ -58,7 +59,8 @@ extension TreePush {
       self.lossAt = lossAt
     }
 
-    /// Cuts what lies on either side of `own`, which is at `position` if it is there, in parts.
+    /// Splits the members on both sides of `own` into parts; `position` is its index, if it has
+    /// one.
     mutating func cut<Slots: RandomAccessCollection<Int>>(
       _ slots: Slots,
       around position: Int?,
@@ -77,7 +79,8 @@ extension TreePush {
       cut(after, Arc(lower: own.next, upper: arc.upper), fanout - share, &random)
     }
 
-    /// Cuts members in the circle's order in at most `partCount` parts, which together cover `arc`.
+    /// Splits members, given in circle order, into at most `partCount` parts that together cover
+    /// `arc`.
     private mutating func cut<Slots: RandomAccessCollection<Int>>(
       _ slots: Slots,
       _ arc: Arc,

@@ -1,15 +1,14 @@
-/// Changes on their way at once: each goes along a tree of members, so that all have it after a few
-/// hops.
+/// Pushes changes immediately along a tree of members, so that they reach everyone in a few hops.
 ///
-/// What a push has no room for is left to heartbeats.
+/// Changes that don't fit in a push are left to heartbeats and anti-entropy.
 package struct TreePush: Sendable {
   private(set) var pending = PendingPush()
   private var allowedAt = Instant.zero
-  /// When statuses of others may be pushed next.
+  /// The earliest time at which other members' statuses may be pushed again.
   private var othersAllowedAt = Instant.zero
-  /// Pushes begun in this round.
+  /// The number of pushes started in this round.
   private(set) var count = 0
-  /// Packets of pushes about members alone that may be sent.
+  /// The packet budget for pushes that carry only status changes.
   private var membershipBudget: TokenBucket
 
   init(_ node: LocalNode) {
@@ -21,19 +20,20 @@ package struct TreePush: Sendable {
     )
   }
 
-  /// What came of an update.
+  /// The result of adding an update.
   enum Outcome {
-    /// It goes out later, with what comes until then.
+    /// Nothing was sent yet; queued updates go out later in one batch.
     case waits
     case pushed
-    /// Heartbeats are to tell some of it.
+    /// Some updates were not pushed, so heartbeats must deliver them.
     case leftOver
   }
 
   mutating func beginRound() { count = 0 }
 
-  /// Says that there are more updates about members than pushes should carry: then they take a
-  /// single tree, and heartbeats are not sent early.
+  /// Returns whether there are more membership updates than pushes should carry.
+  ///
+  /// In that case, pushes use a single tree, and no early heartbeats are sent.
   func isFlooded(_ outlook: Outlook, _ node: LocalNode) -> Bool {
     outlook.lossAt != nil
       || membershipBudget.level(now: node.clock)
@@ -41,7 +41,7 @@ package struct TreePush: Sendable {
   }
 }
 
-// MARK: What is new
+// MARK: Queuing updates
 
 extension TreePush {
   /// Pushes this node's changes after version `base`.
@@ -56,8 +56,8 @@ extension TreePush {
 
   /// Pushes a member's status.
   ///
-  /// Updates about others are gathered for longer than those about this node: where many members
-  /// are lost at once, many speak of it.
+  /// Updates about other members are batched for longer than this node's own, because after a mass
+  /// failure many nodes push the same updates.
   mutating func add(
     status key: MemberKey,
     _ outlook: Outlook,
@@ -77,7 +77,7 @@ extension TreePush {
     return add(status: key, outlook, &node)
   }
 
-  /// Pushes a member that came to this node first.
+  /// Pushes a new member that joined through this node.
   mutating func add(
     newcomer key: MemberKey,
     _ outlook: Outlook,
@@ -87,10 +87,10 @@ extension TreePush {
     return schedule(outlook, &node)
   }
 
-  /// Forgets what was to be told of others.
+  /// Discards the queued statuses of other members.
   mutating func removeStatuses(but own: MemberKey) { pending.removeStatuses(but: own) }
 
-  /// The first update goes out at once; what comes within the pause after it goes together.
+  /// Sends the first update immediately, and batches the updates that follow within `pushPause`.
   private mutating func schedule(
     notBefore earliest: Instant = .zero,
     _ outlook: Outlook,
@@ -108,7 +108,7 @@ extension TreePush {
   }
 }
 
-// MARK: Going out
+// MARK: Sending
 
 extension TreePush {
   mutating func flush(_ outlook: Outlook, _ node: inout LocalNode) -> Outcome {
@@ -116,7 +116,7 @@ extension TreePush {
     var news = pending
     pending = PendingPush()
     guard !news.isEmpty else { return .waits }
-    // So many at once are fetched by stream: pushes could bring only a part, at a higher cost.
+    // Peers fetch this many members by stream; pushes would deliver only some, at a higher cost.
     if news.newcomers.count > node.configuration.crowdSize {
       (news.newcomers, news.isIncomplete) = ([], true)
     }
@@ -128,7 +128,7 @@ extension TreePush {
     return isComplete ? .pushed : .leftOver
   }
 
-  /// Pushes what fits in packets and in the budget; says whether that was all.
+  /// Pushes the updates that fit in packets and in the budget, and returns whether all of them did.
   private mutating func send(
     _ news: PendingPush,
     _ outlook: Outlook,
@@ -157,7 +157,7 @@ extension TreePush {
         outcome = sections.add(owed, node.members[slot], now: node.clock)
       }
       if outcome != .complete, owed.needsStatus {
-        // The state does not fit: that it exists does.
+        // The entries don't fit, so push the member's identity and status without them.
         owed.replica = node.members.state(slot).progress
         _ = sections.add(owed, node.members[slot], now: node.clock)
       }
@@ -167,7 +167,7 @@ extension TreePush {
     return (sections.isEmpty || begin(sections, outlook, &node)) && isComplete
   }
 
-  /// Begins a push of some sections along as many trees as are wanted; false if the budget is used.
+  /// Sends one packet of sections along one or more trees; returns false if the budget is used up.
   private mutating func begin(
     _ sections: PushSections,
     _ outlook: Outlook,
@@ -175,11 +175,11 @@ extension TreePush {
   ) -> Bool {
     let configuration = node.configuration
     guard count < configuration.pushLimit else { return false }
-    // One more where packets are seen to be lost, a single one where much is said.
+    // Use one extra tree under packet loss, and a single tree during a flood of updates.
     let treeCount =
       isFlooded(outlook, node) ? 1 : configuration.pushRedundancy + (outlook.isLossy ? 1 : 0)
     if sections.isRationed {
-      // The own refutation goes out in any case: nobody else can tell it.
+      // This node's refutation ignores the budget, because no other node can send it.
       let cost = min(treeCount * configuration.pushFanout, membershipBudget.capacity)
       let isAllowed = membershipBudget.take(cost, now: node.clock)
       guard isAllowed || sections.isAboutSelf else { return false }
@@ -218,7 +218,7 @@ extension TreePush {
     }
   }
 
-  /// Passes a push on to the members that this node answers for, whether it is new here or not.
+  /// Forwards a push to the members on this node's arc, even if this node already has the updates.
   mutating func forward(
     _ head: PushHead,
     _ bytes: Span<UInt8>,
@@ -227,7 +227,7 @@ extension TreePush {
     _ node: inout LocalNode
   ) {
     guard node.configuration.push == .tree, Int(head.hops) < node.configuration.pushHopLimit,
-      // One that is larger than this node's packets may be is left to heartbeats.
+      // A push larger than this node's packet size limit is left to heartbeats.
       start.end <= node.configuration.maximumPacketSize
     else { return }
     let isRationed = PushHead.isRationed(bytes, start)

@@ -1,3 +1,4 @@
+/// Parses and formats endpoints as text.
 extension Endpoint: LosslessStringConvertible {
   /// Parses `127.0.0.1:7000`, `[::1]:7000` or `[fe80::1%2]:7000`; nil for anything else.
   public init?(_ text: String) {

@@ -6,9 +6,9 @@ public struct Endpoint: Hashable, Sendable {
   package let high: UInt64
   /// The lower eight bytes of an IPv6 address, or the four of an IPv4 address.
   package let low: UInt64
-  /// The interface that a link-local IPv6 address belongs to, else zero.
+  /// The interface index of a link-local IPv6 address; zero for other addresses.
   ///
-  /// It has a meaning on one machine only and never travels.
+  /// The index is meaningful only on the local machine, and is never sent to peers.
   package let scope: UInt32
   /// The port, the same for UDP and TCP.
   public let port: UInt16

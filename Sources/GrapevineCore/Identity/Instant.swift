@@ -11,7 +11,7 @@ public struct Instant: Comparable, Hashable, Sendable {
   /// The clock's start.
   public static let zero = Instant(nanoseconds: 0)
 
-  /// An instant that never comes.
+  /// An instant later than all others, which stands for “never”.
   public static let never = Instant(nanoseconds: .max)
 
   /// Whether the first instant is before the second.
@@ -19,7 +19,7 @@ public struct Instant: Comparable, Hashable, Sendable {
     first.nanoseconds < second.nanoseconds
   }
 
-  /// The instant `nanoseconds` later, or ``never`` where that can't be said.
+  /// Returns the instant `nanoseconds` later, or ``never`` on overflow.
   package func advanced(by nanoseconds: UInt64) -> Instant {
     let (sum, overflow) = self.nanoseconds.addingReportingOverflow(nanoseconds)
     return overflow ? .never : Instant(nanoseconds: sum)
@@ -29,13 +29,13 @@ public struct Instant: Comparable, Hashable, Sendable {
     instant.advanced(by: duration.wholeNanoseconds)
   }
 
-  /// Nanoseconds since `earlier`; zero if that lies ahead.
+  /// Returns the nanoseconds since `earlier`, or zero if `earlier` is in the future.
   package func since(_ earlier: Instant) -> UInt64 {
     nanoseconds > earlier.nanoseconds ? nanoseconds - earlier.nanoseconds : 0
   }
 }
 
-/// A time on the node's clock that may lie before the clock's start.
+/// A time on the node's clock that may precede the clock's start.
 package struct PastInstant: Comparable, Hashable, Sendable {
   /// Nanoseconds since the clock's start.
   fileprivate var nanoseconds: Int64
@@ -44,7 +44,7 @@ package struct PastInstant: Comparable, Hashable, Sendable {
     nanoseconds = Int64(clamping: instant.nanoseconds)
   }
 
-  /// The time `milliseconds` before `now`; no earlier than some 292 years before the clock's start.
+  /// Creates the time `milliseconds` before `now`, clamped to about 292 years before the start.
   package init(milliseconds: UInt64, before now: Instant) {
     let (age, overflow) = Int64(clamping: milliseconds).multipliedReportingOverflow(by: 1_000_000)
     let (time, underflow) = Int64(clamping: now.nanoseconds)
@@ -58,7 +58,7 @@ package struct PastInstant: Comparable, Hashable, Sendable {
 }
 
 extension Instant {
-  /// Nanoseconds since `earlier`; zero if that lies ahead.
+  /// Returns the nanoseconds since `earlier`, or zero if `earlier` is in the future.
   package func since(_ earlier: PastInstant) -> UInt64 {
     let now = Int64(clamping: nanoseconds)
     return now > earlier.nanoseconds ? UInt64(bitPattern: now &- earlier.nanoseconds) : 0
@@ -66,9 +66,9 @@ extension Instant {
 }
 
 extension Duration {
-  /// The duration in nanoseconds: zero where negative, the maximum where it does not fit.
+  /// The duration in nanoseconds, clamped to the range of `UInt64`.
   package var wholeNanoseconds: UInt64 {
-    // Up to 18 s, which spares a division of 128 bits.
+    // Fast path for durations up to 18 s, which avoids a 128-bit division.
     if let short = UInt64(exactly: self.attoseconds) { return short / 1_000_000_000 }
     let (seconds, attoseconds) = components
     guard seconds >= 0, attoseconds >= 0 else { return 0 }

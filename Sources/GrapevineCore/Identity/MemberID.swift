@@ -43,7 +43,7 @@ extension MemberID: CustomStringConvertible {
 
 extension MemberID: Codable {}
 
-/// A name as a dictionary's key, compared by its bytes.
+/// A dictionary key that compares names by their UTF-8 bytes.
 package struct NameKey: Hashable, Sendable {
   package let name: String
 
@@ -61,7 +61,7 @@ package struct NameKey: Hashable, Sendable {
   }
 }
 
-/// The first sixteen bytes of a name, with zeros where it is shorter: what sorts most names.
+/// The first 16 bytes of a name, padded with zeros, which are enough to sort most names.
 package struct NamePrefix: Comparable {
   private var high: UInt64 = 0
   private var low: UInt64 = 0
@@ -81,8 +81,9 @@ package struct NamePrefix: Comparable {
 }
 
 extension String {
-  /// Says whether both are the same sequence of UTF-8 bytes (`==` takes canonical equivalents for
-  /// equal).
+  /// Returns whether both strings have the same UTF-8 bytes.
+  ///
+  /// This differs from `==`, which treats canonically equivalent strings as equal.
   package func hasSameBytes(as other: String) -> Bool {
     utf8.elementsEqual(other.utf8)
   }

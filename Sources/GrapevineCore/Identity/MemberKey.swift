@@ -1,6 +1,6 @@
 import GrapevineHashing
 
-/// What stands for a member on the wire: XXH64 of the name's bytes and the generation (LE).
+/// A member's identifier on the wire: the XXH64 of its name and little-endian generation.
 package struct MemberKey: Hashable, Comparable, Sendable {
   package let rawValue: UInt64
 

@@ -1,8 +1,8 @@
-// Names, labels and addresses come from files, shells and other machines.
+// Trims and escapes names, labels and addresses that come from files, shells and other machines.
 extension String {
-  /// The text without white space, line ends and a byte-order mark at its ends.
+  /// The string without leading and trailing whitespace, line breaks and byte-order marks.
   ///
-  /// A file that holds one word has such ends, and a list that was split at its commas.
+  /// These often surround a value that was read from a file or split from a comma-separated list.
   package var trimmed: String {
     let scalars = unicodeScalars
     guard let first = scalars.firstIndex(where: { !$0.isBlank }),
@@ -12,10 +12,9 @@ extension String {
     return isWhole ? self : String(scalars[first...last])
   }
 
-  /// The text with an escape, such as `\r` or `\u{feff}`, for each character that can't be seen or
-  /// that a terminal would obey.
+  /// The string with invisible and control characters escaped, such as `\r` or `\u{feff}`.
   ///
-  /// A carriage return alone hides all that stands before it on the line.
+  /// In a terminal, an unescaped carriage return would hide the preceding text on its line.
   package var printable: String {
     var printable = ""
     for scalar in unicodeScalars {

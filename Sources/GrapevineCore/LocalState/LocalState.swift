@@ -1,7 +1,7 @@
-/// The keys and values of the node itself, which it alone changes: here they are set, expire, and
-/// lose their tombstones.
+/// Manages this node's own keys: sets and deletes them, expires them, and compacts their
+/// tombstones.
 ///
-/// They lie in its record among the members.
+/// Only this node changes these keys. They are stored in its own record in the member table.
 struct LocalState: Sendable {
   private var timeToLive = TimeToLive()
   private var tombstones = TombstoneClock()
@@ -19,7 +19,7 @@ struct LocalState: Sendable {
     for change in changes { apply(change, &node) }
   }
 
-  /// Gives a key of the library's own a value.
+  /// Sets one of the library's reserved keys.
   mutating func set(
     reserved key: String,
     _ value: [UInt8],
@@ -53,7 +53,7 @@ struct LocalState: Sendable {
     tombstones.note(node.members.state(slot), at: node.clock)
   }
 
-  /// Deletes the next key whose time has come, if there is one.
+  /// Deletes the next key whose time to live has passed; returns false if there is none.
   mutating func expire(_ node: inout LocalNode) -> Bool {
     guard node.phase == .active, let key = timeToLive.nextKey(now: node.clock) else { return false }
     delete(key, &node)
@@ -61,13 +61,13 @@ struct LocalState: Sendable {
   }
 }
 
-// MARK: Room
+// MARK: Compaction
 
 extension LocalState {
-  /// Drops the older half of the tombstones if they leave no room for `key`, whatever their age.
+  /// Drops the older half of the tombstones, regardless of age, if `key` would exceed the limit.
   ///
-  /// Replicas count tombstones, too, so there must be no more than they take. One that has not
-  /// heard of those that are dropped gets a snapshot.
+  /// Replicas count tombstones toward the entry limit, so the owner must stay within it too. A
+  /// replica that missed the dropped tombstones gets a snapshot.
   private static func makeRoom(for key: String, _ node: inout LocalNode) {
     let slot = node.slot
     guard node.members.state(slot).entryCount >= node.configuration.entryLimits.entryCount,
@@ -78,7 +78,7 @@ extension LocalState {
     node.metrics.compactions += 1
   }
 
-  /// Drops the old tombstones if there are enough of them; says whether it did.
+  /// Drops the old tombstones if there are enough of them, and returns whether it did.
   mutating func compact(_ node: inout LocalNode) -> Bool {
     let slot = node.slot
     let isHasty = node.quirks.act(at: .hastyCompaction)
@@ -95,14 +95,14 @@ extension LocalState {
   }
 }
 
-// MARK: Rules
+// MARK: Validation
 
 extension VersionedState {
-  /// Says whether no change brings the entries that are not deleted above `limit`.
+  /// Returns whether the number of live entries stays within `limit` at each step of `changes`.
   fileprivate func hasRoom(for changes: [Change], limit: Int) -> Bool {
     var count = liveCount
     guard count + changes.count > limit else { return true }
-    /// Which of the keys have a value after the changes so far.
+    /// Whether each changed key has a value after the changes so far.
     var hasValue: [NameKey: Bool] = [:]
     for change in changes {
       let (key, isSet) =

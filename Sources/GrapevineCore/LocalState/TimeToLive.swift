@@ -1,4 +1,4 @@
-/// When keys of the own state are due for deletion.
+/// Tracks when this node's keys with a time to live expire.
 struct TimeToLive: Sendable {
   private struct Item: Comparable, Sendable {
     var dueAt: Instant
@@ -15,14 +15,14 @@ struct TimeToLive: Sendable {
   }
 
   private var heap = Heap<Item>()
-  /// The time that counts for a key; what the heap holds besides is void.
+  /// The current expiry time of each key; heap items that don't match it are stale.
   private var dueTimes: [NameKey: Instant] = [:]
 
   init() {}
 
   var nextDue: Instant { heap.least?.dueAt ?? .never }
 
-  /// Lets `key` be due at a time, or never.
+  /// Sets the expiry time of `key`, or clears it if `dueAt` is nil.
   mutating func set(_ key: String, version: Version, dueAt: Instant?) {
     let name = NameKey(name: key)
     guard let dueAt else {
@@ -36,7 +36,7 @@ struct TimeToLive: Sendable {
     }
   }
 
-  /// The next key whose time has come.
+  /// Removes and returns the next key that has expired.
   mutating func nextKey(now: Instant) -> String? {
     while let least = heap.least, least.dueAt <= now {
       _ = heap.removeLeast()

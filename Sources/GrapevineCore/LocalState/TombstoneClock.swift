@@ -1,17 +1,18 @@
-/// How old the tombstones of the node's own keys are, and up to which they may be dropped.
+/// Tracks the age of this node's key tombstones, and decides which of them may be dropped.
 struct TombstoneClock: Sendable {
   private var times: [(version: Version, at: Instant)] = []
 
   init() {}
 
-  /// Notes that the last change of `state` has left a tombstone.
+  /// Records that the latest change to `state` created a tombstone.
   mutating func note(_ state: VersionedState, at time: Instant) {
     if times.count > 2 * state.tombstoneCount + 1_024 { removeStale(state) }
     times.append((state.version, time))
   }
 
-  /// The version up to which to compact `state`: at least `threshold` of its tombstones are `age`
-  /// old.
+  /// Returns the version up to which to compact `state`.
+  ///
+  /// Returns nil unless at least `threshold` tombstones are at least `age` nanoseconds old.
   mutating func bound(
     for state: VersionedState,
     threshold: Int,
@@ -28,7 +29,7 @@ struct TombstoneClock: Sendable {
     return last.version
   }
 
-  /// Forgets tombstones that were dropped, or that a later change of their key took the place of.
+  /// Removes the times of tombstones that were dropped or overwritten.
   private mutating func removeStale(_ state: VersionedState) {
     times.removeAll { state.entry(at: $0.version)?.isDeleted != true }
   }

@@ -1,4 +1,4 @@
-/// What users want to know of other members, and wait for.
+/// Groups the user's pending queries: replication waits, reachability checks and round-trip times.
 struct Queries: Sendable {
   var spreads = Spreads()
   var reaches = Reaches()
@@ -6,7 +6,7 @@ struct Queries: Sendable {
 
   var nextDue: Instant { min(spreads.nextDue, reaches.nextDue) }
 
-  /// Ends all waits with what they have found: no packet comes any more that could end them.
+  /// Finishes all queries with their partial results, because no more packets will arrive.
   mutating func endAll(_ node: inout LocalNode) {
     spreads.endAll(&node)
     reaches.endAll(&node)

@@ -1,5 +1,4 @@
-/// The ways in which a node could just reach a member: by packet, by stream, and through other
-/// members.
+/// The result of trying to reach a member by packet, by stream and through other members.
 public struct Reachability: Sendable, Hashable, Codable {
   /// The member that was tried.
   public let id: MemberID
@@ -39,7 +38,7 @@ package struct ReachTicket: Hashable, Sendable {
   package let rawValue: UInt64
 }
 
-/// An attempt to reach a member in every way.
+/// A pending attempt to reach a member by packet, by stream and through relays.
 package struct Reach: Sendable {
   let ticket: ReachTicket
   let key: MemberKey
@@ -49,7 +48,7 @@ package struct Reach: Sendable {
   var stream: StreamID?
   var found: Reachability
 
-  /// Says whether all that was tried has succeeded.
+  /// Whether the ping, the stream and all indirect probes have succeeded.
   var isComplete: Bool {
     found.isFull && found.reachedBy.count == found.relays.count
   }

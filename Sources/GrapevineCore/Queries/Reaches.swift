@@ -1,11 +1,13 @@
-/// Attempts to reach a member in every way, since a user wants to know.
+/// Runs the reachability checks that the user requests.
 struct Reaches: Sendable {
   private(set) var attempts: [Reach] = []
 
   var nextDue: Instant { attempts.reduce(.never) { min($0, $1.deadline) } }
 
-  /// Tries to reach a member by packet, by stream and by way of others, until all have answered or
-  /// `deadline`; nil where there is nothing to try.
+  /// Starts probing a member by packet, by stream and through relays.
+  ///
+  /// The check ends when all probes are answered, or at `deadline`. Returns nil if the name is
+  /// unknown or this node's own, if a limit is reached, or if this node has given up its name.
   mutating func begin(
     _ name: String,
     deadline: Instant,
@@ -39,7 +41,7 @@ struct Reaches: Sendable {
     return ticket
   }
 
-  /// Gives up an attempt; no event follows.
+  /// Cancels a check without emitting an event.
   mutating func cancel(_ ticket: ReachTicket, _ node: inout LocalNode) {
     guard let index = attempts.firstIndex(where: { $0.ticket == ticket }) else { return }
     Self.end(attempts.remove(at: index), &node)
@@ -52,7 +54,7 @@ struct Reaches: Sendable {
     }
   }
 
-  /// Takes an answer to a ping, if it is one of an attempt's.
+  /// Handles an ack, if it belongs to one of the checks.
   mutating func take(_ ack: Ping, from peer: MemberKey, _ node: inout LocalNode) {
     guard
       let index = attempts.firstIndex(where: {
@@ -75,7 +77,7 @@ struct Reaches: Sendable {
     finishIfComplete(index, &node)
   }
 
-  /// Takes an answer by stream, if it is one of an attempt's.
+  /// Handles a reply on a stream, if the stream belongs to one of the checks.
   mutating func takeAnswer(by stream: StreamID, of peer: MemberKey, _ node: inout LocalNode) {
     guard
       let index = attempts.firstIndex(where: { $0.stream == stream && $0.key == peer })
@@ -89,14 +91,14 @@ struct Reaches: Sendable {
     if attempts[index].isComplete { finish(index, &node) }
   }
 
-  /// Ends the attempts whose time is over.
+  /// Finishes the checks whose deadline has passed.
   mutating func advance(_ node: inout LocalNode) {
     while let index = attempts.firstIndex(where: { $0.deadline <= node.clock }) {
       finish(index, &node)
     }
   }
 
-  /// Ends all attempts with what they have found: no packet comes any more.
+  /// Finishes all checks with their partial results, because no more packets will arrive.
   mutating func endAll(_ node: inout LocalNode) {
     while !attempts.isEmpty { finish(0, &node) }
   }
@@ -113,8 +115,9 @@ struct Reaches: Sendable {
 }
 
 extension GossipConfiguration {
-  /// The most attempts to reach a member that are under way at a time: half of the streams are for
-  /// what a node needs itself.
+  /// The maximum number of concurrent reachability checks.
+  ///
+  /// The other half of the outbound streams is reserved for the protocol itself.
   @inline(__always)
   var reachLimit: Int { max(1, outboundStreamLimit / 2) }
 }

@@ -1,11 +1,13 @@
-/// Pings members in turn for someone who looks at their round trips; a healthy node pings few.
+/// Measures round-trip times on demand by pinging members in round-robin order.
+///
+/// A healthy node otherwise pings few members, so it has few measurements to show.
 struct RoundTrips: Sendable {
   private var last: (sequence: SequenceNumber, sentAt: Instant)?
   private var cursor = 0
 
   private static var batchSize: Int { 16 }
 
-  /// Pings the next members, unless the last ones may still answer.
+  /// Pings the next batch of members, unless the previous batch has not timed out yet.
   mutating func measure(_ node: inout LocalNode) {
     guard node.phase == .active, last.map({ node.clock.since($0.sentAt) >= node.patience }) ?? true
     else { return }

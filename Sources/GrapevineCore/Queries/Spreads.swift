@@ -1,10 +1,11 @@
-/// Waits until every live member holds a version of this node's state.
+/// Tracks waits for replication, which end when all live members have a version of this node's
+/// state.
 struct Spreads: Sendable {
   private(set) var waits: [Spread] = []
 
   var nextDue: Instant { waits.reduce(.never) { min($0, $1.dueAt) } }
 
-  /// Begins to find out when every live member holds `version`, or gives up at `deadline`.
+  /// Starts a wait that ends when every live member has `version`, or at `deadline`.
   mutating func begin(
     _ version: Version,
     deadline: Instant,
@@ -23,26 +24,27 @@ struct Spreads: Sendable {
         deadline: deadline,
         waiting: waiting,
         sequence: node.takeSequence(),
-        // What was just set is on its way.
+        // Give the push of the latest change time to arrive before asking.
         dueAt: min(node.clock.advanced(by: Question.pause), deadline)
       )
     )
     return ticket
   }
 
-  /// Gives up a wait; no event follows.
+  /// Cancels a wait without emitting an event.
   mutating func cancel(_ ticket: SpreadTicket) {
     waits.removeAll { $0.ticket == ticket }
   }
 
-  /// Lets those who wait for all live members wait for one more: it joined, or lives again.
+  /// Adds a member that joined or came back up to all pending waits.
   mutating func widen(to key: MemberKey) {
     for index in waits.indices where !waits[index].waiting.contains(key) {
       waits[index].waiting.append(key)
     }
   }
 
-  /// Ends the waits that are over; returns what members are to be asked for the others.
+  /// Finishes the waits that are complete or timed out, and returns the requests due for the
+  /// others.
   mutating func advance(_ node: inout LocalNode) -> [Question] {
     var questions: [Question] = []
     var index = 0
@@ -52,7 +54,8 @@ struct Spreads: Sendable {
         continue
       }
       let isOver = node.clock >= waits[index].deadline
-      // Within a round those that are no longer live are passed over when their turn comes.
+      // Members that are no longer live are removed between rounds; within a round they are
+      // skipped.
       if isOver || waits[index].cursor == 0 {
         waits[index].waiting.removeAll { !node.members.isLive($0) }
       }
@@ -66,7 +69,7 @@ struct Spreads: Sendable {
     return questions
   }
 
-  /// The question for the next of those that have not said that they hold the version.
+  /// Returns the version request for the next batch of members that have not confirmed the version.
   private mutating func nextQuestion(_ index: Int, _ node: inout LocalNode) -> Question {
     if node.quirks.act(at: .forgetfulSpread) { waits[index].cursor = 0 }
     var spread = waits[index]
@@ -86,8 +89,10 @@ struct Spreads: Sendable {
     return Question(.version, spread.sequence, asked)
   }
 
-  /// Waits no more for a member that holds a version: by its answer to the questions of
-  /// `sequence`, or by what it says of all that it holds.
+  /// Records that `peer` has `version`, and finishes the waits that needed only this confirmation.
+  ///
+  /// A reply passes its `sequence`, and counts only for the wait that sent the request. A
+  /// confirmation from a digest passes nil, and counts for all waits.
   mutating func end(
     for peer: MemberKey,
     holding version: Version,
@@ -103,7 +108,7 @@ struct Spreads: Sendable {
         index += 1
         continue
       }
-      // Those before the cursor have been asked already: it moves down with them.
+      // Removing a member before the cursor shifts the rest down, so the cursor must follow.
       waits[index].waiting.remove(at: position)
       if position < spread.cursor { waits[index].cursor -= 1 }
       if waits[index].cursor >= waits[index].waiting.count { waits[index].cursor = 0 }
@@ -111,7 +116,7 @@ struct Spreads: Sendable {
     }
   }
 
-  /// Ends all waits with what they have found: no answer comes any more.
+  /// Finishes all waits with their partial results, because no more replies will arrive.
   mutating func endAll(_ node: inout LocalNode) {
     while !waits.isEmpty { finish(0, &node) }
   }
@@ -123,19 +128,19 @@ struct Spreads: Sendable {
   }
 }
 
-/// A wait until all live members hold a version of the own state.
+/// A wait until all live members have a version of this node's state.
 struct Spread: Sendable {
   let ticket: SpreadTicket
   let version: Version
   let deadline: Instant
-  /// Those that have not said that they hold it.
+  /// The members that have not confirmed the version yet.
   var waiting: [MemberKey]
   let sequence: SequenceNumber
-  /// How many of them have been asked in the round under way.
+  /// The number of unconfirmed members that have been asked in the current round.
   var cursor = 0
   var dueAt: Instant
   var pause = Self.firstPause
 
-  /// The time until all are asked again, at first.
+  /// The delay between the first and second round of requests, in nanoseconds.
   static let firstPause: UInt64 = 50_000_000
 }

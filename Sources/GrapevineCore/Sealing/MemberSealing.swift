@@ -1,12 +1,12 @@
-/// What a node with keys encrypts and what it accepts.
+/// A node's encryption mode: whether it encrypts its traffic and accepts unencrypted traffic.
 ///
-/// The three modes are the steps in which a running cluster turns encryption on.
+/// A running cluster turns encryption on by going through the three modes in order.
 public enum SealingMode: String, Sendable, Hashable, Codable, CaseIterable {
-  /// The node sends unencrypted and accepts both.
+  /// The node sends unencrypted traffic, and accepts both encrypted and unencrypted traffic.
   case accept
-  /// The node encrypts what it sends and accepts both.
+  /// The node encrypts its traffic, and accepts both encrypted and unencrypted traffic.
   case seal
-  /// The node encrypts what it sends and accepts nothing unencrypted.
+  /// The node encrypts its traffic, and rejects unencrypted traffic.
   case require
 }
 
@@ -14,7 +14,7 @@ public enum SealingMode: String, Sendable, Hashable, Codable, CaseIterable {
 public struct MemberSealing: Sendable, Hashable, Codable {
   /// The member's mode.
   public let mode: SealingMode
-  /// The key that the member encrypts with, or would in a mode that encrypts.
+  /// The key that the member encrypts with, unless its mode is `accept`.
   public let primary: SealingKeyID
   /// All keys that the member can decrypt with, the primary one first.
   public let all: [SealingKeyID]
@@ -27,7 +27,7 @@ public struct MemberSealing: Sendable, Hashable, Codable {
 }
 
 extension MemberSealing {
-  /// Reads what ``text`` writes; what a later version may have added behind is passed over.
+  /// Parses the format of ``text``, ignoring trailing words that a later release may add.
   package init?(text: String) {
     let words = text.split(separator: " ")
     guard let mode = words.first.flatMap({ SealingMode(rawValue: String($0)) }) else { return nil }
@@ -36,16 +36,16 @@ extension MemberSealing {
     self.init(mode: mode, primary: primary, all: all)
   }
 
-  /// The mode and the keys' numbers, the primary one first, separated by spaces.
+  /// The mode and the key IDs, primary key first, separated by spaces.
   package var text: String {
     all.prefix(Self.keyLimit).reduce(mode.rawValue) { "\($0) \($1)" }
   }
 
-  /// The most keys that are told of.
+  /// The maximum number of keys that a member announces.
   package static let keyLimit = 16
-  /// The most bytes of ``text``.
+  /// The maximum size of ``text``, in bytes.
   package static let sizeLimit = 8 + keyLimit * 9
-  /// The most bytes that are read of what a member says, which a later version may say more in.
+  /// The maximum number of bytes to read from an announcement, which later releases may extend.
   package static let readLimit = 1_024
 }
 

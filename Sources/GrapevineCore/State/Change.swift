@@ -18,7 +18,7 @@ public enum Change: Sendable, Hashable {
 }
 
 extension Change {
-  /// Whether both changes do the same to the same key; keys compare by their bytes.
+  /// Whether both changes have the same effect on the same key; keys compare by their bytes.
   public static func == (first: Change, second: Change) -> Bool {
     switch (first, second) {
     case (.set(let key, let value, let time), .set(let otherKey, let otherValue, let otherTime)):
@@ -29,7 +29,7 @@ extension Change {
   }
 }
 
-/// Why a change was refused; the state is as before.
+/// The reason a change was refused; the state is unchanged.
 public enum StateError: Error, Hashable, Sendable {
   /// A key is empty.
   case emptyKey
@@ -45,12 +45,12 @@ public enum StateError: Error, Hashable, Sendable {
   case timeToLiveNotPositive(key: String, timeToLive: Duration)
   /// The node has left the cluster.
   case hasLeft
-  /// Another live process keeps this node's name.
+  /// Another live process owns this node's name.
   case nameTaken(by: MemberID)
 }
 
 extension StateError: CustomStringConvertible {
-  /// The error as a sentence with the value at fault.
+  /// The error as a sentence that includes the offending value.
   public var description: String { sentence.printable }
 
   private var sentence: String {
@@ -77,18 +77,18 @@ extension StateError: CustomStringConvertible {
 public enum ReservedKeys {
   /// The prefix of all reserved keys.
   public static let prefix = "grapevine:"
-  /// Held by a member that is about to leave.
+  /// The key that a member sets when it is about to leave.
   package static let leaving = "grapevine:leaving"
-  /// Held by a member that owns keys of its users' data: its weight, in decimal digits.
+  /// The key that a member sets to take part in sharding; the value is its weight in decimal.
   package static let participant = "grapevine:participant"
-  /// Held by a member that has keys to seal with: what ``MemberSealing`` says of them.
+  /// The key that a member with encryption keys sets; the value is its ``MemberSealing/text``.
   package static let sealing = "grapevine:sealing"
-  /// What 16 hexadecimal digits follow, held by a member of a ``LockScope``.
+  /// The key prefix for a member's announcement in a ``LockScope``; 16 hexadecimal digits follow.
   package static let lockScope = "grapevine:locks:"
-  /// The same for the changes since that entry.
+  /// The key prefix for the changes since that announcement; the same digits follow.
   package static let lockChanges = "grapevine:moves:"
-  /// How many a member can have beyond its limit of entries.
+  /// The number of reserved keys that a member may have in addition to its entry limit.
   package static let count = 3 + LockScope.limit
-  /// The bytes of the longest.
+  /// The length of the longest reserved key, in bytes.
   package static let sizeLimit = lockScope.utf8.count + 16
 }

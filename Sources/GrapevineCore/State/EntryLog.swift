@@ -1,13 +1,13 @@
-/// A state's entries in ascending version order, in pages.
+/// Stores a member's entries in pages, in ascending version order.
 ///
-/// Entries are added at the end; one that is removed leaves a vacant place. A page whose places are
-/// all vacant is given back at once, and ``rewrite()`` packs the rest anew.
+/// New entries are appended. Removing an entry leaves its position vacant. A page is freed as soon
+/// as all its positions are vacant, and ``rewrite()`` repacks the remaining entries.
 package struct EntryLog: Sendable {
-  /// Where an entry lies; valid until the log is rewritten.
+  /// The page and index of an entry; valid until the log is rewritten.
   package struct Place: Hashable, Sendable {
     let rawValue: UInt32
 
-    /// Pages that places can tell apart.
+    /// The maximum number of pages that a position can address.
     static let pageLimit = 1 << 22 - 1
 
     init(rawValue: UInt32) {
@@ -26,26 +26,27 @@ package struct EntryLog: Sendable {
   private var pages: ContiguousArray<EntryPage> = []
   /// The sum of the pages' sizes.
   private var size = 0
-  /// What of `size` the vacant places take, and the pages that were given back; those stay in the
-  /// list, as places hold their numbers.
+  /// The part of `size` that vacant positions and freed pages use.
+  ///
+  /// Freed pages stay in `pages`, because positions refer to pages by index.
   private var vacantSize = 0
 
-  /// Waste that is let be in the smallest log.
+  /// The number of wasted bytes that even the smallest log tolerates.
   private static let wasteMinimum = 256
   private static let capacityMinimum = 64
 
   package init() {}
 
-  /// Pages with entries.
+  /// The number of pages that contain entries.
   package var pageCount: Int { pages.count { !$0.isVacant } }
 
-  /// Bytes of memory taken, with what allocation adds.
+  /// The memory in use, in bytes, including allocation overhead.
   package var footprint: Int {
     guard let last = pages.last else { return 0 }
     return size + last.capacity - last.bytes.count
   }
 
-  /// Says that more than half of the memory is waste, so that rewriting pays.
+  /// Whether the log needs a rewrite: over half its memory is wasted, or it is at the page limit.
   package var isWasteful: Bool {
     vacantSize > size - vacantSize + Self.wasteMinimum || pages.count == Place.pageLimit
   }
@@ -62,9 +63,9 @@ extension EntryLog {
     pages[place.page].hasKey(key, range, at: place.index)
   }
 
-  /// The place of the first entry above `version`.
+  /// Returns the position of the first entry with a version above `version`.
   ///
-  /// - Complexity: O(log(entries)) and the vacant places passed over.
+  /// - Complexity: O(log(entries)), plus the vacant positions skipped.
   package func first(after version: Version = 0) -> Place? {
     var lower = 0
     var upper = pages.count
@@ -76,14 +77,14 @@ extension EntryLog {
     return entry(from: lower - 1, pages[lower - 1].firstPlace(after: version))
   }
 
-  /// The entry with the highest version; the last page is never without one.
+  /// The entry with the highest version, which is always in the last page.
   package var last: StoredEntry? {
     let page = pages.count - 1
     guard page >= 0, let index = pages[page].lastEntry else { return nil }
     return pages[page].entry(at: index)
   }
 
-  /// The place of the entry that follows the one which is, or was, in `place`.
+  /// Returns the position of the next entry after `position`, which may itself be vacant.
   package func next(after place: Place) -> Place? { entry(from: place.page, place.index + 1) }
 
   /// Calls `body` with the entries above `version` in ascending order, until it returns false.
@@ -92,7 +93,7 @@ extension EntryLog {
     while let here = place, body(self[here]) { place = next(after: here) }
   }
 
-  /// Calls `body` with the place of each entry, in ascending order.
+  /// Calls `body` with the position of each entry, in ascending order.
   func forEachPlace(_ body: (Place) -> Void) {
     var place = first()
     while let here = place {
@@ -116,7 +117,7 @@ extension EntryLog {
 // MARK: Changing
 
 extension EntryLog {
-  /// Adds the entry at `header` of `source`, which is above all that are there.
+  /// Appends the entry that `header` locates in `source`; its version must be the highest so far.
   mutating func append(_ header: EntryHeader, _ source: Span<UInt8>) -> Place {
     let page = makeRoom(for: header)
     let before = pages[page].size
@@ -124,7 +125,7 @@ extension EntryLog {
     return noteAppended(to: page, before)
   }
 
-  /// Adds an entry, which is above all that are there.
+  /// Appends an entry, whose version must be the highest so far.
   package mutating func append(_ entry: StoredEntry) -> Place {
     let page = makeRoom(for: entry.header)
     let before = pages[page].size
@@ -132,7 +133,7 @@ extension EntryLog {
     return noteAppended(to: page, before)
   }
 
-  /// Adds the entries of another log, which are above all that are there, without copying them.
+  /// Appends another log's entries without copying them; they must all have higher versions.
   package mutating func append(contentsOf other: EntryLog) {
     guard !other.pages.isEmpty else { return }
     trimLastPage()
@@ -143,7 +144,7 @@ extension EntryLog {
     vacantSize += other.vacantSize
   }
 
-  /// Removes the entry in `place`.
+  /// Removes the entry at `position`.
   package mutating func vacate(_ place: Place) {
     let page = place.page
     vacantSize += pages[page].vacate(place.index)
@@ -161,7 +162,7 @@ extension EntryLog {
     }
   }
 
-  /// Copies the entries to new pages, and gives each old one back as soon as it is copied.
+  /// Copies the entries to new pages, freeing each old page as soon as it is copied.
   ///
   /// - Complexity: O(entries and their bytes).
   package mutating func rewrite() {
@@ -178,7 +179,7 @@ extension EntryLog {
     }
   }
 
-  /// The page that an entry goes to, which is given room for it.
+  /// Reserves capacity for an entry and returns the index of the page to append it to.
   private mutating func makeRoom(for header: EntryHeader) -> Int {
     var last = pages.count - 1
     if last < 0 || !pages[last].hasPlace(for: header) {
@@ -191,7 +192,7 @@ extension EntryLog {
     let needed = pages[last].bytes.count + header.size(after: pages[last].base)
     let capacity = pages[last].capacity
     guard needed > capacity else { return last }
-    // A quarter of what is there may be unused, but for the first few entries.
+    // Unused capacity may reach a quarter of the log's size, or more while the log is tiny.
     let wanted = max(Self.capacityMinimum, capacity + capacity / 2, size / 4)
     pages[last].reserve(max(needed, min(wanted, EntryPage.sizeLimit)))
     return last
@@ -210,7 +211,7 @@ extension EntryLog {
 }
 
 extension EntryLog: SelfVerifying {
-  /// Throws if counts, sizes or order do not agree.
+  /// Throws if the counts, sizes or entry order are inconsistent.
   package func verifyInvariants() throws(BrokenInvariant) {
     var last: Version = 0
     var count = 0

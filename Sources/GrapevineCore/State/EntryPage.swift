@@ -1,26 +1,26 @@
-/// A run of a state's entries in one allocation, in ascending version order.
+/// Stores consecutive entries of an ``EntryLog`` in one allocation, in ascending version order.
 ///
-/// An entry lies there as it travels, its version counted from the page's `base`. Bytes are only
-/// ever appended, so what was read out of a page stays as it was.
+/// Entries are stored in wire format, with versions relative to the page's `base`. The bytes are
+/// append-only, so an entry that was read from a page never changes.
 struct EntryPage: Sendable {
-  /// The versions in the page are above this, and counted from it.
+  /// The version that the page's entries are relative to; all of them are above it.
   let base: Version
   private(set) var bytes: [UInt8] = []
-  /// Bytes that the page was given, used or not.
+  /// The number of bytes reserved for the page, used or not.
   private(set) var capacity = 0
-  /// Where each entry begins; the highest bit says that a later entry took its place.
+  /// The offset of each entry; the highest bit is set once the entry is removed or overwritten.
   private var starts: [UInt16] = []
   private var entryCount = 0
 
-  /// Bytes in a page, unless its one entry alone has more.
+  /// The maximum size of a page in bytes, unless it contains a single larger entry.
   static let sizeLimit = 16_384
-  /// Places in a page.
+  /// The maximum number of positions in a page.
   static let placeLimit = 1_024
-  /// What a place takes beside the entry's bytes: two, in an array that grows by doubling.
+  /// The average memory cost of an offset: two bytes, in an array that grows by doubling.
   private static let placeSize = 3
-  /// What a page takes in a list of pages.
+  /// The number of bytes that a page occupies in the log's array of pages.
   private static let emptySize = MemoryLayout<EntryPage>.stride
-  /// What a page takes beside that and the entries: headers of arrays and allocations.
+  /// The number of bytes that a nonempty page spends on array and allocation headers.
   private static let overhead = 96
   private static let vacantBit: UInt16 = 1 << 15
 
@@ -32,21 +32,20 @@ struct EntryPage: Sendable {
 // MARK: Reading
 
 extension EntryPage {
-  /// Places in use or vacant.
+  /// The number of positions, including vacant ones.
   var placeCount: Int { starts.count }
-  /// Bytes of memory taken, but for those that are still to be used.
+  /// The memory in use, in bytes, excluding spare capacity.
   var size: Int { Self.emptySize + (starts.isEmpty ? 0 : Self.overhead + entriesSize) }
-  /// What of that the entries and vacant places take.
+  /// The part of `size` that entries and vacant positions use.
   var entriesSize: Int { bytes.count + Self.placeSize * starts.count }
-  /// Says that no place holds an entry.
+  /// Whether all positions are vacant.
   var isVacant: Bool { entryCount == 0 }
 
   func isVacant(_ index: Int) -> Bool { starts[index] & Self.vacantBit != 0 }
 
-  /// The entry in a place.
   func entry(at index: Int) -> StoredEntry { StoredEntry(header(at: index), in: bytes) }
 
-  /// Where the parts of the entry in a place lie; it was checked when it came in.
+  /// Decodes the header of the entry at `index`, which was validated when it arrived.
   func header(at index: Int) -> EntryHeader {
     var offset = start(of: index)
     let version = base + number(at: &offset)
@@ -68,7 +67,7 @@ extension EntryPage {
     bytes[contentStart(of: index)] & EntryHeader.deletedFlag != 0
   }
 
-  /// Says whether the key of the entry in a place is the `range` of `other`.
+  /// Returns whether the key of the entry at `index` equals the bytes of `other` in `range`.
   func hasKey(_ other: Span<UInt8>, _ range: Range<Int>, at index: Int) -> Bool {
     var offset = contentStart(of: index) + 1
     guard number(at: &offset) == UInt64(range.count) else { return false }
@@ -79,12 +78,12 @@ extension EntryPage {
     return true
   }
 
-  /// Says whether the page takes a further entry.
+  /// Returns whether another entry fits in the page.
   func hasPlace(for header: EntryHeader) -> Bool {
     starts.count < Self.placeLimit && bytes.count + header.size(after: base) <= Self.sizeLimit
   }
 
-  /// The first place at or after `index` that is not vacant.
+  /// Returns the first occupied position at or after `index`.
   func firstEntry(from index: Int) -> Int? {
     var index = index
     while index < starts.count {
@@ -94,7 +93,7 @@ extension EntryPage {
     return nil
   }
 
-  /// The last place that is not vacant.
+  /// The last occupied position.
   var lastEntry: Int? {
     var index = starts.count
     while index > 0 {
@@ -104,7 +103,7 @@ extension EntryPage {
     return nil
   }
 
-  /// The first place, vacant or not, above `version`; the count of places if there is none.
+  /// Returns the first position above `version`, vacant or not, or `positionCount` if none is.
   func firstPlace(after version: Version) -> Int {
     var lower = 0
     var upper = starts.count
@@ -122,14 +121,14 @@ extension EntryPage {
 
   private func start(of index: Int) -> Int { Int(starts[index] & ~Self.vacantBit) }
 
-  /// Where all of an entry but its version begins.
+  /// Returns the offset of the first byte after an entry's version.
   private func contentStart(of index: Int) -> Int {
     var offset = start(of: index)
     while bytes[offset] >= 0x80 { offset += 1 }
     return offset + 1
   }
 
-  /// The LEB128 number at `offset`, which moves to its end.
+  /// Reads the LEB128 number at `offset` and advances `offset` past it.
   @inline(__always)
   private func number(at offset: inout Int) -> UInt64 {
     var byte = bytes[offset]
@@ -149,13 +148,13 @@ extension EntryPage {
 // MARK: Changing
 
 extension EntryPage {
-  /// Sees to it that the page can grow to `capacity` bytes where it lies.
+  /// Reserves memory so that the page can grow to `capacity` bytes without reallocating.
   mutating func reserve(_ capacity: Int) {
     bytes.reserveCapacity(capacity)
     self.capacity = capacity
   }
 
-  /// Gives back the bytes that are not used, if they are many.
+  /// Frees the spare capacity if it exceeds an eighth of the bytes in use.
   mutating func trim() {
     guard capacity - bytes.count > bytes.count / 8 else { return }
     capacity = bytes.count
@@ -165,7 +164,7 @@ extension EntryPage {
     bytes = exact
   }
 
-  /// Copies the entry at `header` of `source` into a new place.
+  /// Appends a copy of the entry that `header` locates in `source`.
   mutating func append(_ header: EntryHeader, _ source: Span<UInt8>) {
     beginEntry(header.version)
     let content = header.content
@@ -174,7 +173,7 @@ extension EntryPage {
     }
   }
 
-  /// Copies an entry into a new place.
+  /// Appends a copy of an entry.
   mutating func append(_ entry: StoredEntry) {
     beginEntry(entry.version)
     bytes.append(contentsOf: entry.content)
@@ -187,7 +186,7 @@ extension EntryPage {
     bytes.appendVarint(version - base)
   }
 
-  /// Marks a place as vacant; returns what of ``entriesSize`` was the entry's.
+  /// Marks a position as vacant and returns the entry's share of ``entriesSize``.
   mutating func vacate(_ index: Int) -> Int {
     precondition(!isVacant(index), "place \(index) is vacant")
     let end = index + 1 < starts.count ? start(of: index + 1) : bytes.count
@@ -197,7 +196,7 @@ extension EntryPage {
     return size
   }
 
-  /// Gives the memory back.
+  /// Removes all entries and frees their memory.
   mutating func removeAll() {
     bytes = []
     capacity = 0
@@ -205,9 +204,9 @@ extension EntryPage {
     entryCount = 0
   }
 
-  /// Throws if the entries are not in order, or do not fill the page.
+  /// Throws if the entries are out of order or do not fill the page exactly.
   ///
-  /// Returns what of the size is vacant.
+  /// Returns the number of vacant bytes.
   func verifyInvariants() throws(BrokenInvariant) -> Int {
     guard !starts.isEmpty else { return size }
     var last = base

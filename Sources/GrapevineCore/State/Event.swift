@@ -1,8 +1,8 @@
-/// A change to another member, as this node learned of it.
+/// An event that reports a change to another member's status or keys.
 ///
-/// For each member the order is `joined` (or `replaced`, if a new instance takes over the name),
-/// then `down` and `up` in turn, with `leaving` possibly among them, then `left`, and finally
-/// `expired`.
+/// Each member's events come in this order: `joined` (or `replaced`, if a new instance takes over
+/// the name), then alternating `down` and `up`, possibly with `leaving` among them, then `left`,
+/// and finally `expired`.
 public enum Event: Sendable, Hashable, Codable {
   /// A member became known.
   case joined(MemberID)

@@ -1,19 +1,19 @@
 import GrapevineHashing
 
-/// Finds an entry's place in a log by its key.
+/// A hash table that maps each key to the position of its entry in an ``EntryLog``.
 ///
-/// Open addressing with linear probing, keyed by SipHash, so that a peer can't choose keys that
-/// collide.
+/// It uses open addressing with linear probing. The hash is SipHash with a secret key, so a peer
+/// can't choose keys that collide.
 struct KeyTable: Sendable {
   private let hash: SipHash
   private var cells: [Cell] = []
-  /// Cells in which an entry is or was.
+  /// The number of cells that are occupied or marked as removed.
   private var usedCount = 0
 
-  /// Half of a key's hash, so that few others are compared, and growing reads no key.
+  /// A position and half of its key's hash, which avoids reading keys when probing or growing.
   private struct Cell: Sendable {
     var tag: UInt32
-    /// A place plus one; zero where empty, the highest number where an entry was.
+    /// The position plus one; zero marks an empty cell, and `UInt32.max` a removed one.
     var number: UInt32
 
     static let empty = Cell(tag: 0, number: 0)
@@ -39,10 +39,10 @@ struct KeyTable: Sendable {
     self.hash = hash
   }
 
-  /// Bytes of memory taken.
+  /// The memory in use, in bytes.
   var footprint: Int { MemoryLayout<Cell>.stride * cells.count }
 
-  /// Says that the table is far larger than `count` keys need.
+  /// Returns whether the table is far larger than `count` keys need.
   func isSparse(for count: Int) -> Bool { cells.count > 16 * count + 2 * Self.sizeMinimum }
 }
 
@@ -51,7 +51,7 @@ extension KeyTable {
     index(of: key, range, tag(of: key, range), in: log).map { cells[$0].place }
   }
 
-  /// Lets a key of `log` lead to `place`; returns the place that it led to before.
+  /// Maps a key of `log` to `position` and returns its previous position, if any.
   mutating func replace(
     _ key: Span<UInt8>,
     _ range: Range<Int>,
@@ -69,7 +69,7 @@ extension KeyTable {
     return nil
   }
 
-  /// Forgets a key; returns the place that it led to.
+  /// Removes a key and returns its position.
   mutating func remove(
     _ key: Span<UInt8>,
     _ range: Range<Int>,
@@ -81,7 +81,7 @@ extension KeyTable {
     return place
   }
 
-  /// Forgets all, and makes room for `count` keys.
+  /// Removes all keys and reserves capacity for `count` keys.
   mutating func removeAll(reserving count: Int) {
     cells = []
     usedCount = 0
@@ -91,7 +91,7 @@ extension KeyTable {
     cells = [Cell](repeating: .empty, count: size)
   }
 
-  /// Takes up all keys of `log`, no two of which are the same.
+  /// Rebuilds the table from `log`, whose keys must be unique.
   mutating func rebuild(for log: EntryLog) {
     removeAll(reserving: log.entryCount)
     log.forEachPlace { place in
@@ -114,7 +114,7 @@ extension KeyTable {
     usedCount += 1
   }
 
-  /// The cell of a key; `log` holds the keys.
+  /// Returns the index of a key's cell; the keys themselves are stored in `log`.
   private func index(
     of key: Span<UInt8>,
     _ range: Range<Int>,

@@ -1,7 +1,8 @@
-// What others say of who there is, and how each member does.
+// Applies membership changes to the member table: new members, status updates and expiry.
 extension LocalNode {
-  /// Merges what is claimed of a known member; returns its status before, or nil if nothing was
-  /// new.
+  /// Merges a peer's claim into a known member's status.
+  ///
+  /// Returns the previous status, or nil if the status did not change.
   mutating func merge(_ claim: Section.Claim, _ slot: Int) -> MemberStatus? {
     let before = members.status(slot)
     guard claim.status != before || before.verdict != .alive else { return nil }
@@ -18,7 +19,7 @@ extension LocalNode {
       } else if claim.status.incarnation == before.incarnation,
         claim.status.verdict == before.verdict
       {
-        // The greater age is the verdict's.
+        // Both describe the same departure, so keep the earlier time.
         record.verdictSince = min(record.verdictSince, verdictSince)
       }
       return isNew
@@ -35,6 +36,7 @@ extension LocalNode {
     return before
   }
 
+  /// Emits the event for a member's transition between alive, down and left, and counts flaps.
   mutating func reportVerdict(of id: MemberID, from old: Verdict, to new: Verdict) {
     guard old != new else { return }
     switch new {
@@ -49,7 +51,7 @@ extension LocalNode {
     }
   }
 
-  /// Adds a member, and says so.
+  /// Adds a member and emits `joined`, or `replaced` if it replaces a previous instance.
   mutating func add(
     _ id: MemberID,
     _ key: MemberKey,
@@ -75,7 +77,7 @@ extension LocalNode {
     reportVerdict(of: id, from: .alive, to: claim.status.verdict)
   }
 
-  /// Notes that a member was refused for `memberLimit`.
+  /// Records that a member was refused because `memberLimit` is reached.
   mutating func noteMemberRefused(_ id: MemberID) {
     metrics.stateRefused += 1
     metrics.drops[.limit] += 1
@@ -83,7 +85,8 @@ extension LocalNode {
     members.hasToldLimit = true
   }
 
-  /// Forgets the members that have been down or gone for long enough; returns them.
+  /// Removes the members that went down or left at least `memberExpiry` ago, and returns their
+  /// keys.
   mutating func expireMembers() -> [MemberKey] {
     tombstones.expire(now: clock)
     guard members.liveCount < members.count, !PlantedFault.neverExpire.isPlanted else { return [] }
@@ -103,24 +106,24 @@ extension LocalNode {
     return expired
   }
 
-  /// Says whether a section builds on a member that is to be asked for first.
+  /// Returns whether a section refers to an unknown member that this node must request first.
   func isUnknown(_ section: Section) -> Bool {
     guard section.identity == nil, section.key != key, !members.contains(section.key)
     else {
       return false
     }
     guard let tombstone = tombstones.find(section.key) else { return true }
-    // A later incarnation joins anew, with all that belongs to it.
+    // A member with a higher incarnation than its tombstone rejoins, so its full state is needed.
     let incarnation = section.claim?.status.incarnation ?? 0
     return !tombstone.isReplaced && incarnation > tombstone.status.incarnation
   }
 
-  /// Says whether a section claims that a member lives, and a tombstone here contradicts that.
+  /// Returns whether a section claims that a member is alive, contradicting a local tombstone.
   func hasTombstone(_ section: Section) -> Bool {
     guard let tombstone = tombstones.find(section.key), let claim = section.claim?.status,
       claim.verdict == .alive, !members.contains(section.key), section.key != key
     else { return false }
-    // Of a later instance that is known here the sender hears anyhow.
+    // If this node knows a later instance, the sender will learn of it through gossip anyway.
     return tombstone.isReplaced
       ? members.key(named: tombstone.id.name) == nil
       : claim.incarnation <= tombstone.status.incarnation

@@ -1,6 +1,6 @@
-// What others say of their keys and values, as this node takes it.
+// Applies other members' key-value updates to their replicas, within the memory limit.
 extension LocalNode {
-  /// Applies the entries of a section to a member's state; nil if there is no room for them.
+  /// Applies a section's entries to a member's state; returns nil if they exceed the memory limit.
   mutating func apply(
     _ state: Section.State,
     _ bytes: Span<UInt8>,
@@ -24,7 +24,7 @@ extension LocalNode {
     return (progress != before, progress.version < state.end && acceptance != .overLimit)
   }
 
-  /// Applies a snapshot that a stream has brought whole; nil if there is no room for it.
+  /// Applies a complete snapshot from a stream; returns nil if it exceeds the memory limit.
   mutating func apply(_ snapshot: StagedSnapshot, to slot: Int) -> (isNew: Bool, isForeign: Bool)? {
     guard hasRoom(for: snapshot.footprint, slot) else { return nil }
     var log = ChangeLog(isRecording: outbox.reportsEntries)
@@ -57,7 +57,7 @@ extension LocalNode {
     }
   }
 
-  /// Says whether `size` more bytes of others' state may be held.
+  /// Returns whether `size` more bytes fit within `remoteStateLimit`, and records a refusal if not.
   mutating func hasRoom(for size: Int, _ slot: Int) -> Bool {
     guard remoteStateSize + size > configuration.remoteStateLimit else { return true }
     refuse(slot, limit: "remoteStateLimit")

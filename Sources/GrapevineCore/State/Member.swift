@@ -50,7 +50,7 @@ extension Entry: CustomStringConvertible {
   }
 }
 
-/// What a node knows about one member at one moment.
+/// A snapshot of one member as a node sees it: identity, address, status and keys.
 public struct Member: Sendable, Hashable, Codable {
   /// The member's name.
   public let name: String
@@ -58,7 +58,7 @@ public struct Member: Sendable, Hashable, Codable {
   public let generation: UInt64
   /// The member's address for packets and streams.
   public let address: Endpoint
-  /// The latest version of the member's state that this node holds.
+  /// The latest version of the member's state that this node has.
   public let version: Version
   /// Whether the member left deliberately.
   public let hasLeft: Bool
@@ -73,7 +73,7 @@ public struct Member: Sendable, Hashable, Codable {
   public let sealing: MemberSealing?
   /// The time until this node drops the member; nil while the member is live.
   public let expiry: Duration?
-  /// Whether the member is the node that was asked.
+  /// Whether the member is the node that produced this snapshot.
   public let isSelf: Bool
   private let content: MemberEntries
 

@@ -1,7 +1,7 @@
-/// A member's entries as a snapshot has them.
+/// The entries of a ``Member`` snapshot, decoded on demand.
 ///
-/// What a node took out of its state stays there, shared, until it is read: so a snapshot costs the
-/// same however many keys there are, or were. When the state changes, a page of it is copied.
+/// The snapshot shares its storage with the node's state, so taking one costs the same regardless
+/// of the number of keys and tombstones. A later change to the state copies only the affected page.
 struct MemberEntries: Sendable {
   private enum Content: Sendable {
     case shared(EntryLog)
@@ -18,7 +18,7 @@ struct MemberEntries: Sendable {
     content = .listed(entries)
   }
 
-  /// The user's entries, and the tombstones of deleted ones.
+  /// The user's entries, including tombstones.
   var all: [Entry] { read { _ in true } }
 
   /// The user's entries that are not deleted.
@@ -37,7 +37,7 @@ struct MemberEntries: Sendable {
     }
   }
 
-  /// The value of a key that is not deleted.
+  /// The value of `key`, or nil if the key is unknown or deleted.
   subscript(key: String) -> [UInt8]? {
     switch content {
     case .listed(let entries):

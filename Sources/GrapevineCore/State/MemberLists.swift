@@ -1,10 +1,10 @@
-/// The few members that a round has to look at, so that it needn't look at all.
+/// Small indexes over the member table that save a gossip round from scanning all members.
 struct MemberLists: Sendable {
   /// The members that are down or have left, in key order.
   private(set) var departed: [MemberKey] = []
-  /// The members that were heard last, the latest at the end.
+  /// The members that this node most recently received packets from, the latest last.
   private(set) var heard: [MemberKey] = []
-  /// Some addresses in ascending order, each with the number of live members that have it.
+  /// The watched addresses in ascending order, each with its number of live members.
   private var watched: [(endpoint: Endpoint, liveCount: Int)] = []
 
   static let heardLimit = 32
@@ -30,21 +30,21 @@ struct MemberLists: Sendable {
 
   mutating func forgetHeard(_ key: MemberKey) { heard.removeAll { $0 == key } }
 
-  /// Begins to count at these addresses, from zero, and at no others.
+  /// Replaces the watched addresses, and starts each count at zero.
   mutating func watch(_ endpoints: [Endpoint]) { watched = endpoints.sorted().map { ($0, 0) } }
 
   mutating func count(_ difference: Int, at endpoint: Endpoint) {
     if let index = index(of: endpoint) { watched[index].liveCount += difference }
   }
 
-  /// How many live members have an address; nil if it isn't watched.
+  /// Returns the number of live members at an address, or nil if the address isn't watched.
   func liveCount(at endpoint: Endpoint) -> Int? {
     index(of: endpoint).map { watched[$0].liveCount }
   }
 
   var watchedEndpoints: [Endpoint] { watched.map(\.endpoint) }
 
-  /// Says whether both have the same members as departed, and the same counts at addresses.
+  /// Returns whether both have the same departed members and the same counts per address.
   func agrees(with other: MemberLists) -> Bool {
     departed == other.departed && watched.elementsEqual(other.watched, by: ==)
   }

@@ -1,17 +1,18 @@
-/// The members' keys in ascending order, each with its record's slot.
+/// A sorted index from member keys to slots that supports rank queries and range fingerprints.
 ///
-/// Keys lie in blocks of at most 64. Each block knows its place in the order, the sum of its
-/// contributions, and which of its members live; so a member comes and goes, a range is summed up,
-/// and the n-th live member is found without looking at the others. One level is enough: a hundred
-/// thousand members make some two thousand blocks, whose places are moved on in half a microsecond.
+/// Keys are stored in blocks of at most 64. Each block caches its rank, the sum of its members'
+/// fingerprint contributions, and a bitmap of its live members. Inserting or removing a member,
+/// summing a range and finding the n-th live member therefore don't scan all members. One level of
+/// blocks is enough: 100,000 members need about 2,000 blocks, whose ranks are updated in half a
+/// microsecond.
 struct MemberOrder: Sendable {
-  /// Where a key lies; valid until a member comes or goes.
+  /// The block and index of a key; valid until a member is added or removed.
   struct Spot {
     var block: Int
     var index: Int
   }
 
-  /// A key and its slot; in halves of words, which take twelve bytes where whole ones take sixteen.
+  /// A key and its slot, stored as 32-bit words so that an item needs 12 bytes instead of 16.
   struct Place {
     private let low: UInt32
     private let high: UInt32
@@ -28,20 +29,20 @@ struct MemberOrder: Sendable {
   }
 
   fileprivate struct Block {
-    /// The first key.
+    /// The lowest key in the block.
     var lower: MemberKey
-    /// Members in the blocks before.
+    /// The number of members in all preceding blocks.
     var rank: Int
-    /// Live members in the blocks before.
+    /// The number of live members in all preceding blocks.
     var liveRank: Int
     var sum: UInt64
-    /// A bit for each place, set while its member lives.
+    /// One bit per item, set while its member is live.
     var live: UInt64
     var places: ContiguousArray<Place>
   }
 
   static let blockLimit = 64
-  /// Places by which a block's memory grows.
+  /// The number of items by which a block's capacity grows.
   private static let growth = 8
 
   private(set) var count = 0
@@ -54,17 +55,19 @@ struct MemberOrder: Sendable {
 extension MemberOrder {
   subscript(spot: Spot) -> Place { blocks[spot.block].places[spot.index] }
 
-  /// - Complexity: O(log(`count`)), as all look-ups here.
+  /// Returns the location of `key`, if it is present.
+  ///
+  /// - Complexity: O(log(`count`)), like all lookups in this type.
   func find(_ key: MemberKey) -> Spot? {
     let spot = spot(atOrAbove: key)
     guard spot.block < blocks.count, self[spot].key == key else { return nil }
     return spot
   }
 
-  /// Members with lower keys.
+  /// Returns the number of members with a key below `key`.
   func rank(atOrAbove key: MemberKey) -> Int { cursor(atOrAbove: key).rank }
 
-  /// Live members with lower keys.
+  /// Returns the number of live members with a key below `key`.
   func liveRank(atOrAbove key: MemberKey) -> Int {
     let spot = spot(atOrAbove: key)
     guard spot.block < blocks.count else { return liveCount }
@@ -72,26 +75,26 @@ extension MemberOrder {
     return blocks[spot.block].liveRank + before.nonzeroBitCount
   }
 
-  /// The place with so many members before it.
+  /// The item at index `rank` in key order.
   subscript(rank rank: Int) -> Place {
     precondition((0..<count).contains(rank), "rank \(rank) of \(count)")
     let block = lastBlock { $0.rank <= rank }
     return blocks[block].places[rank - blocks[block].rank]
   }
 
-  /// The live member's place with so many live ones before it.
+  /// The item at index `rank` in key order, counting only live members.
   subscript(liveRank rank: Int) -> Place {
     precondition((0..<liveCount).contains(rank), "live rank \(rank) of \(liveCount)")
-    // Of several with the same rank the last has the member; those before have no live one.
+    // If several blocks have the same live rank, only the last one can contain a live member.
     let block = lastBlock { $0.liveRank <= rank }
     var live = blocks[block].live
     for _ in 0..<rank - blocks[block].liveRank { live &= live - 1 }
     return blocks[block].places[live.trailingZeroBitCount]
   }
 
-  /// The wrapping sum of the contributions in a range of ranks.
+  /// Returns the wrapping sum of the fingerprint contributions in a range of ranks.
   ///
-  /// - Complexity: O(blocks in the range), and at most two blocks' members.
+  /// - Complexity: O(blocks in the range), plus the members of at most two blocks.
   func sum(of ranks: Range<Int>, in store: MemberStore) -> UInt64 {
     var sum: UInt64 = 0
     forEachBlock(in: ranks) { block, part in
@@ -105,7 +108,7 @@ extension MemberOrder {
     return sum
   }
 
-  /// Calls `body` with the places in a range of ranks, in order, until it returns false.
+  /// Calls `body` with the items in a range of ranks, in order, until it returns false.
   func forEach(in ranks: Range<Int>, _ body: (Place) -> Bool) {
     forEachBlock(in: ranks) { block, part in part.allSatisfy { body(block.places[$0]) } }
   }
@@ -121,7 +124,7 @@ extension MemberOrder {
     }
   }
 
-  /// The first place whose key is not lower; its block is `blocks.count` if there is none.
+  /// Returns the first location at or above `key`; its block is `blocks.count` if there is none.
   private func spot(atOrAbove key: MemberKey) -> Spot {
     guard let last = blocks.indices.last else { return Spot(block: 0, index: 0) }
     let block = lastBlock { $0.lower <= key }
@@ -130,7 +133,9 @@ extension MemberOrder {
     return block < last ? Spot(block: block + 1, index: 0) : Spot(block: blocks.count, index: 0)
   }
 
-  /// The last block for which `isBefore` holds, which ends at some block; the first if for none.
+  /// Returns the index of the last block that satisfies `isBefore`, or 0 if none does.
+  ///
+  /// This is a binary search: the blocks that satisfy `isBefore` must precede all others.
   @inline(__always)
   private func lastBlock(where isBefore: (Block) -> Bool) -> Int {
     var lower = 0
@@ -159,13 +164,13 @@ extension MemberOrder.Block {
   }
 }
 
-// MARK: Walking
+// MARK: Iterating
 
 extension MemberOrder {
-  /// How far a walk by ascending keys has got; valid until a member comes or goes.
+  /// The state of an iteration in ascending key order; valid until a member is added or removed.
   struct Cursor {
     fileprivate var spot: Spot
-    /// The members before it.
+    /// The number of members before the cursor.
     fileprivate(set) var rank: Int
   }
 
@@ -175,9 +180,10 @@ extension MemberOrder {
     return Cursor(spot: spot, rank: rank)
   }
 
-  /// Moves past a key: returns the ranks of the lower keys on the way, and its slot if it is there.
+  /// Advances `cursor` past `key`.
   ///
-  /// - Complexity: O(1) where no key is on the way.
+  /// - Returns: The ranks of the lower keys that were skipped, and the slot of `key` if present.
+  /// - Complexity: O(1) if no key is skipped.
   @inline(__always)
   func move(_ cursor: inout Cursor, past key: MemberKey) -> (passed: Range<Int>, slot: Int?) {
     let start = cursor.rank
@@ -196,9 +202,9 @@ extension MemberOrder {
 // MARK: Changing
 
 extension MemberOrder {
-  /// Adds a key that is not there.
+  /// Inserts a key that is not present yet.
   ///
-  /// - Complexity: O(blocks), as for a removal.
+  /// - Complexity: O(blocks), like a removal.
   mutating func insert(_ place: Place, isLive: Bool, in store: MemberStore) {
     if blocks.isEmpty {
       blocks.append(Block(lower: place.key, rank: 0, liveRank: 0, sum: 0, live: 0, places: []))
@@ -221,12 +227,12 @@ extension MemberOrder {
     if blocks[spot.block].places.isEmpty { blocks.remove(at: spot.block) }
   }
 
-  /// Notes where a member's record lies now.
+  /// Updates a member's slot after its record has moved.
   mutating func setSlot(_ spot: Spot, _ slot: Int) {
     blocks[spot.block].places[spot.index] = Place(key: self[spot].key, slot: slot)
   }
 
-  /// Notes by how much the contribution of a member has changed.
+  /// Adds the change in a member's fingerprint contribution to its block's sum.
   mutating func add(_ difference: UInt64, toSumOf key: MemberKey) {
     blocks[lastBlock { $0.lower <= key }].sum &+= difference
   }
@@ -247,7 +253,7 @@ extension MemberOrder {
     }
   }
 
-  /// Gives the upper half of a block to one of its own.
+  /// Moves the upper half of a block into a new block.
   private mutating func split(_ number: Int, in store: MemberStore) {
     let half = Self.blockLimit / 2
     let upper = blocks[number].places[half...]
@@ -286,7 +292,7 @@ extension MemberOrder.Block {
     lower = places[0].key
   }
 
-  /// Returns whether the member lived.
+  /// Removes an item and returns whether its member was live.
   fileprivate mutating func remove(at index: Int) -> Bool {
     let bit: UInt64 = 1 << UInt64(index)
     let isLive = live & bit != 0
@@ -299,7 +305,7 @@ extension MemberOrder.Block {
 }
 
 extension MemberOrder {
-  /// Throws if the blocks' sums, ranks or order do not agree with their places.
+  /// Throws if the blocks' sums, ranks or order are inconsistent with their items.
   func verifyInvariants(in store: MemberStore) throws(BrokenInvariant) {
     var rank = 0
     var liveRank = 0

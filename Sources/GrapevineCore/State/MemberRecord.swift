@@ -1,31 +1,31 @@
 import GrapevineHashing
 
-/// All that a node holds of one member.
+/// Everything that a node stores about one member.
 ///
-/// There may be one for every pair of nodes in a cluster, so its size counts: small fields follow
-/// those whose last word they share.
+/// A cluster may have one record for every pair of nodes, so size matters. The fields are ordered
+/// so that small ones fill the padding after larger ones.
 package struct MemberRecord: Sendable {
   package let id: MemberID
   package let key: MemberKey
   package var state: VersionedState
-  /// When the member was judged down or left; of no meaning while it is alive.
+  /// When the member was declared down or left; meaningless while it is alive.
   package var verdictSince: PastInstant
-  /// When a packet of the member itself came last, on this node's clock; zero for never.
+  /// When the last packet from the member arrived, on this node's clock; zero if none has.
   package var heardAt = Instant.zero
-  /// The highest version of the member's state that someone's digest told.
+  /// The highest version of the member's state that any peer's digest has listed.
   package var announced: Version = 0
-  /// The version of this node's state that the member said last that it holds.
+  /// The version of this node's state that the member last confirmed having.
   package var confirmed: Version = 0
   package var endpoint: Endpoint
-  /// Says that a refusal for a limit has been told once.
+  /// Whether a `stateRefused` event has been emitted for this member.
   package var hasToldRefusal = false
   package var status: MemberStatus
-  /// How often the member came up again after it was taken for down, or for having left.
+  /// How often the member came back up after it was considered down or left.
   package var flapCount: UInt16 = 0
-  /// Microseconds that a ping of the member and its answer took last; zero for never.
+  /// The round-trip time of the last ping to the member, in microseconds; zero if never measured.
   package var roundTrip: UInt32 = 0
 
-  /// Creates a record; `key` is that of `id`, for callers that have it already.
+  /// Creates a record; a caller that has already computed the key of `id` can pass it as `key`.
   package init(
     id: MemberID,
     key: MemberKey? = nil,
@@ -44,7 +44,7 @@ package struct MemberRecord: Sendable {
 
   package var isLive: Bool { status.verdict == .alive }
 
-  /// What the member adds to the fingerprint of a table; the verdict's age is no part of it.
+  /// The member's contribution to the table's fingerprint, which doesn't depend on `departedAt`.
   package var contribution: UInt64 {
     Self.contribution(of: key, state.progress, statusHash: status.hash)
   }
@@ -54,7 +54,7 @@ package struct MemberRecord: Sendable {
     mix64(mix64(key.rawValue, progress.version), mix64(progress.compacted, statusHash))
   }
 
-  /// Says that it holds nothing but who the member is, and where.
+  /// Whether the record contains only the member's identity and address.
   var isBare: Bool {
     status == MemberStatus() && state.progress == .none && state.horizon == 0 && heardAt == .zero
       && announced == 0 && confirmed == 0 && !hasToldRefusal && flapCount == 0 && roundTrip == 0
@@ -64,7 +64,7 @@ package struct MemberRecord: Sendable {
     DigestEntry(key: key, progress: state.progress, statusHash: status.shortHash)
   }
 
-  /// Milliseconds since the verdict, zero while alive.
+  /// Returns the milliseconds since the member went down or left, or zero while it is alive.
   package func verdictAge(now: Instant) -> UInt64 {
     isLive ? 0 : now.since(verdictSince) / 1_000_000
   }

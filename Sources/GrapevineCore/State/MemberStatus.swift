@@ -1,13 +1,12 @@
 import GrapevineHashing
 
-/// What a cluster holds of a member's instance; the order of the cases is the order of their
-/// strength.
+/// Whether the cluster considers a member alive, down or left; in a merge, the later case wins.
 package enum Verdict: UInt8, Sendable, Comparable, CaseIterable {
   case alive = 0
   case down = 1
   case left = 2
 
-  /// A code kept for removal by an operator; no version yet sends or takes it.
+  /// The code reserved for eviction by an operator; no release sends or accepts it yet.
   package static let reservedForEvicted: UInt8 = 3
 
   package static func < (first: Verdict, second: Verdict) -> Bool {
@@ -15,17 +14,17 @@ package enum Verdict: UInt8, Sendable, Comparable, CaseIterable {
   }
 }
 
-/// The replicated verdict on a member, a join-semilattice.
+/// The replicated status of a member, which is a join-semilattice.
 ///
-/// The higher incarnation wins. At equal incarnations the stronger verdict wins and the suspecting
-/// observers unite, of whom the three smallest stay. Merging in any order, any number of times,
-/// gives the same status.
+/// The higher incarnation wins. At equal incarnations the greater state wins, and the suspecting
+/// observers are combined, keeping the three lowest keys. Merging is commutative, associative and
+/// idempotent.
 package struct MemberStatus: Sendable, Hashable {
   package static let suspectedByLimit = 3
 
-  /// Raised by the member itself alone, to refute.
+  /// The status's sequence number, which only the member itself raises, to refute a suspicion.
   package var incarnation: UInt64
-  /// The members that found this one silent: at most three, ascending, without repetition.
+  /// The observers that suspect this member: at most three, in ascending order, without duplicates.
   package private(set) var suspectedBy: [MemberKey]
   package var verdict: Verdict
 
@@ -46,7 +45,7 @@ package struct MemberStatus: Sendable, Hashable {
     if suspectedBy.count > Self.suspectedByLimit { suspectedBy.removeLast() }
   }
 
-  /// Takes over what `other` adds; says whether anything changed.
+  /// Merges `other` into this status and returns whether anything changed.
   @discardableResult
   package mutating func merge(_ other: MemberStatus) -> Bool {
     let isOlder = other.incarnation < incarnation
@@ -62,14 +61,14 @@ package struct MemberStatus: Sendable, Hashable {
     return self != before
   }
 
-  /// The part of a member's fingerprint that this status makes.
+  /// The hash of this status, which goes into the member's fingerprint contribution.
   package var hash: UInt64 {
     var hash = mix64(incarnation, UInt64(verdict.rawValue))
     for observer in suspectedBy { hash = mix64(hash, observer.rawValue) }
     return hash
   }
 
-  /// ``hash`` as digests carry it.
+  /// The upper 32 bits of ``hash``, which digests carry.
   package var shortHash: UInt32 { Self.shorten(hash) }
 
   static func shorten(_ hash: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: hash >> 32) }

@@ -1,19 +1,19 @@
 import GrapevineHashing
 
-/// The records of members by slot: dense, and in no order.
+/// Stores member records in a dense, unordered array indexed by slot.
 ///
-/// In a large cluster a node knows no more of many members than who and where they are. Such a
-/// member is *packed* into a few bytes, and gets a whole record when there is more to hold.
+/// In a large cluster, a node knows only the identity and address of many members. Such a member is
+/// *packed* into a few bytes, and gets a full record once there is more to store.
 struct MemberStore: Sendable {
-  /// What a member is held to have said before it has said anything.
+  /// The state of a member that has not published any entries yet.
   let emptyState: VersionedState
 
-  /// For each slot the index of its record, or the complement of its offset in `packed`.
+  /// For each slot, the index of its record, or the bitwise complement of its offset in `packed`.
   private var places: ContiguousArray<Int32> = []
   private var records: ContiguousArray<MemberRecord> = []
-  /// For each record its slot.
+  /// The slot of each record.
   private var slots: ContiguousArray<UInt32> = []
-  /// For each record its ``MemberRecord/contribution``.
+  /// The cached ``MemberRecord/contribution`` of each record.
   private var contributions: ContiguousArray<UInt64> = []
   private var packed = PackedMembers()
   private let packedStatusHash = MemberStatus().hash
@@ -32,7 +32,7 @@ extension MemberStore {
     return place >= 0 ? records[place] : unpacked(slot)
   }
 
-  /// Reads a part of a record; `otherwise` is that part of a packed member.
+  /// Reads one field of a record; returns `otherwise` if the member is packed.
   @inline(__always)
   func read<Part>(
     _ slot: Int,
@@ -104,7 +104,7 @@ extension MemberStore {
 // MARK: Changing
 
 extension MemberStore {
-  /// Adds a member in the next slot; the first, as a rule the node itself, is not packed.
+  /// Adds a member in the next slot; the first member, usually this node, is never packed.
   mutating func append(_ record: MemberRecord) {
     places.makeRoom()
     if count > 0, record.isBare, let offset = packed.append(record.id, record.endpoint) {
@@ -114,7 +114,7 @@ extension MemberStore {
     }
   }
 
-  /// Removes a member; the last one takes over its slot.
+  /// Removes a member and moves the last member into its slot.
   mutating func remove(_ slot: Int) {
     let index = recordIndex(slot)
     places[Int(slots[slots.count - 1])] = Int32(index)
@@ -134,14 +134,14 @@ extension MemberStore {
     return result
   }
 
-  /// Changes a part of a record that isn't replicated.
+  /// Updates fields that aren't replicated, without recomputing the record's contribution.
   @inline(__always)
   mutating func note(_ slot: Int, _ body: (inout MemberRecord) -> Void) {
     let index = recordIndex(slot)
     body(&records[index])
   }
 
-  /// Where the whole record of a member lies; it gets one if it is packed.
+  /// Returns the index of a member's full record, unpacking the member first if necessary.
   @inline(__always)
   private mutating func recordIndex(_ slot: Int) -> Int {
     if places[slot] < 0 { unpack(slot) }
@@ -153,7 +153,7 @@ extension MemberStore {
     let record = unpacked(slot)
     packed.release(at: offset(slot))
     places[slot] = keep(record, in: slot)
-    // A pass over all slots is worth it for a few bytes each.
+    // Compacting visits every slot, so wait until it frees a few bytes per slot.
     guard packed.releasedSize > max(packed.size / 2, 2 * count) else { return }
     var rest = PackedMembers()
     for slot in places.indices where places[slot] < 0 {
@@ -174,7 +174,7 @@ extension MemberStore {
 }
 
 extension MemberStore: SelfVerifying {
-  /// Throws if slots, records and packed bytes do not lead to each other.
+  /// Throws if slots, records and packed bytes are inconsistent.
   func verifyInvariants() throws(BrokenInvariant) {
     for (index, slot) in slots.enumerated() {
       try require(places[Int(slot)] == index, "a record lies in another slot")
@@ -186,7 +186,7 @@ extension MemberStore: SelfVerifying {
 }
 
 extension ContiguousArray {
-  /// Grows by an eighth where it is full: many thousand members are not to need twice their room.
+  /// Grows a full array by an eighth, because doubling wastes too much memory in large clusters.
   fileprivate mutating func makeRoom() {
     if count == capacity { reserveCapacity(count + count / 8 + 4) }
   }

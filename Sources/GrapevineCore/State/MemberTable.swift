@@ -1,18 +1,18 @@
 package import GrapevineHashing
 
-/// Every member that a node knows, found by key, by name, and in key order.
+/// All members that a node knows, indexed by key, by name and in key order.
 ///
-/// Records lie dense in no order; a list of keys in order leads to them, and a table of names. The
-/// fingerprint is kept up with every change, so reading it costs nothing.
+/// Records are stored in a dense, unordered array; a sorted key index and a name table point into
+/// it. Every change updates the fingerprint incrementally, so reading it is O(1).
 package struct MemberTable: Sendable {
-  /// The wrapping sum of all contributions.
+  /// The wrapping sum of all members' contributions.
   package private(set) var fingerprint: UInt64 = 0
-  /// The sum of the states' footprints.
+  /// The memory that all members' states use, in bytes.
   package private(set) var footprint = 0
-  /// Grows whenever a member comes or goes, or its address or verdict changes.
+  /// A counter that increases whenever a member is added, removed or changes address or liveness.
   package private(set) var addressChanges: UInt64 = 0
 
-  /// Says that it has been told that no more members may be held, since there was room last.
+  /// Whether reaching `memberLimit` has been reported since a member last expired.
   var hasToldLimit = false
 
   private var store: MemberStore
@@ -20,7 +20,7 @@ package struct MemberTable: Sendable {
   private var names: NameTable
   private var lists = MemberLists()
 
-  /// Creates an empty table; `hash` is a secret of the node.
+  /// Creates an empty table; `hash` must be keyed with a secret of this node.
   package init(hash: SipHash) {
     names = NameTable(hash: hash)
     store = MemberStore(emptyState: VersionedState(hash: hash))
@@ -28,9 +28,9 @@ package struct MemberTable: Sendable {
 
   package var count: Int { order.count }
   package var liveCount: Int { order.liveCount }
-  /// How many members take only a few bytes, as no more is known than who and where they are.
+  /// The number of members stored in packed form, with only an identity and an address.
   package var packedCount: Int { store.packedCount }
-  /// What a member is held to have said before it has said anything.
+  /// The state of a member that has not published any entries yet.
   package var emptyState: VersionedState { store.emptyState }
 }
 
@@ -45,7 +45,7 @@ extension MemberTable {
 
   /// A copy of the record in a slot; slots change when a member is removed.
   ///
-  /// The methods that follow read a part of it for less.
+  /// The accessors below are cheaper if only one field is needed.
   package subscript(slot: Int) -> MemberRecord { store[slot] }
 
   func id(inSlot slot: Int) -> MemberID { store.id(slot) }
@@ -54,11 +54,11 @@ extension MemberTable {
   package func isLive(_ slot: Int) -> Bool { store.read(slot, otherwise: true) { $0.isLive } }
   package func isLive(_ key: MemberKey) -> Bool { slot(of: key).map { isLive($0) } ?? false }
   package func isDown(_ slot: Int) -> Bool { status(slot).verdict == .down }
-  /// Says whether someone found the member silent, and it has not refuted that.
+  /// Returns whether an observer suspects the member, and the member has not refuted the suspicion.
   package func isSuspected(_ slot: Int) -> Bool {
     store.read(slot, otherwise: false) { !$0.status.suspectedBy.isEmpty }
   }
-  /// When a packet of the member itself came last; zero for never.
+  /// Returns when the last packet from the member arrived, or zero if none has.
   package func heardAt(_ slot: Int) -> Instant { store.read(slot, otherwise: .zero) { $0.heardAt } }
 
   @inline(__always)
@@ -72,10 +72,10 @@ extension MemberTable {
     store.read(slot, otherwise: MemberStatus()) { $0.status }
   }
 
-  /// What a digest says of the member in a slot, which has that key.
+  /// Returns the digest entry for the member in a slot; `key` must be that member's key.
   func digestEntry(_ slot: Int, key: MemberKey) -> DigestEntry { store.digestEntry(slot, key: key) }
 
-  /// The keys of all members; faster than to ask for each.
+  /// The keys of all members, indexed by slot; faster than calling `key(inSlot:)` for each.
   var keysBySlot: [MemberKey] {
     var keys = [MemberKey](repeating: .lowest, count: count)
     order.forEach(in: 0..<count) {
@@ -90,21 +90,21 @@ extension MemberTable {
     return store.key(slot)
   }
 
-  /// The identities of those members that are known.
+  /// Returns the identities for `keys`, skipping unknown members.
   func identities(of keys: [MemberKey]) -> [MemberID] {
     keys.compactMap { key in slot(of: key).map { store[$0].id } }
   }
 
-  /// The positions, in key order, of the members from `lower` to `upper`.
+  /// Returns the positions, in key order, of the members with keys from `lower` through `upper`.
   ///
-  /// - Complexity: O(log(`count`)), as to find the member at a position.
+  /// - Complexity: O(log(`count`)), like looking up the member at a position.
   package func positions(from lower: MemberKey, through upper: MemberKey) -> Range<Int> {
     let start = order.rank(atOrAbove: lower)
     guard upper < .highest else { return start..<order.count }
     return start..<max(start, order.rank(atOrAbove: upper.next))
   }
 
-  /// How many members have lower keys, which is the position of the one with this key.
+  /// Returns the number of members with lower keys, which is the position of `key` if it is known.
   package func position(atOrAbove key: MemberKey) -> Int { order.rank(atOrAbove: key) }
 
   /// The slot of the member at a position in key order.
@@ -125,7 +125,7 @@ extension MemberTable {
     }
   }
 
-  /// Appends what a digest says of the members at `positions`, until `limit` is passed.
+  /// Appends the digest entries of the members at `positions`, until `bytes` exceeds `limit`.
   func writeDigestEntries(at positions: Range<Int>, to bytes: inout [UInt8], limit: Int = .max) {
     order.forEach(in: positions) {
       store.digestEntry($0.slot, key: $0.key).write(to: &bytes)
@@ -133,43 +133,42 @@ extension MemberTable {
     }
   }
 
-  /// Appends a section with all that is known of a member if that is only who and where it is;
-  /// says whether it did.
+  /// Appends a member's complete section if the member is packed, and returns whether it did.
   package func writeIfPacked(_ slot: Int, key: MemberKey, to bytes: inout [UInt8]) -> Bool {
     store.writeIfPacked(slot, key: key, to: &bytes)
   }
 
-  /// The wrapping sum over the members at `positions`.
+  /// Returns the wrapping sum of the contributions of the members at `positions`.
   ///
   /// - Complexity: O(positions / 64 + 64).
   package func fingerprint(of positions: Range<Int>) -> UInt64 {
     order.sum(of: positions, in: store)
   }
 
-  /// Live members with lower keys.
+  /// Returns the number of live members with a key below `key`.
   package func liveRank(atOrAbove key: MemberKey) -> Int { order.liveRank(atOrAbove: key) }
 
-  /// The slot of the live member that has so many live ones before it in key order.
+  /// Returns the slot of the member at index `rank` in key order, counting only live members.
   package func slot(atLiveRank rank: Int) -> Int { order[liveRank: rank].slot }
 }
 
-// MARK: The few that a round looks at
+// MARK: Departed, recently heard and watched members
 
 extension MemberTable {
   /// The slots of the members that are down or have left, in key order.
   package var departed: [Int] { lists.departed.compactMap(slot(of:)) }
 
-  /// The slots of live members that were heard since a time: some dozens at most, the latest last.
+  /// Returns the slots of up to 32 live members that sent a packet since `time`, the latest last.
   package func lastHeard(since time: Instant) -> [Int] {
     lists.heard.compactMap(slot(of:)).filter { isLive($0) && heardAt($0) >= time }
   }
 
-  /// How many live members have an address; nil if it isn't watched.
+  /// Returns the number of live members at an address, or nil if the address isn't watched.
   package func liveCount(at endpoint: Endpoint) -> Int? { lists.liveCount(at: endpoint) }
 
-  /// Keeps count of the live members at these addresses; those given before may be dropped.
+  /// Starts counting the live members at these addresses, and may stop watching other addresses.
   ///
-  /// - Complexity: O(`count`) only if one of them is new.
+  /// - Complexity: O(`count`), but only if one of the addresses is new.
   package mutating func watch(_ endpoints: [Endpoint]) {
     guard endpoints.contains(where: { liveCount(at: $0) == nil }) else { return }
     lists.watch(endpoints)
@@ -180,7 +179,7 @@ extension MemberTable {
 // MARK: Changing
 
 extension MemberTable {
-  /// Adds a member whose key and name are not known, in the last slot.
+  /// Adds a member in the last slot; its key and name must not be in the table yet.
   package mutating func insert(_ record: MemberRecord) {
     assert(order.find(record.key) == nil, "\(record.id) is known")
     assert(key(named: record.id.name) == nil, "the name of \(record.id) is known")
@@ -193,7 +192,7 @@ extension MemberTable {
     addressChanges += 1
   }
 
-  /// Removes a member; the last record takes over its slot.
+  /// Removes a member and moves the last member into its slot.
   package mutating func remove(_ key: MemberKey) -> MemberRecord? {
     guard let spot = order.find(key) else { return nil }
     let slot = order[spot].slot
@@ -210,7 +209,7 @@ extension MemberTable {
     return record
   }
 
-  /// Changes the record in a slot, in place, and keeps the sums up.
+  /// Updates the record in a slot in place, and keeps the fingerprint and indexes up to date.
   package mutating func update<Result>(
     _ slot: Int,
     _ body: (inout MemberRecord) -> Result
@@ -235,7 +234,7 @@ extension MemberTable {
     return result
   }
 
-  /// Notes that a packet of the member itself has come.
+  /// Records that a packet from the member arrived.
   package mutating func noteHeard(_ slot: Int, at time: Instant) {
     store.note(slot) {
       $0.heardAt = time
@@ -243,22 +242,22 @@ extension MemberTable {
     }
   }
 
-  /// Notes what a digest says of a member's version.
+  /// Records the version of a member's state that a peer's digest lists.
   package mutating func noteAnnounced(_ slot: Int, _ version: Version) {
     if version > 0 { store.note(slot) { $0.announced = max($0.announced, version) } }
   }
 
-  /// Notes which version of this node's state the member holds.
+  /// Records which version of this node's state the member has.
   package mutating func noteConfirmed(_ slot: Int, _ version: Version) {
     store.note(slot) { $0.confirmed = version }
   }
 
-  /// Notes how long an answer of the member took.
+  /// Records the round-trip time of a ping to the member.
   package mutating func noteRoundTrip(_ slot: Int, nanoseconds: UInt64) {
     store.note(slot) { $0.roundTrip = UInt32(clamping: max(1, nanoseconds / 1_000)) }
   }
 
-  /// Makes up for a time in which nothing could be heard.
+  /// Moves every `heardAt` forward, so that a pause of this process doesn't count as silence.
   package mutating func shiftHeard(by nanoseconds: UInt64) {
     for slot in 0..<count where heardAt(slot) > .zero {
       store.note(slot) { $0.heardAt = $0.heardAt.advanced(by: nanoseconds) }
@@ -266,10 +265,10 @@ extension MemberTable {
   }
 }
 
-// MARK: Rules
+// MARK: Invariants
 
 extension MemberTable: SelfVerifying {
-  /// Throws if sums, order or lists do not agree with the records.
+  /// Throws if the sums or indexes are inconsistent with the records.
   package func verifyInvariants() throws(BrokenInvariant) {
     try require(store.count == count && names.count == count, "counts differ")
     try store.verifyInvariants()

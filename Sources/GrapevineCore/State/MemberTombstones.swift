@@ -1,7 +1,7 @@
-/// Tombstones of members that have expired or were replaced, so that outdated state from elsewhere
-/// brings none back.
+/// Remembers expired and replaced members, so that stale gossip cannot bring them back.
 ///
-/// At most `limit` tombstones, oldest out first, each for `lifetime` nanoseconds.
+/// Each tombstone is kept for `lifetime` nanoseconds. Beyond `limit` tombstones, the oldest is
+/// evicted first.
 package struct MemberTombstones: Sendable {
   package struct Tombstone: Sendable, Hashable {
     package var id: MemberID
@@ -10,25 +10,25 @@ package struct MemberTombstones: Sendable {
     package var endpoint: Endpoint
     package var verdictSince: PastInstant
     package var since: Instant
-    /// Says that a later instance took the member's place, so that no incarnation of this one
-    /// returns.
+    /// Whether a later instance replaced the member, so that no incarnation of it can rejoin.
     package var isReplaced: Bool
-    /// When someone was last told of it.
+    /// When the tombstone was last sent to a peer.
     package var toldAt: Instant?
-    /// When its address is contacted next, in case it lives.
+    /// When to contact the member's address next, in case the member is still running.
     package var contactAt: Instant
-    /// The pause after that, in nanoseconds.
+    /// The current back-off between contact attempts, in nanoseconds.
     package var contactPause: UInt64
 
-    /// Milliseconds since the verdict.
+    /// Returns the milliseconds since the member went down or left.
     package func verdictAge(now: Instant) -> UInt64 { now.since(verdictSince) / 1_000_000 }
   }
 
   private let limit: Int
   private let lifetime: UInt64
   private var tombstones: [MemberKey: Tombstone] = [:]
-  /// In the order in which they were added; what `tombstones` no longer holds with that time is
-  /// passed over.
+  /// The tombstones' keys and creation times, oldest first.
+  ///
+  /// An element is stale, and is skipped, if `tombstones` has no tombstone with that key and time.
   private var order: [(key: MemberKey, since: Instant)] = []
 
   package init(limit: Int, lifetime: Duration) {
@@ -42,7 +42,7 @@ package struct MemberTombstones: Sendable {
 
   package mutating func add(_ record: MemberRecord, isReplaced: Bool, now: Instant) {
     var status = record.status
-    // A later instance proves that this one is over, wherever it still counts as alive.
+    // A later instance proves that this one has ended, even if some nodes still list it as alive.
     if isReplaced {
       status.merge(MemberStatus(incarnation: status.incarnation, verdict: .down))
     }
@@ -62,8 +62,9 @@ package struct MemberTombstones: Sendable {
     if order.count > 2 * limit + 16 { order.removeAll { tombstones[$0.key]?.since != $0.since } }
   }
 
-  /// Says whether a second has passed since someone was told of a tombstone, and notes that now one
-  /// is.
+  /// Returns whether a tombstone may be sent now, and if so records the send.
+  ///
+  /// Each tombstone is sent at most once per second.
   package mutating func mayTell(_ key: MemberKey, now: Instant) -> Bool {
     guard let tombstone = tombstones[key] else { return false }
     if let toldAt = tombstone.toldAt, now.since(toldAt) < Self.tellingPause { return false }
@@ -73,7 +74,7 @@ package struct MemberTombstones: Sendable {
 
   package static let tellingPause: UInt64 = 1_000_000_000
 
-  /// Appends a section with the status that a tombstone holds.
+  /// Appends a section with the status from a member's tombstone.
   package func write(_ key: MemberKey, to bytes: inout [UInt8], now: Instant) {
     guard let tombstone = tombstones[key] else { return }
     let head = Section.begin(key, in: &bytes)
@@ -85,9 +86,10 @@ package struct MemberTombstones: Sendable {
     Section.end(head, in: &bytes)
   }
 
-  /// The address of a member with a tombstone whose turn it is to be contacted, if there is one.
+  /// Returns the address of an expired down member that is due for a contact attempt, if any.
   ///
-  /// After each time the pause doubles, up to a day; chance keeps nodes from calling together.
+  /// The back-off doubles after each attempt, up to a day. Jitter keeps nodes from contacting the
+  /// address at the same time.
   /// - Complexity: O(tombstones).
   package mutating func nextContact(now: Instant, random: inout Xoshiro256) -> Endpoint? {
     for (key, since) in order {
@@ -109,7 +111,7 @@ package struct MemberTombstones: Sendable {
     if !tombstones.isEmpty { tombstones[key] = nil }
   }
 
-  /// Forgets the tombstones whose time is over, and the oldest beyond the limit.
+  /// Removes the tombstones that have reached their lifetime, and the oldest ones beyond the limit.
   package mutating func expire(now: Instant) {
     var passed = 0
     for (key, since) in order {

@@ -1,13 +1,15 @@
 import GrapevineHashing
 
-/// Finds a member's slot by the bytes of its name, which its record holds.
+/// A hash table that maps member names to slots; the names themselves stay in the member store.
 ///
-/// Open addressing with linear probing, keyed by SipHash, so that nobody can choose names that
-/// collide; four bytes a cell, at most three quarters of them in use.
+/// It uses open addressing with linear probing, four bytes per cell and a load factor of at most
+/// 3/4. The hash is SipHash with a secret key, so a peer can't choose names that collide.
 struct NameTable: Sendable {
   private let secret: SipHash
-  /// A slot plus one, and above `mask` the bits of the name's hash, so that other names are passed
-  /// over unread; zero where empty.
+  /// The cells, each with a slot plus one in the bits of `mask`, or zero if empty.
+  ///
+  /// The bits above `mask` come from the name's hash, so probing skips other names without reading
+  /// them.
   private var cells: ContiguousArray<UInt32> = []
   private(set) var count = 0
 
@@ -19,7 +21,7 @@ struct NameTable: Sendable {
 }
 
 extension NameTable {
-  /// The slot of the record with a name.
+  /// Returns the slot of the member with this name.
   func find(_ name: String, in store: MemberStore) -> Int? {
     guard !cells.isEmpty else { return nil }
     let hash = UInt32(truncatingIfNeeded: name.hash(by: secret))
@@ -33,7 +35,7 @@ extension NameTable {
     return nil
   }
 
-  /// Adds the name in the next slot, which is not there.
+  /// Indexes the name of the member in the next slot; the name must not be in the table yet.
   mutating func append(in store: MemberStore) {
     if (count + 1) * 4 > cells.count * 3 {
       cells = ContiguousArray(repeating: 0, count: max(Self.sizeMinimum, 2 * cells.count))
@@ -43,15 +45,15 @@ extension NameTable {
     count += 1
   }
 
-  /// Forgets a slot, which the last member will take over.
+  /// Removes a slot's name, and remaps the last member to that slot.
   ///
-  /// What lies behind its cell moves up, so that no cell need say that one was there.
+  /// Later cells shift back into the hole, so the table needs no deletion markers.
   mutating func remove(_ removed: Int, in store: MemberStore) {
     var hole = cell(of: removed, in: store)
     var index = next(hole)
     while cells[index] != 0 {
       let home = Int(hash(slot(at: index), in: store) & mask)
-      // It may move if its home is not between the hole and where it lies.
+      // A cell may move unless its home index is between the hole and its current index.
       if (index &- home) & Int(mask) >= (index &- hole) & Int(mask) {
         cells[hole] = cells[index]
         hole = index
@@ -91,7 +93,7 @@ extension NameTable {
 }
 
 extension String {
-  /// The keyed hash of the text's bytes.
+  /// Returns the keyed hash of the string's UTF-8 bytes.
   func hash(by secret: SipHash) -> UInt64 {
     let bytes = utf8.span
     return secret.hash(bytes, 0..<bytes.count)

@@ -1,12 +1,12 @@
 import GrapevineHashing
 
-/// Names, generations and addresses of members, one after the other, written as on the wire.
+/// Stores members' names, generations and addresses back to back, in wire format.
 struct PackedMembers: Sendable {
   private var bytes: [UInt8] = []
-  /// Bytes of members that aren't needed any more.
+  /// The number of bytes that belong to released members and can be reclaimed.
   private(set) var releasedSize = 0
 
-  /// The most that a member takes beside its name: a length, a generation and an IPv6 address.
+  /// The maximum size of a member without its name: a length, a generation and an IPv6 address.
   private static let overhead = 1 + 10 + 19
 
   var size: Int { bytes.count }
@@ -45,7 +45,7 @@ extension PackedMembers {
     return endpoint
   }
 
-  /// Appends the section that tells a peer of a member, which has that key.
+  /// Appends the section that introduces a member to a peer; `key` must be that member's key.
   func write(at offset: Int, key: MemberKey, to output: inout [UInt8]) {
     let endpoint = endpointRange(at: offset)
     let identity = bytes[offset..<endpoint.lowerBound]
@@ -57,7 +57,7 @@ extension PackedMembers {
   }
 
   private func endpointRange(at offset: Int) -> Range<Int> {
-    // The generation lies between; its last byte is the first without the highest bit.
+    // Skip the generation, a varint whose last byte has the high bit clear.
     var start = nameRange(at: offset).upperBound + 1
     while bytes[start - 1] >= 0x80 { start += 1 }
     return start..<start + 1 + (bytes[start] == 6 ? 16 : 4) + 2
@@ -67,7 +67,7 @@ extension PackedMembers {
 // MARK: Changing
 
 extension PackedMembers {
-  /// Adds a member and returns its offset; nil for one that can't be written so.
+  /// Adds a member and returns its offset, or nil if the member can't be packed.
   mutating func append(_ id: MemberID, _ endpoint: Endpoint) -> Int32? {
     let name = id.name.utf8.span
     guard let offset = Int32(exactly: size), let length = UInt8(exactly: name.count),
@@ -83,7 +83,7 @@ extension PackedMembers {
     return offset
   }
 
-  /// Adds a member that `other` holds, and returns its offset here.
+  /// Copies a member from `other` and returns its new offset.
   mutating func append(at offset: Int, of other: PackedMembers) -> Int32 {
     let member = other.bytes[offset..<offset + other.size(at: offset)]
     makeRoom(for: member.count)

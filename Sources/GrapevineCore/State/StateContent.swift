@@ -1,15 +1,15 @@
 import GrapevineHashing
 
-/// What a state holds beside its version.
+/// The storage behind a ``VersionedState``: its entries, key index and compaction bound.
 ///
-/// Entries lie in a log in ascending version order; a table finds them by key. An overwritten entry
-/// leaves a vacant place, and the log is rewritten when most of it is vacant: every change costs
-/// O(1) amortised.
+/// A log stores the entries in ascending version order, and a hash table finds them by key.
+/// Overwriting an entry leaves a vacant position, and the log is rewritten when most of it is
+/// vacant, so each change costs amortized O(1).
 struct StateContent: Sendable {
   var compacted: Version = 0
   var horizon: Version = 0
   private(set) var tombstoneCount = 0
-  /// A version that all tombstones lie above.
+  /// A lower bound for tombstones: all of them have a higher version.
   private var tombstoneFloor: Version = 0
   private(set) var log = EntryLog()
   private var table: KeyTable
@@ -18,20 +18,20 @@ struct StateContent: Sendable {
     table = KeyTable(hash: hash)
   }
 
-  /// Bytes of memory taken.
+  /// The memory in use, in bytes.
   var footprint: Int { log.footprint + table.footprint }
 
-  /// The entry of `key`, deleted or not.
+  /// Returns the entry for `key`, which may be a tombstone.
   func find(_ key: Span<UInt8>, _ range: Range<Int>) -> StoredEntry? {
     table.find(key, range, in: log).map { log[$0] }
   }
 }
 
 extension StateContent {
-  /// The version of the tombstone in the middle; of two, the first.
+  /// The version of the median tombstone; the lower median if their number is even.
   ///
-  /// - Complexity: O(log(entries)) and the entries passed over, which are passed twice if
-  ///   ``adopt(compacted:)`` follows each time.
+  /// - Complexity: O(log(entries)), plus the entries skipped. If ``adopt(compacted:)`` follows each
+  ///   call, an entry is visited only twice.
   var middleTombstone: Version? {
     var rest = (tombstoneCount + 1) / 2
     guard rest > 0 else { return nil }
@@ -49,13 +49,13 @@ extension StateContent {
     rewriteIfWasteful()
   }
 
-  /// Stores the entry at `header` of `bytes`.
+  /// Stores the entry that `header` locates in `bytes`.
   mutating func put(_ header: EntryHeader, _ bytes: Span<UInt8>) {
     index(log.append(header, bytes), header, bytes)
     rewriteIfWasteful()
   }
 
-  /// Removes a key; returns the entry that was there.
+  /// Removes a key and returns its entry.
   mutating func remove(_ key: Span<UInt8>, _ range: Range<Int>) -> StoredEntry? {
     guard let place = table.remove(key, range, in: log) else { return nil }
     let removed = log[place]
@@ -64,10 +64,10 @@ extension StateContent {
     return removed
   }
 
-  /// Drops the tombstones up to `bound`.
+  /// Drops the tombstones with versions up to `bound`.
   ///
-  /// - Complexity: O(log(entries)), and amortised O(1) for each entry that was ever stored: others
-  ///   say what the bound is, so what is passed over is not looked at again.
+  /// - Complexity: O(log(entries)), plus amortized O(1) per entry ever stored. Peers choose the
+  ///   bound, so the scan resumes where it stopped and never revisits an entry.
   mutating func adopt(compacted bound: Version) {
     compacted = bound
     guard tombstoneCount > 0, bound > tombstoneFloor else { return }
@@ -87,7 +87,7 @@ extension StateContent {
     rewriteIfWasteful()
   }
 
-  /// Replaces all by what `isKept` keeps of it, and by `added`, which lies above.
+  /// Keeps only the entries that satisfy `isKept`, then appends `added`, whose versions are higher.
   mutating func replace(keeping isKept: (StoredEntry) -> Bool, adding added: EntryLog) {
     var place = log.first()
     while let here = place {
@@ -107,7 +107,7 @@ extension StateContent {
     rewriteIfWasteful()
   }
 
-  /// Lets the key of the entry in `place`, which reads `header` of `bytes`, lead there alone.
+  /// Maps a new entry's key to `position`, and removes the key's previous entry.
   private mutating func index(
     _ place: EntryLog.Place,
     _ header: EntryHeader,
@@ -130,7 +130,7 @@ extension StateContent {
 }
 
 extension StateContent: SelfVerifying {
-  /// Throws if counts, order or table do not agree; O(entries).
+  /// Throws if the counts, entry order or key table are inconsistent; O(entries).
   func verifyInvariants() throws(BrokenInvariant) {
     try log.verifyInvariants()
     var tombstones = 0

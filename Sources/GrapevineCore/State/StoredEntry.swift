@@ -1,17 +1,17 @@
-/// An entry as a state holds it: a view of the bytes that it lies in.
+/// A view of one entry's encoded bytes in a member's state.
 ///
-/// It stays as it is while the state changes, and keeps no more than a page in memory.
+/// The view is unaffected by later changes to the state, and retains at most one page.
 package struct StoredEntry: Sendable {
   let header: EntryHeader
   let bytes: [UInt8]
 
-  /// The entry at `header` of `bytes`.
+  /// Creates a view of the entry that `header` locates in `bytes`.
   package init(_ header: EntryHeader, in bytes: [UInt8]) {
     self.header = header
     self.bytes = bytes
   }
 
-  /// An entry with bytes of its own; a tombstone has no value.
+  /// Encodes an entry into a buffer of its own; a tombstone has no value.
   package init(key: String, value: [UInt8], version: Version, isDeleted: Bool) {
     let keySize = key.utf8.count
     var bytes: [UInt8] = []
@@ -36,18 +36,18 @@ package struct StoredEntry: Sendable {
   package var isDeleted: Bool { header.isDeleted }
   package var key: String { String(decoding: bytes[header.key], as: UTF8.self) }
   package var value: [UInt8] { Array(bytes[header.value]) }
-  /// Bytes of key and value.
+  /// The combined size of the key and the value, in bytes.
   package var size: Int { header.key.count + header.value.count }
 
-  /// Says whether the key is one that the library keeps for itself.
+  /// Whether the key is reserved for the library.
   package var isReserved: Bool { bytes[header.key].starts(with: ReservedKeys.prefix.utf8) }
 
-  /// What a reader sees of it.
+  /// The entry in its public, decoded form.
   package var entry: Entry {
     Entry(key: key, value: value, version: version, isDeleted: isDeleted)
   }
 
-  /// Says whether this is as live as `other`, and has the same value.
+  /// Returns whether both entries have the same value and the same deletion flag.
   func hasValue(of other: StoredEntry) -> Bool {
     isDeleted == other.isDeleted && bytes[header.value] == other.bytes[other.header.value]
   }

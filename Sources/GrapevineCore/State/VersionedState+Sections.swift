@@ -1,19 +1,19 @@
-/// A change that a reader of a state sees.
+/// A change to a replica that becomes visible to users when a section or snapshot is applied.
 package enum VisibleChange: Hashable, Sendable {
   case set(Entry)
   case deleted(key: String, version: Version)
 }
 
-/// Collects what readers see change, if anyone wants to know.
+/// Collects the changes that applying a section or snapshot makes, so that events can be emitted.
 package struct ChangeLog: Sendable {
   package var isRecording: Bool
   package var changes: [VisibleChange] = []
-  /// Entries that were stored or removed.
+  /// The number of entries that were stored or removed.
   package var appliedCount = 0
-  /// Says that the member has announced that it is about to leave.
+  /// Whether the member announced that it is about to leave.
   package var isLeaving = false
-  /// Says that the member has changed what it says of itself to the library: that it owns keys, or
-  /// shares locks.
+  /// Whether the member changed another reserved key, such as its shard weight or a lock ring
+  /// entry.
   package var hasOtherRole = false
   /// The lock rings in which the member has a new announcement.
   var rings: [LockScope] = []
@@ -42,7 +42,7 @@ package struct ChangeLog: Sendable {
   }
 }
 
-/// The limits that entries of others must keep.
+/// The limits on the number and size of a member's entries.
 package struct EntryLimits: Hashable, Sendable {
   package var entryCount: Int
   package var keySize: Int
@@ -58,10 +58,10 @@ package struct EntryLimits: Hashable, Sendable {
 extension VersionedState {
   package var progress: Progress { Progress(version: version, compacted: compacted) }
 
-  /// Applies a plain section, whose format has been checked.
+  /// Applies an incremental section whose format has already been validated.
   ///
-  /// Any part of it up to an entry that breaks a limit is applied; the version then stays before
-  /// that entry.
+  /// If an entry exceeds a limit, only the entries before it are applied, and the version stays
+  /// below that entry.
   package mutating func apply(
     _ section: Section.State,
     _ bytes: Span<UInt8>,
@@ -112,7 +112,7 @@ extension VersionedState {
     if !header.isDeleted, log.isRecording, let entry = self.log.last { log.noteSet(entry) }
   }
 
-  /// Takes over a snapshot in one step, or leaves all as it is.
+  /// Applies a snapshot atomically, or leaves the state unchanged.
   package mutating func apply(_ snapshot: StagedSnapshot, log: inout ChangeLog) -> Acceptance {
     let acceptance = Acceptance.snapshot(snapshot.progress, own: progress)
     guard acceptance == .accepted else { return acceptance }
@@ -124,7 +124,7 @@ extension VersionedState {
       return true
     }
     guard keptCount == snapshot.retainedCount else {
-      // What was written again after the snapshot's version may be missing here.
+      // A key that was rewritten after the snapshot's version may be missing from this replica.
       return horizon > snapshot.progress.version ? .refused : .foreign
     }
     let earlier = self
@@ -160,10 +160,10 @@ extension VersionedState {
   }
 }
 
-/// A snapshot on its way in: held apart until it is complete.
+/// An incoming snapshot, buffered separately from the replica until it is complete.
 package struct StagedSnapshot: Sendable {
   package let progress: Progress
-  /// The receiver keeps those of its own entries up to here that `retained` names.
+  /// The version up to which the receiver keeps its existing entries, if `retained` lists them.
   package let base: Version
   package private(set) var retained: [ClosedRange<Version>] = []
   package private(set) var retainedCount: UInt64 = 0
@@ -176,18 +176,18 @@ package struct StagedSnapshot: Sendable {
     last = base
   }
 
-  /// Bytes of memory taken.
+  /// The memory in use, in bytes.
   package var footprint: Int {
     entries.footprint + retained.capacity * MemoryLayout<ClosedRange<Version>>.stride
   }
 
-  /// Says whether `state` is a further piece of this snapshot.
+  /// Returns whether `state` is the next piece of this snapshot.
   package func isContinued(by state: Section.State) -> Bool {
     progress == Progress(version: state.end, compacted: state.compacted)
       && state.base == last
   }
 
-  /// Adds runs of versions to keep; false where they are not in order.
+  /// Adds ranges of versions to keep; returns false if they are out of order or exceed `base`.
   package mutating func retain(_ runs: Range<Int>, _ bytes: Span<UInt8>) -> Bool {
     var reader = WireReader(runs)
     var last: Version = 0
@@ -202,7 +202,7 @@ package struct StagedSnapshot: Sendable {
     return true
   }
 
-  /// Adds entries; false where one breaks a limit or the order.
+  /// Adds a piece's entries; returns false if an entry exceeds a limit or is out of order.
   package mutating func add(
     _ state: Section.State,
     _ bytes: Span<UInt8>,
@@ -225,9 +225,9 @@ package struct StagedSnapshot: Sendable {
     return true
   }
 
-  /// Says whether the receiver keeps `entry` of its own.
+  /// Returns whether the receiver keeps its existing `entry`.
   ///
-  /// To be asked in ascending version order, with `runs` that begin as ``retained``.
+  /// Call this in ascending version order, with `runs` initialized to ``retained``.
   func keeps(_ entry: StoredEntry, _ runs: inout ArraySlice<ClosedRange<Version>>) -> Bool {
     while let run = runs.first, run.upperBound < entry.version { runs.removeFirst() }
     guard runs.first?.contains(entry.version) == true else { return false }

@@ -1,13 +1,13 @@
 package import GrapevineHashing
 
-/// The key-value state of one member, at its owner or at a replica.
+/// The versioned key-value state of one member, at its owner or at a replica.
 ///
-/// A copy shares the content but for the pages that change; so do all members of a node that hold
-/// nothing yet, which cost two words each.
+/// Storage is copy-on-write, page by page. All members that have no entries yet share one empty
+/// storage, and cost two words each.
 package struct VersionedState: Sendable {
   /// The highest version applied.
   package private(set) var version: Version = 0
-  /// Always one, behind a reference.
+  /// A single-element array, which serves as a copy-on-write box.
   private var contents: ContiguousArray<StateContent>
 
   package init(hash: SipHash) {
@@ -21,48 +21,48 @@ package struct VersionedState: Sendable {
 
   /// The version up to which the owner has dropped its tombstones.
   package var compacted: Version { content.compacted }
-  /// The highest owner's version at which something held here was cut.
+  /// The highest version that the owner had when it sent any of the entries stored here.
   ///
-  /// Keys written again between ``version`` and here may be missing: they were left out in favour
-  /// of what is still to come.
+  /// Keys that were rewritten between ``version`` and the horizon may be missing: the sender
+  /// omitted their old entries, and the new ones have not arrived yet.
   package var horizon: Version { content.horizon }
   package var tombstoneCount: Int { content.tombstoneCount }
-  /// The version up to which the older half of the tombstones lies; nil if there is none.
+  /// The version of the median tombstone, or nil if there are no tombstones.
   package var middleTombstone: Version? { content.middleTombstone }
   var log: EntryLog { content.log }
 
-  /// Bytes of memory taken.
+  /// The memory in use, in bytes.
   package var footprint: Int { content.footprint }
   package var entryCount: Int { content.log.entryCount }
-  /// Entries that are not deleted, reserved ones included.
+  /// The number of entries that are not deleted, including reserved ones.
   package var liveCount: Int { entryCount - tombstoneCount }
 
-  /// Says whether this is what the owner held at ``version``, no key missing.
+  /// Whether this copy equals the owner's state at ``version``, with no key missing.
   package var isWhole: Bool {
     version >= horizon || PlantedFault.offerPartialSnapshots.isPlanted
   }
 
-  /// The highest version that the owner is known to have written, whether or not it is held here.
+  /// The highest version that the owner is known to have written, even if this copy lacks it.
   var highestKnown: Version { max(version, horizon, compacted) }
 }
 
 // MARK: Reading
 
 extension VersionedState {
-  /// The entry of `key`, deleted or not.
+  /// Returns the entry for `key`, which may be a tombstone.
   package func find(_ key: Span<UInt8>, _ range: Range<Int>) -> StoredEntry? {
     content.find(key, range)
   }
 
-  /// The entry of `key`, deleted or not.
+  /// Returns the entry for `key`, which may be a tombstone.
   package func find(_ key: String) -> StoredEntry? {
     let bytes = Array(key.utf8)
     return find(bytes.span, 0..<bytes.count)
   }
 
-  /// The first entry above `version`.
+  /// Returns the first entry with a version above `version`.
   ///
-  /// - Complexity: O(log(entries)) and the vacant places passed over.
+  /// - Complexity: O(log(entries)), plus the vacant positions skipped.
   package func next(after version: Version) -> StoredEntry? {
     content.log.first(after: version).map { content.log[$0] }
   }
@@ -72,7 +72,7 @@ extension VersionedState {
     content.log.forEach(after: version, body)
   }
 
-  /// The entry that `version` wrote, unless a later one took its place.
+  /// Returns the entry written at `version`, unless it has been overwritten or removed.
   package func entry(at version: Version) -> StoredEntry? {
     guard version > 0, let entry = next(after: version - 1), entry.version == version else {
       return nil
@@ -84,7 +84,7 @@ extension VersionedState {
 // MARK: Changes by the owner
 
 extension VersionedState {
-  /// Gives `key` a value with the next version; does nothing if it has that value.
+  /// Sets `key` at the next version; returns false and does nothing if the value is unchanged.
   package mutating func set(key: String, value: [UInt8]) -> Bool {
     let entry = StoredEntry(key: key, value: value, version: version + 1, isDeleted: false)
     let isKnown = find(entry.bytes.span, entry.header.key)?.hasValue(of: entry) == true
@@ -92,14 +92,15 @@ extension VersionedState {
     return !isKnown
   }
 
-  /// Leaves a tombstone with the next version; does nothing if there is no such key.
+  /// Writes a tombstone at the next version; returns false and does nothing if there is no such
+  /// key.
   package mutating func delete(key: String) -> Bool {
     guard find(key)?.isDeleted == false else { return false }
     put(StoredEntry(key: key, value: [], version: version + 1, isDeleted: true))
     return true
   }
 
-  /// Declares every tombstone up to `bound` dropped.
+  /// Drops all tombstones with versions up to `bound`.
   ///
   /// - Complexity: O(entries).
   package mutating func compact(upTo bound: Version) {
@@ -110,22 +111,23 @@ extension VersionedState {
 // MARK: Changes at a replica
 
 extension VersionedState {
-  /// Stores `entry`, which is above ``version``, in place of its key's earlier one, and moves the
-  /// version to it.
+  /// Stores `entry`, replacing its key's previous entry, and advances ``version`` to it.
+  ///
+  /// The entry's version must be above the current version.
   package mutating func put(_ entry: StoredEntry) {
     move(above: entry.version)
     content.put(entry)
   }
 
-  /// Stores the entry at `header` of `bytes` as ``put(_:)`` does.
+  /// Stores the entry that `header` locates in `bytes`, like ``put(_:)``.
   mutating func put(_ header: EntryHeader, _ bytes: Span<UInt8>) {
     move(above: header.version)
     content.put(header, bytes)
   }
 
-  /// Removes a key for which a tombstone at `newVersion` came that compaction has already passed.
+  /// Applies a deletion at `newVersion` that is already compacted, so no tombstone is stored.
   ///
-  /// Returns the entry that was there.
+  /// Returns the removed entry.
   package mutating func remove(
     _ key: Span<UInt8>,
     _ range: Range<Int>,
@@ -135,33 +137,33 @@ extension VersionedState {
     return content.remove(key, range)
   }
 
-  /// Takes note of the owner's version at which entries that are now held were cut.
+  /// Records the horizon of a section whose entries were just applied.
   package mutating func see(horizon other: Version) {
-    // One that the version has reached says nothing.
+    // A horizon that the version has already reached is irrelevant.
     guard other > version, other > horizon else { return }
     content.horizon = other
   }
 
-  /// Moves the version to the end of a complete section.
+  /// Advances the version to the end of a complete section.
   package mutating func move(to end: Version) {
     guard !PlantedFault.forgetSectionEnd.isPlanted else { return }
     version = max(version, end)
   }
 
-  /// Takes the owner's `bound` for compaction and drops the tombstones up to it.
+  /// Adopts the owner's compaction bound and drops the tombstones up to it.
   package mutating func adopt(compacted bound: Version) {
     guard bound > compacted else { return }
     content.adopt(compacted: bound)
   }
 
-  /// Takes a bound above the version: allowed only for a replica that holds nothing yet.
+  /// Sets the compaction bound of an empty replica; only there may the bound exceed the version.
   package mutating func begin(compacted bound: Version) {
     precondition(version == 0, "a replica at version \(version) begins anew")
     guard bound > compacted else { return }
     content.compacted = bound
   }
 
-  /// Replaces the whole content by what `isKept` keeps of it, and by `added`, which lies above.
+  /// Keeps only the entries that satisfy `isKept`, then appends `added`, whose versions are higher.
   package mutating func replace(
     keeping isKept: (StoredEntry) -> Bool,
     adding added: EntryLog,
@@ -186,7 +188,7 @@ extension VersionedState {
 }
 
 extension VersionedState: SelfVerifying {
-  /// Throws if counts, order or table do not agree; O(entries).
+  /// Throws if the counts, entry order or key table are inconsistent; O(entries).
   package func verifyInvariants() throws(BrokenInvariant) {
     try content.verifyInvariants()
     let last = content.log.last?.version ?? 0

@@ -1,4 +1,4 @@
-// Streams to other members.
+// Opens and flushes this node's streams to other members.
 extension LocalNode {
   /// Opens a stream, whose outcome goes to `owner`.
   @discardableResult
@@ -33,13 +33,13 @@ extension LocalNode {
     return open(purpose, to: target, peer: peer, for: owner, deadline: deadline)
   }
 
-  /// Opens a stream to a member to see whether it answers; nil if there is no room for one.
+  /// Opens a stream to check whether a member answers; returns nil at the outbound stream limit.
   mutating func pingByStream(_ slot: Int) -> StreamID? {
     guard streams.outboundCount < configuration.outboundStreamLimit else { return nil }
     return open(.ping, to: slot, for: .probe, deadline: clock.advanced(by: patience))
   }
 
-  /// Hands a stream's queued messages to the driver; returns whether there is room for more.
+  /// Hands a stream's queued messages to the driver; returns whether the queue can accept more.
   @discardableResult
   mutating func flush(_ id: StreamID) -> Bool { streams.flush(id, &outbox.metrics) }
 }

@@ -1,4 +1,4 @@
-/// A stream as the engine and its driver both name it.
+/// Identifies a stream in the actions and events that pass between the engine and its driver.
 package struct StreamID: Hashable, Comparable, Sendable {
   package let rawValue: UInt64
 
@@ -11,37 +11,37 @@ package struct StreamID: Hashable, Comparable, Sendable {
   }
 }
 
-/// What the engine asks of its driver about streams; to be carried out in order.
+/// A stream operation that the engine requests; the driver must perform them in order.
 package enum StreamAction: Sendable, Hashable {
   /// Connect; then call `streamOpened`, or `streamClosed` with the reason.
   case open(StreamID, Endpoint)
-  /// Queue the bytes; call `streamWrote` as the socket takes them.
+  /// Queue the bytes; call `streamWrote` as the socket accepts them.
   case send(StreamID, [UInt8])
-  /// Send what is queued, then end the connection; nothing more is reported about it.
+  /// Flush the queue, then close the connection; report no further events for it.
   case finish(StreamID)
-  /// End the connection at once and forget what is queued; nothing more is reported about it.
+  /// Discard the queue and reset the connection immediately; report no further events for it.
   case abort(StreamID)
-  /// Expect the connection to stay open for good; close it as `exhausted` if descriptors are short.
+  /// Keep the connection open indefinitely; close it as `exhausted` if file descriptors run low.
   case keep(StreamID)
 }
 
-/// Why a stream ended that the engine did not end itself.
+/// The reason a stream closed, if the engine did not close it itself.
 package enum StreamClosure: Sendable, Hashable {
-  /// The peer ended it in order.
+  /// The peer closed the connection gracefully.
   case ended
-  /// Nobody listens there.
+  /// No process listens at the address.
   case refused
-  /// There is no way to the address.
+  /// There is no route to the address.
   case unreachable
-  /// The system gave up waiting.
+  /// The operating system timed out.
   case timedOut
-  /// The peer, or the system, broke it off.
+  /// The peer or the operating system reset the connection.
   case reset
-  /// The system has no descriptor or memory for it.
+  /// The system is out of file descriptors or memory.
   case exhausted
 }
 
-/// The number of one request to join, by which its outcome is found.
+/// Identifies a join request, and matches it with its outcome.
 package struct JoinTicket: Hashable, Comparable, Sendable {
   package let rawValue: UInt64
 
@@ -54,7 +54,7 @@ package struct JoinTicket: Hashable, Comparable, Sendable {
   }
 }
 
-/// The number of one request to see a version spread, by which its outcome is found.
+/// Identifies a wait for replication, and matches it with its outcome.
 package struct SpreadTicket: Hashable, Comparable, Sendable {
   package let rawValue: UInt64
 
@@ -83,8 +83,8 @@ public enum JoinFailure: Error, Sendable, Hashable {
   case wrongLabel
   /// The two nodes have no protocol version in common.
   case versionMismatch(lowest: Int, highest: Int)
-  /// The other node stayed busy, this node has too many joins in progress, or one of them has no
-  /// room for another member.
+  /// The other node stayed busy, this node has too many joins in progress, or one of the two is at
+  /// its member limit.
   case busy
   /// A live member already has this node's name.
   case nameTaken(by: MemberID, at: Endpoint)
@@ -112,54 +112,55 @@ extension JoinFailure: CustomStringConvertible {
   }
 }
 
-/// What came of joining one address.
+/// The outcome of joining one address.
 package enum JoinOutcome: Sendable, Hashable {
   case joined(MemberID)
   /// The address is this node's own.
   case isSelf
   case failed(JoinFailure)
-  /// One of the two nodes holds as many members as its `memberLimit`, and not the other.
+  /// One of the two nodes has reached its `memberLimit`, and doesn't have the other as a member.
   case full(memberLimit: Int)
 }
 
-/// Something that the engine tells its driver.
+/// An event that the engine emits to its driver.
 package enum EngineEvent: Sendable, Hashable {
   case member(Event)
   case joinFinished(JoinTicket, JoinOutcome)
-  /// `leave` is done: who was asked to take note of it, and who did.
+  /// `leave` has finished, with the members that were notified and those that acknowledged it.
   case leaveFinished(asked: [MemberID], acknowledged: [MemberID])
-  /// The request is over: `missing` are the live members that have not said that they hold it.
+  /// A wait for replication has ended; `missing` lists the live members that didn't confirm.
   case spreadFinished(SpreadTicket, missing: [MemberID])
-  /// An attempt to reach a member in every way is over.
+  /// A reachability check has ended.
   case reachFinished(ReachTicket, Reachability)
-  /// A member answers streams, and no packets come back from it.
+  /// A member answers on streams, but its packets don't arrive.
   case answersByStreamOnly(MemberID)
-  /// The process did not run for a while, so that what it saw as silence was its own.
+  /// This process was paused, so the silence that it observed was not the members' fault.
   case wasPaused(Duration)
-  /// Another process goes on under this node's name; this engine is silent from now on.
+  /// Another process has taken over this node's name; this engine is silent from now on.
   case superseded(by: MemberID, at: Endpoint)
   /// The node's own generation was raised above an earlier instance's.
   case generationRaised(MemberID)
-  /// State of a member was refused because a limit was reached; told once per member, or
-  /// for `memberLimit` once until there is room.
-  case stateRefused(MemberID, limit: String)
-  /// A member has begun to own keys, shares locks or does no more, or moved to another address.
+  /// A member's state was refused because a limit was reached.
   ///
-  /// For the node itself it means that its ``RingSnapshot`` has changed.
+  /// This is emitted once per member. For `memberLimit`, it is emitted once until a member expires.
+  case stateRefused(MemberID, limit: String)
+  /// A member's address, shard ownership or participation in lock rings has changed.
+  ///
+  /// For this node itself, the event means that its ``RingSnapshot`` has changed.
   case peerChanged(MemberID)
-  /// Others are told another address of this node from now on.
+  /// This node now advertises a different address.
   case moved(Endpoint)
-  /// Another live member tells this node's own address.
+  /// Another live member advertises this node's address.
   case addressShared(MemberID, Endpoint)
-  /// What a member sends arrives from elsewhere, and it can't be reached at the address it tells.
+  /// A member is unreachable at its advertised address, and its packets come from another address.
   case heardButNotReached(MemberID, at: Endpoint, heardFrom: Endpoint)
-  /// Most members don't answer this node, so it stays down for them; or they do again.
+  /// Flap damping started or ended; a damped node stays down because most members don't answer it.
   case damped(Bool)
-  /// The node holds a lock from now on.
+  /// This node acquired a lock.
   case lockGranted(LockID, epoch: LockEpoch)
-  /// The node holds a lock no more, or claims it no more, though it did not let go of it.
+  /// This node lost a lock, or its claim to one, without releasing it.
   case lockLost(LockID)
-  /// A claim waits only for the member that holds the lock.
+  /// A lock claim is now waiting only for the current holder.
   case lockQueued(LockID)
   indirect case message(MessageEvent)
   indirect case detail(Detail)

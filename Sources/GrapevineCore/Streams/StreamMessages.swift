@@ -1,12 +1,12 @@
-/// What comes in on a stream, until messages are whole.
+/// Buffers a stream's incoming bytes until they form complete messages.
 struct IncomingMessages: Sendable {
   var assembler = FrameAssembler(messageLimit: FrameKind.payloadLimit)
   var readSinceProgress = 0
-  /// Since when a message has been under way that is larger than a frame; nil while none is.
+  /// When the current incomplete message grew larger than a frame; nil if there is no such message.
   var unfinishedSince: Instant?
 }
 
-/// What is said on a stream, until the socket takes it.
+/// Buffers a stream's outgoing messages until the socket accepts them.
 struct OutgoingMessages: Sendable {
   private struct Message: Sendable {
     var kind: FrameKind
@@ -14,18 +14,18 @@ struct OutgoingMessages: Sendable {
   }
 
   private var messages: [Message] = []
-  /// Bytes of the first message that have been handed over.
+  /// The number of bytes of the first message that have been handed to the driver.
   private var sentOffset = 0
-  /// Bytes that the driver has, and the socket has not taken.
+  /// The number of bytes that the driver has queued, but not yet written to the socket.
   var queued = 0
   var writtenSinceProgress = 0
-  /// Says that there is more to say, which waits until others have said theirs.
+  /// Whether the stream has more to send, but must wait for other streams to free memory.
   var isHeldBack = false
 
-  /// The bytes held for what waits to be sent; a message is held until all of it is handed over.
+  /// The memory that unsent data uses; a message counts in full until all of it is handed over.
   var unsentSize: Int { messages.reduce(queued) { $0 + $1.payload.count } }
 
-  /// Says who this node is, before all that waits to be said.
+  /// Queues the `Hello` ahead of all other messages.
   mutating func greet(_ payload: [UInt8]) {
     messages.insert(Message(kind: .hello, payload: payload), at: 0)
   }
@@ -34,7 +34,7 @@ struct OutgoingMessages: Sendable {
     messages.append(Message(kind: kind, payload: payload))
   }
 
-  /// The next frame of what has been said; a message larger than a frame goes in several.
+  /// Returns the next frame to send; a message larger than a frame is split into several.
   mutating func nextFrame() -> [UInt8]? {
     guard let message = messages.first else { return nil }
     let rest = message.payload.count - sentOffset

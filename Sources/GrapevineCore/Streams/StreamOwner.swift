@@ -1,4 +1,4 @@
-/// The part of the engine that opened a stream, and gets its outcome.
+/// The part of the engine that opened a stream, and that receives its outcome.
 enum StreamOwner: Sendable, Hashable {
   /// The stream is inbound.
   case peer
@@ -7,18 +7,18 @@ enum StreamOwner: Sendable, Hashable {
   case antiEntropy
   case inquiries
   case courier
-  /// The failure detector asks whether a member answers.
+  /// The failure detector checks whether a member answers.
   case probe
   case liveness
   /// The failure detector checks whether a member's process has ended.
   case exitCheck
-  /// A user asks whether a member answers.
+  /// The user checks whether a member is reachable.
   case reach
-  /// This node asks another process that has its name.
+  /// This node checks on another process that has the same name.
   case nameCheck
-  /// This node asks a member whose name a newcomer wants.
+  /// This node checks on a member whose name a new instance claims.
   case takeover
-  /// The hello tells the peer of this node; nothing waits for the answer.
+  /// The stream's hello only announces this node to the peer; no component waits for the reply.
   case nobody
 
   /// Whether the owner's streams count against `outboundStreamLimit`; the others have limits of

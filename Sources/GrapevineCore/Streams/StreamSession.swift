@@ -1,32 +1,32 @@
-/// What the parts of the engine may read of an open stream.
+/// The state of an open stream that other parts of the engine may read.
 struct StreamSession: Sendable {
   enum Phase: Sendable, Hashable {
     /// Waiting for the connection.
     case connecting
-    /// Waiting for the other side's first message.
+    /// Waiting for the peer's first message.
     case greeting
     /// Both sides compare and exchange state.
     case exchanging
-    /// Questions and answers pass, or the records of channels.
+    /// The stream carries requests and replies, or channel records.
     case asking
   }
 
   let id: StreamID
   let owner: StreamOwner
   let endpoint: Endpoint
-  /// For an inbound stream, `sync` until its hello has come.
+  /// The stream's purpose; an inbound stream has `sync` until its hello arrives.
   var purpose: StreamPurpose
   var phase: Phase
-  /// The member that the stream is meant for; after the hello, the one that sent it.
+  /// The member that the stream is meant for; after the handshake, the sender of the hello.
   var peer: MemberKey?
   var peerID: MemberID?
   /// When the stream times out.
   var deadline: Instant
-  /// When the stream began or last brought an update.
+  /// When the stream started or last delivered an update.
   var progressAt: Instant
-  /// Messages queued, without this node's opening hello.
+  /// The number of messages queued, excluding this node's opening hello.
   var sentCount = 0
-  /// Messages received after the hello.
+  /// The number of messages received after the hello.
   var receivedCount = 0
 
   var isInbound: Bool { owner == .peer }

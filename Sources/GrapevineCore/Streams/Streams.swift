@@ -1,6 +1,6 @@
-/// A node's streams: their buffers, deadlines and limits, and the driver's next actions.
+/// Manages a node's streams: their buffers, deadlines and limits, and the driver's next actions.
 ///
-/// It knows nothing of what messages mean. As a collection it lists the open streams, oldest first.
+/// This type doesn't interpret messages. As a collection, it lists the open streams, oldest first.
 struct Streams: Sendable {
   private struct Entry: Sendable {
     var session: StreamSession
@@ -10,11 +10,11 @@ struct Streams: Sendable {
 
   /// How a stream ends.
   enum End: Sendable {
-    /// The driver sends what is queued, and closes the connection in order.
+    /// The driver flushes the queue and closes the connection gracefully.
     case finish
     /// The driver resets the connection.
     case abort
-    /// The driver has reported the end itself.
+    /// The driver reported the close, so no action is needed.
     case reported
     /// The connection stays open, but is silent and needs no buffers or deadline.
     case keep
@@ -26,10 +26,10 @@ struct Streams: Sendable {
   private let timeout: UInt64
   private let queueLimit: Int
   private let memoryLimit: Int
-  /// The most bytes of a message in an exchange; all other messages fit in a frame.
+  /// The maximum size of a message in a state exchange; all other messages fit in one frame.
   private let messageLimit: Int
 
-  /// The bytes that count as progress without a whole message.
+  /// The number of bytes that counts as progress even if no message completes.
   private static let progressSize = 16_384
 
   init(_ configuration: GossipConfiguration) {
@@ -66,10 +66,10 @@ extension Streams: RandomAccessCollection {
   }
 }
 
-// MARK: From start to end
+// MARK: Lifecycle
 
 extension Streams {
-  /// Adds a stream, and has the driver connect unless it is inbound.
+  /// Adds a stream and, unless it is inbound, asks the driver to connect.
   mutating func add(
     _ purpose: StreamPurpose,
     with endpoint: Endpoint,
@@ -93,7 +93,7 @@ extension Streams {
     return session.id
   }
 
-  /// Ends an inbound connection without keeping anything for it; without a reason it is reset.
+  /// Rejects an inbound connection without storing any state; resets it if `reason` is nil.
   mutating func turnAway(as reason: RefusalCode?) -> StreamID {
     let id = makeID()
     if let reason {
@@ -108,7 +108,7 @@ extension Streams {
     return StreamID(rawValue: lastNumber)
   }
 
-  /// Queues the hello of an outbound stream, ahead of all that waited for the connection.
+  /// Queues an outbound stream's hello, ahead of the messages that were queued while connecting.
   mutating func greet(_ hello: [UInt8], on id: StreamID) {
     update(id) {
       $0.session.phase = .greeting
@@ -116,7 +116,7 @@ extension Streams {
     }
   }
 
-  /// Records what the peer's hello says.
+  /// Records the identity and purpose from the peer's hello.
   mutating func identify(_ peer: MemberID, _ purpose: StreamPurpose, on id: StreamID) {
     update(id) {
       $0.session.peer = MemberKey(peer)
@@ -136,7 +136,7 @@ extension Streams {
     update(id) { $0.session.progressAt = time }
   }
 
-  /// Ends a stream; returns it unless it had ended before.
+  /// Closes a stream and returns its session, or nil if it was already closed.
   @discardableResult
   mutating func close(_ id: StreamID, _ end: End) -> StreamSession? {
     guard let index = index(of: id) else { return nil }
@@ -163,13 +163,13 @@ extension Streams {
   }
 }
 
-// MARK: Bytes in
+// MARK: Reading
 
 extension Streams {
-  /// The bytes of all incomplete messages.
+  /// The total size of all incomplete messages, in bytes.
   var heldSize: Int { entries.reduce(0) { $0 + $1.incoming.assembler.heldSize } }
 
-  /// Takes `bytes` from `offset` on, up to the end of the next message, and returns that message.
+  /// Consumes `bytes` from `offset` up to the end of the next message, and returns that message.
   mutating func read(
     _ bytes: Span<UInt8>,
     _ offset: inout Int,
@@ -180,8 +180,8 @@ extension Streams {
     let start = offset
     let message = try entries[index].incoming.assembler.next(bytes, &offset)
     entries[index].incoming.readSinceProgress += offset - start
-    // A trickle of bytes doesn't keep a stream. Nor does a peer that talks and never reads: its
-    // queue takes the room of others.
+    // A trickle of bytes doesn't extend the deadline. Neither does a peer that writes but never
+    // reads, because its queue uses memory that other streams need.
     let outgoing = entries[index].outgoing
     if outgoing.queued == 0 || outgoing.writtenSinceProgress > 0,
       message != nil || entries[index].incoming.readSinceProgress >= Self.progressSize
@@ -194,7 +194,8 @@ extension Streams {
     return message
   }
 
-  /// Records that a stream may hold an incomplete message; returns whether that exceeds a frame.
+  /// Starts timing a stream's incomplete message if it exceeds a frame, and returns whether it
+  /// does.
   mutating func recordUnfinished(on id: StreamID, now: Instant) -> Bool {
     guard let index = index(of: id),
       entries[index].incoming.assembler.heldSize > FrameKind.sizeLimit
@@ -203,7 +204,7 @@ extension Streams {
     return true
   }
 
-  /// While over the memory limit, the stream whose large message has been incomplete for longest.
+  /// The stream with the oldest large incomplete message, or nil while within the memory limit.
   var oldestInExcess: StreamID? {
     guard heldSize > Swift.max(memoryLimit, messageLimit) else { return nil }
     let oldest = entries.min {
@@ -213,27 +214,27 @@ extension Streams {
   }
 }
 
-// MARK: Bytes out
+// MARK: Writing
 
 extension Streams {
-  /// The bytes that wait to be sent on all streams.
+  /// The number of unsent bytes on all streams.
   var unsentSize: Int { entries.reduce(0) { $0 + $1.outgoing.unsentSize } }
 
-  /// The streams that wait until less is unsent.
+  /// The streams that are waiting for `unsentSize` to drop below the memory limit.
   var heldBack: [StreamID] { entries.compactMap { $0.outgoing.isHeldBack ? $0.session.id : nil } }
 
-  /// Whether the driver has bytes of a stream that the socket hasn't taken.
+  /// Returns whether the driver has bytes for a stream that the socket hasn't accepted yet.
   func isBlocked(_ id: StreamID) -> Bool { index(of: id).map { entries[$0].outgoing.queued } != 0 }
 
-  /// Whether a stream's queue, and all queues together, are less than half full.
+  /// Returns whether a stream's queue, and all queues together, are less than half full.
   func hasAmpleRoom(on id: StreamID) -> Bool {
     guard let index = index(of: id) else { return false }
     return entries[index].outgoing.unsentSize < queueLimit / 2 && unsentSize < memoryLimit / 2
   }
 
-  /// Returns whether another large message may be queued; if not, the stream is held back.
+  /// Returns whether another large message may be queued, and throttles the stream if not.
   ///
-  /// Peers that don't read could otherwise fill the memory.
+  /// Without this limit, peers that don't read could exhaust the memory.
   mutating func requestRoom(on id: StreamID) -> Bool {
     let hasRoom = unsentSize < memoryLimit
     update(id) { $0.outgoing.isHeldBack = !hasRoom }
@@ -247,7 +248,7 @@ extension Streams {
     }
   }
 
-  /// Hands queued messages to the driver, up to the queue limit; returns whether there is room for
+  /// Hands queued messages to the driver, up to the queue limit; returns whether it can accept
   /// more.
   mutating func flush(_ id: StreamID, _ metrics: inout GossipMetrics) -> Bool {
     guard let index = index(of: id), entries[index].session.phase != .connecting else {
@@ -263,14 +264,14 @@ extension Streams {
     return false
   }
 
-  /// Records that the socket took `count` bytes.
+  /// Records that the socket accepted `count` bytes.
   mutating func recordWritten(_ count: Int, on id: StreamID, now: Instant) {
     guard let index = index(of: id) else { return }
     let queued = entries[index].outgoing.queued
     precondition(count <= queued, "\(count) of \(queued) written")
     entries[index].outgoing.queued -= count
     entries[index].outgoing.writtenSinceProgress += count
-    // A peer that reads a byte now and then doesn't keep a stream.
+    // A peer that reads only a few bytes at a time doesn't extend the deadline.
     if count == queued || entries[index].outgoing.writtenSinceProgress >= Self.progressSize {
       extendDeadline(index, now: now)
     }
@@ -283,7 +284,7 @@ extension Streams {
       let queued = entry.outgoing.queued
       try require(queued <= queueLimit, "\(queued) bytes queued on a stream")
     }
-    // Each stream may hold a frame besides, and the last message is prepared whole.
+    // Each stream may buffer one extra frame, and the last message queued may overshoot the limit.
     let slack = count * FrameKind.sizeLimit
     try require(
       heldSize <= Swift.max(memoryLimit, messageLimit) + slack,
@@ -294,6 +295,6 @@ extension Streams {
 }
 
 extension StreamPurpose {
-  /// Whether traffic doesn't extend the stream's deadline.
+  /// Whether the stream's deadline stays the same regardless of traffic.
   var hasFixedDeadline: Bool { self == .ping || self == .inquiry || self == .liveness }
 }

@@ -1,13 +1,13 @@
-/// The number by which a response finds its call.
+/// The ID that matches a response to its call.
 package typealias CallID = UInt64
 
-/// A message in a channel to one member: a call, or the response to one.
+/// The wire format of a message to a single member: a call, or its response.
 package struct CallMessage: Sendable, Hashable {
-  /// The numbers are those on the wire.
+  /// The message type; the raw values are the wire codes.
   package enum Kind: UInt8, Sendable {
     case send = 1
     case ask = 2
-    /// The program has taken the message, or answers with the payload.
+    /// The receiving program accepted the message; the payload is its reply, if any.
     case done = 3
     case noListener = 4
     case busy = 5
@@ -17,7 +17,7 @@ package struct CallMessage: Sendable, Hashable {
 
   var kind: Kind
   var call: CallID
-  /// The milliseconds for which the caller waits; zero in a response.
+  /// The caller's timeout in milliseconds; zero in a response.
   var timeout: UInt32 = 0
   var payload: [UInt8]
 
@@ -33,7 +33,7 @@ package struct CallMessage: Sendable, Hashable {
     return bytes
   }
 
-  /// Reads a message, whose memory becomes the payload's.
+  /// Decodes a message, reusing its buffer for the payload.
   static func read(_ message: consuming [UInt8]) throws(MalformedDatagram) -> CallMessage {
     var call = try readHeader(message.span)
     message.removeFirst(headerSize)

@@ -1,10 +1,10 @@
-/// The random number by which all nodes know a channel.
+/// The random number that identifies a channel on all nodes.
 package typealias ChannelID = UInt64
 
-/// Whose messages a channel carries, and to whom.
+/// Describes a channel on the wire: its ID, sender, topic and kind of audience.
 package struct ChannelHeader: Sendable, Hashable {
   package var id: ChannelID
-  /// Says that it leads to all members, not to one.
+  /// Whether the channel goes to all members rather than to one.
   package var isBroadcast: Bool
   package var sender: MemberID
   package var topic: String
@@ -16,11 +16,11 @@ package struct ChannelHeader: Sendable, Hashable {
     self.topic = topic
   }
 
-  /// The most bytes that a segment takes besides its content.
+  /// The maximum size of a segment without its content, in bytes.
   var segmentOverhead: Int { 32 + sender.name.utf8.count + topic.utf8.count }
 }
 
-/// A place between two messages of a channel: the bytes and the messages before it.
+/// A message boundary in a channel, given as the number of bytes and messages before it.
 package struct ChannelPosition: Sendable, Hashable {
   package var offset: UInt64
   package var count: UInt64
@@ -31,21 +31,23 @@ package struct ChannelPosition: Sendable, Hashable {
   }
 }
 
-/// What one node says to another about a channel.
+/// A unit of the channel protocol: data, or a control record that tracks its delivery.
 package enum ChannelRecord: Sendable, Hashable {
-  /// Some of the channel's bytes.
+  /// A range of the channel's bytes.
   case segment(ChannelHeader, offset: UInt64, [UInt8])
-  /// “I keep the bytes from `first` on, and those before `end` should have reached you.”
+  /// Requests a receipt for the bytes before `end`; the poller still has the bytes from `first` on.
   case poll(ChannelHeader, clock: Instant, first: ChannelPosition, end: UInt64)
-  /// “I have all before `offset`, and lack `gaps`”; `clock` is the poll's, or zero without one.
+  /// Acknowledges all bytes before `offset`, and lists the missing ranges in `gaps`.
+  ///
+  /// `clock` echoes the poll's clock, or is zero if the receipt doesn't answer a poll.
   case receipt(ChannelID, clock: Instant, offset: UInt64, gaps: [Range<UInt64>])
-  /// “Where do I start? I joined at this time on your clock.”
+  /// Asks where to start reading; `since` is the requester's join time on the poller's clock.
   case startRequest(ChannelID, since: Instant)
-  /// “Start here; so many messages before it were for you, and are gone.”
+  /// Gives the position to start at, and the number of earlier messages that the member missed.
   case start(ChannelID, ChannelPosition, missed: UInt64)
 
   static var gapLimit: Int { 16 }
-  /// Offsets and counts stay so low that no sum of two overflows.
+  /// The limit for offsets and counts, low enough that adding two of them can't overflow.
   private static var numberLimit: Int { 1 << 62 }
 
   var channel: ChannelID {
@@ -101,7 +103,7 @@ extension ChannelRecord {
 // MARK: Reading
 
 extension ChannelRecord {
-  /// Reads a record that reaches to the reader's end.
+  /// Reads a record that extends to the end of the reader.
   package static func read(
     _ bytes: Span<UInt8>,
     _ start: WireReader

@@ -1,18 +1,18 @@
-/// A ``ChannelRecord`` as the only section of a push.
+/// Wraps a ``ChannelRecord`` as the only section of a push.
 ///
-/// Releases without messages skip the record and forward the push, so they serve in trees and as
-/// relays.
+/// Releases without messaging skip the record but still forward the push, so they can act as tree
+/// nodes and relays.
 package struct ChannelSection: Sendable, Hashable {
-  /// The member that speaks; the packet's header names the one that passed it on.
+  /// The member that wrote the record; the packet header names the member that forwarded it.
   package var speaker: MemberKey
   package var record: ChannelRecord
 
-  /// The bytes of a packet besides its record.
+  /// The size of a packet without its record, in bytes.
   static var overhead: Int {
     PacketHeader.size + PushHead.size + Section.overhead + emptyState.count
   }
 
-  /// A state field that changes nothing; pushes without one are rationed.
+  /// A state field that changes nothing, added because pushes without one are rate limited.
   private static let emptyState: [UInt8] = [Section.Tag.state, 5, 0, 0, 0, 0, 0, 0, 0]
 
   package init(speaker: MemberKey, record: ChannelRecord) {
@@ -29,7 +29,7 @@ package struct ChannelSection: Sendable, Hashable {
     Section.end(section, in: &bytes)
   }
 
-  /// Says whether a push, whose head the reader has passed, begins with such a section.
+  /// Returns whether a push begins with a channel section; `reader` must be past the push header.
   @inline(__always)
   package static func isNext(_ bytes: Span<UInt8>, _ reader: WireReader) -> Bool {
     let start = reader.offset
@@ -48,7 +48,7 @@ package struct ChannelSection: Sendable, Hashable {
       throw .malformed
     }
     let field = WireReader(try reader.skip(Int(try reader.fixed(bytes, size: 3))))
-    // Whatever follows the record is checked as in any section, and not used.
+    // The fields after the record are validated as in any section, but otherwise ignored.
     try PushHead.validate(bytes, start)
     return ChannelSection(speaker: speaker, record: try ChannelRecord.read(bytes, field))
   }

@@ -1,4 +1,4 @@
-/// One member in a digest: how far the sender has got with it.
+/// The wire format of one member in a digest: its key, and the sender's progress and status hash.
 package struct DigestEntry: Hashable, Sendable {
   package var key: MemberKey
   package var progress: Progress
@@ -10,9 +10,9 @@ package struct DigestEntry: Hashable, Sendable {
     self.statusHash = statusHash
   }
 
-  /// The least that an entry takes on the wire.
+  /// The minimum encoded size of an entry, in bytes.
   package static let sizeMinimum = 14
-  /// The most that an entry takes on the wire.
+  /// The maximum encoded size of an entry, in bytes.
   package static let sizeMaximum = 32
 
   package var size: Int {
@@ -42,14 +42,14 @@ package struct DigestEntry: Hashable, Sendable {
   }
 }
 
-/// A part of the key space in a digest, or a list of members that the sender lacks something of.
+/// One part of a digest: a range of member keys, or a list of members that the sender requests.
 package struct DigestRange: Hashable, Sendable {
   package enum Body: Hashable, Sendable {
-    /// The wrapping sum over the members in the range, and how many they are.
+    /// The fingerprint and number of the members in the range.
     case fingerprint(UInt64, memberCount: Int)
-    /// Every member that the sender knows in the range.
+    /// An entry for every member that the sender knows in the range.
     case entries(count: Int)
-    /// Members that the sender asks for; others are not spoken of, and there are no bounds.
+    /// The members that the sender requests; this has no bounds and implies nothing about others.
     case wanted(count: Int)
   }
 
@@ -63,15 +63,15 @@ package struct DigestRange: Hashable, Sendable {
     self.body = body
   }
 
-  /// Says whether the range speaks of every member between its bounds.
+  /// Whether the range describes every member between its bounds.
   var hasBounds: Bool {
     if case .wanted = body { false } else { true }
   }
 
-  /// The most bytes that a range takes, without its entries.
+  /// The maximum encoded size of a range without its entries, in bytes.
   package static let sizeMaximum = 1 + 16 + 8 + 10
 
-  /// Writes the range; its entries follow.
+  /// Writes the range; the caller appends its entries.
   package func write(to bytes: inout [UInt8]) {
     switch body {
     case .fingerprint(let sum, let count):
@@ -94,7 +94,7 @@ package struct DigestRange: Hashable, Sendable {
     bytes.appendFixed(upper.rawValue, size: 8)
   }
 
-  /// Reads a range; the reader then stands at its entries.
+  /// Reads a range, and leaves the reader at its first entry.
   package static func read(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
@@ -125,12 +125,12 @@ package struct DigestRange: Hashable, Sendable {
     )
   }
 
-  /// Checks a whole digest, up to the reader's end, without keeping anything.
+  /// Validates a whole digest, up to the end of the reader, without storing anything.
   ///
-  /// The parts of the key space that it speaks of must ascend and not overlap: so what an answer
-  /// costs grows with the members and with the bytes, never with the product of the two.
+  /// The key ranges must ascend and must not overlap. This keeps the cost of answering at O(members
+  /// + bytes) instead of O(members × bytes).
   ///
-  /// - Returns: how many ranges it has.
+  /// - Returns: The number of ranges.
   @discardableResult
   package static func validate(
     _ bytes: Span<UInt8>,

@@ -1,11 +1,11 @@
-/// An observer's report that its liveness connection to a suspected member has ended in order.
+/// An observer's report that a suspected member's liveness connection was closed gracefully.
 ///
-/// It travels only in pushes, and is no part of the member's status.
+/// The mark is sent only in pushes, and is not part of the member's status.
 package struct ExitMark: Sendable, Hashable {
   package var incarnation: UInt64
   package var observer: MemberKey
 
-  /// The most bytes of a section with only a mark.
+  /// The maximum size of a section that contains only an exit mark, in bytes.
   static let sectionSize = Section.overhead + 10 + 8
 
   package init(incarnation: UInt64, observer: MemberKey) {

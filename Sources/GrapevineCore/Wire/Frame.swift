@@ -1,4 +1,4 @@
-/// What a frame of a stream is; the numbers are those on the wire.
+/// The type of a stream frame; the raw values are the wire codes.
 package enum FrameKind: UInt8, Sendable, CaseIterable {
   case hello = 1
   case refusal = 2
@@ -6,21 +6,21 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
   case delta = 4
   case done = 5
   case leaveAcknowledged = 6
-  /// A question of who opened the stream, or the answer to one.
+  /// A request from the node that opened the stream, or the reply to it.
   case inquiry = 7
   /// A ``ChannelRecord``.
   case channel = 8
 
-  /// Set in the kind of a frame that the next one goes on from.
+  /// The bit that is set in a frame's kind if the message continues in the next frame.
   package static let continuedFlag: UInt8 = 0x80
   package static let headerSize = 4
-  /// The most bytes of a frame, its header included.
+  /// The maximum size of a frame in bytes, including its header.
   package static let sizeLimit = 65_536
   package static let payloadLimit = sizeLimit - headerSize
 }
 
 extension FrameKind {
-  /// A frame with a message's payload, or with a part of it where the next one goes on from it.
+  /// Encodes a frame; `isContinued` means that the next frame continues the same message.
   package func frame(_ payload: ArraySlice<UInt8>, isContinued: Bool) -> [UInt8] {
     precondition(payload.count <= Self.payloadLimit, "a frame of \(payload.count) bytes")
     var frame: [UInt8] = []
@@ -32,29 +32,29 @@ extension FrameKind {
   }
 }
 
-/// What an outbound stream is opened for.
+/// The reason for opening a stream.
 package enum StreamPurpose: UInt8, Sendable, CaseIterable {
-  /// To exchange everything: a join, or what does not fit in packets.
+  /// A full state exchange, for a join or for data that doesn't fit in packets.
   case sync = 1
-  /// To take leave.
+  /// Announces that the sender is leaving.
   case leave = 2
-  /// To see whether anyone answers.
+  /// Checks whether the peer answers.
   case ping = 3
-  /// To ask what packets bring no answer to.
+  /// Carries requests that got no reply by packet.
   case inquiry = 4
-  /// To carry large messages, and those that packets don't bring.
+  /// Carries large messages, and messages that packets failed to deliver.
   case messages = 5
-  /// To stay silent until the process at the other end is gone.
+  /// Stays open and silent, to detect when the peer's process exits.
   case liveness = 6
 }
 
-/// The first message in each direction.
+/// The handshake message, which each side of a stream sends first.
 package struct Hello: Sendable {
   package var lowestVersion: UInt8
   package var highestVersion: UInt8
   package var label: UInt32
   package var purpose: StreamPurpose
-  /// A number of chance by which a process tells itself from a twin.
+  /// A random number that distinguishes a process from a duplicate with the same identity.
   package var instance: UInt64
 
   package init(label: UInt32, purpose: StreamPurpose, instance: UInt64) {
@@ -93,22 +93,21 @@ package struct Hello: Sendable {
   }
 }
 
-/// Why a stream is refused; the numbers are those on the wire.
+/// The reason a stream is refused; the raw values are the wire codes.
 package enum RefusalCode: UInt8, Sendable, CaseIterable {
   case busy = 1
   case wrongLabel = 2
-  /// Followed by the lowest and the highest version spoken.
+  /// Followed by the lowest and highest supported protocol version.
   case versionMismatch = 3
-  /// Followed by a section with the identity and status of who holds the caller's name.
+  /// Followed by a section with the identity and status of the member that owns the caller's name.
   case nameHeld = 4
   case closing = 5
 }
 
-/// Puts a stream's bytes together into messages; holds at most one message of the largest size
-/// allowed.
+/// Reassembles a stream's bytes into messages, buffering at most one message of the maximum size.
 package struct FrameAssembler: Sendable {
   package var messageLimit: Int
-  /// Whole frames taken so far.
+  /// The number of complete frames read so far.
   package private(set) var frameCount = 0
   private var buffer: [UInt8] = []
   private var message: [UInt8] = []
@@ -118,12 +117,12 @@ package struct FrameAssembler: Sendable {
     self.messageLimit = messageLimit
   }
 
-  /// The bytes that wait for the rest of their message.
+  /// The number of buffered bytes of the incomplete message.
   package var heldSize: Int { buffer.count + message.count }
 
-  /// Takes `bytes` from `offset` on, up to the end of the next message, and returns that message.
+  /// Consumes `bytes` from `offset` up to the end of the next message, and returns that message.
   ///
-  /// Returns nil when `bytes` are used up. `offset` moves behind what was taken.
+  /// Returns nil if `bytes` ends first. Advances `offset` past the consumed bytes.
   package mutating func next(
     _ bytes: Span<UInt8>,
     _ offset: inout Int

@@ -1,4 +1,4 @@
-/// Asks a member whether the sender may take a lock, or keep it.
+/// A request that asks a member whether the sender may acquire or keep a lock.
 package struct LockRequest: Hashable, Sendable {
   package var id: LockID
   package var epoch: LockEpoch
@@ -14,22 +14,23 @@ package struct LockRequest: Hashable, Sendable {
 
 /// A member's answer to a ``LockRequest``.
 package enum LockAnswer: UInt8, Sendable, CaseIterable {
-  /// It doesn't hold the lock, and has promised the epoch to the asker.
+  /// The member doesn't hold the lock, and has promised the epoch to the requester.
   case free = 0
-  /// It holds the lock itself.
+  /// The member holds the lock itself.
   case held = 1
-  /// It knows of the epoch that comes with the answer, which is at least as high.
+  /// The member knows of an equal or higher epoch, which the reply carries.
   case outbid = 2
-  /// It can't agree yet: the asker is no live member there, or the holder may only be paused.
+  /// The member can't agree yet: it doesn't list the requester as live, or the holder may be
+  /// paused.
   case wait = 3
-  /// It has released the lock: ask again.
+  /// The member has released the lock, so the requester should ask again.
   case released = 4
 }
 
-/// An epoch that a node has promised to a member, which may or may not have got the lock.
+/// An epoch that a node has promised to a member, which may or may not have acquired the lock.
 package struct LockPromise: Hashable, Sendable {
   package var epoch: LockEpoch
-  /// Nil if that member is no longer live, so that nobody can ask it.
+  /// The member that got the promise; nil if it is no longer live, and so can't be asked.
   package var owner: MemberKey?
 
   package init(epoch: LockEpoch, owner: MemberKey?) {
@@ -38,12 +39,13 @@ package struct LockPromise: Hashable, Sendable {
   }
 }
 
-/// The answer to a ``LockRequest``, with its epoch or the one that stands against it.
+/// The reply to a ``LockRequest``, with the requested epoch or the conflicting one.
 package struct LockReply: Hashable, Sendable {
   package var id: LockID
   package var epoch: LockEpoch
   package var answer: LockAnswer
-  /// For a holder, and only in a batch: a higher epoch that another member was promised.
+  /// A higher epoch that was promised to another member; sent only to a holder, and only in a
+  /// batch.
   package var promise: LockPromise?
 
   package init(id: LockID, epoch: LockEpoch, answer: LockAnswer, promise: LockPromise? = nil) {
@@ -53,18 +55,18 @@ package struct LockReply: Hashable, Sendable {
     self.promise = promise
   }
 
-  /// The reply outside a batch, where a promise counts as a grant.
+  /// The form of this reply outside a batch, where a promise is treated like a grant.
   var single: LockReply {
     guard let promise else { return self }
     return LockReply(id: id, epoch: max(epoch, promise.epoch), answer: .outbid)
   }
 }
 
-/// Requests or replies for several locks in one packet; an empty batch is a greeting.
+/// Requests or replies for several locks in one packet; an empty batch serves as a handshake.
 package struct LockBatch<Item: Hashable & Sendable>: Hashable, Sendable {
-  /// A request asks the receiver to confirm its locks with the sender; the reply repeats the flag.
+  /// Whether the receiver should confirm its locks with the sender; the reply echoes the flag.
   package var requestsConfirmation: Bool
-  /// For how many milliseconds a member can be paused before the sender could declare it down.
+  /// How long a member can be paused before the sender could declare it down, in milliseconds.
   package var pauseLimit: UInt64
   package var items: [Item]
 
@@ -75,15 +77,15 @@ package struct LockBatch<Item: Hashable & Sendable>: Hashable, Sendable {
   }
 }
 
-/// The bytes of lock requests and replies.
+/// Encodes and decodes lock requests and replies.
 package enum LockFormat {
-  /// The most locks in a batch.
+  /// The maximum number of locks in a batch.
   package static let batchLimit = 64
-  /// The most bytes of a packet before a batch's first item, with the route of a relayed request.
+  /// The maximum number of bytes before a batch's first item, including a relayed request's route.
   static let headSize = PacketHeader.size + 26
-  /// The most bytes of an item without a promise.
+  /// The maximum size of an item without a promise, in bytes.
   static let itemSize = 19
-  /// The most bytes of a promise.
+  /// The maximum size of a promise, in bytes.
   static let promiseSize = 18
 
   private static let promiseFlag: UInt8 = 0x80

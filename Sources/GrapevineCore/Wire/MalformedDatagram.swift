@@ -1,4 +1,5 @@
-/// What is wrong with bytes from a peer: the reason that the drop is counted by.
+/// The reason that bytes from a peer are invalid, which is also the reason recorded in drop
+/// metrics.
 package enum MalformedDatagram: Error, Hashable, Sendable {
   case tooShort
   case wrongMagic

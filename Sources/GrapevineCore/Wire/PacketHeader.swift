@@ -1,6 +1,6 @@
 import GrapevineHashing
 
-/// What a packet is; the numbers are those on the wire.
+/// The type of a packet, as given in its header; the raw values are the wire codes.
 package enum PacketKind: UInt8, Sendable, CaseIterable {
   case heartbeat = 1
   case digest = 2
@@ -17,7 +17,7 @@ package enum PacketKind: UInt8, Sendable, CaseIterable {
 package struct PacketHeader: Hashable, Sendable {
   package static let size = 16
   package static let magic: UInt8 = 0x67
-  /// What a packet begins with that is sealed; to open it is not the engine's business.
+  /// The first byte of a sealed packet, which must be opened before it reaches the engine.
   package static let sealedMagic: UInt8 = 0x53
   package static let version: UInt8 = 1
   package static let sealedFlag: UInt8 = 1
@@ -32,7 +32,7 @@ package struct PacketHeader: Hashable, Sendable {
     self.sender = sender
   }
 
-  /// The number by which a cluster's label travels; zero stands for none.
+  /// Returns the wire hash of a cluster label; zero means no label.
   package static func hash(label: String?) -> UInt32 {
     guard let label else { return 0 }
     return max(1, UInt32(truncatingIfNeeded: XXH64.hash(label.utf8)))
@@ -47,14 +47,14 @@ package struct PacketHeader: Hashable, Sendable {
     bytes.appendFixed(sender.rawValue, size: 8)
   }
 
-  /// The sender that a packet claims; nil if it is too short to say.
+  /// Returns the sender that a packet claims, or nil if the packet is shorter than a header.
   package static func sender(of bytes: Span<UInt8>) -> MemberKey? {
     guard bytes.count >= size else { return nil }
     var reader = WireReader(8..<size)
     return (try? reader.fixed(bytes, size: 8)).map { MemberKey(rawValue: $0) }
   }
 
-  /// Reads a header and checks that it is of this protocol and of the cluster `label`.
+  /// Reads a header, and checks that it belongs to this protocol and to the cluster with `label`.
   package static func read(
     _ bytes: Span<UInt8>,
     label: UInt32
@@ -74,13 +74,13 @@ package struct PacketHeader: Hashable, Sendable {
   }
 }
 
-/// The body of a heartbeat: what the sender holds, in a number.
+/// The body of a heartbeat: a fingerprint of the sender's state, and its member count.
 package struct Heartbeat: Hashable, Sendable {
   package static let scheduledFlag: UInt8 = 1
 
   package var fingerprint: UInt64
   package var memberCount: Int
-  /// Says that it is one of those that go out once an interval: the sender's rhythm.
+  /// Whether this is a regular heartbeat, sent once per interval, rather than an early one.
   package var isScheduled: Bool
 
   package init(fingerprint: UInt64, memberCount: Int, isScheduled: Bool) {

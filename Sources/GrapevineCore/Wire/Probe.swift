@@ -1,15 +1,15 @@
-/// The number by which an answer finds its question.
+/// The number that matches an ack to its ping, or a reply to its request.
 package typealias SequenceNumber = UInt32
 
-/// The body of a ping: who is meant, and what is held against it, if anything.
+/// The body of a ping or an ack: the target, and optionally a claim about it.
 package struct Ping: Sendable {
-  /// The bytes before the section.
+  /// The number of bytes before the section.
   package static let headSize = 12
 
   package var sequence: SequenceNumber
-  /// The member that is to answer: another that has its address now must not.
+  /// The member that must answer; another member that now has its address must not.
   package var target: MemberKey
-  /// What is said of the target, so that it can refute it.
+  /// A claim about the target, included so that the target can refute it.
   package var section: Section?
 
   package init(sequence: SequenceNumber, target: MemberKey, section: Section? = nil) {
@@ -18,7 +18,7 @@ package struct Ping: Sendable {
     self.section = section
   }
 
-  /// Writes what comes before the section.
+  /// Writes the sequence number and the target, which precede the section.
   package func writeHead(to bytes: inout [UInt8]) {
     bytes.appendFixed(UInt64(sequence), size: 4)
     bytes.appendFixed(target.rawValue, size: 8)
@@ -39,7 +39,7 @@ package struct Ping: Sendable {
   }
 }
 
-/// The body of a request to ping a member in the sender's place.
+/// The body of an indirect probe: a request to ping a member on the sender's behalf.
 package struct PingRequest: Hashable, Sendable {
   package var sequence: SequenceNumber
   package var target: MemberKey
@@ -49,7 +49,7 @@ package struct PingRequest: Hashable, Sendable {
     self.target = target
   }
 
-  /// Writes what a ping's head says.
+  /// Writes the request, which has the same format as a ping's header.
   package func write(to bytes: inout [UInt8]) {
     Ping(sequence: sequence, target: target).writeHead(to: &bytes)
   }
@@ -64,33 +64,32 @@ package struct PingRequest: Hashable, Sendable {
   }
 }
 
-/// The body of a question from node to node, or of its answer: who holds which version of whom, or
-/// whether a lock is free.
+/// The wire format of requests and replies between nodes, about replicated versions and locks.
 package enum Inquiry {
-  /// The version held of the one who asks.
+  /// Asks which version of the requester's state the receiver has.
   package static let versionTopic: UInt8 = 1
-  /// Whether a lock is free.
+  /// Asks whether a lock is free.
   package static let lockTopic: UInt8 = 2
-  /// A question for another member.
+  /// Wraps a request for another member.
   package static let relayTopic: UInt8 = 3
-  /// Whether several locks are free.
+  /// Asks whether several locks are free.
   package static let batchTopic: UInt8 = 4
 
   package enum Request: Hashable, Sendable {
     case version
     case lock(LockRequest)
     case locks(LockBatch<LockRequest>)
-    /// A question that the receiver passes on to the member that it is for.
+    /// A request that the receiver forwards to its target.
     indirect case relayed(Request, Route)
   }
 
-  /// Where a question goes that does not go there itself.
+  /// The target and remaining hops of a relayed request.
   package struct Route: Hashable, Sendable {
-    /// The most relays that a question passes.
+    /// The maximum number of relays that a request passes through.
     package static let hopLimit: UInt8 = 2
 
     package var target: MemberKey
-    /// The relays that it may still pass, the receiver included; not 0.
+    /// The number of relays that the request may still pass, including the receiver; never 0.
     package var hops: UInt8
 
     package init(target: MemberKey, hops: UInt8) {

@@ -1,9 +1,8 @@
-/// What comes before the sections of a push: how far it has come, and the part of the circle of
-/// keys that its receiver answers for.
+/// The header of a push: its hop count, and the arc of members that the receiver forwards it to.
 package struct PushHead: Hashable, Sendable {
   package static let size = 17
 
-  /// The hops that the packet has made when it arrives; 1 for one from the origin.
+  /// The number of hops that the packet has made on arrival; 1 if it comes from the origin.
   package var hops: UInt8
   package var arc: Arc
 
@@ -29,7 +28,7 @@ package struct PushHead: Hashable, Sendable {
     return PushHead(hops: hops, arc: Arc(lower: lower, upper: upper))
   }
 
-  /// Checks a whole push, whose head the reader has passed, without keeping anything.
+  /// Validates the sections of a push without storing anything; `start` must be past the header.
   package static func validate(
     _ bytes: Span<UInt8>,
     _ start: WireReader
@@ -38,8 +37,10 @@ package struct PushHead: Hashable, Sendable {
     repeat { _ = try Section.read(bytes, &reader) } while !reader.isAtEnd
   }
 
-  /// Says whether a checked push tells of members' comings and goings alone, which is rationed: no
-  /// changes of state, and no member that nobody has heard of before.
+  /// Returns whether a validated push is rate limited, because it carries only status changes.
+  ///
+  /// A push is exempt if it changes a member's entries, or introduces a member in its first
+  /// incarnation.
   package static func isRationed(_ bytes: Span<UInt8>, _ start: WireReader) -> Bool {
     var reader = start
     while !reader.isAtEnd {

@@ -1,21 +1,24 @@
+/// Encodes sections and their fields.
 extension Section {
-  /// Key, section length, and the tag and length of one field.
+  /// The size of a section's key and length, plus the tag and length of one field.
   package static let overhead = 8 + 3 + 4
-  /// The most that a state field takes before its entries.
+  /// The maximum size of a state field without its entries.
   package static let stateOverhead = 4 + 1 + 4 * 10
 
-  /// The least that a member takes who is not known: the heads of a section and of two fields, a
-  /// name of one byte, a generation, and a claim with an address and no observer.
+  /// The minimum size of a section that introduces a new member.
+  ///
+  /// This covers the section header, two field headers, a one-byte name, a generation, and a claim
+  /// with an address and no observers.
   static let wholeSizeMinimum = overhead + 3 + 4 + 11
 
-  /// Begins a section; returns the mark that ``end(_:in:)`` takes.
+  /// Begins a section, and returns the mark to pass to ``end(_:in:)``.
   package static func begin(_ key: MemberKey, in bytes: inout [UInt8]) -> Int {
     bytes.appendFixed(key.rawValue, size: 8)
     bytes.appendFixed(0, size: 3)
     return bytes.count
   }
 
-  /// Begins a field; returns the mark that ``end(_:in:)`` takes.
+  /// Begins a field, and returns the mark to pass to ``end(_:in:)``.
   package static func begin(tag: UInt8, in bytes: inout [UInt8]) -> Int {
     bytes.append(tag)
     bytes.appendFixed(0, size: 3)
@@ -58,15 +61,16 @@ extension Section {
     bytes.appendFixed(UInt64(endpoint.port), size: 2)
   }
 
-  /// Writes a whole section of a member that is alive in its first incarnation and has no state,
-  /// from the bytes of its identity and of its address.
+  /// Writes the full section for a member that is alive, in its first incarnation and has no state.
+  ///
+  /// `identity` and `endpoint` are already in wire format.
   static func writeNewcomer(
     _ key: MemberKey,
     identity: ArraySlice<UInt8>,
     endpoint: ArraySlice<UInt8>,
     to bytes: inout [UInt8]
   ) {
-    /// A field's tag and length, in four bytes.
+    /// Packs a field's tag and length into four bytes.
     func head(_ tag: UInt8, _ size: Int) -> UInt64 { UInt64(tag) | UInt64(size) << 8 }
     // Incarnation, liveness and age come before the address, the number of observers after it; all
     // are zero.
@@ -80,7 +84,7 @@ extension Section {
     bytes.append(0)
   }
 
-  /// Begins a state field, not complete as yet; returns the mark for ``end(_:in:)``.
+  /// Begins a state field, not yet marked complete, and returns the mark to pass to ``end(_:in:)``.
   package static func beginState(
     isSnapshot: Bool,
     isContinued: Bool = false,
@@ -99,30 +103,31 @@ extension Section {
     return mark
   }
 
-  /// Says of the state field that began at `mark` that it reaches its end.
+  /// Marks the state field that began at `mark` as complete: it has all entries up to its end.
   package static func markComplete(_ mark: Int, in bytes: inout [UInt8]) {
     bytes[mark] |= completeFlag
   }
 }
 
 extension EntryHeader {
-  /// Where all of the entry lies but its version, which is told as the distance to the one before.
+  /// The byte range of the entry without its version, which is encoded relative to the previous
+  /// one.
   var content: Range<Int> {
     key.lowerBound - varintSize(UInt64(key.count)) - 1..<value.upperBound
   }
 
-  /// The bytes that the entry takes in a section, after one at `last`.
+  /// Returns the entry's encoded size in a section, if the previous entry has version `last`.
   func size(after last: Version) -> Int { varintSize(version - last) + content.count }
 }
 
 extension StoredEntry {
-  /// The bytes of all but the version.
+  /// The entry's encoded bytes, without its version.
   var content: ArraySlice<UInt8> { bytes[header.content] }
 
-  /// The bytes that the entry takes in a section, after one at `last`.
+  /// Returns the entry's encoded size in a section, if the previous entry has version `last`.
   package func size(after last: Version) -> Int { header.size(after: last) }
 
-  /// Appends the entry, after one at `last`.
+  /// Appends the entry, with its version encoded relative to `last`.
   package func write(after last: Version, to output: inout [UInt8]) {
     output.appendVarint(version - last)
     output.append(contentsOf: content)

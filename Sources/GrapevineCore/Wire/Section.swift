@@ -1,5 +1,6 @@
-/// What one member's section of a delta says; names and entries stay in the bytes that it was read
-/// from.
+/// One member's decoded section of a delta or push.
+///
+/// Names and entries are not copied; they are ranges of the buffer that the section was read from.
 package struct Section: Sendable {
   package var key: MemberKey
   package var identity: Identity?
@@ -13,10 +14,10 @@ package struct Section: Sendable {
     package var generation: UInt64
   }
 
-  /// A status, its age, and the address that goes with its incarnation.
+  /// A member's status as a peer reports it, with its age and the address for that incarnation.
   package struct Claim: Sendable, Hashable {
     package var status: MemberStatus
-    /// Milliseconds since the verdict, zero while alive.
+    /// The milliseconds since the member went down or left; zero while it is alive.
     package var age: UInt64
     package var endpoint: Endpoint
 
@@ -30,12 +31,13 @@ package struct Section: Sendable {
   package struct State: Sendable, Hashable {
     package var isComplete: Bool
     package var isSnapshot: Bool
-    /// A further piece of a snapshot, which means nothing without those before it.
+    /// Whether this continues a snapshot, and so is valid only after the preceding pieces.
     package var isContinued: Bool
     package var compacted: Version
     package var base: Version
     package var end: Version
-    /// The owner's version at which this was cut: `end`, unless the sender lacks something itself.
+    /// The owner's version when it sent these entries: `end`, unless the sender's copy is
+    /// incomplete.
     package var horizon: Version
     package var entries: Range<Int>
   }
@@ -56,13 +58,13 @@ package struct Section: Sendable {
   package static let nameSizeLimit = 255
   package static let keySizeLimit = 65_535
 
-  /// Whether anyone has looked at the names, runs and entries in a section's fields before.
+  /// Whether the names, runs and entries in a section's fields have already been validated.
   private enum Contents {
     case unchecked
     case checked
   }
 
-  /// Reads a section and checks everything in it; fields of an unknown tag are passed over.
+  /// Reads and fully validates a section, skipping fields with unknown tags.
   package static func read(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
@@ -70,7 +72,7 @@ package struct Section: Sendable {
     try read(bytes, &reader, .unchecked)
   }
 
-  /// Reads a section that was checked as a whole before, and does not look at its entries again.
+  /// Reads a section that was already validated, without checking its entries again.
   package static func reread(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
@@ -158,7 +160,7 @@ package struct Section: Sendable {
     return Claim(status: status, age: age, endpoint: endpoint)
   }
 
-  /// An endpoint: 4 or 6, the address's bytes in network order, and the port.
+  /// Reads an endpoint: the IP version (4 or 6), the address in network byte order, and the port.
   package static func readEndpoint(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
@@ -212,7 +214,7 @@ package struct Section: Sendable {
     )
   }
 
-  /// A run of versions that a snapshot's receiver keeps: the gap to it, and its length.
+  /// Reads a run of versions that a snapshot's receiver keeps, encoded as a gap and a length.
   package static func readRun(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader,
@@ -228,7 +230,7 @@ package struct Section: Sendable {
   }
 }
 
-/// An entry in a section: its version, and where its key and value lie.
+/// An entry's version and deletion flag, and the byte ranges of its key and value.
 package struct EntryHeader: Hashable, Sendable {
   package var version: Version
   package var isDeleted: Bool
@@ -237,7 +239,7 @@ package struct EntryHeader: Hashable, Sendable {
 
   package static let deletedFlag: UInt8 = 1
 
-  /// Reads the entry that follows the one at `last`, and checks its key.
+  /// Reads the entry that follows version `last`, and validates its key.
   package static func read(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader,

@@ -1,6 +1,6 @@
-/// A place in bytes from the network, moved forward by reading; never past `end`.
+/// A bounds-checked cursor for decoding bytes from the network.
 ///
-/// Nothing here allocates, and no byte can make it trap: what does not fit throws.
+/// The reader never allocates, and no input can make it trap. Reading past `end` throws.
 package struct WireReader: Sendable {
   package private(set) var offset: Int
   package let end: Int
@@ -13,7 +13,7 @@ package struct WireReader: Sendable {
   package var remaining: Int { end - offset }
   package var isAtEnd: Bool { offset == end }
 
-  /// The next `count` bytes as a range, which is skipped.
+  /// Skips the next `count` bytes and returns their range.
   @inline(__always)
   package mutating func skip(_ count: Int) throws(MalformedDatagram) -> Range<Int> {
     guard count >= 0, count <= remaining else { throw .malformed }
@@ -30,20 +30,20 @@ package struct WireReader: Sendable {
     return byte
   }
 
-  /// A little-endian number of `size` bytes, at most eight.
+  /// Reads a little-endian number of `size` bytes, at most eight.
   @inline(__always)
   package mutating func fixed(
     _ bytes: Span<UInt8>,
     size: Int
   ) throws(MalformedDatagram) -> UInt64 {
-    // With the bounds looked at once, and a size that the caller writes down, this is one load.
+    // With a single bounds check and a constant `size`, this compiles to one load.
     bytes.extracting(try skip(size)).littleEndian(0, size: size)
   }
 
-  /// A LEB128 number in its shortest form.
+  /// Reads a LEB128 number, which must be in its shortest form.
   @inline(__always)
   package mutating func varint(_ bytes: Span<UInt8>) throws(MalformedDatagram) -> UInt64 {
-    // Most have a single byte.
+    // Fast path: most numbers fit in one byte.
     guard offset < end, bytes[offset] >= 0x80 else { return UInt64(try byte(bytes)) }
     return try longVarint(bytes)
   }
@@ -64,7 +64,7 @@ package struct WireReader: Sendable {
     }
   }
 
-  /// A LEB128 number that must not exceed `limit`.
+  /// Reads a LEB128 number, which must not exceed `limit`.
   package mutating func count(
     _ bytes: Span<UInt8>,
     limit: Int
@@ -85,10 +85,10 @@ extension Span<UInt8> {
   }
 }
 
-/// Says whether the `range` of `bytes` is well-formed UTF-8 (Unicode 16, table 3-7).
+/// Returns whether the bytes in `range` are well-formed UTF-8 (Unicode 16, table 3-7).
 package func isUTF8(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Bool {
   var index = range.lowerBound
-  // Eight bytes of ASCII at a time.
+  // Fast path: skip ASCII eight bytes at a time.
   while range.upperBound - index >= 8,
     bytes.extracting(index..<index + 8).littleEndian(0, size: 8) & 0x8080_8080_8080_8080 == 0
   {
@@ -126,7 +126,7 @@ package func isUTF8(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Bool {
   return true
 }
 
-/// The `range` of `bytes` as an array.
+/// Copies the bytes in `range` into an array.
 package func copy(_ bytes: Span<UInt8>, _ range: Range<Int>) -> [UInt8] {
   [UInt8](capacity: range.count) { output in
     for index in range { output.append(bytes[index]) }

@@ -1,6 +1,6 @@
-/// Bytes on their way to the network.
+/// Encodes fixed-size and variable-length integers for the wire.
 extension [UInt8] {
-  /// Appends the lowest `size` bytes of `value`, the lowest first.
+  /// Appends the low `size` bytes of `value` in little-endian order.
   package mutating func appendFixed(_ value: UInt64, size: Int) {
     var rest = value
     for _ in 0..<size {
@@ -19,7 +19,7 @@ extension [UInt8] {
     append(UInt8(truncatingIfNeeded: rest))
   }
 
-  /// Overwrites `size` bytes at `offset` with the lowest bytes of `value`, the lowest first.
+  /// Overwrites `size` bytes at `offset` with `value` in little-endian order.
   package mutating func overwrite(at offset: Int, _ value: Int, size: Int) {
     precondition(value >> (8 * size) == 0, "\(value) does not fit in \(size) bytes")
     for index in 0..<size {
@@ -28,7 +28,7 @@ extension [UInt8] {
   }
 }
 
-/// The number of bytes that `value` takes as LEB128.
+/// Returns the size of `value` in LEB128 encoding, in bytes.
 package func varintSize(_ value: UInt64) -> Int {
   value == 0 ? 1 : (70 - value.leadingZeroBitCount) / 7
 }
