@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// What every target of ours is compiled with.
+/// The compiler settings for all Swift targets.
 let strict: [SwiftSetting] = [
   .enableUpcomingFeature("ExistentialAny"),
   .enableUpcomingFeature("InternalImportsByDefault"),
@@ -10,14 +10,14 @@ let strict: [SwiftSetting] = [
   .enableUpcomingFeature("InferIsolatedConformances"),
 ]
 
-/// The protocol itself has no unsafe expression at all.
+/// Adds strict memory safety for the protocol modules, which contain no unsafe code.
 let strictAndSafe = strict + [.strictMemorySafety()]
 
 let package = Package(
   name: "Grapevine",
-  // Libraries alone: where this package is the root, its programs are products by themselves. So a
-  // package that depends on this one sees no target but those that a library here needs, all of
-  // which begin with Grapevine or CGrapevine, and may call its own `eval` or `fuzz`.
+  // Only libraries are listed; SwiftPM adds the executables when this is the root package. So a
+  // dependent package sees only the libraries' targets, whose names all start with Grapevine or
+  // CGrapevine, and can have its own targets named `eval` or `fuzz`.
   products: [
     .library(name: "Grapevine", targets: ["Grapevine"]),
     .library(name: "GrapevineFoundation", targets: ["GrapevineFoundation"]),
@@ -48,7 +48,7 @@ let package = Package(
     .default(enabledTraits: []),
   ],
   dependencies: [
-    // Each is fetched with its trait alone.
+    // Each dependency is fetched only if its trait is enabled.
     .package(url: "https://github.com/apple/swift-crypto.git", from: "4.0.0"),
     .package(url: "https://github.com/apple/swift-log.git", from: "1.16.0"),
     .package(url: "https://github.com/apple/swift-metrics.git", from: "2.13.0"),

@@ -25,7 +25,8 @@ _Noreturn static void fail(const char *program) {
   _exit(code == ENOENT ? not_found : cannot_start);
 }
 
-// The node's sockets must close with the node, or its crash would take seconds to find.
+// Closes inherited descriptors. If the node's sockets outlived it, peers would need seconds to
+// detect its crash.
 static void close_files_from(int first) {
 #ifdef SYS_close_range
   if (syscall(SYS_close_range, first, ~0U, 0) == 0) return;
@@ -47,11 +48,11 @@ _Noreturn static void execute(const struct grapevine_command *command, pid_t sup
 }
 
 static void signal_group(pid_t child, int number) {
-  // The child may not have made its group yet.
+  // The child may not have created its process group yet.
   if (kill(-child, number) != 0) kill(child, number);
 }
 
-// Reaps all processes that have ended, and stores the child's status if it is among them.
+// Reaps all exited processes, and stores the child's status if it is among them.
 static void reap(pid_t child, int *status) {
   int code;
   for (pid_t ended; (ended = waitpid(-1, &code, WNOHANG)) > 0;) {
@@ -59,11 +60,11 @@ static void reap(pid_t child, int *status) {
   }
 }
 
-// Returns the child's status when it has ended, or `running` when it is to be killed.
+// Returns the child's exit status, or `running` if the caller must kill the child.
 static int watch(pid_t child, int ends, int timer, int milliseconds) {
   struct pollfd files[] = {{control_file, POLLIN, 0}, {ends, POLLIN, 0}, {timer, POLLIN, 0}};
   int status = running, is_stopping = 0;
-  // After SIGTERM, the whole group gets the time: a wrapper may end before its worker.
+  // After SIGTERM, wait for the whole process group: a wrapper may exit before its worker.
   while (reap(child, &status), status == running || (is_stopping && kill(-child, 0) == 0)) {
     if (poll(files, 3, -1) <= 0) continue;
     struct signalfd_siginfo buffer;
@@ -79,14 +80,14 @@ static int watch(pid_t child, int ends, int timer, int milliseconds) {
   return status;
 }
 
-// Returns how many children got the signal.
+// Sends SIGKILL to all direct children, and returns how many were signaled.
 static int kill_children(void) {
   int count = 0;
   DIR *folder = opendir("/proc");
   for (struct dirent *entry; folder && (entry = readdir(folder));) {
     siginfo_t info;
     pid_t process = atoi(entry->d_name);
-    // Waiting fails for a process that isn't a child.
+    // waitid fails for any process that isn't a child.
     if (process > 0 && waitid(P_PID, process, &info, WEXITED | WNOHANG | WNOWAIT) == 0) {
       count += kill(process, SIGKILL) == 0;
     }
@@ -95,7 +96,8 @@ static int kill_children(void) {
   return count;
 }
 
-// Each process whose parent dies becomes a child of the supervisor, even from another session.
+// Kills all descendants. The supervisor is a subreaper, so it inherits every orphan, even from
+// another session.
 static void kill_descendants(void) {
   for (pid_t ended; (ended = waitpid(-1, NULL, WNOHANG)) >= 0;) {
     if (ended > 0) continue;
@@ -109,7 +111,7 @@ _Noreturn static void supervise(const struct grapevine_command *command) {
   sigfillset(&signals);
   sigprocmask(SIG_SETMASK, &signals, NULL);
   signal(SIGCHLD, SIG_DFL);
-  // Signals for the parent's terminal, group or name must not reach the supervisor.
+  // Signals aimed at the parent's terminal, process group or name must not reach the supervisor.
   setsid();
   prctl(PR_SET_NAME, "supervisor");
   prctl(PR_SET_CHILD_SUBREAPER, 1);

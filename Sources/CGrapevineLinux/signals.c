@@ -1,4 +1,4 @@
-// A signal handler may call almost nothing, and Swift can't promise that, so this one is in C.
+// The signal handler. It is C because Swift can't guarantee that code is async-signal-safe.
 
 #include "CGrapevineLinux.h"
 
@@ -8,7 +8,7 @@
 #include <stdatomic.h>
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
-/// Counts the bits of `pending`.
+/// Counts the set bits in `pending`.
 static sem_t arrivals;
 static atomic_uint pending;
 static struct sigaction earlier_actions[32];

@@ -22,7 +22,7 @@
           )
         }
       }
-      // One copy of both is cheaper than one of each.
+      // Copying the combined form once is cheaper than copying ciphertext and tag separately.
       guard let combined = box?.combined else { return false }
       bytes.append(contentsOf: combined.dropFirst(Nonce.size))
       return true
@@ -69,7 +69,7 @@
           )
         }
       }
-      // One copy of both is cheaper than one of each.
+      // Copying the combined form once is cheaper than copying ciphertext and tag separately.
       guard let combined = box?.combined else { return false }
       bytes.append(contentsOf: combined.dropFirst(Nonce.size))
       return true
@@ -96,7 +96,7 @@
     }
   }
 
-  /// The nonce of a number: four zeros, and the number in network order.
+  /// Builds a nonce: four zero bytes followed by the sequence number in network byte order.
   private enum Nonce {
     static let size = 12
 
@@ -112,7 +112,9 @@
       return try withUnsafeBytes(of: words, body)
     }
 
-    /// Lends the nonce with `sealed` behind it: a box of one piece is cheaper than one of parts.
+    /// Calls `body` with the nonce followed by `sealed` in one buffer.
+    ///
+    /// Creating a sealed box from one buffer is cheaper than creating it from parts.
     static func with<Result>(
       _ number: UInt64,
       before sealed: UnsafeRawBufferPointer,

@@ -1,8 +1,8 @@
 #if !Encryption
   public import Grapevine
 
-  // Without the trait these replace the module's types, so that the compiler names the trait. They
-  // declare what a program needs to create keys and keyrings.
+  // Unavailable stubs for builds without the trait, so that the compiler's error names the trait.
+  // They cover the API that a program needs to create keys and keyrings.
 
   /// The encryption keys of a cluster; needs the package trait `Encryption`.
   @available(
@@ -14,7 +14,7 @@
       """
   )
   public struct Keyring: PacketSealer {
-    /// Takes the same arguments as with the trait.
+    /// A stub with the signature of the real initializer.
     public init(_ primary: SealingKey, others: [SealingKey] = []) throws {}
 
     /// Never called.
@@ -45,10 +45,10 @@
       case chaCha20Poly1305
     }
 
-    /// Takes the same arguments as with the trait.
+    /// A stub with the signature of the real initializer.
     public init(bytes: some Collection<UInt8>, algorithm: Algorithm = .aes256GCM) throws {}
 
-    /// Takes the same arguments as with the trait.
+    /// A stub with the signature of the real initializer.
     public init(hexadecimal text: some StringProtocol, algorithm: Algorithm = .aes256GCM) throws {}
 
     /// Never called.

@@ -11,7 +11,7 @@
   /// You may change a keyring from any thread, and several nodes may share one. Its descriptions
   /// and errors show IDs, never keys.
   public final class Keyring: PacketSealer {
-    /// The most keys that a keyring can hold.
+    /// The maximum number of keys in a keyring.
     public static let limit = 16
 
     private let state: Locked<State>
@@ -38,9 +38,9 @@
   }
 
   extension Keyring {
-    /// Adds a key, with which the nodes can decrypt from then on.
+    /// Adds a key, which the nodes can use to decrypt from then on.
     ///
-    /// - Throws: ``KeyringError``, `duplicate` or `tooManyKeys`; nothing has changed then.
+    /// - Throws: ``KeyringError``, `duplicate` or `tooManyKeys`; the keyring is then unchanged.
     public func add(_ key: SealingKey) throws(KeyringError) {
       try change { (state) throws(KeyringError) in
         guard !state.keys.contains(where: { $0.id == key.id }) else { throw .duplicate(key.id) }
@@ -49,9 +49,9 @@
       }
     }
 
-    /// Makes the key with this ID the primary one, with which the nodes encrypt.
+    /// Makes the key with this ID the primary key, which the nodes use to encrypt.
     ///
-    /// - Throws: ``KeyringError``, `unknown`; nothing has changed then.
+    /// - Throws: ``KeyringError``, `unknown`; the keyring is then unchanged.
     public func use(_ id: SealingKeyID) throws(KeyringError) {
       try change { (state) throws(KeyringError) in
         guard state.keys.contains(where: { $0.id == id }) else { throw .unknown(id) }
@@ -61,10 +61,10 @@
 
     /// Removes the key with this ID.
     ///
-    /// Packets encrypted with it are refused from then on, and open streams that use it end.
+    /// Packets encrypted with it are refused from then on, and open streams that use it are closed.
     ///
-    /// - Throws: ``KeyringError``, `unknown`, or `isPrimary` for the primary key; nothing has
-    ///   changed then.
+    /// - Throws: ``KeyringError``, `unknown`, or `isPrimary` for the primary key; the keyring is
+    ///   then unchanged.
     public func remove(_ id: SealingKeyID) throws(KeyringError) {
       try change { (state) throws(KeyringError) in
         guard let index = state.keys.firstIndex(where: { $0.id == id }) else { throw .unknown(id) }
@@ -73,7 +73,7 @@
       }
     }
 
-    /// Changes the keys, and tells the observers if it came to that.
+    /// Runs `body` under the lock, then notifies the observers if the keys changed.
     private func change(_ body: (inout State) throws(KeyringError) -> Void) throws(KeyringError) {
       let observers = try state.withLock { (state) throws(KeyringError) in
         let before = state.all

@@ -3,7 +3,7 @@
 
   /// Why a key can't be created or a keyring can't be changed; it reveals nothing about the key.
   public enum KeyringError: Error, Hashable, Sendable {
-    /// The key does not have ``SealingKey/size`` bytes; the value is the size it has.
+    /// The key does not have ``SealingKey/size`` bytes; the value is its actual size.
     case wrongSize(Int)
     /// The text is not made of pairs of hexadecimal digits.
     case notHexadecimal
@@ -11,7 +11,7 @@
     case duplicate(SealingKeyID)
     /// The keyring has no key with this ID.
     case unknown(SealingKeyID)
-    /// The key is the primary one, so another must be used before it is removed.
+    /// The key is the primary key; make another key primary before you remove it.
     case isPrimary(SealingKeyID)
     /// The keyring is full.
     case tooManyKeys(limit: Int)

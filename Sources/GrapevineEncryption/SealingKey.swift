@@ -23,9 +23,9 @@
 
     /// The ID by which nodes refer to the key.
     public let id: SealingKeyID
-    /// The algorithm; the same bytes with another algorithm make another key.
+    /// The algorithm; the same bytes with a different algorithm are a different key.
     public let algorithm: Algorithm
-    /// What all keys are derived from; the bytes themselves are not kept.
+    /// The HKDF root that all cipher keys are derived from; the original bytes are not stored.
     private let root: SymmetricKey
 
     /// Creates a key from random bytes, such as the output of `openssl rand 32`.
@@ -83,7 +83,7 @@
       _ context: [UInt8],
       size: Int
     ) -> SymmetricKey {
-      // Neither word has a zero in it, so no two uses give the same bytes.
+      // Neither string contains a zero byte, so different uses never produce the same `info`.
       let info = Array(algorithm.rawValue.utf8) + [0] + Array(use.utf8) + [0] + context
       return HKDF<SHA256>.expand(pseudoRandomKey: root, info: info, outputByteCount: size)
     }

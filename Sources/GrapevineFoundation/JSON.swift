@@ -26,15 +26,17 @@ extension ClusterQuestion where Request == Void, Answer: Codable {
 }
 
 extension Data: ClusterValue {
-  /// Takes the bytes as they are.
+  /// Creates data from the raw bytes.
   public init(clusterBytes: [UInt8]) { self.init(clusterBytes) }
 
-  /// The bytes themselves.
+  /// The raw bytes.
   public var clusterBytes: [UInt8] { Array(self) }
 }
 
 extension Codec where Value: Codable {
-  /// A type's own encoding comes first, so that its bytes don't depend on what a file imports.
+  /// The type's `ClusterValue` codec if it has one, and otherwise JSON.
+  ///
+  /// This order keeps a value's bytes from depending on which modules a file imports.
   fileprivate static var preferred: Codec {
     (Value.self as? any ClusterValue.Type).flatMap { $0.ownCodec as? Codec } ?? json
   }
@@ -42,7 +44,7 @@ extension Codec where Value: Codable {
   private static var json: Codec {
     Codec { value in
       let encoder = JSONEncoder()
-      // Equal values must give equal bytes, which a node doesn't replicate again.
+      // Equal values must encode to equal bytes, so that setting one again replicates nothing.
       encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
       return Array(try encoder.encode(value))
     } decode: { bytes in

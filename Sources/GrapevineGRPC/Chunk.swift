@@ -27,7 +27,7 @@
       }
     }
 
-    /// The tag of field 1, and its length as a varint.
+    /// Returns the tag of field 1, followed by its length as a varint.
     private static func head(size: Int) -> [UInt8] {
       var (head, rest): ([UInt8], Int) = ([0x0A], size)
       while rest >= 0x80 {

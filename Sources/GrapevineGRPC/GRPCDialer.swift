@@ -5,10 +5,10 @@
 
   /// Opens a node's streams as gRPC calls to the ``GossipService`` of other nodes.
   ///
-  /// Each stream has a connection of its own, so a large transfer or a stalled peer delays no other
-  /// stream. The node decides when to try again, and waits five seconds at most.
+  /// Each stream has its own connection, so a large transfer or a stalled peer delays no other
+  /// stream. The node decides when to retry, and waits at most five seconds.
   public struct GRPCDialer: StreamDialer {
-    /// The bytes that a server may send before the dialer has read them.
+    /// The HTTP/2 flow-control window: how many unread bytes a server may send.
     private static let windowSize = 1 << 20
 
     private let security: HTTP2ClientTransport.Posix.TransportSecurity
@@ -19,7 +19,7 @@
     /// - Parameters:
     ///   - security: Your client's TLS settings. Each new connection reads their files again.
     ///   - serverName: The name that the other nodes' certificates must have; nil for the IP
-    ///     address that is dialled.
+    ///     address that is dialed.
     ///   - configure: Changes the settings of gRPC's client transport.
     public init(
       security: HTTP2ClientTransport.Posix.TransportSecurity,
@@ -30,7 +30,7 @@
       configuration = .defaults {
         $0.http2.authority = serverName
         $0.http2.targetWindowSize = Self.windowSize
-        // The node has already joined what can be sent together.
+        // The node already batches its writes.
         $0.connection.flushCoalescing = nil
         configure(&$0)
       }
@@ -64,7 +64,7 @@
       carrying stream: ByteStream
     ) async throws {
       let request = StreamingClientRequest<[UInt8]> { writer in
-        // A write fails once the server has ended the call. Its last bytes must still be read.
+        // A write fails once the server has ended the call; ignore that to read its last bytes.
         do { for try await bytes in stream { try await writer.write(bytes) } } catch {}
       }
       try await client.bidirectionalStreaming(

@@ -4,10 +4,10 @@
   public import Grapevine
   public import X509
 
-  /// The gRPC service that takes a node's streams; register it on your server beside your own.
+  /// The gRPC service that accepts a node's streams; register it on your server next to your own.
   ///
-  /// Whoever can call it can join the cluster and read its state. Require client certificates on
-  /// the server.
+  /// Any client that can call it can join the cluster and read its state. Require client
+  /// certificates on the server.
   public struct GossipService: RegistrableRPCService {
     private let acceptor: any StreamAcceptor
     private let admits: (@Sendable (Certificate) -> Bool)?
@@ -16,9 +16,9 @@
     ///
     /// - Parameters:
     ///   - node: A node whose dialer is a ``GRPCDialer``.
-    ///   - admits: Decides by a client's certificate, which TLS has verified, whether it can open a
-    ///     stream. Clients without one are refused. If nil, the service takes all of the server's
-    ///     clients.
+    ///   - admits: Returns whether the client with this TLS-verified certificate may open a stream.
+    ///     Clients without a certificate are refused. If nil, the service accepts all of the
+    ///     server's clients.
     public init(_ node: any StreamAcceptor, admits: (@Sendable (Certificate) -> Bool)? = nil) {
       acceptor = node
       self.admits = admits
@@ -54,7 +54,7 @@
       }
     }
 
-    /// Ends the stream when the server shuts down, which would otherwise wait for it for ever.
+    /// Serves the stream until it ends or the call is cancelled, so that it can't block a shutdown.
     private func accept(_ stream: ByteStream, _ context: ServerContext) async throws {
       // The peer is given as `ipv4:10.0.0.1:7000` or `ipv6:[::1]:7000`.
       let source = Grapevine.Endpoint(String(context.remotePeer.dropFirst("ipv4:".count)))

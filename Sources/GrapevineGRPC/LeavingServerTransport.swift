@@ -6,14 +6,15 @@
   extension ServerTransport {
     /// Makes the server stop gracefully, and only after `node` has left the cluster.
     ///
-    /// This holds for `beginGracefulShutdown()`, and when the server's task is cancelled, as
-    /// `withNode` does on a signal. The server takes calls until the node has left, so others don't
-    /// see a crash.
+    /// This applies to `beginGracefulShutdown()` and to cancellation of the server's task, which
+    /// `withNode` triggers on a signal. The server accepts calls until the node has left, so peers
+    /// don't see a crash.
     ///
     /// - Parameters:
-    ///   - node: The node whose ``GossipService`` the server has.
-    ///   - drain: How long `beginGracefulShutdown()` keeps the node after announcing its leave.
-    ///   - timeout: How long running calls can go on after the task is cancelled. It also limits
+    ///   - node: The node whose ``GossipService`` the server hosts.
+    ///   - drain: How long `beginGracefulShutdown()` keeps the node running after announcing its
+    ///     leave.
+    ///   - timeout: How long running calls can continue after the task is cancelled. It also limits
     ///     the wait for connections without calls, such as those of dead peers.
     /// - Returns: The transport to give to the server.
     public func leavingFirst(
@@ -33,7 +34,7 @@
     private let drain: Duration
     private let timeout: Duration
     private let calls = Locked((count: 0, isStopping: false))
-    /// The first of these ends `listen`.
+    /// `listen` finishes with the first result that is yielded here.
     private let outcomes = AsyncStream<Result<Void, any Error>>.makeStream()
 
     init(base: Base, node: Node, drain: Duration, timeout: Duration) {
@@ -48,7 +49,7 @@
       streamHandler:
         @escaping @Sendable @concurrent (RPCStream<Inbound, Outbound>, ServerContext) async -> Void
     ) async throws {
-      // Cancellation doesn't reach these tasks, in which it would end all calls at once.
+      // Unstructured tasks don't inherit cancellation, which would abort all calls immediately.
       let listening = Task {
         do {
           try await base.listen { [self] stream, context in
@@ -88,7 +89,8 @@
       if isDone { Task { await endAfterTimeout(with: .success(())) } }
     }
 
-    /// Ends `listen` later, because gRPC waits for ever for a dead peer to close its streams.
+    /// Ends `listen` after `timeout`, because gRPC waits forever for a dead peer to close its
+    /// streams.
     private func endAfterTimeout(with outcome: Result<Void, any Error>) async {
       try? await Task.sleep(for: timeout)
       outcomes.continuation.yield(outcome)

@@ -11,14 +11,14 @@
       """
   )
   public struct GRPCDialer: StreamDialer {
-    /// Takes the same arguments as with the trait.
+    /// A stub that accepts the real initializer's arguments.
     public init(security: Any, serverName: String? = nil) {}
 
     /// Never called.
     public func dial(_ address: Endpoint, carrying stream: ByteStream) {}
   }
 
-  /// The gRPC service that takes a node's streams; needs the package trait `GRPC`.
+  /// The gRPC service that accepts a node's streams; needs the package trait `GRPC`.
   @available(
     *,
     unavailable,
@@ -28,7 +28,7 @@
       """
   )
   public struct GossipService {
-    /// Takes the same argument as with the trait.
+    /// A stub that accepts the real initializer's argument.
     public init(_ node: any StreamAcceptor) {}
   }
 #endif

@@ -1,7 +1,7 @@
-// This target is in C because a Swift module `grapevine` would overwrite the build files of
-// `Grapevine` where file names ignore case, as in a folder that a Mac shares with a container.
+// The entry point of `grapevine`. It is C because a Swift module `grapevine` would overwrite the
+// build files of `Grapevine` on a case-insensitive file system, such as a Mac's shared folder.
 
-// In Sources/GrapevineCommand/Invocation.swift.
+// Defined in Sources/GrapevineCommand/Invocation.swift.
 extern int grapevine_main(void);
 
 int main(void) { return grapevine_main(); }

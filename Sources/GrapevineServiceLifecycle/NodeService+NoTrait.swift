@@ -1,9 +1,9 @@
 #if !ServiceLifecycle
   public import Grapevine
 
-  // Without the trait these replace the service, so that the compiler names the trait. They are
-  // functions because a type could not conform to `Service` here: in a group's list of services the
-  // compiler would then report only the missing conformance.
+  // Unavailable stubs for builds without the trait, so that the compiler's error names the trait.
+  // They are functions because a stub type could not conform to `Service`, and in a group's list of
+  // services the compiler would then report only the missing conformance.
 
   /// A node as a service of a `ServiceGroup`; needs the package trait `ServiceLifecycle`.
   @available(

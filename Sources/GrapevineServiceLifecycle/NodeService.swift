@@ -29,11 +29,11 @@
     /// - Parameters:
     ///   - node: The node, which the service closes at the end.
     ///   - addresses: The addresses to join first, as ``/Grapevine/Node/join(_:timeout:)`` does. If
-    ///     there are none, the service starts at once and the node uses its
-    ///     ``/Grapevine/Node/Configuration/seeds``, which it tries again and again.
+    ///     there are none, the service starts immediately and the node keeps retrying its
+    ///     ``/Grapevine/Node/Configuration/seeds``.
     ///   - timeout: How long joining may take, as in `join`.
-    ///   - handOver: How long a participant is terminating before it leaves. A viewer leaves at
-    ///     once. The group's `maximumGracefulShutdownDuration` can cut this short.
+    ///   - handOver: How long a participant is terminating before it leaves. A viewer leaves
+    ///     immediately. The group's `maximumGracefulShutdownDuration` can cut this short.
     public init(
       _ node: Node,
       joining addresses: [String] = [],
@@ -51,11 +51,11 @@
     /// - Parameters:
     ///   - configuration: The node's configuration.
     ///   - addresses: The addresses to join first, as ``/Grapevine/Node/join(_:timeout:)`` does. If
-    ///     there are none, the service starts at once and the node uses its
-    ///     ``/Grapevine/Node/Configuration/seeds``, which it tries again and again.
+    ///     there are none, the service starts immediately and the node keeps retrying its
+    ///     ``/Grapevine/Node/Configuration/seeds``.
     ///   - timeout: How long joining may take, as in `join`.
-    ///   - handOver: How long a participant is terminating before it leaves. A viewer leaves at
-    ///     once. The group's `maximumGracefulShutdownDuration` can cut this short.
+    ///   - handOver: How long a participant is terminating before it leaves. A viewer leaves
+    ///     immediately. The group's `maximumGracefulShutdownDuration` can cut this short.
     ///   - prepare: Called with the node after it starts and before it joins, to set keys and start
     ///     watching. An error that it throws ends the service.
     public init(
@@ -82,22 +82,22 @@
 
     /// Joins, waits for the group's graceful shutdown, leaves, and closes the node.
     ///
-    /// If the shutdown begins while the node is joining, the node stops joining and leaves. A
-    /// member that it does not know yet may have to detect that it is down.
+    /// If the shutdown begins while the node is joining, the node stops joining and leaves. Members
+    /// that it does not know yet may miss the leave and declare it down instead.
     ///
-    /// If the group's `maximumGracefulShutdownDuration` ends while the node hands over, the node
-    /// leaves at once and waits up to half a second for acknowledgements. If the task is cancelled
-    /// before the shutdown reaches the node, the node is closed without leaving, and the others
-    /// detect that it is down.
+    /// If the group's `maximumGracefulShutdownDuration` expires during the hand-over, the node
+    /// leaves immediately and waits up to half a second for acknowledgements. If the task is
+    /// cancelled before the shutdown reaches the node, the node is closed without leaving, and the
+    /// other members declare it down.
     ///
-    /// After the shutdown has begun or the task was cancelled, nothing is thrown, because the group
-    /// would then cancel its other services instead of letting them finish. Problems are logged as
-    /// a warning, for example that no member acknowledged that the node leaves, as happens when all
-    /// nodes stop at once.
+    /// Once the shutdown has begun or the task was cancelled, this method doesn't throw, because
+    /// the group would then cancel its other services instead of letting them finish. It logs a
+    /// warning instead, for example if no member acknowledged the leave because all nodes stopped
+    /// together.
     ///
-    /// - Throws: The error of starting or joining, or ``/Grapevine/NodeError`` with the code
-    ///   `nameTaken` if another process takes the node's name. The node can do nothing more then
-    ///   and is closed; end the program and restart it.
+    /// - Throws: An error from starting or joining, or ``/Grapevine/NodeError`` with the code
+    ///   `nameTaken` if another process takes the node's name. The node is then unusable and is
+    ///   closed; restart the program.
     public func run() async throws {
       let node = try start()
       defer { node.close() }
@@ -115,7 +115,8 @@
       }
     }
 
-    /// Leaves though the task is cancelled, which ends every wait in it.
+    /// Leaves within half a second, in a new task, because cancellation aborts every wait in this
+    /// one.
     private func leaveAtOnce(_ node: Node) async {
       let limit = Task {
         try await Task.sleep(for: .milliseconds(500))
@@ -125,12 +126,12 @@
       limit.cancel()
     }
 
-    /// Joins and takes part until the shutdown; throws once another process has the node's name.
+    /// Joins and waits for the shutdown; throws if another process takes the node's name.
     private func takePart(_ node: Node) async throws {
       let (losses, keeper) = AsyncStream.makeStream(of: NodeError.self)
       let check: @Sendable () -> Void = {
         do throws(NodeError) {
-          // No change at all, which a node that has lost its name refuses like any other.
+          // An empty update, which fails like any other if the node has lost its name.
           try node.update([])
         } catch {
           if error.code == .nameTaken { keeper.yield(error) }
@@ -138,7 +139,7 @@
       }
       let token = node.watch(.nameConflict, { _ in check() }, onMissed: { _, _ in check() })
       defer { token.cancel() }
-      // It may have been lost before.
+      // The node may have lost its name before the watch started.
       check()
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
@@ -154,14 +155,14 @@
       }
     }
 
-    /// Joins, until that is done or the shutdown ends it.
+    /// Joins the cluster, or stops trying when a graceful shutdown begins.
     private func join(_ node: Node) async throws {
       do {
         _ = try await cancelWhenGracefulShutdown { [addresses, timeout] in
           try await node.join(addresses, timeout: timeout)
         }
       } catch is NodeError where Task.isShuttingDownGracefully && !Task.isCancelled {
-        // Whom it would have reached does not matter any more, only whom it has.
+        // The shutdown interrupted the join; the node only needs to leave the members it reached.
       }
     }
   }

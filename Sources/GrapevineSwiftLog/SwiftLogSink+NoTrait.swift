@@ -11,7 +11,7 @@
       """
   )
   public struct SwiftLogSink: LogSink {
-    /// Takes the same arguments as with the trait.
+    /// A stub that accepts the real initializer's argument.
     public init(_ logger: some Any) {}
 
     /// Never called.

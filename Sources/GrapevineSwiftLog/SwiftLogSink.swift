@@ -8,14 +8,14 @@
   /// configuration.logSink = SwiftLogSink(Logger(label: "cluster"))
   /// ```
   ///
-  /// The message of a record is the same text each time, so you can search for it. What varies is
+  /// Each kind of record has a constant message, so you can search for it. The variable parts are
   /// metadata: the record's fields, and the node's name as `node`.
   public struct SwiftLogSink: LogSink {
     private let logger: Logger
 
     /// Creates a sink for `logger`.
     ///
-    /// The node produces no records below the logger's level at the time when it starts.
+    /// The node reads the logger's level once, when it starts, and produces no records below it.
     public init(_ logger: Logger) {
       self.logger = logger
     }

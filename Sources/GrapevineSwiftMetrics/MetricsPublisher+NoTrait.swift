@@ -11,7 +11,7 @@
       """
   )
   public actor MetricsPublisher {
-    /// Takes the same arguments as with the trait.
+    /// A stub that accepts the real initializer's arguments.
     public init(
       _ node: Node,
       labels: KeyValuePairs<String, String> = [:],

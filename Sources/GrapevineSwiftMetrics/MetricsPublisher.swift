@@ -64,7 +64,7 @@
     /// - Complexity: O(members).
     public func publish() {
       guard let node else { return }
-      // Asked first: a node that is closed from here on is published once more.
+      // Read the status first, so that a node that closes during this call is published once more.
       let isClosed = node.status == .closed
       var gone = meters
       for family in node.metrics.families where isWanted(family.name) {
@@ -104,7 +104,7 @@
       publish()
     }
 
-    /// Destroys all that was published, and lets go of the node.
+    /// Destroys all published metrics and releases the node.
     private func end() {
       for known in counters.values { known.counter.destroy() }
       for meter in meters.values { meter.destroy() }
@@ -119,7 +119,7 @@
         known?.counter
         ?? Counter(label: key.name, dimensions: dimensions(key), factory: factory)
       let published = known?.published ?? 0
-      // An increment of zero, too, so that a counter is there before there is something to count.
+      // Increment even by zero, so that the backend exports the counter from the start.
       counter.increment(by: Int64(max(0, value - published)))
       counters[key] = (counter, max(value, published))
     }

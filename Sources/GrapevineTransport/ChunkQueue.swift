@@ -1,31 +1,31 @@
 internal import Glibc
 
-/// Chunks of bytes in the order in which they go out; the first may have gone in part.
+/// A stream's send queue: byte chunks in FIFO order, of which the first may be partly sent.
 struct ChunkQueue {
-  /// The most chunks that one call to the system is offered: more than 256 KiB of whole frames.
+  /// The maximum number of chunks per system call; with full frames, that is over 256 KiB.
   private static let pieceLimit = 16
 
   private var chunks: [[UInt8]] = []
-  /// The first chunk that is still here; those before it are empty and are removed by and by.
+  /// The index of the first unsent chunk; earlier chunks are empty and are removed lazily.
   private var firstIndex = 0
-  /// What has gone of the first chunk.
+  /// The number of bytes of the first chunk that were already sent.
   private var firstOffset = 0
-  /// The number of bytes in all.
+  /// The total number of unsent bytes.
   private(set) var byteCount = 0
 
-  /// The chunks of which something is here still.
+  /// The number of chunks that still have unsent bytes.
   var chunkCount: Int { chunks.count - firstIndex }
 }
 
 extension ChunkQueue {
-  /// Adds a chunk at the end; an empty one is nothing.
+  /// Appends a chunk, unless it is empty.
   mutating func append(_ chunk: [UInt8]) {
     guard !chunk.isEmpty else { return }
     chunks.append(chunk)
     byteCount += chunk.count
   }
 
-  /// Removes bytes at the beginning.
+  /// Removes `count` bytes from the front of the queue.
   mutating func removeFirst(_ count: Int) {
     precondition(count <= byteCount, "\(count) bytes went of \(byteCount)")
     byteCount -= count
@@ -46,7 +46,7 @@ extension ChunkQueue {
     firstIndex = 0
   }
 
-  /// Lends vectors over the first chunks, and the number of bytes that these have.
+  /// Calls `body` with I/O vectors for the first chunks and with their total size in bytes.
   func withPieces<Result, Failure: Error>(
     _ body: (UnsafeMutableBufferPointer<iovec>, Int) throws(Failure) -> Result
   ) throws(Failure) -> Result {
@@ -55,8 +55,7 @@ extension ChunkQueue {
     return try withPieces(from: firstIndex, offset: firstOffset, size: 0, &pieces, body)
   }
 
-  /// Adds one chunk's vector and goes on to the next inside the scope in which its pointer is
-  /// valid.
+  /// Appends one chunk's I/O vector, then recurses while that chunk's pointer is still valid.
   private func withPieces<Result, Failure: Error>(
     from index: Int,
     offset: Int,

@@ -2,16 +2,16 @@ internal import CGrapevineLinux
 internal import Glibc
 package import GrapevineCore
 
-/// Room for one batch of received datagrams of any size, used again and again.
+/// A reusable buffer that receives one batch of datagrams of any size.
 ///
-/// It belongs to an event loop and serves all sockets there. It spans 4 MiB, of which only the
-/// pages that datagrams have touched are ever given memory: about 256 KiB where all are small.
+/// Each event loop has one, shared by all its sockets. It reserves 4 MiB, but only the pages that
+/// datagrams have touched become resident: about 256 KiB if all datagrams are small.
 package final class DatagramInbox {
-  /// The most datagrams that one call takes.
+  /// The maximum number of datagrams in one batch.
   package static let capacity = 64
   /// The largest UDP payload over IPv4 is 65,507 bytes, over IPv6 65,527.
   private static let slotSize = 65_536
-  /// Slots that lie whole pages apart would share the same few lines of the processor's cache.
+  /// Padded, because page-aligned slots would all map to the same few CPU cache lines.
   private static let slotStride = slotSize + 64
 
   private let bytes: UnsafeMutablePointer<UInt8>
@@ -48,7 +48,7 @@ package final class DatagramInbox {
 }
 
 extension DatagramInbox {
-  /// Replaces the batch by what waits at `socket`, which may be nothing.
+  /// Replaces the batch with the datagrams that are pending on `socket`, if any.
   package func receive(from socket: DatagramSocket) throws(SystemError) {
     count = 0
     if let substitute = socket.substitute { return substitute.receive(into: self) }
@@ -58,12 +58,12 @@ extension DatagramInbox {
     count = try System.receive(socket.descriptor, into: messages) ?? 0
   }
 
-  /// Forgets the batch.
+  /// Empties the batch.
   package func removeAll() {
     count = 0
   }
 
-  /// Adds to the batch a datagram that came in another way than by a socket.
+  /// Appends a datagram that did not arrive through a kernel socket.
   package func append(_ datagram: Span<UInt8>, from source: Endpoint) {
     precondition(count < Self.capacity && datagram.count <= Self.slotSize)
     let slot = UnsafeMutableRawBufferPointer(
@@ -77,20 +77,20 @@ extension DatagramInbox {
     count += 1
   }
 
-  /// Says whether the datagram was larger than its buffer; such a one is to be dropped.
+  /// Returns whether the datagram was larger than its buffer; if so, the caller must drop it.
   package func isTruncated(at index: Int) -> Bool {
     precondition(index < count)
     return messages[index].header.msg_flags & CInt(MSG_TRUNC) != 0
   }
 
-  /// Where the datagram came from.
+  /// Returns the datagram's source address.
   package func source(at index: Int) -> Endpoint? {
     precondition(index < count)
     let address = UnsafeRawPointer(addresses + index)
     return Endpoint(address.assumingMemoryBound(to: sockaddr.self))
   }
 
-  /// Lends the datagram's bytes.
+  /// Calls `body` with the datagram's bytes.
   package func withDatagram<Result>(at index: Int, _ body: (Span<UInt8>) -> Result) -> Result {
     precondition(index < count)
     let slot = bytes + index * Self.slotStride

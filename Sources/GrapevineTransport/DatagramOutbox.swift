@@ -2,16 +2,16 @@ internal import CGrapevineLinux
 internal import Glibc
 package import GrapevineCore
 
-/// Datagrams on their way out, one after the other in one arena that is used again and again.
+/// Collects outgoing datagrams in one reusable arena and sends them in batches.
 package final class DatagramOutbox {
-  /// The most datagrams that one call to the system takes.
+  /// The maximum number of datagrams per system call.
   package static let batchSize = 64
-  /// What the arena keeps when it is emptied; a rare large batch does not hold its memory for ever.
+  /// The largest capacity that an emptied arena keeps, so that a rare large batch frees its memory.
   private static let keptArenaSize = 256 * 1_024
 
-  /// The datagrams' bytes, end to end.
+  /// The bytes of all datagrams, back to back.
   private var arena: [UInt8] = []
-  /// The room that `rewrite` puts the datagrams in.
+  /// The buffer that `rewrite` writes the new datagrams to.
   private var spareArena: [UInt8] = []
   private var entries: [(destination: Endpoint, end: Int)] = []
 
@@ -42,11 +42,12 @@ package final class DatagramOutbox {
 }
 
 extension DatagramOutbox {
-  /// The number of datagrams that wait.
+  /// The number of queued datagrams.
   package var count: Int { entries.count }
 
-  /// Adds the datagram that `write` appends to the arena, unless it returns nil; says whether it
-  /// did.
+  /// Queues the datagram that `write` appends to the arena, and returns whether there was one.
+  ///
+  /// `write` returns the destination, or nil if it wrote no datagram.
   package func append(_ write: (inout [UInt8]) -> Endpoint?) -> Bool {
     let start = arena.count
     guard let destination = write(&arena) else { return false }
@@ -55,7 +56,8 @@ extension DatagramOutbox {
     return true
   }
 
-  /// Puts what `body` appends in the place of each datagram; drops one where it returns false.
+  /// Replaces each datagram with the bytes that `body` appends, or drops it if `body` returns
+  /// false.
   package func rewrite(_ body: (_ old: Span<UInt8>, _ new: inout [UInt8]) -> Bool) {
     var old: [UInt8] = []
     swap(&old, &arena)
@@ -76,9 +78,10 @@ extension DatagramOutbox {
     spareArena = old
   }
 
-  /// Sends all datagrams and empties the box; whatever fails is dropped and counted in `metrics`.
+  /// Sends all datagrams and empties the outbox; failed ones are dropped and counted in `metrics`.
   ///
-  /// A datagram for which the socket has no room is dropped too: to wait would only make it older.
+  /// Datagrams are also dropped if the socket buffer is full, because waiting would make them
+  /// stale.
   package func send(through socket: DatagramSocket, counting metrics: inout TransportMetrics) {
     if let substitute = socket.substitute {
       metrics.sendsTooLarge += substitute.send(self)
@@ -96,7 +99,7 @@ extension DatagramOutbox {
     removeAll()
   }
 
-  /// Lends all datagrams, in their order, to `body`.
+  /// Calls `body` with each datagram, in order.
   package func forEach(_ body: (_ destination: Endpoint, _ bytes: Span<UInt8>) -> Void) {
     var start = 0
     for (destination, end) in entries {
@@ -105,7 +108,7 @@ extension DatagramOutbox {
     }
   }
 
-  /// Forgets all datagrams.
+  /// Discards all datagrams.
   package func removeAll() {
     entries.removeAll(keepingCapacity: true)
     arena.removeAll(keepingCapacity: arena.capacity <= Self.keptArenaSize)
@@ -127,8 +130,8 @@ extension DatagramOutbox {
     }
   }
 
-  /// Sends the filled vectors' first `count` as far as one call goes; returns how many are dealt
-  /// with.
+  /// Sends up to `count` prepared messages in one system call; returns how many were sent or
+  /// dropped.
   private func sendBatch(
     _ count: Int,
     through socket: DatagramSocket,
@@ -140,7 +143,7 @@ extension DatagramOutbox {
       metrics.sendsWithoutRoom += count
       return count
     } catch {
-      // The call fails for its first datagram only; those after it get their own chance.
+      // The error applies only to the first datagram; the next call retries the rest.
       metrics.countFailedSend(error)
       socket.noteFailedSend(error)
       if error.code == EMSGSIZE { sendInFragments(through: socket, &metrics) }
@@ -148,8 +151,9 @@ extension DatagramOutbox {
     }
   }
 
-  /// Sends the first of the vectors, which is longer than its path takes, all the same: some
-  /// networks carry fragments.
+  /// Resends the first message, which exceeds the path MTU, with fragmentation allowed.
+  ///
+  /// Some networks deliver fragments.
   private func sendInFragments(through socket: DatagramSocket, _ metrics: inout TransportMetrics) {
     socket.setMayFragment(true)
     defer { socket.setMayFragment(false) }
@@ -157,7 +161,7 @@ extension DatagramOutbox {
       let first = UnsafeMutableBufferPointer(rebasing: messages[..<1])
       if try System.send(socket.descriptor, first) == nil { metrics.sendsWithoutRoom += 1 }
     } catch {
-      // What is too long for the system as well was counted.
+      // `sendBatch` has already counted this datagram as too large.
       if error.code != EMSGSIZE { metrics.countFailedSend(error) }
     }
   }

@@ -2,31 +2,29 @@ internal import Glibc
 package import GrapevineCore
 internal import Synchronization
 
-/// A UDP socket that is bound and never blocks, or what stands for one on a memory network.
+/// A bound, non-blocking UDP socket, or its substitute on an in-memory network.
 ///
-/// Bound to `[::]` it takes and sends IPv4 as well. Any thread may send; the kernel orders the
-/// calls.
+/// A socket bound to `[::]` also sends and receives IPv4. Any thread may send; the kernel
+/// serializes the calls.
 package final class DatagramSocket: Sendable {
-  /// The socket; on a memory network what is readable while datagrams wait.
+  /// The socket, or for a substitute, a descriptor that is readable while datagrams are pending.
   let descriptor: Descriptor
-  /// The place on a memory network; nil for a socket of the kernel.
+  /// The in-memory implementation; nil for a kernel socket.
   let substitute: (any SubstituteDatagrams)?
-  /// Says whether addresses have to be given to the socket as IPv6 ones.
+  /// Whether the socket expects addresses in IPv6 form.
   let isIPv6: Bool
-  /// The address that the socket is bound to, its port never zero.
+  /// The address that the socket is bound to; the port is never zero.
   package let boundEndpoint: Endpoint
-  /// Whether a datagram failed with `EPIPE`: nothing else shows that the socket was shut down for
-  /// sending alone.
+  /// Whether a send has failed with `EPIPE`, the only sign of a shutdown of just the sending side.
   private let isShutForSending = Atomic<Bool>(false)
 
-  /// The room that is asked for in the kernel for packets that wait, each way; the kernel may give
-  /// less.
+  /// The requested size of the kernel's send and receive buffers; the kernel may grant less.
   private static let kernelBufferSize: CInt = 1 << 20
 
-  /// Binds a socket; port 0 takes any that is free.
+  /// Binds a socket; port 0 selects any free port.
   ///
-  /// In the place of an old one of the same address, which is of no use any more, it gets what
-  /// comes from now on, whoever holds the old one still.
+  /// Pass `old` to replace a broken socket on the same address. The new socket then receives all
+  /// further datagrams, even if the old one is still open somewhere.
   package init(
     bind endpoint: Endpoint,
     inPlaceOf old: DatagramSocket? = nil
@@ -34,7 +32,7 @@ package final class DatagramSocket: Sendable {
     let descriptor = try System.socket(for: endpoint, type: System.datagramType)
     Self.enlargeBuffers(of: descriptor, isIPv6: endpoint.isIPv6)
     if let old {
-      // Both have to agree to share the address.
+      // Both sockets need `SO_REUSEADDR` to share the address.
       try System.setOption(old.descriptor, SOL_SOCKET, SO_REUSEADDR, to: 1)
       try System.setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, to: 1)
     }
@@ -58,7 +56,7 @@ package final class DatagramSocket: Sendable {
     isIPv6 = endpoint.isIPv6
   }
 
-  /// Takes over a socket that someone else has bound, and closes it if it won't do.
+  /// Takes ownership of an already bound socket, and closes it if it is unusable.
   package init(adopting raw: CInt) throws(SystemError) {
     let descriptor = try System.adopt(raw, type: System.datagramType)
     boundEndpoint = try System.boundEndpoint(of: descriptor)
@@ -69,11 +67,11 @@ package final class DatagramSocket: Sendable {
     setMayFragment(false)
   }
 
-  /// Asks for large buffers, where that gives more than the socket has.
+  /// Enlarges the socket's kernel buffers, but never shrinks them.
   ///
-  /// The kernel cuts what is asked for to a limit that can be below its own default, and below what
-  /// somebody with more rights gave the socket; what comes of it shows at another socket first. A
-  /// smaller buffer loses packets in a burst, as a network does: no reason to give up.
+  /// The kernel caps a request at a limit that can be below its own default, or below the size that
+  /// a privileged process has set. So the request is tried on a scratch socket first. Errors are
+  /// ignored: a small buffer only loses packets in a burst, as any network can.
   private static func enlargeBuffers(of descriptor: borrowing Descriptor, isIPv6: Bool) {
     guard let trial = try? System.socket(isIPv6: isIPv6, type: System.datagramType) else { return }
     for buffer in [SO_RCVBUF, SO_SNDBUF] {
@@ -87,30 +85,30 @@ package final class DatagramSocket: Sendable {
 }
 
 extension DatagramSocket {
-  /// Says whether the system sends in fragments what is longer than its path takes, or refuses it
-  /// with `EMSGSIZE`, so that it can be counted.
+  /// Sets whether datagrams above the path MTU are fragmented or fail with `EMSGSIZE`.
   ///
-  /// A datagram that another thread sends at the same time may go either way.
+  /// The error lets the caller count them. A concurrent send on another thread may see either
+  /// setting.
   func setMayFragment(_ mayFragment: Bool) {
     let (ipv4, ipv6) =
       mayFragment
       ? (IP_PMTUDISC_WANT, IPV6_PMTUDISC_WANT) : (IP_PMTUDISC_DO, IPV6_PMTUDISC_DO)
-    // On a socket for both families each has its own setting.
+    // A dual-stack socket has a separate setting for each address family.
     try? System.setOption(descriptor, CInt(IPPROTO_IP), IP_MTU_DISCOVER, to: ipv4)
     guard isIPv6 else { return }
     try? System.setOption(descriptor, CInt(IPPROTO_IPV6), IPV6_MTU_DISCOVER, to: ipv6)
   }
 
-  /// Takes note of why a datagram was not sent.
+  /// Records a send error that shows that the socket was shut down.
   func noteFailedSend(_ error: SystemError) {
     guard error.code == EPIPE else { return }
     isShutForSending.store(true, ordering: .relaxed)
   }
 
-  /// Says whether the socket still works: nobody has shut it down or taken its port away, as a
-  /// duplicate of it in another process allows, or `ss -K`.
+  /// Whether the socket still works, that is, has not been shut down or lost its port.
   ///
-  /// One that was shut down for sending alone seems to work until a datagram fails.
+  /// `ss -K`, or another process with a duplicate of the descriptor, can cause either. A shutdown
+  /// of only the sending side goes unnoticed until a send fails.
   package var isSound: Bool {
     guard substitute == nil else { return true }
     return !isShutForSending.load(ordering: .relaxed) && !System.hasHungUp(descriptor)

@@ -1,8 +1,8 @@
 package import GrapevineCore
 
-/// The deadlines of a loop's clients, one each, the earliest at hand.
+/// A priority queue of an event loop's deadlines, with one deadline per client.
 ///
-/// A binary heap that knows where each client stands in it, so that a deadline can be moved.
+/// It is a binary min-heap that tracks each client's position, so that deadlines can be changed.
 package struct DeadlineHeap {
   private var nodes: [(deadline: Instant, client: ClientID)] = []
   private var positions: [ClientID: Int] = [:]
@@ -14,7 +14,7 @@ extension DeadlineHeap {
   /// The earliest deadline, `never` if there is none.
   package var earliest: Instant { nodes.first?.deadline ?? .never }
 
-  /// Gives a client its deadline in place of the one that it had; `never` takes it out.
+  /// Sets or replaces a client's deadline; `never` removes it.
   ///
   /// - Complexity: O(log n).
   package mutating func set(_ deadline: Instant, for client: ClientID) {
@@ -34,7 +34,7 @@ extension DeadlineHeap {
     moveDown(position)
   }
 
-  /// Takes out a client whose deadline is not after `now`; nil if there is none.
+  /// Removes and returns a client whose deadline is at or before `now`; nil if there is none.
   ///
   /// - Complexity: O(log n).
   package mutating func removeDue(at now: Instant) -> ClientID? {

@@ -1,8 +1,8 @@
-/// A file descriptor that is closed exactly once: when its owner goes away.
+/// An owned file descriptor, which is closed exactly once, when the value is destroyed.
 package struct Descriptor: ~Copyable, Sendable {
   package let rawValue: Int32
 
-  /// Takes over a descriptor that was just made.
+  /// Takes ownership of an open descriptor.
   init(rawValue: Int32) {
     precondition(rawValue >= 0, "\(rawValue) is not a descriptor")
     self.rawValue = rawValue

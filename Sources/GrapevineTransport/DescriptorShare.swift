@@ -1,13 +1,13 @@
 internal import Glibc
 internal import Synchronization
 
-/// The right to keep one descriptor open that the process could do without.
+/// A permit to keep one non-essential file descriptor open.
 ///
-/// All of them together take a quarter of the process's limit at most.
+/// Together, the permits are limited to a quarter of the process's `RLIMIT_NOFILE`.
 package final class DescriptorShare: Sendable {
   private static let taken = Atomic(0)
 
-  /// Takes a share; nil if none is left.
+  /// Acquires a permit; returns nil if none is left.
   package static func take() -> DescriptorShare? {
     var limit = rlimit()
     guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return nil }

@@ -1,7 +1,7 @@
 internal import CGrapevineLinux
 internal import Glibc
 
-/// What a client wants to hear about a descriptor; its bits are those of ``Readiness``.
+/// The epoll events that a client subscribes to; the bits match those of ``Readiness``.
 package struct Interest: OptionSet, Sendable {
   package let rawValue: UInt8
   package init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -10,21 +10,21 @@ package struct Interest: OptionSet, Sendable {
   package static let writable = Interest(rawValue: 2)
 }
 
-/// What a descriptor is ready for.
+/// The I/O operations that a descriptor is ready for.
 package struct Readiness: OptionSet, Sendable {
   package let rawValue: UInt8
   package init(rawValue: UInt8) { self.rawValue = rawValue }
 
   package static let readable = Readiness(rawValue: 1)
   package static let writable = Readiness(rawValue: 2)
-  /// An error waits, or both directions have ended; reading tells which.
+  /// An error is pending, or both directions are closed; a read shows which.
   package static let failed = Readiness(rawValue: 4)
 }
 
-/// What stands for one registration of one descriptor.
+/// Identifies one registration of a descriptor with epoll.
 ///
-/// The kernel gives it back with each event. Descriptor numbers are used again as soon as they are
-/// closed, these never: an event that was on its way while its descriptor was closed finds nobody.
+/// The kernel returns it with each event. Unlike descriptor numbers, IDs are never reused, so a
+/// stale event for a closed descriptor matches no registration.
 package struct RegistrationID: Hashable, Sendable {
   let rawValue: UInt64
 
@@ -48,7 +48,7 @@ struct Epoll: ~Copyable, Sendable {
     descriptor = try System.makeEpoll()
   }
 
-  /// Watches a descriptor; an interest that holds is told again and again.
+  /// Registers a descriptor in level-triggered mode.
   borrowing func add(
     _ watched: CInt,
     _ interest: Interest,
@@ -57,7 +57,7 @@ struct Epoll: ~Copyable, Sendable {
     try control(EPOLL_CTL_ADD, watched, interest.events, id)
   }
 
-  /// Watches a counter or timer, telling each new signal once, so that it need not be read.
+  /// Registers an eventfd or timerfd in edge-triggered mode, so that it never has to be read.
   borrowing func addSignal(
     _ watched: borrowing Descriptor,
     as id: RegistrationID
@@ -65,7 +65,7 @@ struct Epoll: ~Copyable, Sendable {
     try control(EPOLL_CTL_ADD, watched.rawValue, EPOLLIN.rawValue | EPOLLET.rawValue, id)
   }
 
-  /// Watches another instance, telling again and again while it has something to tell.
+  /// Registers another epoll instance, which is reported for as long as it has pending events.
   borrowing func add(
     _ other: borrowing Epoll,
     as id: RegistrationID
@@ -73,7 +73,7 @@ struct Epoll: ~Copyable, Sendable {
     try control(EPOLL_CTL_ADD, other.descriptor.rawValue, EPOLLIN.rawValue, id)
   }
 
-  /// Changes what is watched for.
+  /// Changes the interest of a registered descriptor.
   borrowing func modify(
     _ watched: CInt,
     _ interest: Interest,
@@ -82,12 +82,12 @@ struct Epoll: ~Copyable, Sendable {
     try control(EPOLL_CTL_MOD, watched, interest.events, id)
   }
 
-  /// Stops watching.
+  /// Deregisters a descriptor.
   borrowing func remove(_ watched: CInt, _ id: RegistrationID) throws(SystemError) {
     try control(EPOLL_CTL_DEL, watched, 0, id)
   }
 
-  /// Fills `events`, waiting for the first if `mayBlock`; returns how many there are.
+  /// Fills `events` and returns their number; if `mayBlock`, waits for at least one.
   borrowing func wait(
     into events: UnsafeMutableBufferPointer<epoll_event>,
     mayBlock: Bool

@@ -2,15 +2,15 @@ internal import CGrapevineLinux
 package import GrapevineCore
 
 extension EventLoop {
-  /// The loop as a client sees it while it is called.
+  /// The event loop's API for client callbacks: socket registration, deadlines and shared buffers.
   ///
   /// It is not `Sendable`, so it can't leave the loop's thread.
   package final class Context {
-    /// Room for received datagrams, shared by all clients.
+    /// The buffer for received datagrams, shared by all clients.
     package let inbox = DatagramInbox()
-    /// Room for datagrams to send, shared by all clients; empty between calls.
+    /// The buffer for outgoing datagrams, shared by all clients; it is empty between callbacks.
     package let outbox = DatagramOutbox()
-    /// Room for what a stream brings, shared by all clients.
+    /// The buffer for stream reads, shared by all clients.
     package let streamBuffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 65_536)
 
     private let shared: Shared
@@ -22,7 +22,7 @@ extension EventLoop {
     private struct Slot {
       var generation: UInt32 = 0
       var owner: (client: any EventLoopClient, id: ClientID, source: UInt64)?
-      /// What the descriptor is a signal of; nil where it tells itself what it is ready for.
+      /// The in-memory stream that supplies the readiness; nil if epoll's own events apply.
       var end: (any SubstituteStream)?
     }
 
@@ -41,15 +41,15 @@ extension EventLoop {
   }
 }
 
-// What clients call.
+// MARK: Called by clients
 extension EventLoop.Context {
-  /// Sets the client's deadline in place of the one that it had; `never` for none.
+  /// Sets or replaces the client's deadline; `never` clears it.
   package func setDeadline(_ deadline: Instant, for client: ClientID) {
     guard clients[client] != nil else { return }
     deadlines.set(deadline, for: client)
   }
 
-  /// Watches a socket for a client, to which `source` says which of its own it is.
+  /// Registers a client's socket; `source` is a token that identifies the socket in callbacks.
   package func register(
     _ socket: some WatchedSocket,
     _ interest: Interest,
@@ -80,7 +80,7 @@ extension EventLoop.Context {
     return id
   }
 
-  /// Changes what a socket is watched for.
+  /// Changes the interest of a registered socket.
   package func setInterest(
     _ interest: Interest,
     of socket: some WatchedSocket,
@@ -98,7 +98,7 @@ extension EventLoop.Context {
     }
   }
 
-  /// Stops watching a socket; no event of it comes any more.
+  /// Deregisters a socket; no further events are delivered for it.
   package func deregister(_ socket: some WatchedSocket, _ id: RegistrationID) {
     guard let owner = slots[id.slot].owner, slots[id.slot].generation == id.generation else {
       preconditionFailure("\(id) was ended before")
@@ -120,7 +120,7 @@ extension EventLoop.Context {
   }
 }
 
-// What the loop's thread calls.
+// MARK: Called by the loop's thread
 extension EventLoop.Context {
   var clientCount: Int { clients.count }
   var earliestDeadline: Instant { deadlines.earliest }
@@ -145,14 +145,14 @@ extension EventLoop.Context {
     clients[id]?.client.poked(in: self)
   }
 
-  /// Calls the client whose deadline passed first; returns false if none has passed.
+  /// Calls the client with the earliest expired deadline; returns false if none has expired.
   func fireDeadline(at now: Instant) -> Bool {
     guard let id = deadlines.removeDue(at: now) else { return false }
     clients[id]?.client.deadlineReached(in: self)
     return true
   }
 
-  /// Calls the client whose descriptor is ready, unless its registration has ended.
+  /// Delivers an event to its client, unless the socket has since been deregistered.
   func dispatch(_ id: RegistrationID, _ readiness: Readiness) {
     guard id.slot < slots.count, slots[id.slot].generation == id.generation,
       let owner = slots[id.slot].owner

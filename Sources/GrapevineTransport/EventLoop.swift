@@ -1,17 +1,17 @@
 internal import Synchronization
 
-/// One thread that waits for descriptors and deadlines on behalf of many clients.
+/// An event loop: one thread that waits for sockets and deadlines on behalf of many clients.
 ///
-/// The thread runs as long as somebody holds the loop or a client is on it; then it ends and frees
-/// its descriptors. Every method may be called from any thread, the loop's own included.
+/// The thread runs while this object is alive or any client is attached; then it exits and closes
+/// its descriptors. Every method may be called from any thread, including the loop's own.
 package final class EventLoop: Sendable {
   private let shared: Shared
   private let spareOutboxes = Locked<[DatagramOutbox]>([])
 
   /// Starts a loop.
   ///
-  /// - Parameter name: the thread's name in debuggers, cut after 15 bytes.
-  /// - Throws: the system's error if it has no descriptor or thread to give.
+  /// - Parameter name: The thread's name in debuggers, truncated to 15 bytes.
+  /// - Throws: A system error if a descriptor or the thread can't be created.
   package init(name: String = "grapevine") throws(SystemError) {
     let shared = try Shared()
     try NativeThread.start(name: name) {
@@ -26,12 +26,12 @@ package final class EventLoop: Sendable {
 }
 
 extension EventLoop {
-  /// Says whether the caller runs on the loop's thread.
+  /// Whether the caller is running on the loop's thread.
   package var isCurrent: Bool { shared.isCurrent }
 
-  /// Adds a client and returns when it is attached; not to be called from the loop's own thread.
+  /// Adds a client and blocks until it is attached; must not be called on the loop's thread.
   ///
-  /// - Throws: what `attach` threw; then the client is not added.
+  /// - Throws: The error from `attach`, in which case the client is not added.
   package func add(_ client: any EventLoopClient) throws(SystemError) -> ClientID {
     precondition(!isCurrent, "the loop would wait for itself")
     let id = shared.makeClientID()
@@ -41,10 +41,10 @@ extension EventLoop {
     return id
   }
 
-  /// Removes a client; when this returns, it is detached and is never called again.
+  /// Removes a client and blocks until it is detached; it receives no callbacks afterwards.
   ///
-  /// On the loop's own thread, where the caller may be that very client, it is detached soon after.
-  /// Removing twice is harmless.
+  /// On the loop's thread the removal is deferred instead, because the caller may be that client.
+  /// Removing a client twice has no effect.
   package func remove(_ id: ClientID) {
     guard !isCurrent else {
       removeSoon(id)
@@ -60,12 +60,12 @@ extension EventLoop {
     shared.submit(.remove(id, nil))
   }
 
-  /// An empty box for datagrams, for a thread other than the loop's.
+  /// Returns an empty outbox from the pool, for use outside the loop's thread.
   package func takeOutbox() -> DatagramOutbox {
     spareOutboxes.withLock { $0.popLast() } ?? DatagramOutbox()
   }
 
-  /// Takes a box back that has been emptied, for the next who needs one.
+  /// Returns an emptied outbox to the pool.
   package func giveBack(_ outbox: DatagramOutbox) {
     spareOutboxes.withLock { boxes in
       if boxes.count < Self.spareOutboxLimit { boxes.append(outbox) }
@@ -74,13 +74,13 @@ extension EventLoop {
 
   private static let spareOutboxLimit = 4
 
-  /// Lets the loop call the client's `poked` soon.
+  /// Schedules a call to the client's `poked` on the loop's thread.
   package func poke(_ id: ClientID) {
     shared.submit(.poke(id))
   }
 }
 
-/// What other threads ask of the loop's thread.
+/// A request to the loop's thread, which any thread can submit.
 enum LoopCommand: Sendable {
   case add(any EventLoopClient, ClientID, Locked<Result<Void, SystemError>?>)
   case remove(ClientID, Locked<Bool>?)
@@ -89,18 +89,19 @@ enum LoopCommand: Sendable {
 }
 
 extension EventLoop {
-  /// What the loop's thread shares with all others.
+  /// The state that the loop's thread shares with other threads.
   final class Shared: Sendable {
     let epoll: Epoll
-    /// Watches listeners and connections, and is itself watched by ``epoll``: their turn comes
-    /// though very many sockets have datagrams.
+    /// A nested epoll instance for listeners and connections, registered with ``epoll``.
+    ///
+    /// It is separate so that many busy datagram sockets can't starve the streams.
     let streams: Epoll
     let timer: Descriptor
     private let wakeUp: Descriptor
     private let commands = Locked<[LoopCommand]>([])
-    /// Whether there are commands, for a look without the lock.
+    /// Whether `commands` is non-empty; can be read without the lock.
     private let isAsked = Atomic<Bool>(false)
-    /// Whether the thread waits, or is about to, and has to be woken by a signal.
+    /// Whether the thread is blocked or about to block, and so must be woken through `wakeUp`.
     private let isAsleep = Atomic<Bool>(false)
     private let threadID = Atomic<UInt>(0)
     private let nextClientID = Atomic<UInt64>(0)
@@ -121,7 +122,7 @@ extension EventLoop {
 
     var isCurrent: Bool { threadID.load(ordering: .relaxed) == NativeThread.currentID }
 
-    /// Says that the calling thread is the loop's.
+    /// Records the calling thread as the loop's thread.
     func adoptThread() {
       threadID.store(NativeThread.currentID, ordering: .relaxed)
     }
@@ -130,7 +131,7 @@ extension EventLoop {
       ClientID(rawValue: nextClientID.add(1, ordering: .relaxed).newValue)
     }
 
-    /// Hands a command to the loop, and wakes it only if it sleeps.
+    /// Enqueues a command, and wakes the loop's thread if it is asleep.
     func submit(_ command: LoopCommand) {
       commands.withLock {
         $0.append(command)
@@ -144,10 +145,10 @@ extension EventLoop {
       }
     }
 
-    /// Says whether a command came; one of the calling thread's own is always seen.
+    /// Whether commands are pending; a thread always sees the commands that it submitted itself.
     var hasCommands: Bool { isAsked.load(ordering: .relaxed) }
 
-    /// Takes all commands, into an empty array that gives its memory in exchange.
+    /// Moves all commands into an empty array by swapping, so that both buffers are reused.
     func takeCommands(into taken: inout [LoopCommand]) {
       commands.withLock {
         swap(&$0, &taken)
@@ -155,10 +156,10 @@ extension EventLoop {
       }
     }
 
-    /// Announces that the thread will sleep; returns false if there are commands to do first.
+    /// Marks the thread as asleep; returns false instead if commands are pending.
     ///
-    /// A command that comes after the look at the commands finds `isAsleep` set, since the lock
-    /// orders the two.
+    /// No wake-up is lost: the lock ensures that a command submitted after the check sees
+    /// `isAsleep` set.
     func prepareToSleep() -> Bool {
       isAsleep.store(true, ordering: .releasing)
       guard !commands.withLock({ $0.isEmpty }) else { return true }

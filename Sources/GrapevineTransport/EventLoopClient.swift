@@ -1,4 +1,4 @@
-/// What stands for one client of one event loop; never used twice.
+/// Identifies a client within one event loop; IDs are never reused.
 package struct ClientID: Hashable, Sendable {
   package let rawValue: UInt64
 
@@ -7,20 +7,20 @@ package struct ClientID: Hashable, Sendable {
   }
 }
 
-/// Something that lives on an event loop: it owns descriptors, and a deadline.
+/// An object that receives an event loop's callbacks for its sockets and its deadline.
 ///
-/// The loop calls it on its own thread, one call at a time, and keeps it until it is removed. A
-/// call must not block, and must do a bounded piece of work: what is left over is asked for again
-/// in the next turn.
+/// The loop retains the client until it is removed, and runs callbacks one at a time on its own
+/// thread. A callback must not block and must do a bounded amount of work; any remaining work waits
+/// for the next iteration.
 package protocol EventLoopClient: AnyObject, Sendable {
-  /// The client is on the loop and registers its descriptors; if it throws, it is not added.
+  /// Called first, so that the client can register its sockets; if it throws, it is not added.
   func attach(to context: EventLoop.Context, as id: ClientID) throws(SystemError)
-  /// The descriptor that was registered as `source` is ready.
+  /// Called when the socket that was registered as `source` is ready.
   func ready(_ source: UInt64, _ readiness: Readiness, in context: EventLoop.Context)
-  /// The deadline that was set has passed, and is set no more.
+  /// Called when the client's deadline has expired; the deadline is already cleared.
   func deadlineReached(in context: EventLoop.Context)
-  /// Someone called `poke`.
+  /// Called in response to `EventLoop.poke`.
   func poked(in context: EventLoop.Context)
-  /// The client is removed: it ends its registrations. This is the last call.
+  /// Called last, when the client is removed; it must deregister all its sockets.
   func detach(from context: EventLoop.Context)
 }

@@ -1,7 +1,8 @@
 package import GrapevineCore
 
-/// The machine's IPv6 addresses as `/proc/self/net/if_inet6` lists them, with what getifaddrs(3)
-/// does not say of them.
+/// Parses the machine's IPv6 addresses from `/proc/self/net/if_inet6`.
+///
+/// Unlike getifaddrs(3), this file shows whether an address is deprecated or tentative.
 package struct IPv6AddressTable: Sendable {
   package var entries: [Entry] = []
 
@@ -11,12 +12,12 @@ package struct IPv6AddressTable: Sendable {
     package let isPreferred: Bool
   }
 
-  /// Failed its check for duplicates, deprecated, or not yet checked: `IFA_F_DADFAILED`,
-  /// `IFA_F_DEPRECATED` and `IFA_F_TENTATIVE`.
+  /// The flags `IFA_F_DADFAILED`, `IFA_F_DEPRECATED` and `IFA_F_TENTATIVE`.
   private static let unpreferredFlags: UInt8 = 0x08 | 0x20 | 0x40
 
-  /// Reads lines of six words: the address, in hexadecimal digits as all numbers are, the
-  /// interface's number, the prefix's length, the scope, flags and the interface's name.
+  /// Parses lines of six fields: address, interface index, prefix length, scope, flags and name.
+  ///
+  /// All numbers are hexadecimal.
   package init(_ text: String) {
     for line in text.split(separator: "\n") {
       let words = line.split(separator: " ")
@@ -35,12 +36,12 @@ package struct IPv6AddressTable: Sendable {
     }
   }
 
-  /// The table of this moment; empty on a machine without IPv6.
+  /// The current table; empty on a machine without IPv6.
   package static var current: IPv6AddressTable {
     IPv6AddressTable((try? System.contents(of: "/proc/self/net/if_inet6")) ?? "")
   }
 
-  /// Says whether the address is one that new connections may come from; one that is not listed is.
+  /// Returns whether new connections may use this source address; true if it is not listed.
   package func isPreferred(_ endpoint: Endpoint, of name: String) -> Bool {
     entries.first { $0.endpoint == endpoint && $0.name == name }?.isPreferred ?? true
   }

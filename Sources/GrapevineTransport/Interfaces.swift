@@ -7,10 +7,11 @@ package struct InterfaceAddress: Sendable, Hashable {
   package let name: String
   /// The address, with port 0.
   package let endpoint: Endpoint
-  /// Says whether the interface is up and running.
+  /// Whether the interface is up and running.
   package let isUp: Bool
-  /// Says whether the system takes the address as the source of new connections: one of IPv6 may be
-  /// deprecated, or not yet known to be no other host's.
+  /// Whether the kernel uses this as a source address for new connections.
+  ///
+  /// False for an IPv6 address that is deprecated or has not passed duplicate address detection.
   package let isPreferred: Bool
 
   package init(
@@ -26,12 +27,11 @@ package struct InterfaceAddress: Sendable, Hashable {
   }
 }
 
-/// The machine's network interfaces.
+/// Lists the machine's network interfaces and chooses the address to advertise.
 package enum Interfaces {
-  /// All addresses in the system's order, those of IPv4 first.
+  /// Returns all addresses in the system's order, IPv4 first.
   ///
-  /// A process that may not make netlink sockets, as by systemd's `RestrictAddressFamilies=`, finds
-  /// them too.
+  /// This also works if netlink sockets are forbidden, as by systemd's `RestrictAddressFamilies=`.
   package static func addresses() throws(SystemError) -> [InterfaceAddress] {
     let table = IPv6AddressTable.current
     do {
@@ -41,7 +41,8 @@ package enum Interfaces {
     }
   }
 
-  /// getifaddrs(3), which lacks the state of an IPv6 address.
+  /// Lists the addresses with getifaddrs(3); `table` supplies the IPv6 flags, which that call
+  /// omits.
   private static func addressesByNetlink(
     _ table: IPv6AddressTable
   ) throws(SystemError) -> [InterfaceAddress] {
@@ -67,7 +68,7 @@ package enum Interfaces {
     return addresses
   }
 
-  /// The same by means that need no netlink socket.
+  /// Lists the addresses without using a netlink socket.
   package static func addresses(
     _ table: IPv6AddressTable
   ) throws(SystemError) -> [InterfaceAddress] {
@@ -98,17 +99,18 @@ package enum Interfaces {
     }
   }
 
-  /// The address by which others most likely reach this machine; nil if it has none but loopback.
+  /// Returns the address that peers can most likely reach; nil if no address is usable.
   ///
-  /// An IPv4 address that is valid beyond its link comes before an IPv6 address that is, and that
-  /// before an IPv4 address that is valid on its link only. Within each of these kinds, addresses
-  /// that the system prefers come first, and among them those of an interface that leads out. Of
-  /// the addresses that are still equal the first one is taken if they are of the first kind, else
-  /// the last one: the system lists the IPv6 addresses of an interface from the newest to the
-  /// oldest.
+  /// Addresses are ranked by these criteria, in order:
+  /// - Kind: routable IPv4, then routable IPv6, then link-local IPv4.
+  /// - Whether the kernel prefers the address.
+  /// - Whether its interface has the default route.
   ///
-  /// Interfaces that are down do not count, nor loopback addresses, nor IPv6 addresses that are
-  /// valid on their link only: others can't tell on which.
+  /// Ties go to the first address for routable IPv4, and otherwise to the last, because the kernel
+  /// lists an interface's IPv6 addresses from newest to oldest.
+  ///
+  /// Interfaces that are down and loopback addresses are skipped. So are link-local IPv6 addresses,
+  /// because peers can't tell which link is meant.
   package static func preferredAddress(
     of addresses: [InterfaceAddress],
     waysOut: WaysOut = WaysOut()
@@ -125,10 +127,12 @@ package enum Interfaces {
     return best?.endpoint
   }
 
-  /// The preferred address of the interfaces `names`: the kinds of addresses have the same order as
-  /// among all, and within a kind the interface that is named first counts, wherever routes lead.
+  /// Returns the best address among the named interfaces.
   ///
-  /// - Throws: ``NoUsableAddress``, which says of each why it has none.
+  /// Kinds of address rank as usual. Within a kind, the interface that is named first wins,
+  /// regardless of routes.
+  ///
+  /// - Throws: ``NoUsableAddress``, with the reason for each interface.
   package static func preferredAddress(
     of addresses: [InterfaceAddress],
     named names: [String]
@@ -155,7 +159,7 @@ package enum Interfaces {
 }
 
 extension InterfaceAddress {
-  /// Says whether others may reach the machine by it.
+  /// Whether other hosts could reach the machine at this address.
   fileprivate var isUsable: Bool {
     isUp && !endpoint.isLoopback && !endpoint.isUnspecified
       && !(endpoint.isIPv6 && endpoint.isLinkLocal)
@@ -163,15 +167,15 @@ extension InterfaceAddress {
 }
 
 extension Endpoint {
-  /// The kind of an interface's address, from 0 to 3: the higher, the more others can use it.
+  /// The address's rank from 0 to 3: routable beats link-local, and then IPv4 beats IPv6.
   fileprivate var reach: Int { (isLinkLocal ? 0 : 2) + (isIPv6 ? 0 : 1) }
 }
 
-/// No interface of those that were named has an address that others can reach.
+/// The error that none of the named interfaces has an address that peers can reach.
 package struct NoUsableAddress: Error, CustomStringConvertible {
   package let failures: [(name: String, reason: String)]
 
-  /// What is wrong with each interface.
+  /// The reason for each interface, on one line.
   package var description: String {
     failures.map { "\($0.name): \($0.reason)" }.joined(separator: "; ")
   }

@@ -1,21 +1,21 @@
 internal import Glibc
 internal import GrapevineCore
 
-/// A value that one thread at a time can reach.
+/// A value protected by a non-recursive mutex, with an optional condition variable.
 ///
-/// `Synchronization.Mutex` would do, but the thread sanitizer does not understand it on Linux and
-/// reports races that are none. The lock is not recursive.
+/// `Synchronization.Mutex` is not used because on Linux the thread sanitizer reports false races
+/// with it.
 ///
-/// It is `@unchecked Sendable` since the compiler can't see that `value` is touched between lock
-/// and unlock of `mutex` only.
+/// The class is `@unchecked Sendable` because the compiler can't verify that `value` is only
+/// accessed while `mutex` is held.
 @usableFromInline
 package final class Locked<Value>: @unchecked Sendable {
   private let mutex: UnsafeMutablePointer<pthread_mutex_t>
-  /// Made by the first thread that waits; most locks have none.
+  /// Created lazily by the first thread that waits; most locks never need one.
   private var condition: UnsafeMutablePointer<pthread_cond_t>?
   @usableFromInline var value: Value
 
-  /// Puts `value` under a lock.
+  /// Creates a lock that protects `value`.
   package init(_ value: sending Value) {
     self.value = value
     mutex = .allocate(capacity: 1)
@@ -27,7 +27,7 @@ package final class Locked<Value>: @unchecked Sendable {
     check(pthread_mutexattr_init(&attributes), "pthread_mutexattr_init")
     defer { pthread_mutexattr_destroy(&attributes) }
     #if DEBUG
-      // A thread that locks twice traps instead of waiting for itself for ever.
+      // Makes recursive locking trap instead of deadlock.
       let kind = CInt(PTHREAD_MUTEX_ERRORCHECK)
       check(pthread_mutexattr_settype(&attributes, kind), "pthread_mutexattr_settype")
     #endif
@@ -60,7 +60,7 @@ package final class Locked<Value>: @unchecked Sendable {
 }
 
 extension Locked {
-  /// Runs `body` while no other thread can reach the value.
+  /// Runs `body` with exclusive access to the value.
   @inlinable
   package func withLock<Result: ~Copyable, Failure: Error>(
     _ body: (inout Value) throws(Failure) -> Result
@@ -82,7 +82,7 @@ extension Locked {
     return try body(&value)
   }
 
-  /// Waits until `body` returns something; it is asked now, and after each `withLockNotifying`.
+  /// Blocks until `body` returns non-nil; `body` runs now and after each `withLockNotifying`.
   package func wait<Result>(until body: (inout Value) -> Result?) -> Result {
     lock()
     defer { unlock() }
@@ -92,7 +92,7 @@ extension Locked {
     }
   }
 
-  /// Waits as `wait(until:)` does, at most for `limit`; returns nil after that.
+  /// Like `wait(until:)`, but returns nil once `limit` has elapsed.
   package func wait<Result>(
     atMost limit: Duration,
     until body: (inout Value) -> Result?

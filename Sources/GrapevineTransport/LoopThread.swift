@@ -1,22 +1,22 @@
 internal import CGrapevineLinux
 internal import GrapevineCore
 
-/// What the thread of an event loop does.
+/// The body of an event loop's thread: runs commands, fires deadlines and dispatches events.
 final class LoopThread {
   private let shared: EventLoop.Shared
   private let context: EventLoop.Context
   private let events: UnsafeMutableBufferPointer<epoll_event>
   private let streamEvents: UnsafeMutableBufferPointer<epoll_event>
-  /// Calls of clients since streams had their turn.
+  /// The number of client callbacks since the streams were last polled.
   private var callCount = 0
   private var commands: [LoopCommand] = []
   private var hasOwner = true
-  /// When the timer expires; it is left alone where it would only expire too early.
+  /// The timer's expiry; a timer that is set earlier than needed is not rearmed.
   private var armedDeadline = Instant.never
 
-  /// The most events of one turn; the others wait for the next.
+  /// The maximum number of events per iteration; further events wait for the next one.
   private static let eventLimit = 128
-  /// The most calls for datagrams and deadlines before streams have their turn.
+  /// The maximum number of datagram and deadline callbacks between two polls of the streams.
   private static let callLimit = 32
 
   init(_ shared: EventLoop.Shared) {
@@ -33,7 +33,7 @@ final class LoopThread {
 }
 
 extension LoopThread {
-  /// Runs until the loop has neither owner nor client.
+  /// Runs until the `EventLoop` has been released and no clients remain.
   func run() {
     shared.adoptThread()
     while true {
@@ -45,7 +45,7 @@ extension LoopThread {
     }
   }
 
-  /// Does what was asked; called after each call of a client, which may have removed one.
+  /// Runs the pending commands; called after every callback, since a callback may remove a client.
   private func obeyCommands() {
     guard shared.hasCommands else { return }
     shared.takeCommands(into: &commands)
@@ -63,12 +63,14 @@ extension LoopThread {
         hasOwner = false
       }
     }
-    // The commands hold clients, which must be able to go.
+    // Releases the clients that the commands retain.
     commands.removeAll(keepingCapacity: true)
   }
 
-  /// Calls the clients whose deadlines have passed, at most as often as there are clients: one
-  /// that sets its deadline to the past does not hold up the others.
+  /// Calls the clients whose deadlines have expired.
+  ///
+  /// The number of calls is capped at the number of clients, so that a client that keeps setting
+  /// its deadline in the past can't starve the others.
   private func fireDeadlines(at now: Instant) {
     for _ in 0..<context.clientCount {
       guard context.fireDeadline(at: now) else { return }
@@ -77,7 +79,7 @@ extension LoopThread {
     }
   }
 
-  /// Sleeps until something is to be done; returns the number of events.
+  /// Blocks until there is work to do; returns the number of events.
   private func waitForEvents(now: Instant) -> Int {
     let deadline = context.earliestDeadline
     let isIdle = deadline > now && shared.prepareToSleep()
@@ -89,7 +91,7 @@ extension LoopThread {
       }
       return try shared.epoll.wait(into: events, mayBlock: isIdle)
     } catch {
-      // No error is left that the world could cause: the arguments are ours.
+      // The remaining errors all mean invalid arguments, which would be a bug here.
       preconditionFailure("an event loop can't wait: \(error)")
     }
   }
@@ -109,7 +111,8 @@ extension LoopThread {
     }
   }
 
-  /// Counts a call of a client; where there are many in a turn, streams must not wait for all.
+  /// Counts a callback, and polls the streams every `callbackLimit` callbacks to avoid starving
+  /// them.
   private func noteCall() {
     callCount += 1
     if callCount >= Self.callLimit { handleStreams() }

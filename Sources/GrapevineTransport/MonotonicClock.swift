@@ -1,24 +1,23 @@
 internal import Glibc
 package import GrapevineCore
 
-/// The clock behind every deadline.
+/// The monotonic clock that all deadlines use.
 ///
-/// It is `CLOCK_BOOTTIME`, which never steps back and, unlike `CLOCK_MONOTONIC`, goes on while the
-/// machine is suspended: times to live and expiries mean real time, and an engine that slept
-/// through an hour must be able to see it, or it would trust news that is an hour old.
+/// It reads `CLOCK_BOOTTIME`, which unlike `CLOCK_MONOTONIC` keeps running while the machine is
+/// suspended. TTLs and expiry times refer to real time, and an engine that was suspended for an
+/// hour must notice that, or it would trust stale state.
 package enum MonotonicClock {
   static let identifier = CLOCK_BOOTTIME
 
-  /// The time since the machine started.
+  /// Returns the time since boot.
   package static func now() -> Instant {
     Instant(nanoseconds: System.nanoseconds(of: identifier))
   }
 }
 
-/// The clock on the wall, which may step either way; it numbers the instances of a name and
-/// dates log lines.
+/// The wall clock, which can jump in either direction; used for generations and log timestamps.
 package enum WallClock {
-  /// Milliseconds since the start of 1970.
+  /// Returns the Unix time in milliseconds.
   package static func millisecondsSince1970() -> UInt64 {
     System.nanoseconds(of: CLOCK_REALTIME) / 1_000_000
   }
@@ -26,7 +25,7 @@ package enum WallClock {
 
 /// Random numbers from the kernel's secure source.
 package enum SecureRandom {
-  /// A number that nobody can predict.
+  /// Returns a cryptographically secure random number.
   package static func number() -> UInt64 {
     System.randomNumber()
   }

@@ -1,17 +1,17 @@
 internal import CGrapevineLinux
 internal import Glibc
 
-/// Threads of the system, for work that may block.
+/// Starts POSIX threads for work that may block.
 package enum NativeThread {
-  /// Starts a detached thread that runs `body` and ends.
+  /// Starts a detached thread that runs `body` and exits.
   ///
-  /// It takes no signals but those of its own faults and a profiler's: a program's other handlers
-  /// run on the threads that the program made.
+  /// The thread blocks all signals except faults and `SIGPROF`, so the program's other signal
+  /// handlers run only on the program's own threads.
   ///
   /// - Parameters:
-  ///   - name: what debuggers show, cut after 15 bytes.
-  ///   - body: what the thread does.
-  /// - Throws: the system's error if it has no thread to give.
+  ///   - name: The thread's name in debuggers, truncated to 15 bytes.
+  ///   - body: The closure to run.
+  /// - Throws: A system error if the thread can't be created.
   package static func start(
     name: String,
     _ body: @escaping @Sendable () -> Void
@@ -41,7 +41,7 @@ package enum NativeThread {
     pthread_detach(thread)
   }
 
-  /// A number that the calling thread alone has while it runs.
+  /// The calling thread's ID, which is unique among running threads.
   package static var currentID: UInt { UInt(pthread_self()) }
 }
 
@@ -60,7 +60,7 @@ private func runThread(_ argument: UnsafeMutableRawPointer?) -> UnsafeMutableRaw
   let start = Unmanaged<ThreadStart>.fromOpaque(argument).takeRetainedValue()
   var name = Array(start.name.utf8.prefix(15)).map { CChar(bitPattern: $0) }
   name.append(0)
-  // A name is a courtesy: nothing depends on it.
+  // The name only helps debugging, so errors are ignored.
   _ = grapevine_set_thread_name(&name)
   start.body()
   return nil

@@ -1,18 +1,18 @@
 internal import Glibc
 package import GrapevineCore
 
-/// A UDP and a TCP socket on one address and one port, or the TCP socket alone.
+/// A node's UDP socket and TCP listener, bound to the same address and port.
 package struct PortPair: Sendable {
-  /// Nil where nothing goes by UDP.
+  /// The UDP socket; nil in TCP-only mode.
   package let datagrams: DatagramSocket?
   package let listener: StreamListener
 
-  /// How often another port is tried where the one that the system gave for UDP is taken for TCP.
+  /// The maximum number of ports to try when the ephemeral UDP port is already in use for TCP.
   private static let attemptLimit = 32
 
   /// Binds both sockets; with port 0 the system chooses the port.
   ///
-  /// - Throws: the error of the last attempt, which names the address.
+  /// - Throws: The error of the last attempt, which names the address.
   package init(bind endpoint: Endpoint) throws(SystemError) {
     var attempt = 1
     while true {
@@ -30,28 +30,28 @@ package struct PortPair: Sendable {
     }
   }
 
-  /// Binds the TCP socket alone; with port 0 the system chooses the port.
+  /// Binds only the TCP socket; with port 0 the system chooses the port.
   package init(bindingStreamsOnly endpoint: Endpoint) throws(SystemError) {
     datagrams = nil
     listener = try StreamListener(bind: endpoint)
   }
 
-  /// Keeps the TCP socket alone.
+  /// Wraps an existing listener, without a UDP socket.
   package init(listener: StreamListener) {
     datagrams = nil
     self.listener = listener
   }
 
-  /// Takes over a TCP socket that someone else has bound.
+  /// Takes ownership of an already bound TCP socket.
   package init(listener: CInt) throws(SystemError) {
     datagrams = nil
     self.listener = try StreamListener(adopting: listener)
   }
 
-  /// Takes over two sockets that someone else has bound to one address and port.
+  /// Takes ownership of two sockets that are already bound to the same address and port.
   ///
-  /// - Throws: an error that names the descriptor. Of the two what is such a socket is closed then,
-  ///   and what is none is left alone.
+  /// - Throws: An error that names the descriptor. On failure, each descriptor is closed if it is a
+  ///   socket of the expected type, and otherwise left open.
   package init(datagrams: CInt, listener: CInt) throws(SystemError) {
     let adopted: DatagramSocket
     do {
@@ -71,7 +71,7 @@ package struct PortPair: Sendable {
     }
   }
 
-  /// Keeps two sockets that are on one address and port.
+  /// Wraps existing sockets, which must have the same address and port.
   package init(datagrams: DatagramSocket?, listener: StreamListener) {
     precondition(datagrams.map { $0.boundEndpoint == listener.boundEndpoint } ?? true)
     self.datagrams = datagrams
@@ -81,9 +81,9 @@ package struct PortPair: Sendable {
   /// The address that the sockets are bound to.
   package var endpoint: Endpoint { listener.boundEndpoint }
 
-  /// Begins to connect to where the sockets lead, from their address.
+  /// Starts a connection to `target` from the listener's address, on the listener's network.
   ///
-  /// - Throws: what is known at once, such as that there is no way.
+  /// - Throws: An immediate failure, such as a missing route.
   package func connect(to target: Endpoint) throws(SystemError) -> StreamConnection {
     if let substitute = listener.substitute { return try substitute.connect(to: target) }
     return try StreamConnection(connectingTo: target, from: endpoint)

@@ -1,22 +1,22 @@
 internal import Glibc
 package import GrapevineCore
 
-/// A host name that could not be turned into addresses.
+/// A failure to resolve a host name.
 package struct ResolutionError: Error, Hashable, Sendable {
-  /// The name that was asked for.
+  /// The name that was looked up.
   package let host: String
   package let reason: Reason
 
   package enum Reason: Hashable, Sendable {
     /// There is no such name, or it has no address.
     case unknownHost
-    /// The name server did not answer; asking again may help.
+    /// The name server did not answer; a retry may succeed.
     case temporary
-    /// Too many questions wait already.
+    /// The resolver's queue is full.
     case tooManyRequests
-    /// The asking task was cancelled.
+    /// The calling task was cancelled.
     case cancelled
-    /// Anything else, in the system's words.
+    /// Any other failure, with the system's error message.
     case failed(String)
   }
 
@@ -39,12 +39,11 @@ extension ResolutionError: CustomStringConvertible {
   }
 }
 
-/// Turns host names into addresses on a few threads of its own, so that no loop ever waits for a
-/// name server.
+/// Resolves host names on a small thread pool, so that no event loop blocks on DNS.
 package final class Resolver: Sendable {
   package typealias Answer = Result<[Endpoint], ResolutionError>
 
-  /// The most questions that wait for a thread.
+  /// The maximum number of queued requests.
   private static let queueLimit = 1_024
 
   private let threadLimit: Int
@@ -58,16 +57,16 @@ package final class Resolver: Sendable {
   }
 
   private struct Question {
-    /// Tells it apart from all others.
+    /// Identifies the request, so that it can be cancelled.
     var number: UInt64 = 0
     let host: String
     let port: UInt16
     let completion: @Sendable (Answer) -> Void
   }
 
-  /// Creates a resolver without threads; they start with the questions and end when there are none.
+  /// Creates a resolver whose threads start on demand and exit when the queue is empty.
   ///
-  /// What looks a name up, on one of the threads, is the system unless `lookUp` takes its place.
+  /// `lookUp` resolves one name on a resolver thread; the default calls getaddrinfo(3).
   package init(
     threadLimit: Int = 4,
     lookUp: @escaping @Sendable (_ host: String, _ port: UInt16) -> Answer = askSystem
@@ -79,10 +78,10 @@ package final class Resolver: Sendable {
 }
 
 extension Resolver {
-  /// Finds all IPv4 and IPv6 addresses of `host`, each once, in the system's order of preference.
+  /// Returns all distinct IPv4 and IPv6 addresses of `host`, in the system's order of preference.
   ///
-  /// If the task is cancelled it throws at once, and the question waits for a thread no more; a
-  /// look-up of the system's that has begun, which nothing can stop, ends unheard.
+  /// If the task is cancelled, this throws immediately and dequeues the request. A lookup that has
+  /// already started can't be interrupted, so its result is discarded.
   package func resolve(
     _ host: String,
     port: UInt16
@@ -111,8 +110,10 @@ extension Resolver {
     return try answer.get()
   }
 
-  /// Finds the addresses and hands them to `completion`: at once if `host` is an address itself,
-  /// else on one of the resolver's threads, which it must not hold up.
+  /// Resolves `host` and passes the result to `completion`, which must not block.
+  ///
+  /// If `host` is an IP address, `completion` runs immediately; otherwise it runs on a resolver
+  /// thread.
   package func resolve(
     _ host: String,
     port: UInt16,
@@ -121,7 +122,7 @@ extension Resolver {
     _ = ask(host, port: port, completion: completion)
   }
 
-  /// Does that; returns the number of a question that waits for a thread.
+  /// Starts resolving `host`; returns the request's ID, or nil if `completion` has already run.
   private func ask(
     _ host: String,
     port: UInt16,
@@ -166,10 +167,10 @@ extension Resolver {
     }
   }
 
-  /// The questions that wait for a thread.
+  /// The number of requests that are waiting for a thread.
   package var waitingCount: Int { state.withLock { $0.questions.count } }
 
-  /// Takes a question back, if no thread has taken it.
+  /// Removes a request from the queue, unless a thread has already started it.
   private func withdraw(_ number: UInt64) {
     let question: Question? = state.withLock { state in
       guard let index = state.questions.firstIndex(where: { $0.number == number }) else {
@@ -177,7 +178,7 @@ extension Resolver {
       }
       return state.questions.remove(at: index)
     }
-    // What it holds is let go of outside the lock.
+    // Releases the completion handler outside the lock.
     withExtendedLifetime(question) {}
   }
 
@@ -189,8 +190,8 @@ extension Resolver {
         }
       }
     } catch {
-      // The questions stay where another thread works on them; without any they would wait for
-      // ever.
+      // If other threads are running, they will serve the queue. Otherwise fail all requests, which
+      // would wait forever.
       let unheard = state.withLock { state -> [Question] in
         state.threadCount -= 1
         guard state.threadCount == 0 else { return [] }
@@ -205,7 +206,7 @@ extension Resolver {
     }
   }
 
-  /// The next question for a thread; nil if there is none, and then the thread counts no more.
+  /// Dequeues the next request; if there is none, returns nil and counts the thread as exited.
   private func nextQuestion() -> Question? {
     state.withLock { state in
       guard !state.questions.isEmpty else {
@@ -216,7 +217,7 @@ extension Resolver {
     }
   }
 
-  /// Has the system look a name up, which may take as long as its name servers do.
+  /// Looks up a name with getaddrinfo(3), which blocks until the name servers answer or time out.
   @Sendable
   package static func askSystem(_ host: String, _ port: UInt16) -> Answer {
     var found: [Endpoint] = []
@@ -235,6 +236,6 @@ extension Resolver {
     return .failure(ResolutionError(host: host, reason: reason))
   }
 
-  // EAI_NODATA, the name exists and has no address, is one that the Glibc module lacks.
+  // `EAI_NODATA` (the name exists but has no address), which the Glibc module lacks.
   private static let noDataCode: CInt = -5
 }

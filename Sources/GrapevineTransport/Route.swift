@@ -1,13 +1,13 @@
 internal import Glibc
 package import GrapevineCore
 
-/// The ways that the system has to others.
+/// Queries the kernel's routing table for source addresses and default routes.
 package enum Route {
-  /// The machine's address from which packets to `target` go out, with port 0; nil if there is no
-  /// way.
+  /// Returns the local source address for packets to `target`, with port 0; nil if there is no
+  /// route.
   ///
-  /// Nothing is sent: a UDP socket is connected and asked for its address. Of several IPv6
-  /// addresses it is one that stays, where the system would rather use a temporary one.
+  /// It connects a UDP socket and reads its local address, so nothing is sent. For IPv6 it prefers
+  /// a stable address to the temporary one that the kernel would choose.
   package static func source(towards target: Endpoint) -> Endpoint? {
     guard let socket = try? System.socket(isIPv6: target.isIPv6, type: System.datagramType) else {
       return nil
@@ -24,9 +24,9 @@ package enum Route {
   private static let addressPreferences: CInt = 72
   private static let prefersPublic: CInt = 2
 
-  /// The interfaces of the default routes of this moment.
+  /// The interfaces that currently have the default routes.
   ///
-  /// `/proc/net` itself is missing under systemd's `ProcSubset=pid`.
+  /// They are read from `/proc/self/net`, because systemd's `ProcSubset=pid` hides `/proc/net`.
   package static var waysOut: WaysOut {
     func table(_ name: String) -> String {
       (try? System.contents(of: "/proc/self/net/\(name)")) ?? ""
@@ -35,24 +35,25 @@ package enum Route {
   }
 }
 
-/// The interfaces of the default routes: most other members are there, and none behind a bridge
-/// between containers.
+/// The interfaces that have the IPv4 and IPv6 default routes.
+///
+/// Most peers are reached through these, and not through a container bridge.
 package struct WaysOut: Sendable, Hashable {
-  /// That of IPv4; nil if there is none.
+  /// The interface of the IPv4 default route; nil if there is none.
   package var ipv4: String?
-  /// That of IPv6; nil if there is none.
+  /// The interface of the IPv6 default route; nil if there is none.
   package var ipv6: String?
 
-  /// Creates the ways out of a machine that has none, or whose routes do not matter.
+  /// Creates a value without default routes.
   package init() {}
 
-  /// Reads what `/proc/self/net/route` and `/proc/self/net/ipv6_route` say.
+  /// Parses the contents of `/proc/self/net/route` and `/proc/self/net/ipv6_route`.
   ///
-  /// Of several default routes it is the one that the system prefers.
+  /// If there are several default routes, the one with the lowest metric wins.
   package init(routes: String, ipv6Routes: String) {
     ipv4 = Self.preferred(
       routes.split(separator: "\n").dropFirst().compactMap { line -> DefaultRoute? in
-        // Interface, destination, gateway, flags, two counts, metric, mask.
+        // Fields: interface, destination, gateway, flags, two counters, metric, mask.
         let fields = line.split { $0 == "\t" || $0 == " " }
         guard fields.count >= 8, fields[1] == "00000000", fields[7] == "00000000",
           let metric = UInt32(fields[6])
@@ -62,8 +63,8 @@ package struct WaysOut: Sendable, Hashable {
     )
     ipv6 = Self.preferred(
       ipv6Routes.split(separator: "\n").compactMap { line -> DefaultRoute? in
-        // Destination and its prefix's length, the same of the source, the next hop, metric, two
-        // counts, flags, interface.
+        // Fields: destination, prefix length, source, prefix length, next hop, metric, two
+        // counters, flags, interface.
         let fields = line.split(separator: " ")
         guard fields.count == 10, fields[1] == "00", fields[3] == "00",
           let metric = UInt32(fields[5], radix: 16), let flags = UInt32(fields[8], radix: 16),
@@ -74,7 +75,7 @@ package struct WaysOut: Sendable, Hashable {
     )
   }
 
-  /// `RTF_REJECT`: the machine's last route of IPv6, which says that there is no way.
+  /// `RTF_REJECT`, which marks the kernel's catch-all IPv6 route for unreachable destinations.
   private static let rejects: UInt32 = 0x200
 
   private typealias DefaultRoute = (metric: UInt32, interface: Substring)
@@ -83,7 +84,7 @@ package struct WaysOut: Sendable, Hashable {
     routes.min { $0.metric < $1.metric }.map { String($0.interface) }
   }
 
-  /// Says whether the address is on such an interface.
+  /// Returns whether the address's interface has the default route for its address family.
   func contain(_ address: InterfaceAddress) -> Bool {
     address.name == (address.endpoint.isIPv6 ? ipv6 : ipv4)
   }

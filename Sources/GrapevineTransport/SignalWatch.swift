@@ -1,7 +1,7 @@
 internal import CGrapevineLinux
 internal import Glibc
 
-/// Calls a closure when the process gets one of some signals, in place of their usual effect.
+/// Catches POSIX signals and calls a closure instead of their usual action.
 ///
 /// Any number of watches can catch the same signal. SIGINT is caught only once, so that a second
 /// Ctrl-C ends a program that hangs.
@@ -33,7 +33,7 @@ package struct SignalWatch: Sendable {
     }
   }
 
-  /// Ends the watch; a signal without watches has its earlier effect again.
+  /// Cancels the watch; a signal that has no watches left gets its previous action back.
   package func cancel() {
     Self.registry.withLock { registry in
       for signal in registry.handlers.keys {

@@ -2,27 +2,27 @@ package import CGrapevineLinux
 internal import Glibc
 package import GrapevineCore
 
-/// An address as the system's calls take it: room for IPv4 and IPv6, and how much of it is used.
+/// Storage for an IPv4 or IPv6 `sockaddr` and its length, as system calls expect them.
 ///
 /// `sockaddr_in6` is the larger of the two and is aligned for both.
 package struct SocketAddress {
   private var storage = sockaddr_in6()
   private var length = socklen_t(MemoryLayout<sockaddr_in6>.size)
 
-  /// Room for an address that the system will write.
+  /// Creates empty storage for a system call to fill in.
   package init() {}
 
-  /// The address of `endpoint` for a socket of the family given.
+  /// Creates the address of `endpoint` for a socket of the given family.
   package init(_ endpoint: Endpoint, isIPv6: Bool) {
     length = withUnsafeMutablePointer(to: &storage) { endpoint.write(to: $0, isIPv6: isIPv6) }
   }
 
-  /// The endpoint that the system wrote; nil if it is of another family.
+  /// The stored endpoint; nil if it is neither IPv4 nor IPv6.
   package var endpoint: Endpoint? {
     withPointer { pointer, _ in length == 0 ? nil : Endpoint(pointer) }
   }
 
-  /// Lends the address to a call that reads it.
+  /// Calls `body` with a pointer and length for a system call that reads the address.
   package func withPointer<Result>(
     _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
   ) -> Result {
@@ -32,7 +32,7 @@ package struct SocketAddress {
     }
   }
 
-  /// Lends the address to a call that writes it.
+  /// Calls `body` with pointers for a system call that writes the address.
   package mutating func withMutablePointer<Result>(
     _ body: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Result
   ) -> Result {
@@ -44,7 +44,7 @@ package struct SocketAddress {
 }
 
 extension Endpoint {
-  /// Reads a socket's address; nil if it is neither IPv4 nor IPv6.
+  /// Converts a `sockaddr`; returns nil if it is neither IPv4 nor IPv6.
   init?(_ address: UnsafePointer<sockaddr>) {
     let raw = UnsafeRawPointer(address)
     switch CInt(address.pointee.sa_family) {
@@ -73,10 +73,10 @@ extension Endpoint {
     }
   }
 
-  /// Writes the endpoint as a socket of the family given takes it, and returns the size.
+  /// Writes the endpoint as a `sockaddr` for a socket of the given family, and returns its size.
   ///
-  /// On an IPv6 socket an IPv4 address is mapped (`::ffff:a.b.c.d`). An IPv6 address on an IPv4
-  /// socket stays what it is, and the system refuses it.
+  /// For an IPv6 socket, an IPv4 address is mapped (`::ffff:a.b.c.d`). For an IPv4 socket, an IPv6
+  /// address is written unchanged, and the kernel rejects it.
   func write(to storage: UnsafeMutablePointer<sockaddr_in6>, isIPv6 isIPv6Socket: Bool) -> socklen_t
   {
     guard isIPv6 || isIPv6Socket else {

@@ -2,7 +2,7 @@ internal import Glibc
 package import GrapevineCore
 
 extension StreamClosure {
-  /// What an error of a connection means to the engine.
+  /// Maps a connection's system error to the closure reason that the engine receives.
   package init(_ error: SystemError) {
     self =
       switch error.code {

@@ -2,43 +2,43 @@ internal import CGrapevineLinux
 internal import Glibc
 package import GrapevineCore
 
-/// A TCP connection that never blocks, with a queue of chunks that wait to be sent; or what stands
-/// for one on a memory network.
+/// A non-blocking TCP connection with a send queue, or its substitute on an in-memory network.
 ///
-/// It belongs to the thread of its event loop.
+/// Only its event loop's thread may use it.
 package final class StreamConnection {
-  /// The socket; on a memory network what is readable while the end is ready for what is watched.
+  /// The socket, or for a substitute, a descriptor that is readable while a watched event is
+  /// pending.
   let descriptor: Descriptor
-  /// The end of a pipe on a memory network; nil for a socket of the kernel.
+  /// The in-memory implementation; nil for a kernel socket.
   let substitute: (any SubstituteStream)?
-  /// What this machine connected to; nil if the other side opened the connection.
+  /// The remote address of an outbound connection; nil for an inbound one.
   private let target: Endpoint?
   private var chunks = ChunkQueue()
 
-  /// What came of a read.
+  /// The result of a read.
   package enum ReadOutcome: Hashable, Sendable {
-    /// So many bytes are in the buffer.
+    /// This many bytes were read into the buffer.
     case bytes(Int)
-    /// Nothing is there now.
+    /// No data is available yet.
     case nothing
-    /// The peer has sent all that it will.
+    /// The peer has closed its sending side.
     case ended
   }
 
-  /// Begins to connect; the connection is there, or has failed, when it turns writable.
+  /// Starts connecting; the socket becomes writable once the attempt has succeeded or failed.
   ///
   /// - Parameters:
-  ///   - endpoint: where to.
-  ///   - source: the address to come from; its port does not matter, and an unspecified address
-  ///     or one of the other family leaves the choice to the system.
-  /// - Throws: what is known at once, such as that there is no way.
+  ///   - endpoint: The remote address.
+  ///   - source: The local address to connect from; its port is ignored. The kernel chooses if it
+  ///     is unspecified or of the other address family.
+  /// - Throws: An immediate failure, such as a missing route.
   package init(connectingTo endpoint: Endpoint, from source: Endpoint? = nil) throws(SystemError) {
     descriptor = try System.socket(isIPv6: endpoint.isIPv6, type: System.streamType)
     substitute = nil
     target = endpoint
     Self.disableDelay(descriptor)
     if let source, !source.isUnspecified, source.isIPv6 == endpoint.isIPv6 {
-      // Else the port would be taken for this address alone, and not for the pair of both.
+      // Defers the choice of port to `connect`, so that different destinations can share a port.
       try? System.setOption(
         descriptor,
         CInt(IPPROTO_IP),
@@ -54,7 +54,7 @@ package final class StreamConnection {
     }
   }
 
-  /// Takes over a connection that a listener accepted.
+  /// Takes ownership of an accepted connection.
   init(_ accepted: consuming AcceptedStream) {
     descriptor = accepted.takeDescriptor()
     substitute = nil
@@ -75,24 +75,25 @@ package final class StreamConnection {
   /// `IP_BIND_ADDRESS_NO_PORT`, which the Glibc module lacks.
   private static let bindAddressWithoutPort: CInt = 24
 
-  /// Frames are written whole, so waiting for more would only delay the last piece of each.
+  /// Disables Nagle's algorithm: frames are written whole, so it would only delay their last
+  /// segment.
   private static func disableDelay(_ descriptor: borrowing Descriptor) {
     try? System.setOption(descriptor, CInt(IPPROTO_TCP), TCP_NODELAY, to: 1)
   }
 }
 
 extension StreamConnection {
-  /// The bytes that wait for the socket to take them.
+  /// The number of queued bytes that have not been written to the socket.
   package var queuedByteCount: Int { chunks.byteCount }
 
-  /// The number of chunks that wait to be written, in part at least.
+  /// The number of chunks that have not been completely written.
   package var queuedChunkCount: Int { chunks.chunkCount }
 
-  /// Has the kernel hold few bytes of it, and give it up when these wait too long for the peer.
+  /// Limits the kernel's send buffer, and makes the kernel abort the connection if the peer stalls.
   ///
   /// - Parameters:
-  ///   - size: about how many bytes the kernel is to hold that were not sent yet.
-  ///   - stallLimit: how long bytes may wait to be taken or acknowledged by the peer.
+  ///   - size: The approximate size of the send buffer in bytes.
+  ///   - stallLimit: How long data may remain unsent or unacknowledged.
   package func limitSending(bufferSize size: Int, stallLimit: Duration) {
     guard substitute == nil else { return }
     try? System.setOption(descriptor, SOL_SOCKET, SO_SNDBUF, to: CInt(clamping: size))
@@ -103,24 +104,23 @@ extension StreamConnection {
   /// `TCP_USER_TIMEOUT`, which the Glibc module lacks.
   private static let userTimeout: CInt = 18
 
-  /// The address by which the other side can reach this machine, with port 0; nil on a memory
-  /// network, or if the connection is over.
+  /// The local address at which the peer can reach this machine, with port 0.
   ///
-  /// It is this machine's address of the connection. Where the system connected from a temporary
-  /// IPv6 address, it is the one that stays.
+  /// If the kernel connected from a temporary IPv6 address, this is the stable address instead. It
+  /// is nil on an in-memory network or after the connection has closed.
   package var localAddress: Endpoint? {
     guard substitute == nil else { return nil }
     if let target, let source = Route.source(towards: target) { return source }
     return try? System.boundEndpoint(of: descriptor).with(port: 0)
   }
 
-  /// The port from which this machine has connected; nil if the connection is over.
+  /// The local port of an outbound connection; nil after the connection has closed.
   package var localPort: UInt16? {
     if let substitute { return substitute.openerPort }
     return try? System.boundEndpoint(of: descriptor).port
   }
 
-  /// Throws why the connection could not be made; to be asked once it is writable.
+  /// Throws if the connection attempt failed; call it once the socket is writable.
   package func checkConnected() throws(SystemError) {
     if let substitute { return try substitute.checkConnected() }
     let code = try System.option(descriptor, SOL_SOCKET, SO_ERROR)
@@ -132,12 +132,12 @@ extension StreamConnection {
     chunks.append(bytes)
   }
 
-  /// Forgets what is queued.
+  /// Discards all queued bytes.
   package func discardQueue() {
     chunks = ChunkQueue()
   }
 
-  /// Hands queued chunks to the socket, as many as it takes; returns the number of bytes it took.
+  /// Writes queued chunks until the socket is full; returns the number of bytes written.
   package func flush() throws(SystemError) -> Int {
     var total = 0
     while chunks.byteCount > 0 {
@@ -150,13 +150,13 @@ extension StreamConnection {
       }
       chunks.removeFirst(taken)
       total += taken
-      // A socket that took less than it was offered is full.
+      // A short write means that the socket buffer is full.
       guard taken == offered else { break }
     }
     return total
   }
 
-  /// Takes what has arrived, at most the size of `buffer`.
+  /// Reads the available bytes, up to the size of `buffer`.
   package func read(
     into buffer: UnsafeMutableBufferPointer<UInt8>
   ) throws(SystemError) -> ReadOutcome {
@@ -166,7 +166,7 @@ extension StreamConnection {
     return count == 0 ? .ended : .bytes(count)
   }
 
-  /// Sees to it that closing forgets what is unsent and tells the peer of a reset, not of an end.
+  /// Makes closing discard unsent data and send a reset instead of a FIN.
   package func resetOnClose() {
     if let substitute {
       substitute.resetOnClose()
@@ -175,7 +175,7 @@ extension StreamConnection {
     }
   }
 
-  /// Tells the peer that no more bytes will come; reading goes on.
+  /// Closes the sending side; the connection can still be read.
   package func shutdownSending() throws(SystemError) {
     if let substitute { return try substitute.finishWriting() }
     try System.shutdownSending(descriptor)

@@ -1,23 +1,22 @@
 internal import Glibc
 package import GrapevineCore
 
-/// A TCP socket that takes connections and never blocks, or what stands for one on a memory
-/// network.
+/// A non-blocking TCP listening socket, or its substitute on an in-memory network.
 package final class StreamListener: Sendable {
-  /// The socket; on a memory network what is readable while somebody waits.
+  /// The socket, or for a substitute, a descriptor that is readable while connections are pending.
   let descriptor: Descriptor
-  /// The place on a memory network; nil for a socket of the kernel.
+  /// The in-memory implementation; nil for a kernel socket.
   let substitute: (any SubstituteListener)?
-  /// The address that the socket is bound to, its port never zero.
+  /// The address that the socket is bound to; the port is never zero.
   package let boundEndpoint: Endpoint
 
-  /// Connections that may wait to be accepted: a whole cluster can come at once.
+  /// The length of the accept queue, which is large because a whole cluster may connect together.
   private static let backlog: CInt = 1_024
 
-  /// Binds and listens; port 0 takes any that is free.
+  /// Binds and listens; port 0 selects any free port.
   package init(bind endpoint: Endpoint) throws(SystemError) {
     let descriptor = try System.socket(for: endpoint, type: System.streamType)
-    // Connections of an earlier process may still wait out their end on this port.
+    // Connections of a previous process may still be in `TIME_WAIT` on this port.
     try System.setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, to: 1)
     try System.bind(descriptor, to: endpoint)
     do {
@@ -40,7 +39,7 @@ package final class StreamListener: Sendable {
     boundEndpoint = endpoint
   }
 
-  /// Takes over a socket that someone else has bound, and closes it if it won't do.
+  /// Takes ownership of an already bound socket, and closes it if it is unusable.
   package init(adopting raw: CInt) throws(SystemError) {
     let descriptor = try System.adopt(raw, type: System.streamType)
     if try System.option(descriptor, SOL_SOCKET, SO_ACCEPTCONN) == 0 {
@@ -51,30 +50,30 @@ package final class StreamListener: Sendable {
     self.descriptor = descriptor
   }
 
-  /// Says whether connections can still come: nobody has shut the socket down.
+  /// Whether the socket is still listening on its address, and has not been shut down.
   package var isSound: Bool {
     guard substitute == nil else { return true }
     return (try? System.option(descriptor, SOL_SOCKET, SO_ACCEPTCONN)) == 1
       && (try? System.boundEndpoint(of: descriptor)) == boundEndpoint
   }
 
-  /// Listens again on the same address, after somebody has shut the socket down.
+  /// Listens on the same address again after the socket was shut down externally.
   ///
-  /// It is the same socket where possible: whoever else holds it, such as systemd, goes on with it,
-  /// and the process may not be allowed to bind the port itself.
+  /// It reuses the socket if possible, because another process such as systemd may share it, and
+  /// this process may not be allowed to bind the port.
   package func reopened() throws(SystemError) -> StreamListener {
     // `ss -K` leaves the socket marked as shut down, which each accepted connection would inherit.
     try System.disconnect(descriptor)
     try System.listen(descriptor, backlog: Self.backlog)
     guard try System.boundEndpoint(of: descriptor) != boundEndpoint else { return self }
-    // A port that the system had chosen went with the end.
+    // The shutdown released the ephemeral port, so bind it again.
     return try StreamListener(bind: boundEndpoint)
   }
 
-  /// Takes the next connection; nil if nobody waits.
+  /// Accepts the next connection; returns nil if none is pending.
   ///
-  /// - Throws: an error of one connection, or of the process where `isExhaustion` says so; then
-  ///   a pause is due, since the connection goes on waiting.
+  /// - Throws: An error that affects one connection, or the whole process if `isExhaustion` is
+  ///   true. In that case the connection stays pending, so the caller must back off.
   package func accept() throws(SystemError) -> (connection: StreamConnection, source: Endpoint)? {
     if let substitute { return try substitute.accept() }
     guard let accepted = try System.accept(descriptor) else { return nil }

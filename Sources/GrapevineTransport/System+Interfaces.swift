@@ -2,7 +2,7 @@ internal import CGrapevineLinux
 internal import Glibc
 internal import GrapevineCore
 
-// What tells of interfaces, and of this process, without a netlink socket.
+// System calls that describe network interfaces and this process, without a netlink socket.
 extension System {
   /// ioctl(2) with `SIOCGIFCONF`: the IPv4 addresses of all interfaces.
   static func interfaceAddresses(
@@ -21,7 +21,7 @@ extension System {
           return ioctl(raw, UInt(SIOCGIFCONF), &list)
         }
       }
-      // A list that fills its room may have been cut.
+      // If the list fills the buffer, it may have been truncated.
       guard Int(list.ifc_len) < byteCount || capacity >= interfaceLimit else {
         capacity *= 2
         continue
@@ -34,10 +34,10 @@ extension System {
     }
   }
 
-  /// The most addresses that are asked for.
+  /// The maximum number of addresses to request.
   private static let interfaceLimit = 4_096
 
-  /// ioctl(2) with `SIOCGIFFLAGS`: says whether the interface is up and running.
+  /// ioctl(2) with `SIOCGIFFLAGS`: returns whether the interface is up and running.
   static func isUp(_ interface: String, _ socket: borrowing Descriptor) -> Bool {
     let raw = socket.rawValue
     var request = ifreq()
@@ -46,7 +46,7 @@ extension System {
     return result != nil && isUp(UInt32(UInt16(bitPattern: request.ifr_ifru.ifru_flags)))
   }
 
-  /// Says whether an interface with these flags is up and running.
+  /// Returns whether an interface with these flags is up and running.
   static func isUp(_ flags: UInt32) -> Bool {
     let up = UInt32(IFF_UP | IFF_RUNNING)
     return flags & up == up
@@ -58,7 +58,7 @@ extension System {
     }
   }
 
-  /// open(2) and read(2): the first bytes of a file that the kernel writes as it is read.
+  /// Reads a file of unknown size, such as one in `/proc`, up to about `limit` bytes.
   static func contents(of path: String, limit: Int = 1 << 20) throws(SystemError) -> String {
     let file = Descriptor(rawValue: try call("open") { open(path, O_RDONLY | O_CLOEXEC) })
     let raw = file.rawValue
@@ -72,10 +72,9 @@ extension System {
     return String(decoding: bytes, as: UTF8.self)
   }
 
-  /// The number that tells this process from all others, former ones too; nil if the kernel has
-  /// none.
+  /// An ID of this process that, unlike a PID, is never reused; nil if the kernel has no pidfds.
   ///
-  /// It is that of the file behind a pidfd_open(2).
+  /// It is the inode number of the descriptor that pidfd_open(2) returns.
   package static var processNumber: UInt64? {
     guard let raw = try? call("pidfd_open", { grapevine_open_own_process() }) else { return nil }
     let process = Descriptor(rawValue: raw)

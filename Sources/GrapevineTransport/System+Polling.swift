@@ -22,7 +22,7 @@ extension System {
     )
   }
 
-  /// timerfd_settime(2): lets the timer expire once, at `deadline`.
+  /// timerfd_settime(2): arms the timer to expire once, at `deadline`.
   static func arm(
     _ timer: borrowing Descriptor,
     at deadline: Instant
@@ -38,22 +38,22 @@ extension System {
     }
   }
 
-  /// write(2) of one to an event counter.
+  /// write(2): increments an eventfd.
   package static func signal(_ counter: borrowing Descriptor) throws(SystemError) {
     let raw = counter.rawValue
     var one: UInt64 = 1
-    // A counter that is full wakes its reader all the same.
+    // Ignore `EAGAIN`: a saturated counter still wakes its reader.
     _ = try attempt("write") { write(raw, &one, MemoryLayout<UInt64>.size) }
   }
 
-  /// read(2) of an event counter, which is zero then.
+  /// read(2): resets an eventfd to zero.
   package static func clear(_ counter: borrowing Descriptor) throws(SystemError) {
     let raw = counter.rawValue
     var count: UInt64 = 0
     _ = try attempt("read") { read(raw, &count, MemoryLayout<UInt64>.size) }
   }
 
-  /// fcntl(2) with `F_DUPFD_CLOEXEC`: another descriptor of the same, closed on exec.
+  /// fcntl(2) with `F_DUPFD_CLOEXEC`: duplicates a descriptor, closed on exec.
   package static func duplicate(_ descriptor: borrowing Descriptor) throws(SystemError)
     -> Descriptor
   {
@@ -73,7 +73,7 @@ extension System {
     try call("epoll_ctl") { epoll_ctl(raw, action, descriptor, &event) }
   }
 
-  /// epoll_wait(2), for ever or not at all; an interruption counts as no event.
+  /// epoll_wait(2): blocks without a timeout if `mayBlock`, and otherwise returns immediately.
   static func wait(
     _ epoll: borrowing Descriptor,
     into events: UnsafeMutableBufferPointer<epoll_event>,
@@ -95,11 +95,11 @@ extension System {
     return UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
   }
 
-  /// getrandom(2) of eight bytes.
+  /// getrandom(2): returns eight random bytes.
   static func randomNumber() -> UInt64 {
     var number: UInt64 = 0
     let size = MemoryLayout<UInt64>.size
-    // Up to 256 bytes come whole or, before the kernel's pool is ready, after a wait.
+    // Reads of up to 256 bytes are never short; they only block until the entropy pool is ready.
     let count = try? call("getrandom") { getrandom(&number, size, 0) }
     precondition(count == size, "the kernel gave no random bytes")
     return number

@@ -15,7 +15,7 @@ extension System {
     return Descriptor(rawValue: raw)
   }
 
-  /// A socket to be bound to `endpoint`; one for all IPv6 addresses takes IPv4 as well.
+  /// Creates a socket to bind to `endpoint`; for `[::]` the socket is dual-stack.
   static func socket(for endpoint: Endpoint, type: CInt) throws(SystemError) -> Descriptor {
     let descriptor = try socket(isIPv6: endpoint.isIPv6, type: type)
     if endpoint.isIPv6 {
@@ -25,9 +25,10 @@ extension System {
     return descriptor
   }
 
-  /// Takes over a bound Internet socket of a type; what is none is not touched.
+  /// Takes ownership of a bound IP socket of the given type, and makes it non-blocking and closed
+  /// on exec.
   ///
-  /// From then on it does not block, and no child inherits it.
+  /// Any other kind of descriptor is left untouched.
   static func adopt(_ raw: CInt, type: CInt) throws(SystemError) -> Descriptor {
     let operation = "use descriptor \(raw)"
     guard let found = socketOption(of: raw, SO_TYPE), let domain = socketOption(of: raw, SO_DOMAIN)
@@ -47,7 +48,7 @@ extension System {
     if endpoint.isIPv6, endpoint.isUnspecified,
       try option(descriptor, CInt(IPPROTO_IPV6), IPV6_V6ONLY) != 0
     {
-      // The address that others are told may be one of IPv4.
+      // The advertised address may be IPv4.
       throw SystemError(
         code: EAFNOSUPPORT,
         operation: operation + ", which takes no IPv4 (systemd: BindIPv6Only=both)"
@@ -79,8 +80,7 @@ extension System {
     try call("listen") { Glibc.listen(raw, backlog) }
   }
 
-  /// connect(2) to no address: the socket stops listening and is no longer marked as shut down, and
-  /// it stays bound.
+  /// connect(2) with `AF_UNSPEC`: stops listening and clears the shutdown state, but stays bound.
   static func disconnect(_ descriptor: borrowing Descriptor) throws(SystemError) {
     let raw = descriptor.rawValue
     var address = sockaddr()
@@ -102,7 +102,7 @@ extension System {
     return endpoint
   }
 
-  /// accept4(2), non-blocking and closed on exec; nil if nobody waits.
+  /// accept4(2), non-blocking and closed on exec; returns nil if no connection is pending.
   static func accept(
     _ descriptor: borrowing Descriptor
   ) throws(SystemError) -> AcceptedStream? {
@@ -113,7 +113,7 @@ extension System {
     }
     guard let accepted else { return nil }
     let stream = Descriptor(rawValue: accepted)
-    // A peer that is gone already may have no address any more.
+    // If the peer has already disconnected, its address may be missing.
     let source = address.endpoint ?? Endpoint(ipv4: 0, port: 0)
     return AcceptedStream(descriptor: stream, source: source)
   }
@@ -132,7 +132,7 @@ extension System {
     }
   }
 
-  /// setsockopt(2) of `SO_LINGER`: closing forgets what is unsent and resets the connection.
+  /// setsockopt(2) with `SO_LINGER`: makes closing discard unsent data and reset the connection.
   static func resetOnClose(_ descriptor: borrowing Descriptor) throws(SystemError) {
     let raw = descriptor.rawValue
     var value = linger(l_onoff: 1, l_linger: 0)
@@ -141,7 +141,7 @@ extension System {
     }
   }
 
-  /// getsockopt(2) of an integer.
+  /// getsockopt(2) for an integer option.
   static func option(
     _ descriptor: borrowing Descriptor,
     _ level: CInt,
@@ -154,10 +154,9 @@ extension System {
     return value
   }
 
-  /// recvmmsg(2): the number of messages taken, nil if there is none.
+  /// recvmmsg(2): returns the number of messages received, or nil if none is pending.
   ///
-  /// Where that call is refused, which filters do that were written before there was a need for it,
-  /// recvmsg(2) takes one.
+  /// Older seccomp filters reject this call; then recvmsg(2) receives a single message instead.
   static func receive(
     _ descriptor: borrowing Descriptor,
     into messages: UnsafeMutableBufferPointer<grapevine_message>
@@ -178,10 +177,10 @@ extension System {
     }
   }
 
-  /// sendmmsg(2): the number of messages taken, nil if the socket has no room; throws if the first
-  /// fails.
+  /// sendmmsg(2): returns the number of messages sent, or nil if the socket buffer is full.
   ///
-  /// Where that call is refused, sendmsg(2) sends the first.
+  /// It throws if the first message fails. If a seccomp filter rejects this call, sendmsg(2) sends
+  /// only the first message instead.
   static func send(
     _ descriptor: borrowing Descriptor,
     _ messages: UnsafeMutableBufferPointer<grapevine_message>
@@ -194,13 +193,13 @@ extension System {
       }
       return count.map { Int($0) }
     } catch {
-      // A firewall refuses single packets with the same errors, and then refuses this one again.
+      // A firewall rejects packets with the same error codes; in that case the fallback fails too.
       guard error.isRefusal else { throw error }
       return try attempt("sendmsg") { sendmsg(raw, &messages[0].header, flags) }.map { _ in 1 }
     }
   }
 
-  /// sendmsg(2) on a stream: the number of bytes taken, nil if the socket has no room.
+  /// sendmsg(2) on a stream: returns the number of bytes sent, or nil if the socket buffer is full.
   static func send(
     _ descriptor: borrowing Descriptor,
     _ pieces: UnsafeMutableBufferPointer<iovec>
@@ -213,7 +212,7 @@ extension System {
     return try attempt("sendmsg") { sendmsg(raw, &header, flags) }
   }
 
-  /// recv(2): the number of bytes taken, zero at the end of the stream, nil if there are none now.
+  /// recv(2): returns the number of bytes read, zero at end of stream, or nil if it would block.
   static func receive(
     _ descriptor: borrowing Descriptor,
     into buffer: UnsafeMutableRawBufferPointer
@@ -231,7 +230,7 @@ extension System {
   }
 }
 
-/// A connection that a listener took, and where it came from.
+/// An accepted connection and its source address.
 package struct AcceptedStream: ~Copyable {
   package let descriptor: Descriptor
   package let source: Endpoint
@@ -241,18 +240,18 @@ package struct AcceptedStream: ~Copyable {
     self.source = source
   }
 
-  /// Hands the connection over.
+  /// Transfers ownership of the descriptor to the caller.
   consuming func takeDescriptor() -> Descriptor { descriptor }
 }
 
 extension System {
-  /// What a socket of the Internet is for.
+  /// The role of an IP socket.
   package enum SocketRole: Sendable {
     case datagrams
     case listener
   }
 
-  /// The role and the address of the socket behind a descriptor; nil if it has none.
+  /// Returns a socket's role and address; nil unless it is a UDP socket or a TCP listener.
   package static func role(of raw: CInt) -> (role: SocketRole, endpoint: Endpoint)? {
     var address = SocketAddress()
     guard address.withMutablePointer({ Glibc.getsockname(raw, $0, $1) }) == 0,
@@ -265,12 +264,12 @@ extension System {
     }
   }
 
-  /// fcntl(2) with `FD_CLOEXEC`: no program that this process starts inherits the descriptor.
+  /// fcntl(2) with `FD_CLOEXEC`: keeps child processes from inheriting the descriptor.
   package static func closeOnExec(_ raw: CInt) {
     _ = fcntl(raw, F_SETFD, FD_CLOEXEC)
   }
 
-  /// poll(2): says whether the socket has been shut down for receiving, or holds an error.
+  /// poll(2): returns whether the socket's receiving side is shut down or an error is pending.
   static func hasHungUp(_ descriptor: borrowing Descriptor) -> Bool {
     let ends = CShort(EPOLLHUP.rawValue | EPOLLERR.rawValue | EPOLLRDHUP.rawValue)
     var state = pollfd(fd: descriptor.rawValue, events: ends, revents: 0)
@@ -278,7 +277,7 @@ extension System {
     return count == 1 && state.revents & ends != 0
   }
 
-  /// getsockopt(2) of an integer; nil for what is no socket, which here is no mistake of ours.
+  /// getsockopt(2) for an integer; returns nil instead of trapping if `raw` is not a socket.
   private static func socketOption(of raw: CInt, _ option: CInt) -> CInt? {
     var (value, size): (CInt, _) = (0, socklen_t(MemoryLayout<CInt>.size))
     return getsockopt(raw, SOL_SOCKET, option, &value, &size) == 0 ? value : nil

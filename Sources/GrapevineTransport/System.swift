@@ -2,15 +2,16 @@ internal import CGrapevineLinux
 internal import Glibc
 internal import GrapevineCore
 
-/// The system calls that this package makes, and the one place that reads `errno`.
+/// Wrappers for the package's system calls, and the only code that reads `errno`.
 ///
-/// A call that a signal interrupts is made again, one that would block returns nil, and every
-/// other error is thrown, but for `EBADF`, `EFAULT` and `ENOTSOCK`: these are mistakes of ours
-/// that may already have hit a stranger's descriptor, so they trap. The functions that read
-/// `errno` are never inlined: the compiler could else keep its address, which belongs to one
-/// thread, for another.
+/// An interrupted call is retried, a call that would block returns nil, and other errors are
+/// thrown. `EBADF`, `EFAULT` and `ENOTSOCK` trap instead: they indicate a bug in this package,
+/// which may already have affected an unrelated descriptor.
+///
+/// Functions that read `errno` are never inlined, because the compiler could otherwise cache its
+/// thread-local address and use it on another thread.
 package enum System {
-  /// Makes a call that never blocks; throws what went wrong.
+  /// Makes a system call, retrying on `EINTR` and throwing any other error.
   @inline(never) @discardableResult
   static func call<Result: BinaryInteger>(
     _ operation: StaticString,
@@ -25,7 +26,7 @@ package enum System {
     }
   }
 
-  /// Makes a call that may have to wait; returns nil if it would.
+  /// Like `call`, but returns nil if the system call would block.
   @inline(never)
   static func attempt<Result: BinaryInteger>(
     _ operation: StaticString,
@@ -41,9 +42,9 @@ package enum System {
     }
   }
 
-  /// connect(2): says whether the connection is there at once.
+  /// connect(2): returns whether the connection was established immediately.
   ///
-  /// A connect that a signal interrupts goes on by itself, as one that returns `EINPROGRESS` does.
+  /// After `EINTR` the attempt continues in the background, as it does after `EINPROGRESS`.
   @inline(never)
   static func connect(
     _ descriptor: borrowing Descriptor,
@@ -58,15 +59,16 @@ package enum System {
 
   /// close(2).
   ///
-  /// It is never made twice: Linux releases the descriptor even where it reports an error.
+  /// It is never retried, because Linux releases the descriptor even if the call fails.
   @inline(never)
   static func close(_ rawDescriptor: CInt) {
     let result = Glibc.close(rawDescriptor)
     precondition(result == 0 || errno != EBADF, "descriptor \(rawDescriptor) was not open")
   }
 
-  /// getaddrinfo(3): appends the addresses of `host` and returns zero, or returns an `EAI` code
-  /// and, where that is `EAI_SYSTEM`, the error number.
+  /// getaddrinfo(3): appends the addresses of `host` to `endpoints`.
+  ///
+  /// - Returns: Zero or an `EAI` error code, and for `EAI_SYSTEM` also the value of `errno`.
   @inline(never)
   static func addresses(
     of host: String,

@@ -1,10 +1,10 @@
 internal import Glibc
 
-/// A system call that failed: which one, on what, and the error number.
+/// A failed system call: the operation and its `errno`.
 package struct SystemError: Error, Hashable, Sendable {
   /// The error number, such as `EADDRINUSE`.
   package let code: Int32
-  /// What was tried, such as `bind 127.0.0.1:7000`.
+  /// The operation that failed, such as `bind 127.0.0.1:7000`.
   package let operation: String
 
   package init(code: Int32, operation: String) {
@@ -16,13 +16,13 @@ package struct SystemError: Error, Hashable, Sendable {
 extension SystemError: CustomStringConvertible {
   /// The error as `bind 127.0.0.1:7000: Address already in use (98)`.
   package var description: String {
-    // glibc's texts of known numbers are constants, and those of unknown ones are kept per thread.
+    // glibc's `strerror` is thread-safe: it returns a constant or a thread-local buffer.
     "\(operation): \(String(cString: strerror(code))) (\(code))"
   }
 }
 
 extension SystemError {
-  /// Says whether the process or the system has run out of descriptors or memory for now.
+  /// Whether the process or the system has temporarily run out of descriptors or memory.
   package var isExhaustion: Bool {
     switch code {
     case EMFILE, ENFILE, ENOBUFS, ENOMEM, ENOSPC: true
@@ -30,10 +30,10 @@ extension SystemError {
     }
   }
 
-  /// Says whether the system, or a filter of system calls, may have refused the call as such.
+  /// Whether the system call itself may be unsupported or blocked by a seccomp filter.
   var isRefusal: Bool { code == ENOSYS || code == EPERM || code == EACCES }
 
-  /// The same error about a more telling operation.
+  /// Returns the same error with a more specific description of the operation.
   func during(_ operation: String) -> SystemError {
     SystemError(code: code, operation: operation)
   }

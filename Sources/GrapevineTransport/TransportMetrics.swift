@@ -1,55 +1,54 @@
 internal import Glibc
 
-/// What a node's sockets have counted: everything that went wrong and ended nothing.
+/// Counters for a node's non-fatal socket errors and for its tunnels.
 package struct TransportMetrics: Sendable, Hashable {
-  /// Outgoing datagrams that were dropped since the socket had no room.
+  /// Outgoing datagrams dropped because the send buffer was full.
   package var sendsWithoutRoom = 0
-  /// Outgoing datagrams that were dropped since the system had no memory (`ENOBUFS`, `ENOMEM`).
+  /// Outgoing datagrams dropped because the kernel was out of memory (`ENOBUFS`, `ENOMEM`).
   package var sendsWithoutMemory = 0
-  /// Outgoing datagrams that met an earlier one's "port unreachable".
+  /// Sends that failed because an earlier datagram had caused an ICMP "port unreachable".
   package var sendsRefused = 0
-  /// Outgoing datagrams to where there is no way, or not from this socket.
+  /// Sends that failed because the destination was unreachable from this socket.
   package var sendsUnreachable = 0
-  /// Outgoing datagrams that were longer than the path takes, and went out in fragments, or than
-  /// the system does.
+  /// Outgoing datagrams that exceeded the path MTU (and were fragmented) or the kernel's size
+  /// limit.
   package var sendsTooLarge = 0
-  /// Outgoing datagrams that a firewall forbade.
+  /// Outgoing datagrams that a firewall rejected.
   package var sendsForbidden = 0
   /// Outgoing datagrams that failed for any other reason.
   package var sendsFailedOtherwise = 0
-  /// Outgoing datagrams that met a socket that somebody had shut down or destroyed.
+  /// Sends that failed because the socket had been shut down or destroyed externally.
   package var sendsAfterEnd = 0
-  /// Outgoing packets to where no tunnel could be opened, or whose tunnel ended before they went.
+  /// Outgoing packets dropped because their tunnel could not be opened or closed too early.
   package var sendsWithoutTunnel = 0
-  /// Received datagrams that were dropped since they did not fit into the largest buffer.
+  /// Received datagrams dropped because they did not fit in the receive buffer.
   package var receivesTruncated = 0
-  /// Receiving calls that failed.
+  /// Receive calls that failed.
   package var receivesFailed = 0
   /// Inbound connections that failed before they were accepted.
   package var acceptsFailed = 0
-  /// Times that accepting paused since the process or the system had run out of descriptors or
-  /// memory.
+  /// Times that accepting was suspended for lack of descriptors or memory.
   package var acceptsExhausted = 0
-  /// Tunnels that were opened, and accepted by the peer.
+  /// Outbound tunnels that the peer accepted.
   package var tunnelsOpened = 0
-  /// Tunnels of others that were accepted.
+  /// Inbound tunnels that this node accepted.
   package var tunnelsTaken = 0
-  /// Tunnels that could not be opened, or that the peer broke off or took nothing from.
+  /// Tunnels that could not be opened, or that the peer aborted or stopped reading.
   package var tunnelsFailed = 0
-  /// Tunnels that were closed to make room for others.
+  /// Tunnels that were evicted in favor of new ones.
   package var tunnelsDisplaced = 0
-  /// Tunnels of others that were refused since packets go by UDP here.
+  /// Inbound tunnels refused because this node uses UDP.
   package var tunnelsUnwanted = 0
-  /// Tunnels of others that were refused since they said what none says.
+  /// Inbound tunnels refused because they violated the protocol.
   package var tunnelsMalformed = 0
-  /// Connections that were closed since they did not say in time what they are.
+  /// Connections closed because they did not complete the tunnel handshake in time.
   package var tunnelsLate = 0
 
   package init() {}
 }
 
 extension TransportMetrics {
-  /// Adds what `other` has counted of datagrams that were not sent.
+  /// Adds the datagram send failures that `other` has counted.
   package mutating func addSends(of other: TransportMetrics) {
     sendsWithoutRoom += other.sendsWithoutRoom
     sendsWithoutMemory += other.sendsWithoutMemory

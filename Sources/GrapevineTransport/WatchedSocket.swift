@@ -1,10 +1,10 @@
 /// A socket that an event loop can watch.
 package protocol WatchedSocket: AnyObject {
-  /// The socket's descriptor, open for as long as the object is there.
+  /// The socket's descriptor, which stays open for the object's lifetime.
   var rawDescriptor: Int32 { get }
-  /// Whether its turn must come though very many sockets have datagrams.
+  /// Whether it is a listener or connection, which the loop polls separately to avoid starvation.
   var isForStreams: Bool { get }
-  /// What the descriptor is a signal of; nil where it tells itself what it is ready for.
+  /// The in-memory stream that supplies the readiness; nil if epoll's own events apply.
   var end: (any SubstituteStream)? { get }
 }
 

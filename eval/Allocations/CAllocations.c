@@ -1,5 +1,5 @@
-// The program's own `malloc` and its kin stand before those of the C library, count, and hand on to
-// them. What they return is the library's, so its `free` needs no counterpart here.
+// Counts allocations by interposing `malloc` and related functions and forwarding them to glibc.
+// The memory still comes from glibc, so `free` needs no wrapper.
 
 #include "CAllocations.h"
 
@@ -11,14 +11,14 @@
 #endif
 #endif
 
-// In the thread's own memory from its first moment on: to reach it never allocates.
+// The initial-exec TLS model ensures that accessing this variable never allocates.
 static _Thread_local struct allocations made __attribute__((tls_model("initial-exec")));
 
 struct allocations allocations_of_thread(void) { return made; }
 
 void allocations_map_from(int size) {
   mallopt(M_MMAP_THRESHOLD, size);
-  // Each is one mapping, of which the kernel lets a process have 65,530 by default.
+  // Each such allocation is one mapping, and the kernel's default limit is 65,530 per process.
   mallopt(M_MMAP_MAX, 60000);
 }
 
@@ -31,7 +31,7 @@ uint64_t allocations_in_use(void) {
   struct mallinfo2 found = mallinfo2();
   return found.uordblks + found.hblkhd;
 #else
-  // It counts in 32 bits.
+  // The fields of `mallinfo` are only 32 bits wide.
   struct mallinfo found = mallinfo();
   return (uint64_t)(unsigned)found.uordblks + (unsigned)found.hblkhd;
 #endif

@@ -1,4 +1,4 @@
-// prctl takes any number of arguments, and so can't be called by Swift.
+// Wraps prctl, which is variadic and so can't be called from Swift.
 
 #include "CAllocations.h"
 

@@ -4,28 +4,28 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-// This is C because Swift can't run between fork(2) and exec(2).
+// Runs child processes under a supervisor. It is C because Swift can't run between fork and exec.
 
-/// A command, and the files that it gets.
+/// A command to run, and its file descriptors.
 struct grapevine_command {
-  /// The program, which is looked for on PATH, and its arguments; ends with NULL.
+  /// The NULL-terminated argument list; the program is looked up on PATH.
   char *const *arguments;
   char *const *environment;
   int input;
   int output;
-  /// A stream socket. A byte on it stops the command with SIGTERM, and its end with SIGKILL.
+  /// A stream socket: writing a byte sends SIGTERM to the command, and closing it sends SIGKILL.
   int control;
   /// How long the command may run after SIGTERM.
   int stop_milliseconds;
 };
 
-/// Starts a supervisor process, which runs the command; returns its ID, or -1 with errno.
+/// Starts a supervisor process that runs the command; returns its PID, or -1 with errno set.
 ///
-/// The supervisor outlives its parent. When the command has ended, it kills all processes that the
-/// command has started. Then it exits with the command's status, or 128 plus its signal.
+/// The supervisor outlives its parent. When the command exits, the supervisor kills all of the
+/// command's descendants. It then exits with the command's status, or 128 plus the signal number.
 pid_t grapevine_supervise(const struct grapevine_command *command);
 
-/// Returns the descriptor of a file in memory that has these bytes, or -1 with errno.
+/// Returns the descriptor of an in-memory file with these bytes, or -1 with errno set.
 int grapevine_memory_file(const void *bytes, size_t count);
 
 #endif

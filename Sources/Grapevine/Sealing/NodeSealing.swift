@@ -2,18 +2,18 @@ package import GrapevineCore
 import Glibc
 package import GrapevineTransport
 
-/// A node's own side of sealing: its mode, its session, its counts, and whose keys they are.
+/// A node's encryption state (mode, keys, session and metrics), which seals its outgoing packets.
 ///
-/// It is used by any thread. What belongs to the loop's thread, the sessions of others, is
-/// `PacketOpener`'s.
+/// Any thread may use it. The sessions of peers are in `PacketOpener`, which is confined to the
+/// loop's thread.
 package final class NodeSealing: Sendable {
   let sealer: any PacketSealer
-  /// The cluster's label, which every tag is over.
+  /// The cluster's label, which every authentication tag covers.
   let label: [UInt8]
   package let metrics = Locked(SealingMetrics())
   private let session = Locked(SealingSession())
   private let currentMode: Locked<SealingMode>
-  /// Where refusals are told; nil for nowhere.
+  /// The log for refusals; nil to disable logging.
   private let log: NodeLog?
 
   package convenience init(sealer: any PacketSealer, mode: SealingMode, label: String?) {
@@ -32,14 +32,15 @@ package final class NodeSealing: Sendable {
     set { currentMode.withLock { $0 = newValue } }
   }
 
-  /// What others are to know.
+  /// The mode and key IDs that this node advertises to its peers.
   var published: MemberSealing {
     let keys = sealer.keys
     return MemberSealing(mode: mode, primary: keys.primary, all: keys.all)
   }
 
-  /// Counts what was refused; of each reason the log is told less and less often, so that nobody
-  /// can fill it.
+  /// Counts refused packets or streams.
+  ///
+  /// To prevent log flooding, it logs a reason only when its count reaches another power of two.
   func noteRefused(_ what: Refused, _ fault: SealFault, count: Int = 1) {
     let (before, after) = metrics.withLock { metrics in
       let before = metrics[what][fault]
@@ -54,16 +55,16 @@ package final class NodeSealing: Sendable {
     )
   }
 
-  /// Says whether a packet with this head is one that the node itself has sent.
+  /// Returns whether a packet with this head belongs to this node's own session.
   func isOwn(_ head: SealHead) -> Bool { session.withLock { $0.isOwn(head.session) } }
 
-  /// The head of a stream's direction, with a number that no other has.
+  /// Creates the head for one direction of a stream, with a unique stream number.
   func nextStreamHead(_ kind: SealHead.Kind, _ key: SealingKeyID, _ sender: MemberKey) -> SealHead {
     let (id, number) = session.withLock { $0.nextStream() }
     return SealHead(kind: kind, key: key, sender: sender, session: id, number: number)
   }
 
-  /// Puts the sealed packets in place of the plain ones, if the mode is to seal.
+  /// Encrypts the outbox's packets in place, unless the mode is `accept`.
   package func seal(_ outbox: DatagramOutbox) {
     let count = outbox.count
     guard mode != .accept else {
@@ -104,12 +105,12 @@ package final class NodeSealing: Sendable {
   }
 }
 
-/// The numbers that a node gives to what it seals.
+/// Allocates the sequence numbers (nonces) of the packets and streams that a node seals.
 ///
-/// A session begins with a number of chance, so that no other session of any node, before a restart
-/// or after it, derives the same keys; within it no number is given twice.
+/// Each session has a random ID, so no other session derives the same keys, on any node or after a
+/// restart. Within a session, no number is used twice.
 package struct SealingSession {
-  /// A process that was forked off has the same memory, and must not go on where the other does.
+  /// Detects a fork: the child has a copy of this state, and must not reuse the parent's numbers.
   private let process = getpid()
   private var id = SecureRandom.number()
   private var packets: UInt64 = 0
@@ -118,7 +119,7 @@ package struct SealingSession {
 
   package init() {}
 
-  /// Numbers for packets of one sender, taken at once so that they are sealed without a lock.
+  /// A range of packet numbers for one sender, reserved together so that sealing needs no lock.
   package struct Run {
     let cipher: any PacketCipher
     let key: SealingKeyID
@@ -134,7 +135,8 @@ package struct SealingSession {
     }
   }
 
-  /// Takes `count` numbers, fewer at the end of the session; nil if there is no such key.
+  /// Reserves `count` numbers, or as many as the session has left; returns nil if the key is
+  /// unknown.
   package mutating func reserve(
     _ count: Int,
     for sender: MemberKey,
@@ -154,7 +156,7 @@ package struct SealingSession {
 
   package func isOwn(_ session: UInt64) -> Bool { session == id }
 
-  /// Takes a number for one direction of a stream.
+  /// Allocates a number for one direction of a stream.
   package mutating func nextStream() -> (session: UInt64, number: UInt64) {
     renewIfNeeded()
     defer { streams += 1 }
@@ -167,7 +169,7 @@ package struct SealingSession {
   }
 }
 
-/// What can be refused for want of a right seal.
+/// The kinds of input that can be refused; the case names appear in the log.
 enum Refused {
   case packet
   case stream

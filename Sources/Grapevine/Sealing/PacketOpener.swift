@@ -1,18 +1,18 @@
 import GrapevineCore
 package import GrapevineTransport
 
-/// Opens what comes, on the loop's thread: it knows the sessions of others.
+/// Decrypts incoming packets and rejects replays; used only on the loop's thread.
 package struct PacketOpener {
   package init() {}
 
   var sessions = PeerSessions()
-  /// The opened packets of a batch, end to end.
+  /// The decrypted packets of the current batch, back to back.
   private(set) var plain: [UInt8] = []
   package private(set) var packets: [Packet] = []
-  /// Room for what a tag is over besides the packet.
+  /// A reusable buffer for the associated data.
   private var spare: [UInt8] = []
 
-  /// A packet of a batch that is taken: from the inbox as it is, or opened.
+  /// An accepted packet: its index in the inbox and, if it was sealed, its range in `plaintext`.
   package struct Packet {
     let index: Int
     let opened: Range<Int>?
@@ -20,7 +20,8 @@ package struct PacketOpener {
 }
 
 extension PacketOpener {
-  /// Opens all packets of the inbox that may be taken; no lock of the engine's is held meanwhile.
+  /// Fills `packets` with the inbox's acceptable packets, decrypted; runs outside the engine's
+  /// lock.
   package mutating func open(_ inbox: DatagramInbox, _ sealing: NodeSealing) {
     plain.removeAll(keepingCapacity: plain.capacity <= 1 << 18)
     packets.removeAll(keepingCapacity: true)
@@ -57,7 +58,7 @@ extension PacketOpener {
     }
   }
 
-  /// Opens one packet; nothing is remembered of it unless its tag is right.
+  /// Decrypts one packet; session state changes only if the authentication tag is valid.
   private mutating func open(
     _ bytes: Span<UInt8>,
     _ keys: SealingKeys,
@@ -66,7 +67,7 @@ extension PacketOpener {
     let head = try SealHead.read(bytes, .packet)
     guard bytes.count >= Seal.packetOverhead + PacketHeader.size else { throw .malformed }
     guard keys.all.contains(head.key) else { throw .unknownKey }
-    // One that came back tells nothing.
+    // One of this node's own packets, reflected back to it, counts as a replay.
     guard !sealing.isOwn(head) else { throw .replayed }
     let name = PeerSessions.Name(head)
     let known = sessions.find(name)
@@ -110,7 +111,7 @@ extension PacketOpener {
     return cipher
   }
 
-  /// Notes the opening of a stream, whose tag was right.
+  /// Records an authenticated stream opening; throws if it is a replay.
   mutating func noteStream(_ head: SealHead) throws(SealFault) {
     let name = PeerSessions.Name(head)
     let session = sessions.find(name) ?? PeerSessions.Session()
@@ -119,7 +120,7 @@ extension PacketOpener {
     sessions.note(session, name)
   }
 
-  /// Says whether a stream with this head has not come yet, as far as that is known.
+  /// Returns whether a stream with this head passes the replay check.
   func isFresh(stream head: SealHead) -> Bool {
     sessions.find(PeerSessions.Name(head))?.streams.isFresh(head.number) != false
   }

@@ -7,7 +7,7 @@ public import GrapevineCore
 /// does the rest, such as nonces and replay protection. Several nodes can share a sealer. Nodes
 /// call it on any thread and while they hold locks, so it must neither block nor call a node.
 public protocol PacketSealer: Sendable {
-  /// The current keys. They are never empty, and change only together with a call to observers.
+  /// The current keys, which are never empty; observers are called after every change.
   var keys: SealingKeys { get }
 
   /// Derives a cipher from a key for one context; nil if there is no such key.
@@ -44,9 +44,9 @@ public struct SealingKeys: Sendable, Hashable {
 public protocol PacketCipher: Sendable {
   /// Encrypts `plain` and appends the ciphertext, which has the same size, and the tag to `bytes`.
   ///
-  /// The tag authenticates `head` too. The node never uses a number twice with a cipher.
+  /// The tag also authenticates `head`. The node never uses the same number twice with a cipher.
   ///
-  /// - Returns: False if it failed; then nothing is sent.
+  /// - Returns: False if encryption failed, in which case nothing is sent.
   func seal(
     _ plain: Span<UInt8>,
     number: UInt64,
@@ -56,7 +56,7 @@ public protocol PacketCipher: Sendable {
 
   /// Decrypts `sealed`, which ends with the tag, and appends the plaintext to `bytes`.
   ///
-  /// - Returns: False if the tag is wrong; then nothing was appended.
+  /// - Returns: False if the tag is invalid, in which case nothing is appended.
   func open(
     _ sealed: Span<UInt8>,
     number: UInt64,

@@ -1,8 +1,9 @@
 package import GrapevineCore
 
-/// The sessions of others from which something authentic has come, each with the numbers that came.
+/// A bounded cache of authenticated peer sessions, each with its replay windows.
 ///
-/// It holds at most ``limit``, and forgets those that were silent while half as many others spoke.
+/// It stores at most ``limit`` sessions in two generations. A session can be evicted once it has
+/// been idle while half that many others were active.
 package struct PeerSessions {
   package static let limit = 8_192
 
@@ -16,13 +17,12 @@ package struct PeerSessions {
     }
   }
 
-  /// What is known of a session.
+  /// The receiver's state for one peer session.
   package final class Session {
-    /// Packets and streams are counted apart: a stream that takes its time to come is not behind
-    /// because of the packets meanwhile.
+    /// Packets and streams have separate windows, so that packets can't make a slow stream too old.
     var packets = ReplayWindow()
     var streams = ReplayWindow()
-    /// What opens its packets, by the key in use; rarely more than one.
+    /// The cached packet ciphers by key; there is rarely more than one.
     var ciphers: [(key: SealingKeyID, cipher: any PacketCipher)] = []
 
     package init() {}
@@ -35,12 +35,12 @@ package struct PeerSessions {
 
   package var count: Int { young.count + old.count }
 
-  /// The session of this name; nil if nothing authentic has come of it, or it is forgotten.
+  /// Returns the session with this ID; nil if it was never authenticated or has been evicted.
   ///
-  /// To ask for one does not keep it: whoever can send a packet can ask.
+  /// A lookup does not refresh the session, because any unauthenticated packet can cause one.
   package func find(_ name: Name) -> Session? { young[name] ?? old[name] }
 
-  /// Remembers a session from which something authentic has come just now.
+  /// Inserts or refreshes a session that has just sent authenticated data.
   package mutating func note(_ session: Session, _ name: Name) {
     guard young[name] == nil else { return }
     old[name] = nil
@@ -53,12 +53,12 @@ package struct PeerSessions {
 }
 
 extension PeerSessions.Session {
-  /// What opens packets that were sealed with this key, if it was used before.
+  /// Returns the cached cipher for this key, if any.
   func cipher(_ key: SealingKeyID) -> (any PacketCipher)? {
     ciphers.first { $0.key == key }?.cipher
   }
 
-  /// Keeps a cipher, and lets go of those whose keys are there no more.
+  /// Caches a cipher, and evicts those whose keys have been removed.
   func keep(_ cipher: any PacketCipher, _ key: SealingKeyID, _ keys: SealingKeys) {
     ciphers.removeAll { $0.key == key || !keys.all.contains($0.key) }
     ciphers.append((key, cipher))

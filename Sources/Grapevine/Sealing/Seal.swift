@@ -1,35 +1,36 @@
 package import GrapevineCore
 
-/// The sizes and words of what is sealed; see docs/wire-format.md.
+/// The size limits and key derivation contexts of the encrypted format; see docs/wire-format.md.
 package enum Seal {
   package static let tagSize = 16
-  /// By how much a sealed packet is larger than the packet in it.
+  /// The number of bytes that sealing adds to a packet.
   package static let packetOverhead = SealHead.size + tagSize
-  /// The largest content of a stream's record.
+  /// The maximum plaintext size of a stream record.
   package static let recordLimit = 16_384
-  /// The largest content of the first record in each direction: a greeting or a refusal.
+  /// The maximum plaintext size of the first record in each direction: a hello or a refusal.
   ///
-  /// It bounds what is held for a peer that has not shown yet that it has a key.
+  /// It limits how much is buffered for a peer that has not yet proved that it has a key.
   package static let firstRecordLimit = 1_024
-  /// The size of a record that stands before it.
+  /// The size of the length prefix of a record.
   package static let recordHeadSize = 2
-  /// The packets after which a session begins anew.
+  /// The number of packets after which a node starts a new session.
   ///
-  /// AES-GCM keeps a wide margin up to so many packets of the largest size under one key; a counter
-  /// never comes near to its end.
+  /// AES-GCM has a wide safety margin for this many maximum-size packets under one key, and the
+  /// counter stays far from overflow.
   package static let sessionLimit: UInt64 = 1 << 23
 
-  /// What a derived key is for; no two directions or kinds share one.
+  /// The purpose of a derived key; each kind of traffic and each direction has its own key.
   package enum Use: UInt8 {
     case packets = 1
-    /// The first record of who opens a stream.
+    /// The opener's first record on a stream.
     case opening = 2
-    /// What else the opener says, and what it hears.
+    /// The opener's remaining records.
     case opener = 3
+    /// All records from the side that accepted the stream.
     case answerer = 4
   }
 
-  /// The context of a key: its use, the cluster's label, and who uses it when.
+  /// Builds the key derivation context from the key's use, the cluster's label and the heads.
   package static func context(_ use: Use, label: [UInt8], _ heads: [SealHead]) -> [UInt8] {
     var bytes = Array("grapevine sealed 1".utf8)
     bytes.append(use.rawValue)
@@ -38,18 +39,17 @@ package enum Seal {
     for head in heads {
       bytes.appendFixed(head.sender.rawValue, size: 8)
       bytes.appendFixed(head.session, size: 8)
-      // The packets of a session share a key, each stream has its own.
+      // All packets of a session share one key, but each stream has its own.
       if use != .packets { bytes.appendFixed(head.number, size: 8) }
     }
     return bytes
   }
 }
 
-/// What stands in clear before a sealed packet, and at the beginning of each direction of a sealed
-/// stream.
+/// The cleartext header that precedes a sealed packet and each direction of a sealed stream.
 package struct SealHead: Hashable, Sendable {
   package static let size = 32
-  /// No plain packet begins with it, nor does a plain stream.
+  /// The first byte, which no unencrypted packet or stream starts with.
   package static let magic = PacketHeader.sealedMagic
   package static let version: UInt8 = 1
 
@@ -90,7 +90,7 @@ package struct SealHead: Hashable, Sendable {
     bytes.appendFixed(number, size: 8)
   }
 
-  /// Reads a head that must be of this kind.
+  /// Parses a head, which must be of the given kind.
   package static func read(_ bytes: Span<UInt8>, _ kind: Kind) throws(SealFault) -> SealHead {
     guard bytes.count >= size, bytes[0] == magic, bytes[1] == version, bytes[2] == kind.rawValue,
       bytes[3] == 0
@@ -104,7 +104,7 @@ package struct SealHead: Hashable, Sendable {
     )
   }
 
-  /// The little-endian number of `size` bytes at `offset`.
+  /// Reads a little-endian integer of `size` bytes at `offset`.
   static func number(_ bytes: Span<UInt8>, at offset: Int, size: Int) -> UInt64 {
     var value: UInt64 = 0
     for index in (offset..<(offset + size)).reversed() { value = value << 8 | UInt64(bytes[index]) }

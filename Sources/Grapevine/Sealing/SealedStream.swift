@@ -1,30 +1,31 @@
 package import GrapevineCore
 import GrapevineTransport
 
-/// How one stream is sealed, or that it is not.
+/// The encryption layer of one stream: its handshake and records, or pass-through if it is plain.
 ///
-/// Who opens a stream says by its first byte which it is, and is answered in kind. Each direction
-/// has keys of its own, made from chance of both sides but for the first record of the opener's,
-/// which comes before the other side has said anything: so nothing of a stream but its greeting can
-/// be brought again, and that once at most where it came before.
+/// The opener's first byte shows whether the stream is encrypted, and the acceptor replies the same
+/// way. Each direction has its own key, derived from the random session IDs of both sides. The
+/// exception is the opener's first record, its hello, which is sent before the acceptor has
+/// replied. So an attacker can replay only the hello, and only once to a node that doesn't remember
+/// it.
 package struct SealedStream {
   let isOpener: Bool
   private(set) var state: State
-  /// The beginning of a head or a record whose end has not come.
+  /// The bytes received so far of an incomplete head or record.
   private var incoming: [UInt8] = []
-  /// What is to be sent once it is known how.
+  /// Outgoing frames that must wait until the handshake allows sending.
   private var held: [[UInt8]] = []
   private var ledger = WriteLedger()
 
   enum State {
-    /// Accepted, and no byte has come.
+    /// An inbound stream that has not received its first byte.
     case undecided
     case plain
-    /// Opened, and nothing has been said.
+    /// An outbound stream that has not sent anything.
     case unopened
-    /// Opened and greeted: the answer is awaited.
+    /// An outbound stream that has sent its hello.
     case greeted(SealHead)
-    /// A head has come: the first record is to show that its sender has the key.
+    /// The peer's head has arrived; its first record must prove that it has the key.
     case headed(StreamKeys, SealHead)
     case sealed(StreamKeys)
   }
@@ -34,16 +35,16 @@ package struct SealedStream {
     state = isOpener ? .unopened : .undecided
   }
 
-  /// Says whether something waits that can't be sent yet.
+  /// Whether outgoing frames are waiting for the handshake.
   package var isHolding: Bool { !held.isEmpty }
 
-  /// How many bytes of what the engine sent are in `count` bytes more that the socket took.
+  /// Records that `count` bytes were written to the socket; returns how many of them were payload.
   package mutating func noteWritten(_ count: Int) -> Int { ledger.noteWritten(count) }
 }
 
-// Sending.
+// MARK: Sending
 extension SealedStream {
-  /// Returns what goes to the socket for a frame of the engine's, which may be nothing for now.
+  /// Returns the chunks to write for one of the engine's frames; none if the frame has to wait.
   package mutating func send(
     _ frame: [UInt8],
     as sender: MemberKey,
@@ -69,14 +70,14 @@ extension SealedStream {
     }
   }
 
-  /// Seals the greeting, the one thing that an opener says before it has heard anything.
+  /// Seals the hello, the only frame that an opener sends before the peer has replied.
   private mutating func greet(
     _ frame: [UInt8],
     as sender: MemberKey,
     _ sealing: NodeSealing
   ) throws(SealFault) -> [[UInt8]] {
     guard frame.count <= Seal.firstRecordLimit else { throw .malformed }
-    // The greeting says who greets, as of when it was made.
+    // The head must match the hello, even if this node has a new member key by now.
     let sender = Self.greeter(frame.span) ?? sender
     let head = sealing.nextStreamHead(.opening, sealing.sealer.keys.primary, sender)
     var direction = try StreamKeys.Direction(.opening, head, [head], sealing)
@@ -111,18 +112,18 @@ extension SealedStream {
     return pieces
   }
 
-  /// The member that a greeting is from.
+  /// Returns the sender that a hello frame names; nil if the frame is not a hello.
   private static func greeter(_ frame: Span<UInt8>) -> MemberKey? {
-    // The frame's head, and of the greeting the magic, versions, purpose, label and instance.
+    // Skip the frame header and the hello's magic, versions, purpose, label and instance.
     let offset = FrameKind.headerSize + 16
     guard frame.count >= offset + 8, frame[0] == FrameKind.hello.rawValue else { return nil }
     return MemberKey(rawValue: SealHead.number(frame, at: offset, size: 8))
   }
 }
 
-// Receiving.
+// MARK: Receiving
 extension SealedStream {
-  /// Takes what came: appends to `plain` what it says, and to `answers` what can be sent now.
+  /// Decrypts received bytes into `plain`, and appends chunks that can now be sent to `answers`.
   package mutating func receive(
     _ bytes: Span<UInt8>,
     as own: MemberKey,
@@ -167,7 +168,7 @@ extension SealedStream {
     }
   }
 
-  /// Makes the keys of a stream that somebody opened; the first record shows what they are worth.
+  /// Handles the opener's head and derives the keys; the peer is not authenticated yet.
   private mutating func takeOpening(
     as own: MemberKey,
     opener: inout PacketOpener,
@@ -187,6 +188,7 @@ extension SealedStream {
     state = .headed(keys, opening)
   }
 
+  /// Handles the acceptor's head and derives the keys for both directions.
   private mutating func takeAnswer(
     to opening: SealHead,
     _ sealing: NodeSealing
@@ -203,7 +205,9 @@ extension SealedStream {
     state = .headed(keys, answer)
   }
 
-  /// Goes on after the first record of the other side was opened.
+  /// Finishes the handshake after the peer's first record was decrypted.
+  ///
+  /// The acceptor checks for a replay, verifies the sender and switches to the opener's main key.
   private mutating func confirm(
     _ keys: inout StreamKeys,
     _ head: SealHead,
@@ -232,7 +236,9 @@ extension SealedStream {
     sealing.metrics.withLock { $0.recordsOpened += 1 }
   }
 
-  /// Fills up to a whole record; its length is checked before room is made for it.
+  /// Buffers the bytes of one record, and returns whether it is complete.
+  ///
+  /// The record's length is validated before its body is buffered.
   private mutating func fillRecord(
     _ limit: Int,
     _ bytes: Span<UInt8>,
@@ -245,18 +251,18 @@ extension SealedStream {
   }
 }
 
-/// The keys of a sealed stream and how far each direction has come.
+/// The ciphers and record counters for both directions of a sealed stream.
 struct StreamKeys {
   let key: SealingKeyID
   var outgoing: Direction
   var incoming: Direction
-  /// What goes before the first record.
+  /// The head that must be sent before the first record.
   var unsentHead: SealHead?
 
-  /// One direction: its records count from zero.
+  /// One direction of the stream; its records are numbered from zero.
   struct Direction {
     private let cipher: any PacketCipher
-    /// The head of the direction and the label.
+    /// The data that each record authenticates: this direction's head and the cluster's label.
     private let associated: [UInt8]
     private var number: UInt64 = 0
     private let isOpeners: Bool
@@ -278,7 +284,7 @@ struct StreamKeys {
       self.associated = associated + sealing.label
     }
 
-    /// The largest content of the next record; who has said nothing is not known to have a key.
+    /// The maximum plaintext size of the next record; smaller until the sender is authenticated.
     var nextLimit: Int {
       number == 0 && !isOpeners ? Seal.firstRecordLimit : Seal.recordLimit
     }
@@ -310,19 +316,19 @@ struct StreamKeys {
   }
 }
 
-/// Which of the bytes that go to a socket are the engine's.
+/// Converts counts of bytes written to the socket into counts of the engine's payload bytes.
 struct WriteLedger {
   private var records: [(before: Int, plain: Int)] = []
   private var firstIndex = 0
-  /// What has been written of the first record.
+  /// The number of bytes of the first record that were already written.
   private var written = 0
 
-  /// Notes that a record is queued: bytes of its own, the engine's, and the tag.
+  /// Records a queued record of `before` header bytes, `plain` payload bytes and a tag.
   mutating func append(before: Int, _ plain: Int) {
     records.append((before, plain))
   }
 
-  /// Returns how many of the next `count` bytes are the engine's: all where no record is queued.
+  /// Returns how many of the next `count` written bytes are payload; all, if no record is queued.
   mutating func noteWritten(_ count: Int) -> Int {
     var rest = count
     var plain = 0

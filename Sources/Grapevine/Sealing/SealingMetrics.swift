@@ -4,15 +4,15 @@ public enum SealFault: String, Error, Sendable, Hashable, CaseIterable, Codable,
 {
   /// This node doesn't have the key that encrypted it.
   case unknownKey
-  /// It was forged or changed on its way: its tag is wrong.
+  /// Its authentication tag is invalid: it was forged or modified in transit.
   case badTag
   /// It was received before, or is too old to tell.
   case replayed
-  /// It wasn't encrypted, and this node accepts only what is.
+  /// It wasn't encrypted, and this node requires encryption.
   case plain
-  /// The packet inside names another sender than the one that encrypted it.
+  /// The packet inside names a different sender than the one that encrypted it.
   case senderMismatch
-  /// It breaks a rule of the format.
+  /// It violates the wire format.
   case malformed
 }
 
@@ -22,9 +22,9 @@ public struct SealingMetrics: Sendable, Hashable, Codable {
   public internal(set) var packetsSealed = 0
   /// Packets decrypted.
   public internal(set) var packetsOpened = 0
-  /// Records of streams encrypted and sent, of at most 16 KiB each.
+  /// Stream records encrypted and sent, of at most 16 KiB each.
   public internal(set) var recordsSealed = 0
-  /// Records of streams decrypted.
+  /// Stream records decrypted.
   public internal(set) var recordsOpened = 0
   /// Packets sent unencrypted.
   public internal(set) var packetsSentPlain = 0
@@ -32,7 +32,7 @@ public struct SealingMetrics: Sendable, Hashable, Codable {
   public internal(set) var packetsTakenPlain = 0
   /// Packets not sent because encrypting them failed.
   public internal(set) var packetsNotSealed = 0
-  /// Sessions of other nodes that are remembered now, to refuse replayed packets.
+  /// The number of peer sessions currently tracked for replay protection.
   public internal(set) var sessions = 0
   /// Packets refused.
   public internal(set) var refusedPackets = Refusals()

@@ -1,7 +1,7 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// The latest things that happened in the cluster, numbered, for those who look at the status page.
+/// A bounded, numbered log of recent member and key changes, which `/changes` serves.
 final class ChangeJournal: Sendable {
   private struct Line {
     let number: Int
@@ -14,24 +14,24 @@ final class ChangeJournal: Sendable {
 
   private struct State {
     var last = 0
-    /// Those about members and those about keys, so that a busy key doesn't push a crash out.
+    /// Separate ring buffers for member and key changes, so that a busy key can't evict a crash.
     var rings: [[Line]] = [[], []]
     var counts = [0, 0]
   }
 
-  /// Tells this journal's numbers from those of an earlier process.
+  /// A random ID by which clients detect that the process restarted and the numbering was reset.
   private let instance = SecureRandom.number()
   private let state = Locked(State())
 
   private static var ringSize: Int { 512 }
   private static var textSizeLimit: Int { 256 }
 
-  /// Takes what the engine tells; to be called under its lock.
+  /// Records an engine event; must be called under the engine's lock.
   func collect(_ event: EngineEvent, now: Instant) {
     guard let (kind, member, entry) = event.change else { return }
     let preview = entry.map { EntryPreview($0, limit: Self.textSizeLimit) }
     state.withLock { state in
-      // Each stream between the two processes reveals the conflict again.
+      // Every stream between the two processes reports the conflict again, so drop duplicates.
       if kind == "nameConflict",
         state.rings[0].contains(where: { $0.kind == kind && $0.member == member })
       {
@@ -50,13 +50,13 @@ final class ChangeJournal: Sendable {
     }
   }
 
-  /// How the node found out that a member is down; nil if the journal no longer has that line.
+  /// Returns how the member's failure was detected; nil if that is no longer in the journal.
   func detection(of member: MemberID) -> Detection? {
     let lines = state.withLock { $0.rings[0].filter { $0.member == member && $0.detection != nil } }
     return lines.max { $0.number < $1.number }?.detection
   }
 
-  /// Writes what came after the change with this number.
+  /// Writes the changes whose number is greater than `number`.
   func write(after number: Int, to json: inout JSONObject) {
     let (last, lines) = state.withLock {
       ($0.last, $0.rings.joined().filter { $0.number > number })

@@ -1,13 +1,13 @@
 import GrapevineCore
 import GrapevineHandOver
 
-// The JSON of `/locks`.
+// Renders lock rings and elections as the JSON of `/locks`.
 extension ClusterView {
-  /// What a member holds in all rings.
+  /// The locks and leaderships of one member across all rings.
   struct Holdings {
-    /// The elections that it leads.
+    /// The elections that the member leads.
     var elections: [String] = []
-    /// The number of its locks in other rings.
+    /// The number of locks that the member holds outside elections.
     var lockCount = 0
   }
 
@@ -63,7 +63,9 @@ extension ClusterView {
 extension RingMonitor.Ring {
   fileprivate var election: String? { name.flatMap(Node.election(ofRing:)) }
 
-  /// Announcements have only hashes of keys, but an election's one key is its name.
+  /// The keys whose names are known; announcements only carry hashes.
+  ///
+  /// An election's only key is the election's name.
   fileprivate var knownKeys: [RingKey] {
     guard let name, let election else { return membership?.keys() ?? [] }
     return [RingKey(election, prefix: name)]

@@ -2,9 +2,9 @@ import GrapevineCore
 import GrapevineSharding
 import GrapevineTransport
 
-/// What a node knows at one moment, as the JSON of its status page.
+/// Renders a snapshot of a node's view of the cluster as JSON for the status page.
 ///
-/// It reads a copy of the engine, so the node goes on meanwhile.
+/// It reads a copy of the engine, so it does not block the node.
 struct ClusterView {
   let engine: Engine
   let now: Instant
@@ -13,7 +13,7 @@ struct ClusterView {
   let rings: [RingMonitor.Ring]
   let date = WallClock.millisecondsSince1970()
 
-  /// Generations from 2020 on are taken for start times, which they are by default.
+  /// Generations from 2020 onward are treated as start times, which they are by default.
   private static var earliestStart: UInt64 { 1_577_836_800_000 }
 
   init(of node: Node) {
@@ -61,7 +61,7 @@ struct ClusterView {
     return peers[member.id]?.isAccused == true ? "suspected" : member.isLeaving ? "leaving" : "live"
   }
 
-  /// Writes a member with its first keys, cut to `sizeLimit` bytes, and then `entry`.
+  /// Writes a member with its first `keyLimit` keys and `entry`, truncated to `sizeLimit` bytes.
   func write(
     _ member: Member,
     keyLimit: Int,
@@ -73,7 +73,7 @@ struct ClusterView {
     let peer = peers[member.id]
     let held = (holdings ?? Self.holdings(in: rings))[member.id] ?? Holdings()
     let roundTrip = member.isLive ? peer?.roundTrip : nil
-    // Clocks differ a little from host to host.
+    // Allow for clock skew between hosts.
     let hasAge = Self.earliestStart <= member.generation && member.generation <= date + 60_000
     var (count, entries) = engine.preview(
       of: member.id,
@@ -120,7 +120,7 @@ extension EntryPreview {
     json.add("hex", value.reduce(into: "") { $0 += $1.hexadecimal })
   }
 
-  /// The text, without a character that was cut in two.
+  /// Decodes the bytes as UTF-8, dropping a final character that truncation has split.
   private static func text(_ bytes: some Collection<UInt8>, isCut: Bool) -> String {
     var text = String(decoding: bytes, as: UTF8.self)
     if isCut, text.unicodeScalars.last == "\u{fffd}" { text.unicodeScalars.removeLast() }

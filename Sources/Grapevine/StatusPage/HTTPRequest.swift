@@ -1,29 +1,31 @@
 import GrapevineCore
 
-/// The line and the headers of a GET or HEAD request.
+/// Parses the request line and headers of an HTTP GET or HEAD request.
 struct HTTPRequest {
   private(set) var wantsBody = true
-  /// Without percent escapes, as the query's names and values are.
+  /// The percent-decoded path; query names and values are decoded too.
   let path: String
   private var query: [(name: String, value: String)] = []
-  /// By their names in lower case; repeated ones are joined by commas.
+  /// The headers by lowercase name; repeated headers are joined with commas.
   private(set) var headers: [String: String] = [:]
-  /// The host that the client asks for; nil if a client of HTTP/1.0 names none.
+  /// The requested host; nil if an HTTP/1.0 client sent none.
   private(set) var host: String?
 
-  /// The path without a slash at its end.
+  /// The path without a trailing slash.
   var route: String { path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path }
   var isProbe: Bool { route == "/live" || route == "/ready" }
 
-  /// Says whether a connection begins with an empty line or a method; no gossip begins so.
+  /// Returns whether a connection starts like HTTP, with an empty line or a method; gossip never
+  /// does.
   static func begins(_ bytes: Span<UInt8>) -> Bool {
     func isCapital(_ index: Int) -> Bool { index < bytes.count && 0x41...0x5A ~= bytes[index] }
-    // Tunnels and sealed streams begin with a capital too, but go on with a small number.
+    // Tunnels and sealed streams also start with a capital letter, but a small version number
+    // follows.
     let isAmbiguous = bytes[0] == TunnelFormat.magic || bytes[0] == SealHead.magic
     return isLineEnd(bytes[0]) || isCapital(isAmbiguous ? 1 : 0)
   }
 
-  /// Where the empty line after the headers ends, if that is from `start` on.
+  /// Returns the index of the newline that ends the headers, searching from `start`; nil if none.
   static func end(in bytes: [UInt8], from start: Int) -> Int? {
     // A few empty lines before the request are ignored (RFC 9112, 2.2).
     let first = bytes.prefix(8).prefix(while: isLineEnd).count
@@ -56,7 +58,7 @@ struct HTTPRequest {
     host = authority ?? headers["host"]
   }
 
-  /// Splits a path or a whole URL (RFC 9112, 3.2); nil for anything else.
+  /// Splits a request target (RFC 9112, 3.2) into authority and path; nil if it is no path or URL.
   private static func parts(ofTarget target: ArraySlice<UInt8>) -> (String?, ArraySlice<UInt8>)? {
     if target.starts(with: "/".utf8) { return (nil, target) }
     let scheme = "http://"
@@ -94,7 +96,7 @@ struct HTTPRequest {
   }
 }
 
-// The query.
+// MARK: Query parameters
 extension HTTPRequest {
   func values(of name: String) -> [String] { query.filter { $0.name == name }.map(\.value) }
 
@@ -109,7 +111,7 @@ extension HTTPRequest {
 }
 
 extension ArraySlice<UInt8> {
-  /// What is before the first `separator`, and what is after it.
+  /// Returns the bytes before and after the first `separator`.
   fileprivate func cut(at separator: Unicode.Scalar) -> (ArraySlice, ArraySlice) {
     let before = prefix { $0 != UInt8(ascii: separator) }
     return (before, dropFirst(before.count + 1))

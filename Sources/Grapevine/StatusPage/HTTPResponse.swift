@@ -1,4 +1,4 @@
-/// What the status page says to a request; thrown where it says no.
+/// An HTTP response of the status page; it is an `Error` so that error responses can be thrown.
 struct HTTPResponse: Error {
   enum Status: String {
     case ok = "200 OK"
@@ -28,8 +28,10 @@ struct HTTPResponse: Error {
     json(status) { $0.add("error", sentence) }
   }
 
-  /// The content type, and headers that let a browser run only the page's own files, and let no
-  /// other site embed a response.
+  /// The content type and the security headers.
+  ///
+  /// They let a browser run only the page's own files, and keep other sites from embedding a
+  /// response.
   var headers: [(name: String, value: String)] {
     [
       ("Content-Type", "\(type); charset=utf-8"), ("Cache-Control", "no-store"),
@@ -42,7 +44,7 @@ struct HTTPResponse: Error {
     ]
   }
 
-  /// The status line and all headers, for a connection that ends after the response.
+  /// The serialized status line and headers, including `Connection: close`.
   var head: [UInt8] {
     var lines = ["HTTP/1.1 \(status.rawValue)"] + headers.map { "\($0.name): \($0.value)" }
     lines.append("Date: \(LogTime.now().httpDate)")

@@ -1,8 +1,8 @@
-/// Writes the fields of a JSON object straight into bytes; nil is written as null.
+/// Serializes a JSON object directly into bytes; nil is written as `null`.
 struct JSONObject {
   private var bytes: [UInt8] = []
 
-  /// The object with these fields, and a line end.
+  /// Returns the serialized object with these fields, followed by a newline.
   static func bytes(_ fields: (inout JSONObject) -> Void) -> [UInt8] {
     var json = JSONObject()
     json.enclose("{", "}\n", fields)
@@ -59,7 +59,8 @@ struct JSONObject {
     if let last = bytes.last, !"{[:".utf8.contains(last) { bytes.append(UInt8(ascii: ",")) }
   }
 
-  /// Escapes markup and control characters too, so that no browser or terminal acts on them.
+  /// Writes a string, also escaping markup and control characters to protect browsers and
+  /// terminals.
   private mutating func write(_ text: String) {
     separate()
     bytes.append(UInt8(ascii: "\""))

@@ -1,6 +1,6 @@
 import GrapevineCore
 
-/// The members that `/members?state=live,down&has=role=web` asks for.
+/// Filters members by the query of `/members`, such as `?state=live,down&has=role=web`.
 package struct MemberFilter {
   package static let states = ["live", "suspected", "leaving", "down", "left"]
 
@@ -25,7 +25,7 @@ package struct MemberFilter {
 
   var isEmpty: Bool { states.isEmpty && keys.isEmpty }
 
-  /// A member passes if it has one of the states, and all of the keys.
+  /// Returns whether the member is in one of the states and has all of the keys.
   func admits(_ member: Member, inState state: String, _ engine: Engine) -> Bool {
     (states.isEmpty || states.contains(state))
       && keys.allSatisfy { key, value in

@@ -1,11 +1,11 @@
 package import GrapevineCore
 
 extension Node.StatusPage {
-  /// An answer of the status page, for the program's own HTTP server to send.
+  /// A status page response for the program's own HTTP server to send.
   public struct Response: Sendable {
     /// The HTTP status, such as 200.
     public let status: Int
-    /// The headers to send with it: the content type, and those that protect the page in a browser.
+    /// The headers to send: the content type and the browser security headers.
     public let headers: [(name: String, value: String)]
     /// The body.
     public let body: [UInt8]
@@ -15,12 +15,12 @@ extension Node.StatusPage {
 extension Node {
   /// Answers a GET request for the status page that has reached the program's own HTTP server.
   ///
-  /// It checks nothing about the client, and shows all keys and values: authenticate the client
-  /// first. The page's links are relative, so it works below any path that ends with a slash. If
+  /// It shows all keys and values and does no access control, so authenticate the client first. The
+  /// page's links are relative, so it works under any path that ends with a slash. If
   /// ``Configuration/statusPage`` is off, the status is 404.
   ///
-  /// - Parameter target: The path below the page's own, with its query and its percent escapes,
-  ///   such as `/` or `/changes?after=7`.
+  /// - Parameter target: The percent-encoded path and query, relative to the page's root, such as
+  ///   `/` or `/changes?after=7`.
   /// - Returns: The response to send.
   public func statusPageResponse(for target: String) -> StatusPage.Response {
     let response: HTTPResponse
@@ -32,7 +32,7 @@ extension Node {
     return .init(status: response.status.code, headers: response.headers, body: response.body)
   }
 
-  /// How the node last found a member down; nil if its status page is off.
+  /// Returns how the member's latest failure was detected; nil if the status page is off.
   package func detection(of member: MemberID) -> Detection? {
     statusRoutes?.journal.detection(of: member)
   }

@@ -1,7 +1,7 @@
 import GrapevineCore
 
 extension Node {
-  /// Who can look into a node by HTTP, on the TCP port that it gossips on.
+  /// The access rules and limits of a node's HTTP status page, which shares the TCP gossip port.
   ///
   /// `/` shows the cluster in a browser; `/members`, `/members/NAME`, `/locks`, `/topics`,
   /// `/status` and `/changes` return JSON, `/metrics` the Prometheus text; `/live` and `/ready`
@@ -17,24 +17,26 @@ extension Node {
 
     private let audience: Audience
 
-    /// The host names by which clients can call a ``network`` page, such as `web-1.internal`.
+    /// The host names under which clients can reach a ``network`` page, such as `web-1.internal`.
     ///
     /// IP addresses and `localhost` always work. Other names are refused, because a web site could
     /// point its own name at the node and read it through a visitor's browser.
     public var hosts: [String] = []
 
-    /// Whether a node with a sealer shows its cluster, unencrypted; otherwise only probes work.
+    /// Whether an encrypting node serves its cluster's state over plain HTTP; if not, only probes
+    /// work.
     public var showsEncryptedCluster = false
 
-    /// The most HTTP connections at a time, 1 to 65,536; a further one displaces one of them.
+    /// The maximum number of HTTP connections, 1 to 65,536; at the limit, a new one evicts an old
+    /// one.
     public var connectionLimit = 64
 
-    /// The most bytes of a request's line and headers, 1 KiB to 1 MiB.
+    /// The maximum size in bytes of a request's line and headers, 1 KiB to 1 MiB.
     public var requestSizeLimit = 16_384
 
-    /// The most bytes of responses that wait for their clients, 64 KiB to 1 TiB.
+    /// The maximum total size in bytes of unsent responses, 64 KiB to 1 TiB.
     ///
-    /// Beyond it the oldest are broken off. One response always fits.
+    /// Above the limit, the oldest responses are aborted. A single response is always allowed.
     public var responseByteLimit = 16_777_216
 
     /// How long a request and its response may take together, 100 ms to 10 min.
@@ -45,9 +47,9 @@ extension Node {
     /// The port doesn't answer HTTP, but the program can serve the page on its own routes, with
     /// ``Node/statusPageResponse(for:)``.
     public static let embedded = StatusPage(audience: .program)
-    /// It answers connections from a loopback address that ask for `localhost` or such an address.
+    /// The port answers loopback clients that request `localhost` or a loopback address.
     public static let local = StatusPage(audience: .machine)
-    /// It answers whoever reaches the port.
+    /// The port answers any client that can reach it.
     public static let network = StatusPage(audience: .network)
   }
 }
@@ -56,9 +58,9 @@ extension Node.StatusPage {
   var isOn: Bool { audience != .nobody }
   var isOnGossipPort: Bool { audience == .machine || audience == .network }
 
-  /// Why a request isn't answered; nil if it is.
+  /// Returns why the request is forbidden; nil if it is allowed.
   func objection(to request: HTTPRequest, from source: Endpoint, isEncrypted: Bool) -> String? {
-    // A browser always names a host, so a request without one is from no other site.
+    // Browsers always send a host, so a request without one can't be a cross-site request.
     let host: AddressText.Host? =
       request.host.map { try? AddressText($0).host } ?? .name("localhost")
     if audience != .network {
@@ -68,7 +70,7 @@ extension Node.StatusPage {
           + "to .network (--status-page network)"
       }
     }
-    // A link from elsewhere can lead here; a script or a frame there gets nothing.
+    // Allow links from other sites, but not their scripts or frames.
     if let site = request.headers["sec-fetch-site"], !["same-origin", "none"].contains(site),
       request.headers["sec-fetch-dest"] != "document"
     {
@@ -99,7 +101,7 @@ extension AddressText.Host {
 }
 
 extension String {
-  /// Host names compare without case, and without a final dot.
+  /// Compares host names, ignoring case and a trailing dot.
   fileprivate func isHost(among hosts: [String]) -> Bool {
     let labels = lowercased().split(separator: ".")
     return hosts.contains { $0.trimmed.lowercased().split(separator: ".") == labels }

@@ -2,11 +2,11 @@ import GrapevineCore
 import GrapevineHandOver
 import GrapevineTransport
 
-/// Follows all lock rings of the cluster for the status page, also those that the node isn't in.
+/// Tracks all lock rings of the cluster for the status page, including those this node isn't in.
 ///
-/// `add` runs under the engine's lock, and so takes only a lock that is never held around another.
+/// `add` runs under the engine's lock, so it only uses `announced`, a leaf in the lock order.
 final class RingMonitor: Sendable {
-  /// What only a member of a ring knows.
+  /// The details of a ring that this node knows only if it is a member.
   struct Membership: Sendable {
     let prefix: String
     /// The keys that this node holds, serves or waits for.
@@ -26,9 +26,9 @@ final class RingMonitor: Sendable {
     var changeCount: UInt64?
   }
 
-  /// The most rings that are followed; beyond it, a new ring replaces those without members.
+  /// The maximum number of tracked rings; at the limit, rings without members are evicted.
   private static let ringLimit = 256
-  /// The least time between two looks at the rings.
+  /// The minimum interval between background refreshes.
   private static let pause = Duration.milliseconds(100)
 
   private let state = Locked(State())
@@ -39,7 +39,7 @@ final class RingMonitor: Sendable {
     announced.withLock { if $0.count < Self.ringLimit { $0.insert(scope) } }
   }
 
-  /// Records that this node has entered a ring, or left it.
+  /// Records that this node has joined a ring, or left it if `membership` is nil.
   func set(_ membership: Membership?, in scope: LockScope) {
     state.withLock { state in
       state.rings[scope, default: Ring(scope: scope)].membership = membership
@@ -57,7 +57,7 @@ final class RingMonitor: Sendable {
     }
   }
 
-  /// The rings after `changeCount` changes of the peers, those without members included.
+  /// Returns all rings, including empty ones, after refreshing them if `changeCount` has changed.
   func rings(at changeCount: UInt64, _ runtime: NodeRuntime) -> [Ring] {
     state.withLock { state in
       if state.changeCount != changeCount { update(&state, runtime) }

@@ -1,7 +1,7 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// What the status page answers for each path.
+/// Routes each status page request to the handler for its path.
 struct StatusRoutes: Sendable {
   let journal: ChangeJournal
   let isReady: (@Sendable (Node) -> Bool)?
@@ -14,7 +14,7 @@ struct StatusRoutes: Sendable {
     case "/page.css": return .text(PageFiles.style, type: "text/css")
     case "/page.js": return .text(PageFiles.script, type: "text/javascript")
     case "/live":
-      // A node that has left is about to end, and needs no restart.
+      // A node that has left is about to exit, so the liveness probe must not trigger a restart.
       return [.active, .left].contains(node.status)
         ? .text("live\n") : .text("not live: the node has stopped for good\n", .unavailable)
     case "/ready":
@@ -50,7 +50,7 @@ struct StatusRoutes: Sendable {
     }
   }
 
-  /// Why the node isn't ready; nil if it is.
+  /// Returns why the node isn't ready; nil if it is ready.
   private func obstacle(_ node: Node) -> String? {
     guard node.status == .active else { return "the node has left or stopped" }
     guard !node.localMember.isLeaving else { return "the node is about to leave" }

@@ -1,18 +1,18 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Takes a node's HTTP connections over to another event loop, so that gossip never waits for them.
+/// Serves a node's HTTP connections on a separate event loop, so that they never delay gossip.
 final class StatusServer: EventLoopClient {
-  /// A connection, and what it has said so far.
+  /// A new connection and the bytes that were already read from it.
   typealias Arrival = (connection: StreamConnection, source: Endpoint, bytes: [UInt8])
 
   private let loop: EventLoop
   private let arrivalLimit: Int
-  /// The one thing that the node's own loop touches; the client is nil once the server has ended.
+  /// The only state shared with the node's own loop; `client` is nil once the server has stopped.
   private let door = Locked<(client: ClientID?, arrivals: [Arrival])>((nil, []))
   private let visits: Locked<VisitTable>
 
-  /// Starts the status page of a node, which has not started yet.
+  /// Starts the status page; must be called before the node starts.
   static func start(for node: Node, _ configuration: Node.Configuration) throws(SystemError) {
     let server = StatusServer(on: try node.loop.pageLoop(), configuration, node)
     _ = try server.loop.add(server)
@@ -26,7 +26,7 @@ final class StatusServer: EventLoopClient {
     visits = Locked(VisitTable(configuration.statusPage, isEncrypted: isEncrypted, node: node))
   }
 
-  /// Takes a connection that no loop watches any more.
+  /// Queues a connection for this server's loop; it must not be registered with any loop.
   func take(_ arrival: Arrival) {
     let client = door.withLock { door in
       let isFirst = door.arrivals.isEmpty
@@ -40,12 +40,12 @@ final class StatusServer: EventLoopClient {
     if let client { loop.poke(client) }
   }
 
-  /// Ends all connections soon; it doesn't wait, as the program's `isReady` may be running.
+  /// Stops the server asynchronously, because the program's `isReady` callback may be running.
   func stop() {
     if let client = door.withLock({ $0.client.take() }) { loop.removeSoon(client) }
   }
 
-  // MARK: What the loop calls
+  // MARK: EventLoopClient
 
   func attach(to context: EventLoop.Context, as id: ClientID) {
     door.withLock { $0.client = id }

@@ -30,15 +30,15 @@ final class TopicTable: Sendable {
   struct Counts {
     var sent = Meter()
     var received = Meter()
-    /// Messages that a receiver didn't get: they were lost, or its queue was full.
+    /// Messages that a receiver missed because they were lost or its queue was full.
     var missed = 0
-    /// Messages that arrived while nobody listened.
+    /// Messages that arrived while the topic had no listener.
     var unheard = 0
   }
 
-  /// The most topics that are counted one by one; all others count as the topic nil.
+  /// The maximum number of topics counted separately; all others are counted under the key nil.
   private static let topicLimit = 512
-  /// The same for a topic that only other members use, so that they can't fill the table.
+  /// A lower limit for topics that only other members use, so that peers can't fill the table.
   private static let foreignTopicLimit = 256
 
   private let counts = Locked<[NameKey?: Counts]>([:])

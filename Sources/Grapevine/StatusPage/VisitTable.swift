@@ -1,14 +1,15 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// The HTTP connections of a node, one request each, and the limits on them.
+/// The status page's open HTTP connections, one request each, with their limits and rate limiting.
 struct VisitTable {
+  /// One HTTP connection, with the state of its single request and response.
   private final class Visit {
     enum Stage {
       case reading
       case waiting(HTTPRequest)
       case writing
-      /// Closing before the client has could reset the connection, and take the response from it.
+      /// Waiting for the client to close; closing first could cause a reset and lose the response.
       case closing
     }
 
@@ -18,9 +19,9 @@ struct VisitTable {
     let registration: RegistrationID
     let deadline: Instant
     var stage = Stage.reading
-    /// What the client has said.
+    /// The bytes received from the client.
     var bytes: [UInt8] = []
-    /// The bytes of the response, until all are written.
+    /// The size of the response while it is being written, and otherwise zero.
     var responseSize = 0
 
     init(_ number: UInt64, _ arrival: StatusServer.Arrival, _ id: RegistrationID, until: Instant) {
@@ -38,16 +39,17 @@ struct VisitTable {
   private let page: Node.StatusPage
   private let isEncrypted: Bool
   private weak let node: Node?
-  /// From the oldest on.
+  /// The open connections, oldest first.
   private var visits: [Visit] = []
   private var lastNumber: UInt64 = 0
-  /// When the next waiting request has its turn.
+  /// The earliest time at which the next waiting request may be answered.
   private var turnAt = Instant.zero
-  /// Who had the last turn; other hosts come first.
+  /// The host that was served last; other hosts go first.
   private var lastHost: Endpoint?
 
-  /// After each response the server rests so many times as long, and thus takes a quarter of a
-  /// core.
+  /// The delay after each response, as a multiple of the time it took to produce.
+  ///
+  /// This limits the server to a quarter of one core.
   private static var restFactor: UInt64 { 3 }
 
   init(_ page: Node.StatusPage, isEncrypted: Bool, node: Node) {
@@ -75,7 +77,7 @@ extension VisitTable {
     lastNumber += 1
     guard let id = try? context.register(arrival.connection, .readable, as: lastNumber, for: client)
     else { return }
-    // The kernel would keep megabytes for a client that reads nothing.
+    // Otherwise the kernel would buffer megabytes for a client that never reads.
     arrival.connection.limitSending(bufferSize: 131_072, stallLimit: page.timeout)
     let visit = Visit(lastNumber, arrival, id, until: MonotonicClock.now() + page.timeout)
     visits.append(visit)
@@ -86,7 +88,7 @@ extension VisitTable {
     guard let visit = visits.first(where: { $0.number == number }) else { return }
     switch visit.stage {
     case .writing: write(to: visit, in: context)
-    // It isn't watched for anything, so it has failed.
+    // A waiting connection has no interest registered, so any event is an error.
     case .waiting: close(visit, in: context)
     case .reading, .closing:
       let buffer = UnsafeMutableBufferPointer(rebasing: context.streamBuffer[..<4_096])
@@ -98,7 +100,7 @@ extension VisitTable {
     }
   }
 
-  /// Ends the visits whose time is over, and answers one request.
+  /// Closes the connections that have timed out, and answers at most one waiting request.
   mutating func advance(in context: EventLoop.Context) {
     let start = MonotonicClock.now()
     for visit in visits where visit.deadline <= start { close(visit, in: context) }
@@ -110,7 +112,7 @@ extension VisitTable {
     send(response(to: request), for: request, to: visit, in: context)
     lastHost = visit.host
     let end = MonotonicClock.now()
-    // A process that was stopped meanwhile must not rest for even longer.
+    // Cap the delay, since the measured time is inflated if the process was paused meanwhile.
     turnAt = end.advanced(by: min(Self.restFactor * end.since(start), 1_000_000_000))
   }
 
@@ -119,7 +121,7 @@ extension VisitTable {
   }
 }
 
-// MARK: A visit
+// MARK: Requests and responses
 
 extension VisitTable {
   private mutating func take(
@@ -203,7 +205,7 @@ extension VisitTable {
     visits.removeAll { $0 === visit }
   }
 
-  /// The oldest visit of the host that has the most; if possible, one that isn't being served.
+  /// The oldest connection of the host with the most connections, preferably one not being served.
   private var leastDeserving: Visit? {
     let host = visits.map(\.host).mostFrequent
     return visits.first { $0.host == host && !$0.isServed } ?? visits.first { $0.host == host }
@@ -211,7 +213,7 @@ extension VisitTable {
 }
 
 extension [Endpoint] {
-  /// The first of those that occur most often.
+  /// The most frequent element; ties go to the first.
   var mostFrequent: Endpoint? {
     let counts = Dictionary(map { ($0, 1) }, uniquingKeysWith: +)
     let most = counts.values.max()

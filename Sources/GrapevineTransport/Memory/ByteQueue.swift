@@ -1,7 +1,7 @@
-/// Bytes in the order in which they came.
+/// A FIFO queue of bytes.
 package struct ByteQueue {
   private var bytes: [UInt8] = []
-  /// What of `bytes` has gone already.
+  /// The number of bytes at the front of `bytes` that were already consumed.
   private var goneCount = 0
 
   package init() {}
@@ -12,7 +12,7 @@ package struct ByteQueue {
     bytes.append(contentsOf: added)
   }
 
-  /// Removes the first bytes, at most `limit`, and lends them meanwhile.
+  /// Passes up to `limit` bytes from the front of the queue to `body`, then removes them.
   package mutating func take<Result>(
     atMost limit: Int,
     _ body: (ArraySlice<UInt8>) -> Result

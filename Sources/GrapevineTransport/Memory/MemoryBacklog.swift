@@ -1,22 +1,22 @@
 package import GrapevineCore
 
-/// The connections in memory that wait at one address to be accepted.
+/// The accept queue of an in-memory listener.
 package final class MemoryBacklog: Sendable {
   package let endpoint: Endpoint
-  /// The buffer, each way, of the connections that are accepted here.
+  /// The buffer size, per direction, of the connections that this listener accepts.
   let capacity: Int
-  /// What tells a loop that somebody waits; nil if tasks accept.
+  /// Signals an event loop that connections are pending; nil if async tasks accept them.
   let signal: MemorySignal?
   package let monitor = MemoryMonitor(State())
 
-  /// Connections that may wait, as at a socket.
+  /// The maximum number of pending connections, the same as for a kernel listener.
   private static let limit = 1_024
 
   package struct State {
     fileprivate var pipes: [MemoryPipe] = []
     package fileprivate(set) var isClosed = false
 
-    /// Takes the connection that has waited longest; its opener may have given up.
+    /// Removes and returns the oldest connection, which its opener may have abandoned.
     package mutating func takeFirst() -> MemoryPipe? {
       pipes.isEmpty ? nil : pipes.removeFirst()
     }
@@ -28,12 +28,12 @@ package final class MemoryBacklog: Sendable {
     self.signal = signal
   }
 
-  /// Adds a connection; says whether there was room.
+  /// Enqueues a connection; returns false if the queue is full or closed.
   package func push(_ pipe: MemoryPipe) -> Bool {
     monitor.change { state in
       if state.pipes.count >= Self.limit { state.pipes.removeAll(where: \.isAbandoned) }
       guard !state.isClosed, state.pipes.count < Self.limit else { return false }
-      // In the queue's order, and before it can be taken.
+      // Mark it as queued under the lock, so that this happens in order and before any accept.
       pipe.enqueue(capacity: capacity)
       state.pipes.append(pipe)
       signal?.set(true)
@@ -41,10 +41,10 @@ package final class MemoryBacklog: Sendable {
     }
   }
 
-  /// Accepts for a loop: the connection that has waited longest, if any.
+  /// Accepts the oldest pending connection, if any, for use on an event loop.
   package func accept() throws(SystemError) -> (connection: StreamConnection, source: Endpoint)? {
     guard monitor.read({ !$0.pipes.isEmpty }) else { return nil }
-    // It goes on waiting if there is no descriptor for it.
+    // Create the descriptors first, so that the connection stays queued if that fails.
     let pipeSignal = try MemorySignal()
     let descriptor = try pipeSignal.makeDescriptor()
     let first = monitor.change { state in
@@ -58,7 +58,7 @@ package final class MemoryBacklog: Sendable {
     return (StreamConnection(end, descriptor), pipe.addresses?.opener ?? endpoint)
   }
 
-  /// Refuses further connections, and resets those that wait.
+  /// Refuses further connections and resets the pending ones.
   package func close() {
     let waiting = monitor.change { state in
       state.isClosed = true
@@ -73,6 +73,6 @@ package final class MemoryBacklog: Sendable {
 }
 
 extension MemoryBacklog.State {
-  /// The number of those who wait and have not given up.
+  /// The number of pending connections that have not been abandoned.
   package var waitingCount: Int { pipes.count { !$0.isAbandoned } }
 }

@@ -1,7 +1,7 @@
 internal import Glibc
 internal import GrapevineCore
 
-/// What somebody holds of one end of a pipe; it is closed when this goes.
+/// An owning handle to one end of a ``MemoryPipe``, which closes that end when deallocated.
 package final class MemoryEnd: Sendable {
   package let pipe: MemoryPipe
   package let side: MemoryPipe.Side
@@ -23,14 +23,14 @@ extension MemoryEnd {
     pipe.onClose(pipe, side)
   }
 
-  /// Gives up a connection that nobody has accepted.
+  /// Abandons a connection that has not been accepted.
   package func abandon() {
     pipe.change { $0.abandon() }
     pipe.onClose(pipe, side)
   }
 }
 
-// What a node's connection asks of its end.
+// MARK: SubstituteStream
 extension MemoryEnd: SubstituteStream {
   package var openerPort: UInt16? { pipe.addresses?.opener.port }
 
@@ -38,7 +38,7 @@ extension MemoryEnd: SubstituteStream {
     pipe.change { $0[side].signal = signal }
   }
 
-  /// Sets what the signal is raised for.
+  /// Sets the events that raise the signal.
   package func watch(_ interest: Interest) {
     pipe.change { $0[side].interest = interest }
   }
@@ -62,7 +62,7 @@ extension MemoryEnd: SubstituteStream {
     }
   }
 
-  /// Takes the pieces' bytes as far as there is room; returns how many.
+  /// Writes as many bytes as fit in the buffer, and returns their number.
   package func write(_ pieces: [UnsafeRawBufferPointer]) throws(SystemError) -> Int {
     let total: Int? = pipe.change { state in
       var total = 0

@@ -1,10 +1,10 @@
-/// A value under a lock whose changes tasks can wait for.
+/// A lock-protected value that async tasks can wait on until it changes.
 package final class MemoryMonitor<Value>: Sendable {
   private let state: Locked<State>
 
   private struct State {
     var value: Value
-    /// Counts the changes, and what else is a reason to ask again.
+    /// Incremented on every change or wake-up, so that a task about to suspend misses neither.
     var version: UInt64 = 0
     var waiting: [UInt64: CheckedContinuation<Void, Never>] = [:]
     var lastID: UInt64 = 0
@@ -17,10 +17,10 @@ package final class MemoryMonitor<Value>: Sendable {
     }
   }
 
-  /// What came of an attempt.
+  /// The result of an attempt.
   package enum Attempt<Result> {
     case done(Result)
-    /// To be tried again after a change, or at that time.
+    /// Retry after the next change, or at the given time.
     case wait(until: ContinuousClock.Instant?)
   }
 
@@ -35,10 +35,10 @@ extension MemoryMonitor {
     state.withLock { body($0.value) }
   }
 
-  /// The number of tasks that wait.
+  /// The number of suspended tasks.
   package var waitingCount: Int { state.withLock { $0.waiting.count } }
 
-  /// Changes the value and lets every task that waits try again.
+  /// Changes the value and wakes all waiting tasks.
   package func change<Result>(_ body: (inout Value) -> Result) -> Result {
     let (result, woken) = state.withLock { state in
       (body(&state.value), state.takeWaiting())
@@ -47,9 +47,9 @@ extension MemoryMonitor {
     return result
   }
 
-  /// Tries until it is done; `body` says as well whether it has changed the value.
+  /// Retries `body` until it returns `done`; `body` also reports whether it changed the value.
   ///
-  /// - Returns: nil if the task was cancelled; the last attempt was made after that.
+  /// - Returns: Nil if the task was cancelled and one more attempt after that did not succeed.
   package func attempt<Result>(
     _ body: (inout Value) -> (Attempt<Result>, hasChanged: Bool)
   ) async -> Result? {
@@ -74,7 +74,7 @@ extension MemoryMonitor {
     }
   }
 
-  /// Waits for a version after `version`, a deadline, or the task's being cancelled.
+  /// Suspends until the version changes, the deadline expires or the task is cancelled.
   private func sleep(
     _ id: UInt64,
     since version: UInt64,
@@ -101,7 +101,7 @@ extension MemoryMonitor {
     }
   }
 
-  /// Lets one task try again, also if it is only about to wait.
+  /// Wakes one task, even if it has not suspended yet.
   private func wake(_ id: UInt64) {
     let continuation = state.withLock { state in
       state.version += 1

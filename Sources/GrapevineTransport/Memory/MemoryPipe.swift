@@ -1,22 +1,22 @@
 package import GrapevineCore
 
-/// A connection in memory: two ends, and a bounded buffer each way.
+/// An in-memory connection with two ends and a bounded buffer in each direction.
 package final class MemoryPipe: Sendable {
   /// One of the two ends.
   package enum Side: Int, Sendable {
-    /// The one that connected.
+    /// The end that opened the connection.
     case opener
-    /// The one that is, or will be, accepted.
+    /// The listener's end.
     case acceptor
 
     package var other: Side { self == .opener ? .acceptor : .opener }
   }
 
   package let id: UInt64
-  /// The addresses of the ends, where the connection has a network.
+  /// The addresses of both ends; nil if the connection is not part of a network.
   package let addresses: (opener: Endpoint, acceptor: Endpoint)?
   package let monitor: MemoryMonitor<State>
-  /// Called when an end is closed, outside the pipe's lock; it can come twice for one end.
+  /// Called outside the pipe's lock when an end is closed, possibly twice for the same end.
   let onClose: @Sendable (MemoryPipe, Side) -> Void
 
   package init(
@@ -33,30 +33,30 @@ package final class MemoryPipe: Sendable {
 }
 
 extension MemoryPipe {
-  /// How far the connection is.
+  /// The progress of connection setup.
   package enum Stage: Sendable {
-    /// Nobody has answered.
+    /// The connection has not reached a listener yet.
     case connecting
-    /// It waits to be accepted, and the opener may speak.
+    /// The connection is in the accept queue, and the opener may already write.
     case queued
     case accepted
-    /// Nobody listens there, or too many wait.
+    /// There is no listener, or its accept queue is full.
     case refused
     /// The opener gave up before it was accepted.
     case abandoned
   }
 
-  /// How the bytes of one direction end.
+  /// How one direction of the stream ends.
   package enum Ending: Sendable {
-    /// No more bytes come, but the sender still reads.
+    /// The sender has stopped writing but still reads (a half-close).
     case finished
     /// The sender has closed its end.
     case closed
-    /// The sender has closed its end, and what it said is lost.
+    /// The sender has reset the connection, so unread bytes are lost.
     case reset
   }
 
-  /// What came of a read.
+  /// The result of a read.
   package enum ReadOutcome<Bytes> {
     case bytes(Bytes)
     case nothing
@@ -64,25 +64,25 @@ extension MemoryPipe {
     case reset
   }
 
-  /// What came of a write.
+  /// The result of a write.
   package enum WriteOutcome: Sendable {
-    /// So many bytes were taken; none if there is no room now.
+    /// This many bytes were written; zero if the buffer is full.
     case taken(Int)
-    /// The peer does not read any more, or this end has said that it ends.
+    /// The peer has closed its end, or this end has finished writing.
     case broken
   }
 }
 
 extension MemoryPipe {
-  /// One direction.
+  /// The buffer and state of one direction.
   struct Lane {
     var queue = ByteQueue()
-    /// How many of the queue's bytes have reached the reader.
+    /// The number of queued bytes that have been delivered to the reader's end.
     var arrivedCount = 0
     var ending: Ending?
-    /// The ending, once it has reached the reader.
+    /// The ending, once it has been delivered to the reader's end.
     var arrivedEnding: Ending?
-    /// While it is cut nothing arrives.
+    /// Whether a simulated partition is holding back delivery.
     var isCut = false
 
     mutating func arrive() {
@@ -92,19 +92,19 @@ extension MemoryPipe {
     }
   }
 
-  /// What belongs to one end.
+  /// The state of one end.
   struct End {
-    /// The lane that it writes to.
+    /// The direction that this end writes to.
     var lane = Lane()
     var isClosed = false
-    /// Closing forgets what is unread and tells the peer of a reset.
+    /// Whether closing sends a reset, so that the peer loses any unread bytes.
     var isResettingOnClose = false
-    /// What tells a loop that the end is ready; nil if tasks use it.
+    /// Signals an event loop that the end is ready; nil if async tasks use this end.
     var signal: MemorySignal?
     var interest: Interest = []
   }
 
-  /// All that the lock protects.
+  /// The pipe's lock-protected state.
   package struct State {
     package fileprivate(set) var stage = Stage.connecting
     fileprivate var capacity: Int
@@ -122,11 +122,11 @@ extension MemoryPipe {
   }
 }
 
-// What an end does.
+// MARK: Operations on an end
 extension MemoryPipe.State {
   fileprivate var isEstablished: Bool { stage == .queued || stage == .accepted }
 
-  /// Takes bytes for the peer, as many as there is room for.
+  /// Writes as many bytes as fit in the buffer to the peer.
   package mutating func write(
     _ bytes: some Collection<UInt8>,
     from side: MemoryPipe.Side
@@ -142,7 +142,7 @@ extension MemoryPipe.State {
     return .taken(count)
   }
 
-  /// Takes what has arrived, and lends it to `body`.
+  /// Consumes up to `limit` delivered bytes and passes them to `body`.
   package mutating func read<Bytes>(
     atMost limit: Int,
     by side: MemoryPipe.Side,
@@ -157,7 +157,7 @@ extension MemoryPipe.State {
     return .bytes(self[side.other].lane.queue.take(atMost: count, body))
   }
 
-  /// Says that no more bytes come from this end; returns false if the peer is gone already.
+  /// Closes this end's sending side; returns false if the peer is not connected.
   mutating func finishWriting(from side: MemoryPipe.Side) -> Bool {
     guard isEstablished, !isBroken(for: side) else { return false }
     if self[side].lane.ending == nil { self[side].lane.ending = .finished }
@@ -167,14 +167,15 @@ extension MemoryPipe.State {
 
   /// Closes an end.
   ///
-  /// The peer reads what is still there and then sees the end; what it has sent is forgotten.
+  /// The peer can read the remaining bytes and then sees end of stream. Bytes from the peer are
+  /// discarded.
   package mutating func close(_ side: MemoryPipe.Side) {
     guard !self[side].isClosed else { return }
-    // As the kernel does: to close what is not read to the end tells the peer that it is lost.
+    // As in TCP, closing with unread data resets the connection.
     let hasUnread = self[side].signal != nil && self[side.other].lane.arrivedCount > 0
     let isReset = self[side].isResettingOnClose || hasUnread
     self[side].isClosed = true
-    // Who has not even been asked is not to find a connection without an opener.
+    // Keep a listener from accepting a connection whose opener has already closed it.
     if side == .opener, stage == .connecting { stage = .abandoned }
     self[side].signal = nil
     self[side].lane.ending = isReset ? .reset : .closed
@@ -183,13 +184,13 @@ extension MemoryPipe.State {
     self[side].lane.arrive()
   }
 
-  /// Ends a connection that nobody will accept.
+  /// Closes the opener's end, and marks the connection as abandoned unless it was accepted.
   package mutating func abandon() {
     if stage != .accepted { stage = .abandoned }
     close(.opener)
   }
 
-  /// Says whether the peer of an end has closed its own, as far as is known here.
+  /// Returns whether the peer's close or reset has been delivered to `side`.
   package func isBroken(for side: MemoryPipe.Side) -> Bool {
     let ending = self[side.other].lane.arrivedEnding
     return ending == .closed || ending == .reset
@@ -197,7 +198,7 @@ extension MemoryPipe.State {
 
   package func isClosed(_ side: MemoryPipe.Side) -> Bool { self[side].isClosed }
 
-  /// What an end is ready for of what is watched; like the kernel it tells a failure in any case.
+  /// Returns the end's ready events, masked by its interest; like epoll, it always reports errors.
   func readiness(of side: MemoryPipe.Side) -> Readiness {
     let interest = Readiness(rawValue: self[side].interest.rawValue)
     guard stage != .refused else { return interest.union(.failed) }
@@ -220,7 +221,7 @@ extension MemoryPipe.State {
   }
 }
 
-// What changes it; the signals say at once what the state says then.
+// State changes. Each one updates the signals before it releases the lock.
 extension MemoryPipe {
   package func change<Result>(_ body: (inout State) -> Result) -> Result {
     monitor.change { state in
@@ -229,7 +230,7 @@ extension MemoryPipe {
     }
   }
 
-  /// The same for tasks that wait until it is done.
+  /// Like `change`, but suspends and retries until `body` returns `done`.
   package func attempt<Result>(
     _ body: (inout State) -> (MemoryMonitor<State>.Attempt<Result>, hasChanged: Bool)
   ) async -> Result? {
@@ -240,7 +241,7 @@ extension MemoryPipe {
     }
   }
 
-  /// Puts the connection in a listener's queue, whose buffers have a size.
+  /// Marks the connection as queued at a listener, and adopts the listener's buffer size.
   package func enqueue(capacity: Int) {
     change { state in
       guard state.stage == .connecting else { return }
@@ -249,7 +250,7 @@ extension MemoryPipe {
     }
   }
 
-  /// Says whether the opener still wants to be accepted, and if so accepts it.
+  /// Accepts the connection; returns false if the opener has abandoned it.
   package func accept() -> Bool {
     change { state in
       guard state.stage == .queued else { return false }
@@ -268,7 +269,7 @@ extension MemoryPipe {
     }
   }
 
-  /// Lets nothing arrive, or everything again, either way.
+  /// Stops or resumes delivery in each direction, to simulate a partition.
   package func setCut(fromOpener: Bool, fromAcceptor: Bool) {
     change { state in
       state[.opener].lane.isCut = fromOpener
@@ -278,7 +279,7 @@ extension MemoryPipe {
     }
   }
 
-  /// Says whether nobody holds an end, or will.
+  /// Whether the opener's end is closed, and the other end is closed or was never connected.
   package var isOver: Bool {
     monitor.read { state in
       state.isClosed(.opener) && (state.isClosed(.acceptor) || !state.isEstablished)

@@ -1,19 +1,19 @@
 internal import Synchronization
 
-/// A descriptor that epoll finds readable for as long as a condition holds.
+/// An eventfd that is readable while a condition holds, so that epoll can watch in-memory state.
 ///
-/// It goes with a value under a lock, and is set while that is held: so it never says anything but
-/// what the value says. Setting it does not block.
+/// Callers set it while they hold the lock on that state, so the two always agree. Setting it does
+/// not block.
 package final class MemorySignal: Sendable {
   private let counter: Descriptor
-  /// What was set last, so that the system is called for a change only.
+  /// The last value that was set, cached to avoid redundant system calls.
   private let isRaised = Atomic<Bool>(false)
 
   package init() throws(SystemError) {
     counter = try System.makeEventCounter()
   }
 
-  /// Another descriptor of the same counter, for whoever watches it.
+  /// Returns a duplicate of the eventfd to register with epoll.
   package func makeDescriptor() throws(SystemError) -> Descriptor {
     try System.duplicate(counter)
   }

@@ -4,32 +4,30 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/// What a thread has asked `malloc` and its kin for: how often, and how many bytes. What is freed
-/// again counts as well.
+/// The number and total size in bytes of a thread's allocations, including those already freed.
 struct allocations {
   uint64_t count;
   uint64_t size;
 };
 
-/// Says whether allocations are counted; they are not under a sanitizer, which has a `malloc` of
-/// its own.
+/// Returns whether allocations are counted; false under a sanitizer, which replaces `malloc`.
 bool allocations_are_counted(void);
 
-/// What the calling thread has allocated since it began.
+/// Returns the calling thread's allocations since it started.
 struct allocations allocations_of_thread(void);
 
-/// How many bytes are in use, of all threads, with what the allocator keeps beside each; zero under
-/// a sanitizer.
+/// Returns the heap bytes in use by all threads, including allocator overhead; zero under a
+/// sanitizer.
 uint64_t allocations_in_use(void);
 
-/// Lets each allocation of `size` bytes and more have pages of its own, which go back to the system
-/// with it: arrays that grow leave no holes behind.
+/// Serves allocations of at least `size` bytes with mmap, so that freeing one returns its pages to
+/// the system and growing arrays don't fragment the heap.
 void allocations_map_from(int size);
 
-/// Gives free memory back to the system.
+/// Returns free heap memory to the system.
 void allocations_give_back(void);
 
-/// Lets the system kill this process when the thread that started it ends.
+/// Makes the kernel kill this process when the thread that started it exits.
 void parent_takes_along(void);
 
 #endif

@@ -1,5 +1,5 @@
 extension PageFiles {
-  /// The settings and the state of the script, and its helpers for text and elements.
+  /// The script's constants and state, and its helpers for formatting text and updating the DOM.
   static let basicsScript = #"""
     "use strict";
     const limits = { rows: 10, changes: 100, pulses: 40, labels: 100, trafficSeconds: 120 };

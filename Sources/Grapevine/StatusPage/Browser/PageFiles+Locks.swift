@@ -1,5 +1,5 @@
 extension PageFiles {
-  /// The part of the script for elections, lock rings and topics.
+  /// The part of the script that renders elections, lock rings and topics.
   static let locksScript = #"""
     // Locks. A ring is one bar for each member, and a table that starts with the latest moves.
 

@@ -1,5 +1,5 @@
 extension PageFiles {
-  /// The part of the script for the members.
+  /// The part of the script that renders the member map, table and details.
   static let membersScript = #"""
     // The members.
 

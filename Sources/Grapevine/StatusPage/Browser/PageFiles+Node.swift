@@ -1,5 +1,5 @@
 extension PageFiles {
-  /// The part of the script for the node's own figures, and for the latest changes.
+  /// The part of the script that renders the node's status, its traffic and the latest changes.
   static let nodeScript = #"""
     // The node.
 

@@ -3,7 +3,7 @@ extension PageFiles {
   static let script = [basicsScript, nodeScript, membersScript, locksScript, pollingScript]
     .joined(separator: "\n\n")
 
-  /// The part that polls the node and starts everything.
+  /// The part of the script that polls the node and initializes the page.
   private static let pollingScript = #"""
     // Asking. One loop makes all requests, one after the other.
 

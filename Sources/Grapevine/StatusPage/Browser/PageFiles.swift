@@ -1,9 +1,9 @@
 /// The files that a browser loads to show the status page.
 ///
-/// They are literals, so that a program needs no resources beside it. The content security policy
-/// allows no inline script or style, and nothing from other hosts.
+/// They are string literals, so that a program needs no resource files. The content security policy
+/// forbids inline scripts and styles, and anything from other hosts.
 enum PageFiles {
-  /// The page at `/`, which the script fills.
+  /// The HTML at `/`, which the script populates.
   static let html = #"""
     <!doctype html>
     <html lang="en">
