@@ -41,12 +41,12 @@ extension PageFiles {
     let members = [], traffic = [], counters = null, cursor = null, answeredAt = null;
     let membersAt = -Infinity, timer = null, isPolling = false;
 
-    // Text. What members publish reaches the page through `write` alone.
+    // Text formatting. Data that members publish reaches the page only through `write`.
 
     const unseen = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
     const visible = text => String(text).replace(unseen, character =>
       character === "\n" ? "\\n" : `\\u{${character.codePointAt(0).toString(16)}}`);
-    // Names often differ only at their end, so the middle goes.
+    // Truncates in the middle, because names often differ only at the end.
     const cut = (text, count) => [...text].length <= count ? text
       : [...text].slice(0, (count - 1) >> 1).join("") + "…"
         + [...text].slice(-(count >> 1)).join("");
@@ -72,7 +72,7 @@ extension PageFiles {
       return seconds == null ? "–" : `${Math.floor(seconds / length)} ${unit}`;
     }
 
-    // Elements. Only what differs is touched, so that focus, selection and scrolling survive.
+    // DOM helpers. They update only on change, to preserve focus, selection and scroll position.
 
     const $ = id => document.getElementById(id);
     function write(element, text) {
@@ -96,8 +96,8 @@ extension PageFiles {
       getSelection().type === "Range" && getSelection().containsNode(element, true);
     const isInUse = element => element.querySelector(":focus-visible") || isSelected(element);
 
-    // Gives `parent` one child for each item. Moving a child would take its focus and selection,
-    // so the others move around one that is in use.
+    // Renders one child of `parent` per item. Moving a child would lose its focus and selection,
+    // so a child that is in use stays in place and the others move around it.
     function showList(parent, items, keyOf, create, update) {
       const old = parent.byKey ?? new Map(), held = new Set();
       if (isInUse(parent)) for (const child of parent.children) if (isInUse(child)) held.add(child);
@@ -112,7 +112,7 @@ extension PageFiles {
         update?.(child, item, index);
       });
     }
-    // Shows the buttons that turn `state.page`, and returns the items of that page.
+    // Renders the buttons that change `state.page`, and returns the items on that page.
     function showPager(pager, state, items, refresh, note = "") {
       if (!pager.firstChild) {
         pager.append(html("span", { class: "quiet" }),
@@ -135,7 +135,7 @@ extension PageFiles {
       });
       return shown;
     }
-    // Gives a table one row of texts for each item.
+    // Renders one table row of text cells per item.
     function showRows(table, items, keyOf, textsOf, classOf = () => "") {
       showList(table.tBodies[0], items, keyOf,
         () => html("tr", {}, ...[...table.rows[0].cells]

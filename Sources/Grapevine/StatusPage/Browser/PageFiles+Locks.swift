@@ -1,7 +1,7 @@
 extension PageFiles {
   /// The part of the script that renders elections, lock rings and topics.
   static let locksScript = #"""
-    // Locks. A ring is one bar for each member, and a table that starts with the latest moves.
+    // Locks. Each ring has one bar per member and a table of keys, most recently moved first.
 
     const keyStates = ["unheld", "moving", "held"];
     let locksAt = -Infinity, lockCount = 0, lockTime = 0;
@@ -11,7 +11,7 @@ extension PageFiles {
       : `${clock(key.since)} (${age((lockTime - key.since) / 1000)})`;
 
     async function refreshLocks(now) {
-      // Very many keys are asked for less often.
+      // Poll less often when there are many keys.
       if (now - locksAt < lockCount / 10) return;
       const { rings, time } = await ask("locks");
       [locksAt, lockTime] = [now, time];
@@ -76,7 +76,7 @@ extension PageFiles {
     }
     function showKeys(card) {
       const query = card.querySelector("input").value.trim().toLowerCase();
-      // Keys that moved within the same five seconds stay in the order of their names.
+      // Keys that moved in the same five-second window are sorted by name.
       const recency = key => Math.floor((key.since ?? 0) / 5000);
       const keys = card.ring.keys
         .filter(key => `${nameOf(key, "key")} ${holderOf(key)}`.toLowerCase().includes(query))

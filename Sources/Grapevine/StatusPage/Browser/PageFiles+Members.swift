@@ -1,7 +1,7 @@
 extension PageFiles {
   /// The part of the script that renders the member map, table and details.
   static let membersScript = #"""
-    // The members.
+    // Members.
 
     const isLive = member => !["down", "left"].includes(member.state);
     // Only live members take part in sharding.
@@ -37,7 +37,7 @@ extension PageFiles {
       });
     }
 
-    // One tile for each member, in the order of their names; in a crowd, without the names.
+    // Renders one tile per member, sorted by name. In a large cluster the names are hidden.
     function showMap(matching) {
       set($("map"), { class: members.length > limits.labels ? "crowd" : "" });
       showList($("map"), members, member => member.name,
@@ -60,7 +60,7 @@ extension PageFiles {
       }
     }
 
-    // Ten bins for each power of ten, from 0.03 ms to 3 s.
+    // Renders a histogram of round-trip times: ten bins per decade, from 0.03 ms to 3 s.
     function showRoundTrips() {
       const times = members
         .filter(member => !member.self && isLive(member))
@@ -87,7 +87,7 @@ extension PageFiles {
       const order = view.sign > 0 ? "ascending" : "descending";
       showList($("columns"), columns, column => column.id, createHeading, (heading, column) =>
         set(heading, { "aria-sort": column === view.column ? order : "none" }));
-      // A row that is in use stays, even if its member now belongs on another page.
+      // Keep a row that the user is interacting with, even if it now belongs on another page.
       const held = members.filter(member => $("rows").byKey?.has(member.name)
         && !shown.includes(member)
         && (member.name === view.member || isInUse($("rows").byKey.get(member.name))));
@@ -121,7 +121,7 @@ extension PageFiles {
       cells.forEach((cell, index) => write(cell, texts[index]));
     }
 
-    // One member. Its name is in the address, so that a link to it can be passed on.
+    // Member details. The member's name is in the URL fragment, so that the link can be shared.
 
     function followAddress() {
       view.member = new URLSearchParams(location.hash.slice(1)).get("member");

@@ -1,7 +1,7 @@
 extension PageFiles {
   /// The part of the script that renders the node's status, its traffic and the latest changes.
   static let nodeScript = #"""
-    // The node.
+    // Node status.
 
     function showStatus(status) {
       const readiness = endings[status.status] ?? (status.ready ? "ready" : "not ready");
@@ -46,7 +46,7 @@ extension PageFiles {
       write($("peak"), `peak ${size(peak)}/s`);
     }
 
-    // Changes. Those of keys have their own list, or a busy key would push every suspicion away.
+    // Change feeds. Keys have their own feed, so that a busy key can't push out member events.
 
     function showChanges(changes) {
       for (const change of changes) {
@@ -62,7 +62,7 @@ extension PageFiles {
     function createChange(change) {
       const [state, text] = kinds[change.kind] ?? [null, change.note ?? (change.kind === "keySet"
         ? `set ${change.key} = ${valueOf(change)}` : `deleted ${change.key}`)];
-      // The keyboard reaches members in the table, and need not pass two hundred links first.
+      // These links are out of the tab order: there can be 200, and the table links to members too.
       const link = change.note ? ""
         : write(html("a", { href: linkTo(change.member), tabindex: -1 }), cut(change.member, 24));
       const time = html("time", { title: new Date(change.time) }, clock(change.time));

@@ -5,7 +5,7 @@ extension PageFiles {
 
   /// The part of the script that polls the node and initializes the page.
   private static let pollingScript = #"""
-    // Asking. One loop makes all requests, one after the other.
+    // Polling. A single loop makes all requests, one at a time.
 
     async function ask(path) {
       const signal = AbortSignal.timeout(timeoutMilliseconds);
@@ -19,7 +19,7 @@ extension PageFiles {
       const hasRestarted = cursor && cursor.instance !== log.instance;
       if (hasRestarted) log = await ask("changes");
       const status = await ask("status"), now = performance.now();
-      // A long list is asked for less often, unless a member's state has changed.
+      // Fetch a long member list less often, unless a member's state has changed.
       const isDue = hasRestarted || now - membersAt > 5 * members.length
         || log.changes.some(change => change.kind in kinds);
       if (isDue) {
