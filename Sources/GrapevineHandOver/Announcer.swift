@@ -1,6 +1,6 @@
 import GrapevineCore
 
-/// Decides when a member tells the others of its locks, and whether its changes alone will do.
+/// Decides when a member announces its locks, and whether it sends the full list or only changes.
 struct Announcer: Sendable {
   var header: RingAnnouncement.Header {
     didSet { if header != oldValue { (isPending, needsWhole) = (true, true) } }
@@ -10,9 +10,9 @@ struct Announcer: Sendable {
   private let sizeLimit: Int
   private var states: [LockID: ListedLock.State] = [:]
   private(set) var declinedCount = 0
-  /// The locks that have changed since the last whole announcement.
+  /// The locks that have changed since the last full announcement.
   private var changed: Set<LockID> = []
-  /// The bytes of all lists of changes since then.
+  /// The total size of the change lists sent since the last full announcement.
   private var spentSize = 0
   private var isPending = false
   private var needsWhole = false
@@ -20,13 +20,13 @@ struct Announcer: Sendable {
   private var clusterSize = 1
   private var allowedAt = Instant.zero
 
-  /// An announcement of up to this size is always sent whole.
+  /// The size up to which an announcement is always sent in full.
   private static let smallSize = 512
-  /// The least time between two announcements.
+  /// The minimum time between two announcements.
   private static let pause: UInt64 = 25_000_000
-  /// The nanoseconds that each byte adds to it for each member that gets a copy: 2 MB/s in all.
+  /// The extra delay in nanoseconds per byte and recipient, which limits announcements to 2 MB/s.
   private static let pausePerCopiedByte = 500
-  /// In larger clusters the copies come from other members.
+  /// The maximum number of recipients counted, since other members forward to the rest.
   private static let copyLimit = 40
 
   init(_ header: RingAnnouncement.Header, ringName: String, sizeLimit: Int) {
@@ -52,10 +52,10 @@ struct Announcer: Sendable {
     if !acceptsChanges, spentSize > 0 { isPending = true }
   }
 
-  /// The value to publish now, if one is due.
+  /// Returns the value to publish now, or nil if none is due.
   mutating func next(now: Instant) -> RingValue? {
     guard nextDue <= now else { return nil }
-    // Changes go alone until they have cost as much as the whole announcement.
+    // Send only changes until their total size reaches that of a full announcement.
     let wholeSize = RingAnnouncement.size(listing: states.count)
     let cost = spentSize + RingAnnouncement.size(listing: changed.count)
     let sendsChanges =
@@ -71,7 +71,7 @@ struct Announcer: Sendable {
 
   mutating func whole() -> [UInt8] {
     (changed, spentSize, isPending) = ([], 0, false)
-    // Changes can't complete a list that was cut off.
+    // A change list can't be applied to a truncated announcement.
     needsWhole = RingAnnouncement.size(listing: states.count) > sizeLimit
     let locks = states.map { ListedLock($0.key, $0.value) }.sortedByID()
     return RingAnnouncement(header, locks: locks, name: ringName).value(sizeLimit: sizeLimit)

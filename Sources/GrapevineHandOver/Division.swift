@@ -1,15 +1,17 @@
 import GrapevineCore
 import GrapevineSharding
 
-/// The owners of a ring's keys among some of its members, which it names by their indexes.
+/// Assigns a ring's keys to a subset of its members, using the sharder and the even shares.
+///
+/// Members are identified by their index in the ``RingDirectory``.
 struct Division: Sendable {
   private var sharder: any RingSharder
   private let evenKeys: EvenKeys
   private var seats: [Seat]?
-  /// The weight of each member of the ring; zero if it owns nothing here.
+  /// The weight of each ring member, or zero if it owns no keys in this assignment.
   private var weights: [Int] = []
   private var evenOwners: [Int?] = []
-  /// Whether even keys that their owners decline go to other members.
+  /// Whether an even key that its owner declines is reassigned to another member.
   var replacesDecliners = false
 
   init(sharder: any RingSharder, evenKeys: EvenKeys) {
@@ -17,7 +19,7 @@ struct Division: Sendable {
     self.evenKeys = evenKeys
   }
 
-  /// Divides the keys among `seats`, which are members of `directory`.
+  /// Assigns the keys to `members`, which must be in `directory`.
   mutating func replaceSeats(with seats: [Seat], in directory: RingDirectory) {
     if self.seats != seats { sharder.replaceSeats(with: seats) }
     self.seats = seats
@@ -28,7 +30,7 @@ struct Division: Sendable {
     evenOwners = shareEvenly(directory)
   }
 
-  /// Follows changes of holders; returns the locks that have another owner now.
+  /// Applies changes of holders, and returns the locks whose owner changed as a result.
   ///
   /// - Complexity: O(changes) while keys only move to their owners, else O(even keys).
   mutating func apply(_ changes: [RingDirectory.Change], _ directory: RingDirectory) -> [LockID] {
@@ -51,7 +53,7 @@ struct Division: Sendable {
     return sharder.owner(of: place()).flatMap { directory.index(of: $0) }
   }
 
-  /// The first member in a key's order of preference that `isAccepted`.
+  /// Returns the first member in a key's preference order that satisfies `isAccepted`.
   func firstCandidate(
     at place: ShardKey,
     _ directory: RingDirectory,
@@ -75,7 +77,8 @@ struct Division: Sendable {
     return replacesDecliners ? replacingDecliners(among: owners, directory) : owners
   }
 
-  /// Gives each declined key to a member that has the fewest such keys, unless one holds it.
+  /// Reassigns each declined key to its holder, or else to a member with the fewest reassigned
+  /// keys.
   private func replacingDecliners(among owners: [Int?], _ directory: RingDirectory) -> [Int?] {
     func declines(_ key: Int, _ member: Int) -> Bool {
       directory.state(of: evenKeys.locks[key], at: member) == .declined

@@ -1,13 +1,12 @@
-/// Gives each member its fair share of keys, rounded up or down, and takes as few keys as possible
-/// from their holders.
+/// Gives each member its fair share of keys, rounded up or down, with as few moves as possible.
 ///
-/// The result stays the same while keys move to the owners that it names. So nodes agree on it even
-/// if they have seen different parts of those moves. Keys and members are indexes, which must mean
-/// the same on all nodes.
+/// The result doesn't change while keys move to the owners that it names. Nodes therefore agree on
+/// it even if they have seen different parts of those moves. Keys and members are identified by
+/// indexes, which must be the same on all nodes.
 package struct EvenShares {
-  /// How many more keys each member may take.
+  /// For each member, how many more keys it may get, and whether its share may still be rounded up.
   private var shares: [(room: Int, mayRoundUp: Bool)] = []
-  /// The keys that are left when all shares are rounded down.
+  /// The number of keys that remain after all shares are rounded down.
   private var spareCount: Int
 
   /// Computes the owner of each key; nil if all weights are zero.
@@ -16,7 +15,7 @@ package struct EvenShares {
   ///   - keyCount: The number of keys.
   ///   - weights: The weight of each member; zero if it owns nothing.
   ///   - firstHolder: Returns the first holder of a key that the predicate accepts.
-  ///   - firstCandidate: The same for the members in the key's order of preference.
+  ///   - firstCandidate: Returns the first accepted member in a key's preference order.
   /// - Returns: The owner of each key.
   package static func owners(
     keyCount: Int,
@@ -27,7 +26,7 @@ package struct EvenShares {
     var shares = EvenShares(keyCount: keyCount, weights: weights)
     var owners = (0..<keyCount).map { key in firstHolder(key) { shares.take(for: $0) } }
     for key in owners.indices where owners[key] == nil {
-      // A sharder need not name all its peers.
+      // A sharder's preference order may omit some peers, so fall back to any member with capacity.
       owners[key] =
         firstCandidate(key) { shares.take(for: $0) }
         ?? weights.indices.first { shares.take(for: $0) }
@@ -45,7 +44,7 @@ package struct EvenShares {
     }
   }
 
-  /// Counts a key for a member; false if it is at capacity.
+  /// Assigns one more key to a member, or returns false if the member is at capacity.
   private mutating func take(for member: Int) -> Bool {
     if shares[member].room > 0 {
       shares[member].room -= 1

@@ -1,12 +1,14 @@
 import GrapevineCore
 
-// The rules for one key. After each change of its entry, `review` decides what follows.
+// Decides when a key moves: when this node acquires its lock, and when it drains and releases it.
+// `evaluate` applies these rules after every change to the key's entry.
 extension HandOver {
-  /// The most members that get a turn of their own at an abandoned key; the rest wait much longer.
+  /// The number of members that try an abandoned key one at a time; the rest wait much longer.
   private static let turnLimit = 8
-  /// The most keys that a node asks for at a time.
+  /// The maximum number of keys that a node acquires concurrently.
   ///
-  /// More would only wait for each other, without a holder. A slow one soon stops counting.
+  /// Additional acquisitions would only delay each other while their keys have no holder. A slow
+  /// acquisition stops counting after one gossip interval.
   static let moveLimit = 1_024
 
   mutating func change(_ lock: LockID, _ body: (inout KeyEntry, inout Self) -> Void) {
@@ -30,7 +32,7 @@ extension HandOver {
     entries[lock] = entry
   }
 
-  /// Moves a key on as far as it can go; returns what the node says about it.
+  /// Advances a key's state as far as possible, and returns the state to announce for it.
   private mutating func review(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> ListedLock.State {
     if entry.isInUse, mustHandOver(&entry, &alarm) { drain(&entry, atMost: timing.drain) }
     if case .draining(_, _, _, let deadline) = entry.stage,
@@ -70,7 +72,10 @@ extension HandOver {
     actions.append(.acquire(ticket, key: entry.key.name))
   }
 
-  /// Whether a held key should go: another member waits for it, or this node can't wait longer.
+  /// Returns whether this node must give up a key that it holds.
+  ///
+  /// It must once the designated holder is queued for the key, or once waiting for that has timed
+  /// out.
   private mutating func mustHandOver(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
     let taker = view.taker(of: entry.key, isHeld: true, waitsForStart: false)
     guard taker != view.own else {
@@ -79,10 +84,11 @@ extension HandOver {
     }
     guard !view.isHandOverDue(entry.key, to: taker), let taker else { return true }
     if view.directory.state(of: entry.key.lock, at: taker) == .held {
-      // Of two holders the store may yet let this node keep the lock, as after a split.
+      // With two holders, such as after a partition, the store may still decide for this node.
       return hasWaited(timing.turn, &entry, &alarm)
     }
-    // Without a placement, a lock that was taken singly goes to its owner even if that never asks.
+    // Without a placement, a lock acquired with `lock` rather than `serve` goes to its owner even
+    // if the owner never requests it.
     let isOwed =
       view.rules.placement == nil && entry.serverCount == 0
       && view.members[taker].header?.isReady == true
@@ -93,7 +99,9 @@ extension HandOver {
     return hasWaited(timing.patience, &entry, &alarm)
   }
 
-  /// Whether the node should ask for a key: it is the taker, or the taker has abandoned the key.
+  /// Returns whether this node should acquire a key.
+  ///
+  /// It should if it is the designated holder, or if the designated holder has abandoned the key.
   private mutating func mustTake(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
     entry.hasHadHolder = entry.hasHadHolder || view.directory.hasHolder(entry.key.lock)
     let startEnd = max(startEndsAt, stalledAt.advanced(by: timing.start))
@@ -103,7 +111,8 @@ extension HandOver {
       entry.waitingSince = nil
       return taker == view.own && view.mayAsk
     }
-    // A taker that is short of time needs no competition, and a late node may lack its news.
+    // Restart the wait if the designated holder is still working through a backlog, or if this node
+    // stalled and may have missed its announcements.
     let busyAt = max(stalledAt, taker.flatMap { view.busySince(of: $0) } ?? .zero)
     entry.waitingSince = max(entry.waitingSince ?? now, busyAt)
     guard hasWaited(timing.patience, &entry, &alarm) else { return false }
@@ -118,7 +127,7 @@ extension HandOver {
     return alarm.hasPassed(since.advanced(by: time))
   }
 
-  /// Reports work that has outlasted the drain period; returns whether some work is stuck.
+  /// Reports work that has outlasted the drain period, and returns whether any work is stuck.
   private mutating func reviewStragglers(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
     var isStuck = false
     for (index, work) in entry.stragglers.enumerated() {
@@ -133,10 +142,10 @@ extension HandOver {
   }
 }
 
-// MARK: The end of a lock
+// MARK: Draining and releasing
 
 extension HandOver {
-  /// Cancels the work of a lock in use, which the node keeps for `limit` nanoseconds at most.
+  /// Cancels the work under a held lock, and keeps the lock for at most `limit` more nanoseconds.
   mutating func drain(_ entry: inout KeyEntry, atMost limit: UInt64) {
     guard case .held(let ticket, let epoch) = entry.stage else { return }
     guard limit > 0, entry.workCount ?? 0 > 0 else { return release(&entry) }

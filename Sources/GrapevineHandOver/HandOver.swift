@@ -1,32 +1,32 @@
 package import GrapevineCore
 
-/// One member's part in a lock ring, as a value: when each key is wanted, held, drained, released.
+/// The state machine that moves a lock ring's keys to and from this member.
 ///
-/// It has no task, clock or mutex, and works with any store. After an input the caller takes
-/// ``nextAction()`` until there is none, and ``nextDeadline`` says when to call ``advance(to:)``.
-/// `+Keys` has the rules for one key, and ``RingView`` says which member should have it.
+/// It has no task, clock or mutex, and works with any store. After each input, the caller calls
+/// ``nextAction()`` until it returns nil. ``nextDeadline`` says when to call ``advance(to:)``.
+/// `+Keys` decides when a key moves, and ``RingView`` decides which member it moves to.
 package struct HandOver: Sendable {
   package internal(set) var view: RingView
   let timing: HandOverTiming
   var entries: [LockID: KeyEntry] = [:]
   var counts = KeyCounts()
   var timers = Heap<LockTimer>()
-  /// The keys that wait for room among those that are moving to this node.
+  /// The keys that wait for the number of concurrent acquisitions to drop below the limit.
   var backlog = Queue<LockID>()
   var announcer: Announcer
   var actions = Queue<HandOverAction>()
   var lastTicketNumber: UInt64 = 0
   var now: Instant
-  /// When the node last ran late by more than a turn.
+  /// When a timer last fired more than one gossip interval late.
   private(set) var stalledAt = Instant.zero
   private(set) var phase = RingPhase.active
-  /// From when on the store can grant locks.
+  /// The time from which the store can grant locks.
   private var readyAt: Instant
-  /// Until this time, served keys that never had a holder wait for owners that are starting.
+  /// The time until which served keys that never had a holder wait for owners that are starting.
   private(set) var startEndsAt = Instant.never
-  /// Whether the node has stopped serving some keys, and has asked for none since.
+  /// Whether the node has stopped serving some keys, and hasn't requested any key since.
   private var hasStopped = false
-  /// Whether the node takes no further keys.
+  /// Whether the node accepts no more keys.
   private(set) var isWithdrawn = false
 
   package init(
@@ -48,12 +48,12 @@ package struct HandOver: Sendable {
 
 enum RingPhase {
   case active
-  /// The node's user has cancelled its membership, and its work is ending.
+  /// The user has cancelled the node's membership in the ring, and its work is finishing.
   case closing
   case ended
 }
 
-/// How many entries are in some states.
+/// Running counts of the key entries by state.
 struct KeyCounts: Sendable {
   private(set) var locked = 0
   private(set) var inDemand = 0
@@ -71,9 +71,9 @@ struct KeyCounts: Sendable {
 // MARK: Inputs from the cluster
 
 extension HandOver {
-  /// Follows the ring's members and their announcements.
+  /// Applies a new snapshot of the ring's members and their announcements.
   ///
-  /// - Complexity: O(members + changed locks), or O(keys) if the members or their roles differ.
+  /// - Complexity: O(members + changed locks), or O(keys) if the members or their roles changed.
   package mutating func update(_ snapshot: RingSnapshot, now: Instant) {
     tick(now)
     var (keys, locks) = view.update(snapshot, now: self.now)
@@ -94,7 +94,7 @@ extension HandOver {
     finishInput()
   }
 
-  /// Does what is due at ``nextDeadline``; only this call announces.
+  /// Runs the timers that are due; this is the only call that emits announcements.
   package mutating func advance(to now: Instant) {
     tick(now)
     while let timer = timers.least, timer.dueAt <= self.now {
@@ -111,13 +111,13 @@ extension HandOver {
 // MARK: Inputs from the user
 
 extension HandOver {
-  /// The name of another key in use whose lock has the same hash as that of `key`.
+  /// Returns the name of a different key in use whose lock ID collides with that of `key`.
   package func collision(with key: RingKey) -> String? {
     guard let name = entries[key.lock]?.key.name else { return nil }
     return name.utf8.elementsEqual(key.name.utf8) ? nil : name
   }
 
-  /// Says whether callers wait for a key; a grant ends their wait.
+  /// Sets whether any caller is waiting for a key; a grant resets this.
   package mutating func setAwaited(_ isAwaited: Bool, for key: RingKey, now: Instant) {
     input(now) { ring in
       if isAwaited { ring.hasStopped = false }
@@ -129,7 +129,7 @@ extension HandOver {
     }
   }
 
-  /// Wants `keys` from now on, each time that they are this node's.
+  /// Starts serving `keys`, so that each is acquired whenever it is assigned to this node.
   package mutating func startServing(_ keys: [RingKey], now: Instant) {
     input(now) { ring in
       ring.hasStopped = false
@@ -159,9 +159,10 @@ extension HandOver {
     }
   }
 
-  /// Takes no further keys, and gives up each lock whose work has ended.
+  /// Stops accepting keys, and releases each lock as soon as its work has ended.
   ///
-  /// A lock that never had work stays until the end, because its user may rely on it otherwise.
+  /// A lock that never ran any work is kept until the ring ends, because its user may rely on it
+  /// without calling `perform`.
   package mutating func beginClosing(now: Instant) {
     guard phase == .active else { return }
     phase = .closing
@@ -172,18 +173,19 @@ extension HandOver {
     }
   }
 
-  /// Releases all locks and takes none any more.
+  /// Releases all locks, and stops acquiring new ones.
   package mutating func end(now: Instant) {
     phase = .ended
     input(now) { $0.changeAll { entry, ring in ring.release(&entry) } }
   }
 
-  /// Releases a lock at once.
+  /// Releases a lock immediately.
   package mutating func release(_ ticket: LockTicket, now: Instant) {
     change(ticket, now: now) { entry, ring in ring.release(&entry) }
   }
 
-  /// Counts a task that runs under a lock; false if the lock is draining or has ended.
+  /// Registers a task that runs under a lock, or returns false if the lock is draining or has
+  /// ended.
   package mutating func beginWork(_ ticket: LockTicket) -> Bool {
     guard let entry = entries[ticket.lock], entry.isInUse, entry.ticket == ticket else {
       return false
@@ -209,12 +211,12 @@ extension HandOver {
 // MARK: Inputs from the store
 
 extension HandOver {
-  /// Says from when on the store can grant locks.
+  /// Sets the time from which the store can grant locks.
   package mutating func setReady(at time: Instant, now: Instant) {
     input(now) { $0.readyAt = time }
   }
 
-  /// Only other nodes' locks are in the way of an acquisition.
+  /// Handles the store's report that only other nodes' locks block an acquisition.
   package mutating func queued(_ ticket: LockTicket, now: Instant) {
     change(ticket, now: now) { entry, _ in
       if !entry.hasLock { entry.stage = .acquiring(ticket, isQueued: true) }
@@ -232,7 +234,8 @@ extension HandOver {
     }
   }
 
-  /// The store no longer guarantees a lock, or has given up an acquisition.
+  /// Handles the store's report that it no longer guarantees a lock, or has abandoned an
+  /// acquisition.
   package mutating func lost(_ ticket: LockTicket, now: Instant) {
     change(ticket, now: now) { entry, ring in
       ring.actions.append(entry.hasLock ? .revoke(ticket) : .cancelAcquisition(ticket))
@@ -251,24 +254,24 @@ extension HandOver {
     return phase == .ended ? timers.least?.dueAt ?? .never : min(deadline, announcer.nextDue)
   }
 
-  /// The value with which the node enters the ring.
+  /// Returns the announcement with which the node joins the ring.
   package mutating func firstAnnouncement() -> [UInt8] { announcer.whole() }
 
-  /// The keys that the node holds, serves or waits for, in no order.
+  /// The keys that the node holds, serves or waits for, in no particular order.
   package var keysInUse: [RingKey] { entries.map(\.value.key) }
 
-  /// Whether an acquisition or its lock is still under way.
+  /// Returns whether a ticket belongs to the key's current acquisition or lock.
   package func isCurrent(_ ticket: LockTicket) -> Bool { entries[ticket.lock]?.ticket == ticket }
 
-  /// Whether the work of a lock that has ended still runs.
+  /// Returns whether work is still running under a lock that has ended.
   package func isBusy(_ ticket: LockTicket) -> Bool {
     entries[ticket.lock]?.stragglers.contains { $0.ticket == ticket } == true
   }
 
-  /// Whether the node is about to leave and holds nothing any more.
+  /// Whether the node is about to leave and no longer holds any lock.
   package var hasHandedOver: Bool { counts.locked == 0 && view.isLeaving }
 
-  /// Another member that holds `key`, as far as this node has heard.
+  /// Returns another member that holds `key`, according to the latest announcements.
   package mutating func otherHolder(of key: RingKey) -> RingMember? {
     view.otherHolder(of: key).map { view.members[$0] }
   }
@@ -292,7 +295,7 @@ extension HandOver {
     if entries[key.lock] == nil { entries[key.lock] = KeyEntry(key) }
   }
 
-  /// Changes an entry, unless the ticket is outdated.
+  /// Modifies a key's entry, unless the ticket is stale.
   private mutating func change(
     _ ticket: LockTicket,
     now: Instant,
@@ -307,12 +310,12 @@ extension HandOver {
 
   private mutating func reviewAll() { changeAll { _, _ in } }
 
-  /// Does what follows from the changes of single keys.
+  /// Starts backlogged acquisitions and updates the announcement header, after any input.
   private mutating func finishInput() {
     while counts.moving < Self.moveLimit, let lock = backlog.next() {
       change(lock) { entry, _ in entry.isInBacklog = false }
     }
-    // A node that has stopped serving altogether says so once, instead of declining each key.
+    // A node that has stopped serving entirely announces that once, instead of declining each key.
     if isWithdrawn != (phase != .active || (hasStopped && counts.inDemand == 0)) {
       isWithdrawn.toggle()
       if counts.stopped > 0 { reviewAll() }

@@ -1,17 +1,17 @@
 package import GrapevineCore
 
-/// Identifies one acquisition of a key, and the lock that comes of it.
+/// Identifies one attempt to acquire a key, and the lock that results from it.
 package struct LockTicket: Hashable, Sendable {
   package let lock: LockID
   let number: UInt64
 }
 
-/// What the code around a ``HandOver`` has to do, in order.
+/// An action that the driver of a ``HandOver`` must perform, in the order emitted.
 package enum HandOverAction: Sendable {
-  /// Ask the store for the key, and report `queued`, `acquired` and `lost` with the ticket.
+  /// Request the key from the store, and report `queued`, `acquired` and `lost` with the ticket.
   case acquire(LockTicket, key: String)
   case cancelAcquisition(LockTicket)
-  /// Give the lock to all that wait for the key or serve it.
+  /// Pass the lock to every caller that waits for the key or serves it.
   case grant(LockTicket, key: String, epoch: UInt64)
   /// Cancel the lock's work; the lock stays held.
   case drain(LockTicket)
@@ -19,27 +19,29 @@ package enum HandOverAction: Sendable {
   case release(LockTicket, key: String, epoch: UInt64)
   /// End the lock, which the store no longer guarantees, and cancel its work.
   case revoke(LockTicket)
-  /// The lock has ended, and its work has outlasted the drain period.
+  /// Report that work under an ended lock has outlasted the drain period.
   case reportOverrun(LockTicket, key: String)
   case announce(RingValue)
 }
 
-/// How long a member of a ring waits for its own work and for other members.
+/// The timeouts of a ring member, for its own work and for other members, in nanoseconds.
 package struct HandOverTiming: Sendable {
-  /// How long cancelled work keeps its lock when another member waits for it.
+  /// How long cancelled work keeps its lock while another member waits for it.
   let drain: UInt64
-  /// The same when the node itself stops serving; without a drain period there is no limit.
+  /// How long cancelled work keeps its lock when this node stops serving.
+  ///
+  /// There is no limit if the ring has no drain period.
   let stop: UInt64
-  /// After this time, cancelled work counts as stuck, and other members stand in for its key.
+  /// How long cancelled work may run before it counts as stuck and other members stand in.
   let stuck: UInt64
-  /// How long a member waits for another that should take a key: it may be new, or have crashed.
+  /// How long to wait for another member to acquire a key, since it may be new or have crashed.
   let patience: UInt64
-  /// How much later than this node the members that started with it can be ready.
+  /// How much later than this node the members that started along with it may become ready.
   let start: UInt64
-  /// The time between two members that try to take an abandoned key.
+  /// The gossip interval, which also staggers the members that try to acquire an abandoned key.
   let turn: UInt64
 
-  /// Derives the times from a node's settings; `drain` is nil for a ring without a drain period.
+  /// Derives the timeouts from a node's settings; `drain` is nil for a ring without a drain period.
   package init(drain: Duration?, _ configuration: GossipConfiguration) {
     let interval = configuration.interval
     self.drain = drain?.wholeNanoseconds ?? 0
@@ -50,6 +52,6 @@ package struct HandOverTiming: Sendable {
     turn = interval.wholeNanoseconds
   }
 
-  /// After this time, cancelled work without a lock is reported.
+  /// How long cancelled work may run before it is reported, once its lock has ended.
   var overrun: UInt64 { drain > 0 ? drain : stuck }
 }

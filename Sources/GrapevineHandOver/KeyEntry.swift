@@ -1,16 +1,16 @@
 import GrapevineCore
 
-/// The state of one key at one member of a ring.
+/// The hand-over state of one key on one ring member.
 struct KeyEntry: Sendable {
   enum Stage: Sendable {
     case idle
     case acquiring(LockTicket, isQueued: Bool)
     case held(LockTicket, epoch: UInt64)
-    /// The work is cancelled. The lock is released when it has ended, or at the deadline.
+    /// The work is cancelled, and the lock is released when the work ends or at the deadline.
     case draining(LockTicket, epoch: UInt64, since: Instant, deadline: Instant)
   }
 
-  /// Cancelled work that still runs although its lock has ended.
+  /// Cancelled work that is still running although its lock has ended.
   struct Straggler: Sendable {
     let ticket: LockTicket
     var count: Int
@@ -20,20 +20,20 @@ struct KeyEntry: Sendable {
 
   let key: RingKey
   var stage = Stage.idle
-  /// Whether a caller waits for the lock.
+  /// Whether a caller is waiting for the lock.
   var isAwaited = false
-  /// The number of callers that want the key whenever it is this node's.
+  /// The number of `serve` calls that include the key.
   var serverCount = 0
-  /// Whether the last of them has stopped lately, so that the node declines the key.
+  /// Whether the key's last `serve` call ended recently, so that the node declines the key.
   var isStopped = false
-  /// The running tasks of the present lock; nil if it never had any.
+  /// The number of tasks running under the current lock, or nil if it never had any.
   var workCount: Int?
   var stragglers: [Straggler] = []
   /// Whether the node has seen a holder of the key.
   var hasHadHolder = false
-  /// Since when the key has waited for another member to take it.
+  /// When this node started waiting for another member to acquire the key.
   var waitingSince: Instant?
-  /// Since when the node has asked for the key, while that counts against the limit.
+  /// When the current acquisition started, as long as it counts against the acquisition limit.
   var movingSince: Instant?
   var isInBacklog = false
   /// The time of the earliest timer for this key.
@@ -43,7 +43,7 @@ struct KeyEntry: Sendable {
     self.key = key
   }
 
-  /// The present acquisition or lock.
+  /// The ticket of the current acquisition or lock.
   var ticket: LockTicket? {
     switch stage {
     case .idle: nil
@@ -58,20 +58,22 @@ struct KeyEntry: Sendable {
     }
   }
 
-  /// Whether the node holds the key and isn't giving it up.
+  /// Whether the node holds the key and isn't draining it.
   var isInUse: Bool {
     if case .held = stage { true } else { false }
   }
 
   var isInDemand: Bool { isAwaited || serverCount > 0 || isInUse }
 
-  /// Whether the node could take the key: a server never runs its work for one key twice at once.
+  /// Whether the node wants to acquire the key.
+  ///
+  /// A served key must wait for its stragglers, so that its work never runs twice concurrently.
   var isWanted: Bool { isAwaited || (serverCount > 0 && stragglers.isEmpty) }
 
   var isUnused: Bool { ticket == nil && !isInDemand && !isStopped && stragglers.isEmpty }
 }
 
-/// Finds the earliest of the times that a decision has waited for.
+/// Collects the earliest future deadline that a decision depends on.
 struct Alarm {
   let now: Instant
   private(set) var dueAt = Instant.never
@@ -80,7 +82,7 @@ struct Alarm {
     self.now = now
   }
 
-  /// Whether `time` has come; otherwise the alarm rings then.
+  /// Returns whether `time` has passed, and otherwise records it as a deadline.
   mutating func hasPassed(_ time: Instant) -> Bool {
     if time > now { dueAt = min(dueAt, time) }
     return time <= now

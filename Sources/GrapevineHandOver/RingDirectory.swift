@@ -1,10 +1,10 @@
 package import GrapevineCore
 
-/// The members of a lock ring and the locks that each lists.
+/// Indexes the members of a lock ring and the locks that each one announces.
 ///
-/// An update reads only the entries that have changed, and says which locks differ.
+/// An update decodes only the entries that have changed, and reports which locks differ.
 package struct RingDirectory: Sendable {
-  /// A member has changed what it says about a lock.
+  /// A change in the state that a member announces for a lock.
   struct Change {
     let lock: LockID
     let member: MemberID
@@ -14,7 +14,7 @@ package struct RingDirectory: Sendable {
 
   /// The live members, sorted by name.
   package private(set) var members: [RingMember] = []
-  /// What each of `members` lists.
+  /// The lock list of each member, in the order of `members`.
   private var lists: [LockList] = []
   private var memberKeys: [MemberKey] = []
   private var indexes: [MemberKey: Int] = [:]
@@ -27,7 +27,9 @@ package struct RingDirectory: Sendable {
   /// - Complexity: O(members + size of the entries that have changed).
   package mutating func update(_ snapshot: RingSnapshot) { _ = changes(applying: snapshot) }
 
-  /// The same; returns the changes of the members that were there before and still are.
+  /// Replaces the members and their entries, and returns the lock changes of the remaining members.
+  ///
+  /// Members that were added or removed contribute no changes.
   mutating func changes(applying snapshot: RingSnapshot) -> [Change] {
     var changes: [Change] = []
     let former = (lists: lists, memberKeys: memberKeys, indexes: indexes)
@@ -69,7 +71,7 @@ package struct RingDirectory: Sendable {
   }
 }
 
-// Members are given by their index in `members`.
+// Queries, which identify members by their index in `members`.
 extension RingDirectory {
   func index(of id: MemberID) -> Int? { indexes[MemberKey(id)] }
 
@@ -77,12 +79,12 @@ extension RingDirectory {
 
   func locks(at member: Int) -> [ListedLock] { lists[member].locks }
 
-  /// The names that the members give the ring.
+  /// The ring names that the members have announced.
   var names: [String] { lists.compactMap(\.name) }
 
   func hasHolder(_ lock: LockID) -> Bool { holders.first[lock] != nil }
 
-  /// The first member that lists a lock as held and that `isAccepted`.
+  /// Returns the first member that lists a lock as held and satisfies `isAccepted`.
   package func firstHolder(of lock: LockID, where isAccepted: (Int) -> Bool) -> Int? {
     guard let first = holders.first[lock].flatMap({ indexes[$0] }) else { return nil }
     guard let others = holders.others[lock] else { return isAccepted(first) ? first : nil }
@@ -90,7 +92,7 @@ extension RingDirectory {
   }
 }
 
-/// What one member lists: its announcement, and the changes since.
+/// One member's locks: its last full announcement, and the changes since then.
 private struct LockList: Sendable {
   private(set) var header: RingAnnouncement.Header?
   private(set) var name: String?
@@ -124,7 +126,7 @@ private struct LockList: Sendable {
     return list
   }
 
-  /// The locks whose state can differ between the two lists, each once.
+  /// Returns the locks whose state may differ between the two lists, without duplicates.
   func locks(thatMayDifferFrom old: LockList) -> [LockID] {
     var locks: [ListedLock] = []
     if changesVersion != old.changesVersion { Self.compare(changes, old.changes, into: &locks) }
@@ -134,7 +136,7 @@ private struct LockList: Sendable {
     return locks.sortedByID().map(\.id)
   }
 
-  /// Appends the items that only one of two sorted lists has.
+  /// Appends the symmetric difference of two sorted lists to `difference`.
   private static func compare(
     _ first: [ListedLock],
     _ second: [ListedLock],
@@ -149,7 +151,9 @@ private struct LockList: Sendable {
   }
 }
 
-/// The members that list each lock as held; more than one is rare, so the first needs no array.
+/// Maps each lock to the members that list it as held.
+///
+/// Multiple holders are rare, so the first is stored without an array.
 private struct HolderIndex: Sendable {
   private(set) var first: [LockID: MemberKey] = [:]
   private(set) var others: [LockID: [MemberKey]] = [:]

@@ -1,15 +1,15 @@
 package import GrapevineCore
 
-/// Follows a lock ring from outside, and remembers since when each lock has had its holder.
+/// Observes a lock ring without joining it, and records when each lock last changed its holder.
 package struct RingHistory: Sendable {
-  /// A lock as the members' announcements show it.
+  /// The state of a lock according to the members' announcements.
   package struct Lock: Sendable {
     package let id: LockID
-    /// Indexes into ``members``; two of them list a lock for a moment while it moves.
+    /// The holders as indexes into ``members``; a moving lock can briefly have two.
     package var holders: [Int] = []
     /// A member that is queued for the lock.
     package var next: Int?
-    /// When the lock got its holder, or lost its last one; nil if that was before it was followed.
+    /// When the lock last gained or lost its holder, or nil if that was before observation began.
     package var since: Instant?
   }
 
@@ -20,14 +20,14 @@ package struct RingHistory: Sendable {
 
   private var directory = RingDirectory()
   private var tenures: [LockID: Tenure] = [:]
-  /// The number of tenures at which old vacancies are removed next.
+  /// The number of tenures above which expired vacancies are next removed.
   private var pruningCount = 0
   /// The ring's name, if a member has announced it.
   package private(set) var name: String?
 
-  /// How long a lock that nobody lists any more is still shown, in nanoseconds.
+  /// How long a lock that no member lists is still reported, in nanoseconds.
   private static let vacancyLifetime: UInt64 = 60_000_000_000
-  /// The number of such locks above which they are forgotten early.
+  /// The number of vacant locks above which all of them are forgotten early.
   private static let vacancyLimit = 16_384
 
   package init() {}
@@ -35,9 +35,9 @@ package struct RingHistory: Sendable {
   /// The live members, sorted by name.
   package var members: [RingMember] { directory.members }
 
-  /// Records the present announcements.
+  /// Records the current announcements.
   ///
-  /// - Complexity: O(members + changed locks), or O(locks) if a member has come or gone.
+  /// - Complexity: O(members + changed locks), or O(locks) if a member was added or removed.
   package mutating func update(_ snapshot: RingSnapshot, of scope: LockScope, now: Instant) {
     let former = members.map(\.id)
     var changed = directory.changes(applying: snapshot).map(\.lock)
@@ -48,7 +48,7 @@ package struct RingHistory: Sendable {
     let known = Set(former)
     for lock in changed {
       let last = tenures[lock]?.holder
-      // The next holder's announcement can overtake that of the last one.
+      // The new holder's announcement can overtake the previous holder's.
       if let index = last.flatMap(directory.index(of:)), isHeld(lock, by: index) { continue }
       let holder = directory.firstHolder(of: lock) { _ in true }.map { members[$0].id }
       guard holder != last else { continue }
@@ -58,7 +58,7 @@ package struct RingHistory: Sendable {
     if tenures.count > pruningCount { removeVacancies(now: now) }
   }
 
-  /// The locks that members list or lately held, and those of `others`, sorted by ID.
+  /// Returns the listed locks, the recently held locks and the locks in `others`, sorted by ID.
   package func locks(including others: some Sequence<LockID>, now: Instant) -> [Lock] {
     var locks: [LockID: Lock] = [:]
     let remembered = tenures.compactMap { isExpired($1, now) ? nil : $0 }
@@ -81,7 +81,7 @@ package struct RingHistory: Sendable {
     .sorted { $0.id < $1.id }
   }
 
-  /// How many locks a member lists as held.
+  /// Returns how many locks a member lists as held.
   package func heldCount(at member: Int) -> Int {
     directory.locks(at: member).count { $0.state == .held }
   }

@@ -1,15 +1,15 @@
 package import GrapevineCore
 import GrapevineSharding
 
-/// A live member of a lock ring, without the locks that it lists.
+/// A live member of a lock ring, without its list of locks.
 package struct RingMember: Hashable, Sendable {
   package let id: MemberID
   let address: Endpoint
-  /// Nil for a viewer.
+  /// The member's weight, or nil for a viewer.
   let weight: Int?
   package let isLeaving: Bool
   package let isSelf: Bool
-  /// Nil for a release without hand-overs.
+  /// The member's announcement header, or nil if it runs a release without hand-overs.
   package let header: RingAnnouncement.Header?
 
   init(_ member: Member, header: RingAnnouncement.Header?) {
@@ -21,10 +21,12 @@ package struct RingMember: Hashable, Sendable {
     self.header = header
   }
 
-  /// The member with its role and weight.
+  /// Returns the member as a peer, with its own role and weight.
   package func peer<Peer: RingPeer>() -> Peer { seat(hasRoles: true).peer() }
 
-  /// Without `hasRoles`, all members that stay are participants of equal weight.
+  /// Returns the member with its effective role and weight.
+  ///
+  /// If `hasRoles` is false, every member that isn't leaving is a participant of equal weight.
   func seat(hasRoles: Bool) -> Seat {
     let weight = hasRoles ? weight : 100
     let state: PeerState = weight == nil ? .viewer : isLeaving ? .terminating : .participant

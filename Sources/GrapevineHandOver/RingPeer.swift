@@ -1,14 +1,14 @@
 package import GrapevineCore
 package import GrapevineSharding
 
-/// The type by which a ring's sharders know its members.
+/// The peer type that a ring's sharders use for its members.
 package protocol RingPeer: ShardPeer {
   var id: MemberID { get }
 
   init(id: MemberID, address: Endpoint, state: PeerState, weight: Int, isSelf: Bool)
 }
 
-/// A member with the role and weight that count in its ring.
+/// A ring member with its effective role and weight.
 package struct Seat: RingPeer, Equatable {
   package let id: MemberID
   let address: Endpoint
@@ -31,7 +31,7 @@ package struct Seat: RingPeer, Equatable {
   }
 }
 
-/// A sharder without its type of peers, which would make the whole hand-over generic and slow.
+/// A sharder whose peer type is erased, since a generic hand-over would be slow.
 protocol RingSharder: Sendable {
   var fingerprint: UInt64 { get }
 

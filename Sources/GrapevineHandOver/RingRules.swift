@@ -1,16 +1,16 @@
 package import GrapevineCore
 package import GrapevineSharding
 
-/// How a member of a lock ring was told to place keys.
+/// The placement settings with which a member joined a lock ring.
 package struct RingRules: Sendable {
   package let prefix: String
-  /// Places keys unless all members have the same placement.
+  /// The sharder that places keys until all members have the same placement.
   let fallback: any RingSharder
   let placement: (any RingSharder)?
   let evenKeys: EvenKeys
-  /// Whether viewers own nothing and weights count, as soon as the ring has a participant.
+  /// Whether roles and weights apply once the ring has a participant, so that viewers own nothing.
   let usesRoles: Bool
-  /// Equal on members with the same placement and even keys; zero without a placement.
+  /// A hash of the placement and the even keys, or zero without a placement.
   let fingerprint: UInt64
 
   package init<Peer: RingPeer>(
@@ -43,7 +43,7 @@ package struct RingRules: Sendable {
   package func key(_ name: String) -> RingKey { RingKey(name, prefix: prefix) }
 }
 
-/// A key of a ring, with its lock.
+/// A key of a ring, with its lock ID.
 package struct RingKey: Sendable {
   package let name: String
   package let lock: LockID
@@ -54,7 +54,7 @@ package struct RingKey: Sendable {
   }
 }
 
-/// The keys that are shared evenly, each once, sorted by their locks.
+/// The keys that are distributed evenly, without duplicates and sorted by lock ID.
 struct EvenKeys: Sendable {
   let locks: [LockID]
   let places: [ShardKey]

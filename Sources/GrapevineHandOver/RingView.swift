@@ -1,12 +1,12 @@
 import GrapevineCore
 import GrapevineSharding
 
-/// Who owns, is to take, and holds each key of a lock ring.
+/// Decides which member each key of a lock ring moves to: its owner, or a stand-in for the owner.
 ///
-/// It depends on the members and their announcements alone, so nodes that know the same agree.
-/// Members are given by their index in ``members``.
+/// The result depends only on the members and their announcements, so nodes with the same
+/// information agree. Members are identified by their index in ``members``.
 package struct RingView: Sendable {
-  /// The keys that an update may have affected, besides single locks.
+  /// The keys that an update may have affected, in addition to the individually changed locks.
   enum Affected {
     case all
     case ownedBy([Int])
@@ -15,24 +15,24 @@ package struct RingView: Sendable {
 
   package let rules: RingRules
   private(set) var directory = RingDirectory()
-  /// Whether all members have this node's placement.
+  /// Whether all members use the same placement as this node.
   package private(set) var usesPlacement = false
-  /// This node's index; nil until it sees itself in the ring.
+  /// This node's index, or nil until it appears in the ring.
   private(set) var own: Int?
-  /// Whether all members know the extended announcement and its rules.
+  /// Whether all members support the extended announcement and its rules.
   private(set) var allAreExtended = true
-  /// Whether all members list all their locks.
+  /// Whether every member's announcement lists all of its locks.
   private var allListEverything = true
-  /// The members that may own keys, with the roles that count.
+  /// The members that may own keys, with their effective roles and weights.
   private var seats: [Seat] = []
-  /// Whether each member can take keys now.
+  /// For each member, whether it can acquire keys now.
   private var isAvailable: [Bool] = []
-  /// Whether some participant can.
+  /// Whether any participant can acquire keys now.
   private var hasAvailable = false
-  /// When each member last announced many new keys at once.
+  /// When each member last announced many newly held keys in one update.
   private var gainedAt: [MemberID: Instant] = [:]
   private var owners: Division
-  /// The division among the available members; nil until a key needs a stand-in.
+  /// The assignment of keys among the available members, or nil until a key needs a stand-in.
   private var standIns: Division?
 
   package init(_ rules: RingRules) {
@@ -69,24 +69,24 @@ extension RingView {
     if gainedAt.count > members.count {
       gainedAt = gainedAt.filter { directory.index(of: $0.key) != nil }
     }
-    // The changes are in the order of their members.
+    // The changes are grouped by member.
     let gains = changes.filter { $0.after == .held }.map(\.member)
     for (first, last) in zip(gains, gains.dropFirst(Self.busyCount - 1)) where first == last {
       gainedAt[first] = now
     }
   }
 
-  /// A member that announces this many new keys at once is working through a backlog.
+  /// The number of new keys in one update that shows that a member is working through a backlog.
   private static let busyCount = 16
 
-  /// What matters to every key, whoever owns it.
+  /// The flags that affect every key, regardless of its owner.
   private var sharedState: [Bool] {
     [allAreExtended, allHavePlacements, allListEverything, hasAvailable] + members.map(\.isLeaving)
   }
 
   private var allHavePlacements: Bool { members.allSatisfy { $0.header?.rules ?? 0 != 0 } }
 
-  /// Follows a change of the members or their headers; returns whether owners were computed anew.
+  /// Applies a change of the members or their headers, and returns whether owners were recomputed.
   private mutating func replaceMembers(former: [RingMember]) -> Bool {
     own = members.firstIndex(where: \.isSelf)
     allAreExtended = members.allSatisfy { $0.header?.isExtended == true }
@@ -99,7 +99,7 @@ extension RingView {
       isNewDivision = true
     }
 
-    // A member without a placement ignores roles and readiness, so all others must, too.
+    // A member without a placement ignores roles and readiness, so all other members must too.
     let allHavePlacements = allHavePlacements
     let hasRoles =
       rules.usesRoles && allHavePlacements && members.contains { $0.weight != nil && !$0.isLeaving }
@@ -128,25 +128,25 @@ extension RingView {
   }
 }
 
-// MARK: Owners and takers
+// MARK: Owners and designated holders
 
 extension RingView {
-  /// The member that should hold a key; nil if all are about to leave.
+  /// Returns the member that owns a key, or nil if all members are about to leave.
   package func owner(of key: RingKey) -> Int? {
     guard !seats.isEmpty else { return nil }
     return owners.owner(of: key.lock, at: { place(of: key) }, directory)
   }
 
-  /// The member that is to hold a key now: its owner, or another one while the owner can't.
+  /// Returns the member that should hold a key now: its owner, or another while the owner can't.
   ///
-  /// A held key moves only to its owner, so that it moves once. Stand-ins take the keys that have
-  /// no holder, and those of a leaving holder whose owner isn't merely starting.
+  /// A held key moves only to its owner, so that it moves only once. A stand-in gets a key that has
+  /// no holder. It also gets the key of a leaving holder, unless the owner is merely starting.
   ///
   /// - Parameters:
   ///   - key: The key.
-  ///   - isHeld: Whether this node holds it, which its announcement may not say yet.
+  ///   - isHeld: Whether this node holds the key, which its announcement may not show yet.
   ///   - waitsForStart: Whether a key without a holder waits for an owner that is starting.
-  /// - Returns: Nil if all members are about to leave.
+  /// - Returns: The member's index, or nil if all members are about to leave.
   mutating func taker(of key: RingKey, isHeld: Bool, waitsForStart: Bool) -> Int? {
     guard let owner = owner(of: key) else { return nil }
     let declines = self.declines(key, owner)
@@ -186,21 +186,27 @@ extension RingView {
   }
 }
 
-// MARK: What the hand-over asks
+// MARK: Queries for the hand-over
 
 extension RingView {
   var isLeaving: Bool { own.map { members[$0].isLeaving } ?? false }
 
-  /// Whether this node should ask its store for locks: it can get them, or no other member can.
+  /// Whether this node should request locks from its store: it is available, or no participant is.
   var mayAsk: Bool { own.map { isAvailable[$0] || !hasAvailable } ?? false }
 
-  /// Whether keeping a key is of no use: its taker is queued, can't say so, or doesn't exist.
+  /// Returns whether a held key should be released without further waiting.
+  ///
+  /// This is the case if the designated holder is queued for the key, runs a release that can't
+  /// announce that, or doesn't exist.
   func isHandOverDue(_ key: RingKey, to taker: Int?) -> Bool {
     guard let taker, members[taker].header != nil else { return true }
     return directory.state(of: key.lock, at: taker) == .queued
   }
 
-  /// Whether no member keeps a key, its taker isn't queued, and this node could take it.
+  /// Returns whether a key is abandoned, and this node is able to acquire it.
+  ///
+  /// A key is abandoned if it has no holder or only a leaving one, and its designated holder isn't
+  /// queued for it.
   func isAbandoned(_ key: RingKey, by taker: Int?) -> Bool {
     guard allListEverything, let own, owners.includes(own), members[own].header?.isReady == true,
       directory.firstHolder(of: key.lock, where: { !members[$0].isLeaving }) == nil,
@@ -209,10 +215,10 @@ extension RingView {
     return taker.map { directory.state(of: key.lock, at: $0) != .queued } ?? true
   }
 
-  /// When a member was last seen to take keys in bulk.
+  /// Returns when a member last announced many newly held keys in one update.
   func busySince(of member: Int) -> Instant? { gainedAt[members[member].id] }
 
-  /// How many members come before this node in a key's order of preference, up to `limit`.
+  /// Returns how many members precede this node in a key's preference order, up to `limit`.
   func rank(for key: RingKey, limit: Int) -> Int {
     var rank = 0
     _ = owners.firstCandidate(at: place(of: key), directory) { member in
@@ -222,9 +228,9 @@ extension RingView {
     return rank
   }
 
-  /// Another member that holds `key`, or is likely to if it doesn't list all that it holds.
+  /// Returns another member that holds `key`, or that probably does if its list is incomplete.
   mutating func otherHolder(of key: RingKey) -> Int? {
-    // The next holder's announcement can overtake that of the last one.
+    // Prefer the owner, since the new holder's announcement can overtake the previous holder's.
     let owner = owner(of: key)
     let listed =
       directory.firstHolder(of: key.lock) { $0 != own && $0 == owner }

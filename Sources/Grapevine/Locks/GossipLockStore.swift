@@ -1,6 +1,6 @@
 import GrapevineCore
 
-/// A store that grants a lock once the live members have agreed.
+/// The default lock store, which grants a lock once the live members have agreed.
 final class GossipLockStore: LockStore {
   private let prefix: String
   private let name: String
@@ -30,7 +30,7 @@ final class GossipLockStore: LockStore {
       // A cancelled acquisition must not displace a later one.
       guard !Task.isCancelled else { throw .cancelled(name) }
       try hub.checkTakesPart(name)
-      // If the engine still holds the lock, its release is under way.
+      // If the engine still holds the lock, a release is pending, so complete it first.
       engine.releaseLock(id, now: now)
       engine.claimLock(id, now: now)
       return .lock(id)

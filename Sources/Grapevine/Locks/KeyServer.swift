@@ -2,19 +2,20 @@ import GrapevineCore
 import GrapevineHandOver
 import GrapevineTransport
 
-/// One call of ``LockRing/serve(_:_:)``: it starts the user's work for each lock that it gets.
+/// Runs one ``LockRing/serve(_:_:)`` call, and starts the user's work for each lock that is
+/// granted.
 ///
-/// Only held keys have a task. They start from the caller's task, so they inherit its priority and
-/// task-local values.
+/// Only held keys have a task. The tasks are started from the caller's task, so they inherit its
+/// priority and task-local values.
 final class KeyServer: Sendable {
   private struct State {
     var offers: [OwnershipLock] = []
-    /// The work that the call waits for.
+    /// The running tasks that the call waits for before it returns.
     var work: [LockTicket: Task<Void, any Error>] = [:]
     var outcome: Result<Void, any Error>?
   }
 
-  /// The keys, each once.
+  /// The served keys, without duplicates.
   let keys: [RingKey]
   private let waitsForOverruns: Bool
   private let state = Locked(State())
@@ -39,7 +40,7 @@ final class KeyServer: Sendable {
     changes.wake()
   }
 
-  /// Ends the call; only the first outcome counts.
+  /// Ends the call; only the first outcome is kept.
   func finish(_ outcome: Result<Void, any Error>) {
     state.withLock { $0.outcome = $0.outcome ?? outcome }
     changes.wake()
@@ -59,7 +60,7 @@ final class KeyServer: Sendable {
       await changes.wait { state.withLock { !$0.offers.isEmpty || $0.outcome != nil } }
     }
     driver.remove(self)
-    // Another call may keep some of the locks in use.
+    // Cancel the work explicitly, since another call may keep some of the locks in use.
     for task in state.withLock({ Array($0.work.values) }) { task.cancel() }
     await Task { [self] in
       while !isIdle { await changes.wait { isIdle } }

@@ -2,11 +2,11 @@ import GrapevineCore
 import GrapevineHandOver
 import GrapevineTransport
 
-/// A group of nodes that divide locks among them, so that one node at a time works on each key.
+/// A group of nodes that divide locks among themselves, so that one node at a time works on a key.
 ///
-/// The members of a ring are the live nodes inside `withLocks` with the same prefix. All of them
-/// compute the same *owner* for a key. The *holder* is the member that has the key's lock. When a
-/// key gets another owner, its holder keeps it until that one is ready to take it.
+/// The members of a ring are the live nodes that are inside `withLocks` with the same prefix. All
+/// of them compute the same *owner* for a key. The *holder* is the member that has the key's lock.
+/// When a key's owner changes, the holder keeps the key until the new owner is ready for it.
 public final class LockRing: Sendable {
   /// The ring's name, the same on all its members.
   public let prefix: String
@@ -22,7 +22,7 @@ public final class LockRing: Sendable {
   private let limitsWork: Bool
   private let driver: RingDriver
 
-  /// Creates a ring that the node has yet to enter; `drain` is nil for one without a drain period.
+  /// Creates a ring that the node hasn't joined yet; `drain` is nil if it has no drain period.
   init(node: Node, rules: RingRules, drain: Duration?, store: (any LockStore)?) {
     prefix = rules.prefix
     name = node.name
@@ -44,7 +44,7 @@ public final class LockRing: Sendable {
     driver = RingDriver(handOver, store: store ?? GossipLockStore(prefix: prefix, node: node)) {
       [runtime, board, scope] value in
       Self.publish(runtime, board) { engine, now in
-        // After the ring has ended, this would make the node a member again.
+        // Announcing after the ring has ended would make the node a member again.
         if !Task.isCancelled { engine.announce(value, in: scope, now: now) }
       }
     } reportOverrun: { [hub, prefix] key in
@@ -61,7 +61,8 @@ extension LockRing {
 
   /// Whether keys are placed by the `placement` given to `withLocks`.
   ///
-  /// It is false while a member has none or another one, as during a rolling upgrade.
+  /// It is false while any member has no placement or a different one, such as during a rolling
+  /// upgrade.
   public var usesPlacement: Bool { read { $0.view.usesPlacement } }
 
   /// The member that owns `key`; nil if all are about to leave.
@@ -70,15 +71,18 @@ extension LockRing {
     return read { ring in ring.view.owner(of: key).map { ring.view.members[$0].peer() } }
   }
 
-  /// Whether this node owns `key`, by the members that it knows.
+  /// Whether this node owns `key`, based on the members that it knows.
   public func owns(_ key: String) -> Bool { owner(of: key)?.isSelf == true }
 
-  /// The member that holds the lock of `key`, as far as this node has heard; nil if none does.
+  /// The member that holds the lock of `key` as far as this node knows, or nil if none does.
   ///
-  /// Route requests there, and let the receiver serve them in ``OwnershipLock/perform(_:)`` of
-  /// ``heldLock(of:)``: the key may have moved on, and a hand-over waits for that work. A member
-  /// that doesn't list its locks counts as the holder of all keys that it owns. That is one of a
-  /// release without this method, or one that holds more keys than it can list.
+  /// Route requests to this member. It should serve them inside ``OwnershipLock/perform(_:)`` on
+  /// the result of ``heldLock(of:)``, because the key may have moved and a hand-over waits for that
+  /// work.
+  ///
+  /// A member that doesn't list its locks counts as the holder of every key that it owns. This
+  /// applies to members that run a release without this method, or hold more keys than they can
+  /// list.
   public func holder(of key: String) -> Peer? {
     let isHeld = heldLock(of: key) != nil
     let key = RingKey(key, prefix: prefix)
@@ -94,13 +98,13 @@ extension LockRing {
   /// The keys whose locks this node holds, in no particular order.
   public var heldKeys: [String] { driver.locks.filter(\.isHeld).map(\.key) }
 
-  /// The most keys that are shared evenly.
+  /// The maximum number of keys that can be distributed evenly.
   ///
-  /// Each needs 16 bytes of ``/GrapevineCore/GossipConfiguration/valueSizeLimit``. A member lists
-  /// further held keys for the others as long as they fit in that limit, at 8 bytes each.
+  /// Each key needs 16 bytes of ``/GrapevineCore/GossipConfiguration/valueSizeLimit``. A member
+  /// announces additional held keys as long as they fit in that limit, at 8 bytes each.
   public static var listedKeyLimit: Int { RingAnnouncement.lockLimit }
 
-  /// Reads the hand-over once it has seen the latest members.
+  /// Brings the hand-over up to date with the latest members, and then reads it.
   private func read<Result>(_ body: (inout HandOver) -> Result) -> Result {
     catchUp()
     return driver.read(body)
@@ -118,14 +122,14 @@ extension LockRing {
 extension LockRing {
   /// Waits until this node owns `key`, or stands in for its owner, and holds its lock.
   ///
-  /// If the node holds the lock already and isn't draining it, the call returns it at once.
+  /// If the node already holds the lock and isn't draining it, the call returns immediately.
   ///
   /// - Parameters:
   ///   - key: The key, without the ring's prefix.
-  ///   - timeout: The longest time to wait; nil for no limit.
+  ///   - timeout: The maximum time to wait, or nil for no limit.
   /// - Returns: The lock, which the node holds until it releases it, hands it over or loses it.
   /// - Throws: ``NodeError`` with the code `lockNotHeld` if the timeout expired, `cancelled`,
-  ///   `left`, `nameTaken`, or `closed` once the ring has ended; or what the store throws.
+  ///   `left`, `nameTaken`, or `closed` once the ring has ended. Also any error from the store.
   public func lock(_ key: String, timeout: Duration? = nil) async throws -> OwnershipLock {
     guard !Task.isCancelled else { throw NodeError.cancelled(name) }
     try hub.checkTakesPart(name)
@@ -143,22 +147,23 @@ extension LockRing {
     return try await waiter.value { driver.giveUp(key, for: waiter, .cancelled(name)) }.get()
   }
 
-  /// Releases the lock of `key` at once, if this node holds it.
+  /// Releases the lock of `key` immediately, if this node holds it.
   public func unlock(_ key: String) {
     driver.lock(of: RingKey(key, prefix: prefix))?.release()
   }
 
   /// Runs `body` for each of `keys` whenever this node gets its lock, until the node leaves.
   ///
-  /// `body` is cancelled as in ``OwnershipLock/perform(_:)``; what it throws after that is ignored.
-  /// If it returns earlier, the node keeps the lock. After ``Node/announceLeaving()`` this call
-  /// returns as soon as the node has handed over all its keys.
+  /// `body` is cancelled as in ``OwnershipLock/perform(_:)``, and errors that it throws after that
+  /// are ignored. If it returns earlier, the node keeps the lock. After ``Node/announceLeaving()``,
+  /// this call returns as soon as the node has handed over all its keys.
   ///
   /// If the call is cancelled or `body` throws, all other work is cancelled, and each key moves to
   /// another member as soon as its own work has ended. The call doesn't wait for work that outlasts
-  /// the ring's drain period. The node also takes a key whose owner doesn't ask for it.
+  /// the ring's drain period. The node also acquires a key whose owner doesn't request it.
   ///
-  /// - Throws: The first other error of `body` or of ``lock(_:timeout:)``, or `CancellationError`.
+  /// - Throws: The first error from `body` that isn't ignored, any error that ``lock(_:timeout:)``
+  ///   throws, or `CancellationError`.
   public func serve(
     _ keys: [String],
     _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
@@ -176,7 +181,9 @@ extension LockRing {
 // MARK: Membership
 
 extension LockRing {
-  /// How often a store is asked whether it can grant locks; the default one says when it can.
+  /// The interval at which a store's `canGrant` is polled.
+  ///
+  /// The default store normally needs no polling, since the engine reports when it is ready.
   private static let storePause = Duration.milliseconds(200)
 
   /// Makes the node a member of the ring while `body` runs.
@@ -205,12 +212,16 @@ extension LockRing {
     return try await withTaskCancellationHandler {
       try await body(self)
     } onCancel: {
-      // This handler runs with the task's own lock held, and the input calls the store.
+      // Use a new task: this handler runs with the task's own lock held, and the input calls the
+      // store.
       Task { driver.input { $0.beginClosing(now: $1) } }
     }
   }
 
-  /// Members without hand-overs drop a newcomer's keys at once, even in its grace period.
+  /// Delays joining until the store can grant locks, if any member doesn't support hand-overs.
+  ///
+  /// Such a member releases a new member's keys immediately, even during the new member's grace
+  /// period. Those keys would have no holder.
   private func waitWhileEntryLeavesGap() async {
     guard snapshot().members.contains(where: { $0.announcement.value.isEmpty }) else { return }
     await loop.run(atMost: lockGrace) { [driver, loop] in
@@ -239,7 +250,7 @@ extension LockRing {
     driver.input { $0.setReady(at: readyAt, now: $1) }
   }
 
-  /// Changes the node's entries for the ring, and lets the node itself see that.
+  /// Changes the node's entries for the ring, and notifies the node's own observers.
   private static func publish<Failure>(
     _ runtime: NodeRuntime,
     _ board: PeerBoard,
@@ -254,7 +265,7 @@ extension LockRing {
 }
 
 extension NodeError {
-  /// Wraps why `node` can't join `ring`.
+  /// Creates the error for a `node` that can't join `ring`.
   fileprivate init(_ error: StateError, ring: String, node: String) {
     let reason: String
     switch error {

@@ -1,8 +1,8 @@
-/// The place that grants locks, each to one node at a time.
+/// A backend that grants each lock to one node at a time.
 ///
-/// A ``LockRing`` decides which node is to hold a key, and its store keeps all others out. If you
-/// give none, the ring uses one that asks the live members and keeps locks only in their memory.
-/// For locks that hold through a network split, use `EtcdLockStore` of the trait `Etcd`, or build a
+/// A ``LockRing`` decides which node should hold a key, and its store enforces mutual exclusion.
+/// The default store asks the live members, and keeps locks only in their memory. For locks that
+/// stay exclusive during a network partition, use `EtcdLockStore` from the trait `Etcd`, or build a
 /// store on another service that grants locks with fencing numbers.
 ///
 /// A store needs ``acquire(_:onLoss:)`` and ``release(_:epoch:)``. The other requirements have
@@ -10,15 +10,16 @@
 public protocol LockStore: Sendable {
   /// Waits until no other node holds `key`, and acquires it.
   ///
-  /// Until ``release(_:epoch:)``, call `onLoss` if the store can no longer guarantee the lock. If
-  /// the task is cancelled, acquire nothing, or release it again.
+  /// Until ``release(_:epoch:)`` is called, call `onLoss` if the store can no longer guarantee the
+  /// lock. If the task is cancelled, either don't acquire the lock or release it again.
   ///
-  /// - Returns: A fencing number, higher than all earlier ones of the key.
+  /// - Returns: A fencing number that is higher than all earlier ones for the key.
   func acquire(_ key: String, onLoss: @escaping @Sendable () -> Void) async throws -> UInt64
 
-  /// Like ``acquire(_:onLoss:)``, and calls `onQueued` once only other nodes' locks are in the way.
+  /// Like ``acquire(_:onLoss:)``, but calls `onQueued` once only other nodes' locks block it.
   ///
-  /// The ring then asks the holder to hand the key over. By default `onQueued` is called at once.
+  /// The ring then asks the holder to hand the key over. The default implementation calls
+  /// `onQueued` immediately.
   func acquire(
     _ key: String,
     onQueued: @escaping @Sendable () -> Void,
@@ -30,13 +31,14 @@ public protocol LockStore: Sendable {
 
   /// Whether the store can guarantee the lock at this moment; true by default.
   ///
-  /// A process that resumes after a pause asks this before `onLoss` has had a chance to run. So
-  /// read the clock here, and don't wait for the network.
+  /// A process that resumes from a pause calls this before `onLoss` has had a chance to run. So
+  /// check the clock here, and don't wait for the network.
   func guarantees(_ key: String, epoch: UInt64) -> Bool
 
   /// Whether the store can grant locks to this node now; true by default.
   ///
-  /// While it can't, other members stand in for this node. The ring asks several times a second.
+  /// While it can't, other members stand in for this node. The ring polls this property several
+  /// times a second.
   var canGrant: Bool { get }
 }
 
@@ -51,9 +53,9 @@ extension LockStore {
     return try await acquire(key, onLoss: onLoss)
   }
 
-  /// True: a lock counts as held until the store calls `onLoss`.
+  /// Returns true, so a lock counts as held until the store calls `onLoss`.
   public func guarantees(_ key: String, epoch: UInt64) -> Bool { true }
 
-  /// True.
+  /// Always true.
   public var canGrant: Bool { true }
 }

@@ -2,32 +2,34 @@ import GrapevineCore
 import GrapevineHandOver
 import GrapevineSharding
 
+/// Leader election, built on a lock ring with a single key.
 extension Node {
-  /// Stands for the election `name`, and runs `body` whenever this node leads.
+  /// Joins the election `name` as a candidate, and runs `body` whenever this node is the leader.
   ///
-  /// **During a network split each side has its own leader**, unless `store` keeps the lock in
-  /// etcd. So pass the lock's ``OwnershipLock/epoch`` with each write, and have whatever the leader
-  /// writes to refuse lower epochs than the highest it has seen.
+  /// **During a network partition each side has its own leader**, unless `store` keeps the lock in
+  /// etcd. So pass the lock's ``OwnershipLock/epoch`` with each write, and make the destination
+  /// reject epochs lower than the highest it has seen.
   ///
   /// ```swift
   /// try await node.lead("cron") { lock in try await runJobs(fencing: lock.epoch) }
   /// ```
   ///
-  /// The leader stays while other members come and go. `body` is cancelled when the node is about
-  /// to leave, or has lost the lock; what it throws after that is ignored. A node that has lost the
-  /// lock stands for election again.
+  /// The leader doesn't change when other members join or leave. `body` is cancelled when the node
+  /// is about to leave or has lost the lock, and errors that it throws after that are ignored. A
+  /// node that has lost the lock becomes a candidate again.
   ///
-  /// The call returns when the node is about to leave and doesn't lead any more. It also ends if
-  /// `body` returns or throws without being cancelled, and then another member leads.
+  /// The call returns when the node is about to leave and is no longer the leader. It also ends if
+  /// `body` returns or throws without being cancelled, in which case another member takes over.
   ///
   /// - Parameters:
   ///   - name: The election's name. Each election counts as one of the ``lockRingLimit`` rings.
-  ///   - drain: The longest time that the next leader waits for a cancelled `body`.
-  ///   - store: Grants the lock, the same kind on all candidates; nil to ask the live members.
+  ///   - drain: The maximum time that the next leader waits for a cancelled `body`.
+  ///   - store: The store that grants the lock, or nil to ask the live members. All candidates must
+  ///     use the same kind.
   ///   - body: The leader's work.
-  /// - Throws: What `body` or `store` throws, or `CancellationError`. ``NodeError`` with the code
-  ///   `invalidChange` if the node already stands for this election, `left`, `nameTaken` or
-  ///   `closed`.
+  /// - Throws: Any error from `body` or `store`, or `CancellationError`. ``NodeError`` with the
+  ///   code `invalidChange` if the node is already a candidate in this election, or with `left`,
+  ///   `nameTaken` or `closed`.
   public func lead(
     _ name: String,
     drain: Duration = .seconds(10),
@@ -35,7 +37,7 @@ extension Node {
     _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
   ) async throws {
     try Self.check(drain: drain)
-    // An even share of one key stays with its holder.
+    // Even distribution leaves a single key with its holder, which keeps the leader stable.
     let rules = try RingRules(
       prefix: Self.ring(ofElection: name),
       fallback: Rendezvous<Peer>(),
@@ -53,14 +55,14 @@ extension Node {
     }
   }
 
-  /// The member that leads the election `name`, as far as this node has heard; nil if none does.
+  /// The leader of the election `name` as far as this node knows, or nil if there is none.
   ///
-  /// This node need not stand for the election.
+  /// This node doesn't have to be a candidate.
   public func leader(of name: String) -> Peer? {
     holder(of: name, inRing: Self.ring(ofElection: name))
   }
 
-  /// The values of ``leader(of:)``: the present leader first, then each new one.
+  /// The values of ``leader(of:)``: the current leader first, then each new one.
   ///
   /// ```swift
   /// for await leader in node.leaders(of: "cron") { print(leader?.name ?? "nobody", "leads") }
@@ -73,12 +75,12 @@ extension Node {
 
   private static func ring(ofElection name: String) -> String { electionPrefix + name }
 
-  /// The name of the election that a ring is for; nil for other rings.
+  /// Returns the name of the election that a ring belongs to, or nil if it isn't an election ring.
   static func election(ofRing prefix: String) -> String? {
     guard prefix.utf8.starts(with: electionPrefix.utf8) else { return nil }
     return String(decoding: prefix.utf8.dropFirst(electionPrefix.utf8.count), as: UTF8.self)
   }
 }
 
-/// Ends the call of `serve` when the leader's work has returned.
+/// An error that ends the `serve` call when the leader's work returns.
 private struct Resignation: Error {}

@@ -2,27 +2,29 @@ import GrapevineCore
 import GrapevineHandOver
 public import GrapevineSharding
 
+/// The node's API for joining lock rings and looking up their holders.
 extension Node {
   /// Makes this node a member of the lock ring `prefix` while `body` runs.
   ///
-  /// The members of a ring divide its keys among them, whatever their roles and weights, and only
-  /// the owner of a key can lock it. When a key gets another owner, its holder releases it once
-  /// that one waits for it, or five seconds (by default) after it could have. When `body` ends, the
-  /// node releases its locks. For roles, weights, even shares and a drain period, use
-  /// ``withLocks(prefix:placement:evenly:drain:sharder:store:_:)``.
+  /// The members of a ring divide its keys among themselves, regardless of roles and weights, and
+  /// only the owner of a key can lock it. When a key's owner changes, the holder releases the key
+  /// as soon as the new owner waits for it, or at the latest five seconds (by default) after the
+  /// new owner is ready. When `body` ends, the node releases its locks. For roles, weights, even
+  /// shares and a drain period, use ``withLocks(prefix:placement:evenly:drain:sharder:store:_:)``.
   ///
-  /// **Guarantees of the default store.** The node asks every live member, in the ring or not, and
-  /// gets the lock once all that may hold it have answered that they don't. So without a network
-  /// split no two running nodes hold the same lock. Each lock has a higher fencing epoch than
-  /// earlier ones of its key, unless no live member remembers those and a clock was set back.
+  /// **Guarantees of the default store.** The node asks every live member, whether in the ring or
+  /// not. It gets the lock once every member that may hold it has replied that it doesn't. So
+  /// without a network partition, no two running nodes hold the same lock. Each lock has a higher
+  /// fencing epoch than earlier locks of its key, unless no live member remembers those and a clock
+  /// was set back.
   ///
-  /// **Exceptions.** Two nodes can hold the same lock on the two sides of a network split, and
-  /// before two clusters have found each other. So call ``waitForSize(_:timeout:)`` first, and have
-  /// whatever the lock guards refuse lower epochs. When the two holders find each other, the one
+  /// **Exceptions.** Two nodes can hold the same lock on opposite sides of a network partition, or
+  /// before two clusters have found each other. So call ``waitForSize(_:timeout:)`` first, and make
+  /// the guarded resource reject lower epochs. When the two holders find each other, the holder
   /// with the lower epoch loses the lock.
   ///
-  /// A node gets no locks for ``/GrapevineCore/GossipConfiguration/lockGrace`` after it started,
-  /// met its first peer, or lost its locks to a pause.
+  /// A node gets no locks for ``/GrapevineCore/GossipConfiguration/lockGrace`` after it starts,
+  /// finds its first peer, or loses its locks because of a pause.
   ///
   /// ```swift
   /// try await node.withLocks(prefix: "shards") { ring in
@@ -35,13 +37,13 @@ extension Node {
   ///   - prefix: The ring's name, the same on all members.
   ///   - sharder: Computes the owner of each key, the same on all members; nil for a
   ///     ``/GrapevineSharding/HashRing`` with 256 tokens per member.
-  ///   - store: Grants the locks, the same kind on all members; nil to ask the live members, as
-  ///     above.
+  ///   - store: The store that grants the locks, or nil to ask the live members as described above.
+  ///     All members must use the same kind.
   ///   - body: Uses the ring.
-  /// - Returns: What `body` returns.
+  /// - Returns: The result of `body`.
   /// - Throws: ``NodeError`` with the code `invalidChange` if the node is already in this ring or
-  ///   in ``lockRingLimit`` others, or `left`, `nameTaken` or `closed`; otherwise what `body`
-  ///   throws.
+  ///   in ``lockRingLimit`` others, or with `left`, `nameTaken` or `closed`. Otherwise any error
+  ///   from `body`.
   public func withLocks<Result>(
     prefix: String,
     sharder: (any Sharder<Peer>)? = nil,
@@ -52,15 +54,14 @@ extension Node {
     return try await LockRing(node: self, rules: rules, drain: nil, store: store).run(body)
   }
 
-  /// Makes this node a member of the lock ring `prefix`, whose keys `placement` places, while
-  /// `body` runs.
+  /// Makes this node a member of the lock ring `prefix` while `body` runs, using `placement`.
   ///
-  /// If all participants are in the ring, the owner of a key is the one that `placement` names for
-  /// `ShardKey(key)` and `.readWrite`. Viewers own nothing, unless no member of the ring is a
-  /// participant. A holder keeps a key until its owner waits for it; one that is about to leave
-  /// gives up after five seconds with default settings. While an owner can't get locks, others
-  /// stand in for those of its keys that have no holder. ``withLocks(prefix:sharder:store:_:)`` has
-  /// the guarantees.
+  /// If all participants are in the ring, a key's owner is the member that `placement` returns for
+  /// `ShardKey(key)` and `.readWrite`. Viewers own nothing, unless the ring has no participant. A
+  /// holder keeps a key until the key's owner waits for it. A holder that is about to leave stops
+  /// waiting after five seconds with default settings. While an owner can't get locks, other
+  /// members stand in for any of its keys that have no holder. See
+  /// ``withLocks(prefix:sharder:store:_:)`` for the guarantees.
   ///
   /// ```swift
   /// let shards = (0..<12).map { "shard-\($0)" }
@@ -73,17 +74,20 @@ extension Node {
   ///
   /// - Parameters:
   ///   - prefix: The ring's name, the same on all members.
-  ///   - placement: What ``attach(_:)`` returned. It applies once all members of the ring have the
-  ///     same algorithm and the same `keys`.
-  ///   - keys: Keys of which each member gets its fair share, rounded up or down, with as few moves
-  ///     as possible. Their owners depend on who holds them, so ask the ring, not `placement`.
-  ///   - drain: The longest time that cancelled work may take before its key is handed over.
-  ///   - sharder: Places the keys until `placement` applies: what members without a placement pass.
-  ///   - store: Grants the locks, the same kind on all members; nil to ask the live members.
+  ///   - placement: A sharder returned by ``attach(_:)``. It applies once all members of the ring
+  ///     have the same algorithm and the same `keys`.
+  ///   - keys: Keys to distribute evenly. Each member gets its fair share, rounded up or down, with
+  ///     as few moves as possible. Their owners depend on the current holders, so query the ring
+  ///     and not `placement`.
+  ///   - drain: The maximum time that cancelled work may take before its key is handed over.
+  ///   - sharder: Places the keys until `placement` applies. Pass the sharder that members without
+  ///     a placement use.
+  ///   - store: The store that grants the locks, or nil to ask the live members. All members must
+  ///     use the same kind.
   ///   - body: Uses the ring.
-  /// - Returns: What `body` returns.
-  /// - Throws: What ``withLocks(prefix:sharder:store:_:)`` throws; `invalidChange` also for a
-  ///   negative `drain`, or more `keys` than ``LockRing/listedKeyLimit``.
+  /// - Returns: The result of `body`.
+  /// - Throws: The same errors as ``withLocks(prefix:sharder:store:_:)``, and `invalidChange` for a
+  ///   negative `drain` or more `keys` than ``LockRing/listedKeyLimit``.
   public func withLocks<Algorithm, Result>(
     prefix: String,
     placement: PeerSharder<Algorithm>,
@@ -122,7 +126,7 @@ extension Node {
     ringCache.holder(of: key, inRing: prefix, at: board.changeCount, runtime)
   }
 
-  /// The most lock rings of which a node can be a member at a time.
+  /// The maximum number of lock rings that a node can be a member of at a time.
   public static var lockRingLimit: Int { LockScope.limit }
 
   static func check(drain: Duration) throws(NodeError) {

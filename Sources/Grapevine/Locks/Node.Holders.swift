@@ -1,14 +1,14 @@
 import GrapevineCore
 
 extension Node {
-  /// The values of ``holder(of:inRing:)``: the present holder first, then each new one.
+  /// The values of ``holder(of:inRing:)``: the current holder first, then each new one.
   public func holders(of key: String, inRing prefix: String) -> Holders {
     Holders(board: board, hub: hub, node: name) { [ringCache, runtime] changeCount in
       ringCache.holder(of: key, inRing: prefix, at: changeCount, runtime)
     }
   }
 
-  /// The holders of one lock, one after the other; nil stands for a time without a holder.
+  /// The successive holders of one lock, with nil for a period without a holder.
   ///
   /// A slow reader skips to the latest holder. The sequence ends when the node is closed or loses
   /// its name, or when the task is cancelled. Iterators are independent of each other.
@@ -18,7 +18,7 @@ extension Node {
     fileprivate let node: String
     fileprivate let find: @Sendable (_ changeCount: UInt64) -> Peer?
 
-    /// Creates an iterator that starts with the present holder.
+    /// Creates an iterator that starts with the current holder.
     public func makeAsyncIterator() -> Iterator { Iterator(holders: self) }
 
     /// An iterator over the holders.
@@ -28,7 +28,7 @@ extension Node {
 
       fileprivate init(holders: Holders) { self.holders = holders }
 
-      /// The next holder; nil once the sequence has ended or the task is cancelled.
+      /// Returns the next holder, or nil once the sequence has ended or the task is cancelled.
       public mutating func next(isolation actor: isolated (any Actor)? = #isolation) async -> Peer??
       {
         while true {

@@ -4,7 +4,7 @@ import GrapevineTransport
 /// The lock of a key, which this node holds until it releases it, hands it over or loses it.
 ///
 /// The node hands a lock over when another member owns the key and is ready for it. It loses a lock
-/// when the store can no longer guarantee it, as after a pause or a network split.
+/// when the store can no longer guarantee it, for example after a pause or a network partition.
 ///
 /// ```swift
 /// let lock = try await ring.lock("shard-7")
@@ -17,8 +17,8 @@ public final class OwnershipLock: Sendable {
   public let key: String
   /// The fencing epoch: each later lock of the key, on any node, has a higher one.
   ///
-  /// Pass it along with each write to what the lock guards, and have that refuse lower epochs than
-  /// the highest it has seen: a process can be paused between ``check()`` and the write. See
+  /// Pass it with each write to the guarded resource, and make the resource reject epochs lower
+  /// than the highest it has seen. A process can be paused between ``check()`` and the write. See
   /// ``Node/withLocks(prefix:sharder:store:_:)`` for the exceptions.
   public let epoch: UInt64
 
@@ -52,10 +52,10 @@ public final class OwnershipLock: Sendable {
     self.driver = driver
   }
 
-  /// Whether the node still holds the lock, the drain period included.
+  /// Whether the node still holds the lock, including during the drain period.
   ///
-  /// It asks the store, and with the default store or etcd it is false as soon as a process resumes
-  /// from too long a pause.
+  /// This property queries the store. With the default store or etcd, it is false as soon as the
+  /// process resumes from a pause that was too long.
   public var isHeld: Bool {
     guard phase != .ended else { return false }
     if driver.store.guarantees(key, epoch: epoch) { return true }
@@ -64,10 +64,10 @@ public final class OwnershipLock: Sendable {
     return false
   }
 
-  /// Whether the next holder waits for this node's work on the key to end.
+  /// Whether the next holder is waiting for this node's work on the key to end.
   public var isDraining: Bool { phase == .draining }
 
-  /// Whether the lock has neither begun to drain nor ended.
+  /// Whether the lock is held and not draining.
   var isInUse: Bool { phase == .held }
 
   private var phase: Phase { state.withLock { $0.phase } }
@@ -79,13 +79,13 @@ public final class OwnershipLock: Sendable {
     guard isHeld else { throw CancellationError() }
   }
 
-  /// Runs `body` in a task that is cancelled when the node is to hand the lock over, or loses it.
+  /// Runs `body` in a task that is cancelled when the node must hand the lock over, or loses it.
   ///
-  /// In a hand-over the node keeps the lock until `body` returns, for the ring's drain period at
-  /// most. So after the cancellation, `body` can finish its work while ``isHeld`` is true.
+  /// During a hand-over, the node keeps the lock until `body` returns or the ring's drain period
+  /// expires. So after cancellation, `body` can finish its work while ``isHeld`` is true.
   ///
-  /// - Throws: What `body` throws, or `CancellationError` if it didn't run because the lock was
-  ///   already draining or lost.
+  /// - Throws: Any error from `body`, or `CancellationError` if `body` didn't run because the lock
+  ///   was already draining or lost.
   public func perform<Result: Sendable>(
     _ body: @escaping @Sendable () async throws -> Result
   ) async throws -> Result {
@@ -106,13 +106,13 @@ public final class OwnershipLock: Sendable {
 // MARK: Work
 
 extension OwnershipLock {
-  /// Starts work under the lock; nil if the lock is draining or has ended.
+  /// Starts work under the lock, or returns nil if the lock is draining or has ended.
   ///
   /// - Parameters:
   ///   - body: The work.
   ///   - onOverrun: Called if the work outlasts the drain period.
-  ///   - onEnd: Called when the work has ended, after a release that waited for it.
-  /// - Returns: The task of the work.
+  ///   - onEnd: Called when the work has ended, after any release that was waiting for it.
+  /// - Returns: The task that runs the work.
   func start<Result: Sendable>(
     _ body: @escaping @Sendable () async throws -> Result,
     onOverrun: @escaping @Sendable () -> Void = {},
@@ -148,12 +148,13 @@ extension OwnershipLock {
     for work in state.withLock({ Array($0.work.values) }) { work.abandon() }
   }
 
-  /// Marks the lock as draining; returns what cancels its work.
+  /// Marks the lock as draining, and returns a closure that cancels its work.
   func beginDraining() -> @Sendable () -> Void { enter(.draining, mayBlock: false) }
 
-  /// Marks the lock as lost or released; returns what cancels its work.
+  /// Marks the lock as lost or released, and returns a closure that cancels its work.
   ///
-  /// A user's cancellation handler can block, so it runs in another task unless `mayBlock`.
+  /// A user's cancellation handler can block, so the closure cancels from another task unless
+  /// `mayBlock` is true.
   func end(mayBlock: Bool) -> @Sendable () -> Void { enter(.ended, mayBlock: mayBlock) }
 
   private func enter(_ phase: Phase, mayBlock: Bool) -> @Sendable () -> Void {

@@ -2,15 +2,16 @@ import GrapevineCore
 import GrapevineHandOver
 import GrapevineTransport
 
-/// The holders of the lock rings that a node's user has asked about, in them or not.
+/// Caches the holders of the lock rings that the user has queried, whether or not the node is in
+/// them.
 final class RingDirectoryCache: Sendable {
   private struct Entry {
     var directory = RingDirectory()
-    /// The count of peer changes that the directory reflects.
+    /// The peer change count that the directory reflects.
     var changeCount: UInt64?
   }
 
-  /// The most rings that are kept; one more empties the cache.
+  /// The maximum number of cached rings; adding another clears the cache.
   static let limit = 256
 
   private let entries = Locked<[NameKey: Entry]>([:])

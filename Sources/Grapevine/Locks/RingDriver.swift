@@ -2,27 +2,29 @@ import GrapevineCore
 import GrapevineHandOver
 import GrapevineTransport
 
-/// Runs a ring's ``HandOver``: gives it the inputs, and calls the store and the user's locks.
+/// Drives a ring's ``HandOver`` by feeding it inputs and applying its actions to the store and
+/// locks.
 ///
-/// Inputs run under the mutex, and their effects after unlocking. Resuming or cancelling a task is
-/// an effect: its cancellation handler may be waiting for the mutex, with the task's own lock held.
+/// Inputs run under the mutex, and their effects run after it is unlocked. Resuming or cancelling a
+/// task must be an effect, because the task's cancellation handler may be waiting for the mutex
+/// while it holds the task's own lock.
 final class RingDriver: Sendable {
   typealias Waiter = Promise<Result<OwnershipLock, any Error>>
   private typealias Effect = @Sendable () -> Void
 
   private struct State {
     var handOver: HandOver
-    /// The count of peer changes that the hand-over has seen.
+    /// The peer change count that the hand-over reflects.
     var changeCount: UInt64?
-    /// The latest call of the store for each key, until it returns.
+    /// The latest `acquire` call to the store for each key, until it returns.
     var acquisitions: [LockID: (ticket: LockTicket, task: Task<Void, Never>)] = [:]
     var locks: [LockID: OwnershipLock] = [:]
-    /// The locks that have ended while their work still runs.
+    /// The locks that have ended but whose work is still running.
     var busyLocks: [LockTicket: OwnershipLock] = [:]
     var waiters: [LockID: ObjectList<Waiter>] = [:]
     var servers = ObjectList<KeyServer>()
     var serversByLock: [LockID: [KeyServer]] = [:]
-    /// Why the ring has ended; nil while it goes on.
+    /// The reason why the ring has ended, or nil while it is active.
     var end: NodeError?
     /// The time until which the timer sleeps.
     var wakesAt = Instant.zero
@@ -51,17 +53,17 @@ final class RingDriver: Sendable {
 // MARK: Inputs
 
 extension RingDriver {
-  /// Gives the hand-over an input that needs no other bookkeeping.
+  /// Passes the hand-over an input that needs no other bookkeeping.
   func input(_ body: (inout HandOver, Instant) -> Void) {
     act { state, now in body(&state.handOver, now) }
   }
 
-  /// Reads the hand-over, or changes it in a way that has no actions.
+  /// Reads the hand-over, or modifies it in a way that produces no actions.
   func read<Result>(_ body: (inout HandOver) -> Result) -> Result {
     state.withLock { body(&$0.handOver) }
   }
 
-  /// Catches up with `changeCount` changes of peers; reads the members only if it is behind.
+  /// Updates the hand-over from a new snapshot, unless it already reflects `changeCount`.
   func update(to changeCount: UInt64, snapshot: () -> RingSnapshot) {
     func isStale(_ state: borrowing State) -> Bool {
       state.changeCount.map { $0 < changeCount } ?? true
@@ -106,7 +108,7 @@ extension RingDriver {
     }
   }
 
-  /// Ends a wait with an error, unless it has its lock.
+  /// Fails a waiter with `error`, unless it has already received its lock.
   func giveUp(_ key: RingKey, for waiter: Waiter, _ error: NodeError) {
     act { state, now in
       guard state.waiters[key.lock]?.contains(waiter) == true else { return }
@@ -144,7 +146,7 @@ extension RingDriver {
     act { state, now in Self.finish(server, .success(()), &state, now) }
   }
 
-  /// Releases all locks and fails all waits, from now on.
+  /// Releases all locks, and fails all current and future waiters.
   func end(_ error: NodeError) {
     act { state, now in
       let error = state.end ?? error
@@ -206,7 +208,7 @@ extension RingDriver {
       if state.handOver.hasHandedOver {
         for server in state.servers { Self.finish(server, .success(()), &state, now) }
       }
-      // Locks are released before their users hear that a call has ended.
+      // Run the actions first, so that locks are released before callers are resumed.
       let answers = state.effects
       state.effects = []
       while let action = state.handOver.nextAction() { prepare(action, &state) }
@@ -247,7 +249,7 @@ extension RingDriver {
       }
       state.effects.append { [store] in store.release(key, epoch: epoch) }
     case .revoke(let ticket):
-      // This can run on the loop's thread.
+      // This can run on the event loop's thread, so cancellation must not block.
       guard let lock = Self.removeLock(ticket, &state) else { break }
       state.effects.append(lock.end(mayBlock: false))
     case .reportOverrun(let ticket, let key):
@@ -268,7 +270,8 @@ extension RingDriver {
     let result: Result<UInt64, any Error>
     do {
       let epoch = try await store.acquire(key) {
-        // This can run on the loop's thread, which must not wait for a review of all keys.
+        // This can run on the event loop's thread, which must not block while all keys are
+        // evaluated.
         Task { self.input { $0.queued(ticket, now: $1) } }
       } onLoss: {
         self.input { $0.lost(ticket, now: $1) }

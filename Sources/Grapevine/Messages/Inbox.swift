@@ -1,6 +1,6 @@
 import GrapevineTransport
 
-/// What one reader has yet to get, bounded in number and size, and where it missed how many.
+/// A queue of unread elements, bounded by count and size, that marks where elements were missed.
 final class Inbox<Element: Sendable>: Sendable {
   enum Item {
     case element(Element)
@@ -8,11 +8,11 @@ final class Inbox<Element: Sendable>: Sendable {
   }
 
   private struct State {
-    /// With at most one count before each element.
+    /// The queued items, with at most one `missed` marker before each element.
     var items = BoundedQueue<(item: Item, size: Int)>(limit: .max)
     var count = 0
     var size = 0
-    /// Missed after the last item.
+    /// The number of elements missed after the last item.
     var missed = 0
     var isFinished = false
 
@@ -49,13 +49,15 @@ final class Inbox<Element: Sendable>: Sendable {
 
   var count: Int { state.withLock { $0.count } }
 
-  /// What has not been read; O(n).
+  /// The unread elements; O(n).
   var elements: [Element] {
     var copy = state.withLock { $0 }
     return copy.removeAll()
   }
 
-  /// Takes an element if there is room, which an empty inbox always has; wakes nobody.
+  /// Appends an element without waking readers, or returns false if it doesn't fit.
+  ///
+  /// An empty inbox accepts an element of any size.
   func append(_ element: Element, size: Int) -> Bool {
     state.withLock { state in
       guard state.count < limit, state.count == 0 || state.size + size <= byteLimit else {
@@ -74,18 +76,18 @@ final class Inbox<Element: Sendable>: Sendable {
     state.withLock { $0.missed = min($0.missed + count, 1 << 62) }
   }
 
-  /// Lets readers end once they have read everything; wakes nobody.
+  /// Marks the inbox as finished without waking readers, which can still read the queued items.
   func finish() {
     state.withLock { $0.isFinished = true }
   }
 
-  /// Returns what was not read.
+  /// Removes and returns the unread elements.
   @discardableResult
   func removeAll() -> [Element] {
     state.withLock { $0.removeAll() }
   }
 
-  /// Waits for the next item; nil at the end, or once the task is cancelled.
+  /// Waits for the next item, or returns nil if the inbox has ended or the task is cancelled.
   func next() async -> Item? {
     while !Task.isCancelled {
       let (item, isFinished) = state.withLock { ($0.pop(), $0.isFinished) }

@@ -1,11 +1,12 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// One receiver of a topic: its queue, and the rules for accepting the sends in it.
+/// Queues one receiver's messages on a topic, and decides when each incoming `send` is accepted.
 ///
 /// A send is accepted when the receiver is ready for it, so a slow receiver slows its senders down.
-/// But while the node waits for a call, a busy receiver may be the caller, and the callee may be
-/// waiting for it in turn. Then sends are accepted in the queue, until they fill half of it.
+/// That could deadlock while the node waits for a call: the busy receiver may be the caller, and
+/// the callee may be waiting for that receiver. In that case sends are accepted while still queued,
+/// until they fill half of the queue.
 final class Listener: Sendable {
   typealias Element = (message: ClusterMessage, send: PendingSend?)
 
@@ -15,12 +16,12 @@ final class Listener: Sendable {
 
   private struct State {
     var activity = Activity.absent
-    /// The queued sends that wait to be accepted.
+    /// The queued sends that haven't been accepted yet.
     var held = BoundedQueue<PendingSend>(limit: .max)
-    /// Of the sends before them, those that expired or were refused included.
+    /// The number of queued sends ahead of `unaccepted`, including expired and refused ones.
     var acceptedCount = 0
     var acceptedSize = 0
-    /// Sends that were accepted, and whose senders are still to be told.
+    /// The accepted sends whose senders haven't been acknowledged yet.
     var acknowledgements: [IncomingCall] = []
 
     mutating func acceptNext() {
@@ -38,16 +39,16 @@ final class Listener: Sendable {
     self.inbox = inbox
   }
 
-  /// The sends that the receiver hasn't read, and whose senders don't wait any more.
+  /// The number of unread sends whose senders are no longer waiting.
   var unreadCount: Int { state.withLock { $0.acceptedCount } }
   var holdsSends: Bool { state.withLock { $0.held.count > 0 } }
 
-  /// Says that no send is queued, or being handled.
+  /// Whether no send is queued or being handled.
   var isIdle: Bool {
     state.withLock { $0.held.count + $0.acceptedCount == 0 && $0.activity != .busyWithSend }
   }
 
-  /// Queues a message if there is room.
+  /// Queues a message, or returns false if it doesn't fit.
   func append(_ message: ClusterMessage, as send: PendingSend?) -> Bool {
     state.withLock { state in
       guard inbox.append((message, send), size: message.payload.count) else { return false }
@@ -63,7 +64,7 @@ final class Listener: Sendable {
     state.withLock { $0.activity = .waiting }
   }
 
-  /// Records what the receiver got; each send that it reads lets one more be accepted.
+  /// Records the item that the receiver has read; reading a send lets one more send be accepted.
   func endWaiting(with item: Inbox<Element>.Item?) {
     state.withLock { state in
       state.activity = item == nil ? .absent : .busy
@@ -89,7 +90,7 @@ final class Listener: Sendable {
     }
   }
 
-  /// Has the receiver skip the sends that aren't accepted; returns those that are to be refused.
+  /// Makes the receiver skip its unaccepted sends, and returns the calls that must be refused.
   func dropHeldSends() -> [IncomingCall] {
     state.withLock { state in
       var refused: [IncomingCall] = []

@@ -1,25 +1,25 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Hands the engine's events about messages to the program's receivers and callers.
+/// Dispatches the engine's message events to the program's receivers and callers.
 ///
-/// `collect` runs under the engine's lock and only fills queues; `deliver` follows after unlocking.
+/// `collect` runs under the engine's lock and only fills queues. `deliver` runs after unlocking.
 final class MessageRouter: Sendable {
   private struct State {
     weak var runtime: NodeRuntime?
     var receivers = Receivers()
     var calls: [CallID: PendingCall] = [:]
-    /// The tasks of handlers, and whether closing the node cancels each.
+    /// The handler tasks, and whether each is cancelled when the node closes.
     var tasks: [Task<Void, Never>: Bool] = [:]
     var hasEnded = false
-    /// Says that the engine may have room for waiting messages.
+    /// Whether the engine may have capacity for waiting messages.
     var hasRoom = false
   }
 
   let room = RoomQueue()
-  /// Woken as receivers and the engine finish their work, for a node that leaves.
+  /// Wakes a leaving node whenever the receivers or the engine make progress.
   let progress = Waiters()
-  /// Nil without a status page.
+  /// The per-topic counters, or nil if the node has no status page.
   let topics: TopicTable?
   private let state = Locked(State())
 
@@ -37,7 +37,7 @@ final class MessageRouter: Sendable {
     }
   }
 
-  /// Responds to a call; if even that finds no room, the caller's timeout tells it.
+  /// Responds to a call; if the response can't be queued, the caller times out.
   func respond(_ response: CallResponse, to call: IncomingCall) {
     try? state.withLock { $0.runtime }?.withEngine { try $0.respond(response, to: call, now: $1) }
   }
@@ -46,7 +46,9 @@ final class MessageRouter: Sendable {
     state.withLock { body($0.receivers) }
   }
 
-  /// Changes the receivers, and does what follows from it; not for use under the engine's lock.
+  /// Modifies the receivers, and delivers the resulting responses and wake-ups.
+  ///
+  /// Must not be called under the engine's lock.
   func changeReceivers(_ body: (inout Receivers) -> Void) { change { body(&$0.receivers) } }
 
   private func change(_ body: (inout State) -> Void) {
@@ -60,7 +62,7 @@ final class MessageRouter: Sendable {
   }
 }
 
-// What the hub calls.
+// MARK: Calls from the hub
 extension MessageRouter {
   func collect(_ event: MessageEvent, now: Instant) {
     state.withLock { state in
@@ -84,7 +86,7 @@ extension MessageRouter {
     }
   }
 
-  /// Counts a message that has arrived, and what `enqueue` does with it.
+  /// Runs `enqueue` for an incoming message, and records the result in the topic's counters.
   private func count(
     _ message: ClusterMessage,
     _ receivers: inout Receivers,
@@ -114,7 +116,7 @@ extension MessageRouter {
     if hasRoom, let runtime { serveRoom(runtime) }
   }
 
-  /// Ends all receivers and calls, those to come included; what is queued is still read.
+  /// Ends all current and future receivers and calls; queued messages can still be read.
   func end() {
     room.end()
     change { state in
@@ -139,9 +141,9 @@ extension MessageRouter {
   }
 }
 
-// What the program's calls use.
+// MARK: Calls from the public API
 extension MessageRouter {
-  /// Waits for a listener's next message; nil at its end, or once the task is cancelled.
+  /// Waits for a listener's next item, or returns nil if it has ended or the task is cancelled.
   func next(of listener: Listener) async -> Inbox<Listener.Element>.Item? {
     listener.beginWaiting()
     if inspectReceivers(\.refusesCalls) { progress.wake() }
@@ -157,7 +159,7 @@ extension MessageRouter {
     topics?.record(topic) { $0.sent.add(1, now: MonotonicClock.now()) }
   }
 
-  /// Keeps track of a handler's task.
+  /// Tracks a handler's task until it finishes.
   func addHandler(_ task: Task<Void, Never>, cancelsAtEnd: Bool) {
     let hasEnded = state.withLock { state in
       state.tasks[task] = cancelsAtEnd
@@ -170,7 +172,9 @@ extension MessageRouter {
     }
   }
 
-  /// Has the outcomes of a call collected; to be called in one step with the call.
+  /// Registers a call to collect its outcomes.
+  ///
+  /// Must be called under the same hold of the engine's lock that started the call.
   func expect(_ call: PendingCall, _ engine: inout Engine, now: Instant) {
     let responses = state.withLock { state in
       if state.hasEnded || call.members.isEmpty {

@@ -1,7 +1,9 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Hands messages to the engine, and waits where that has no room; it doesn't keep the node alive.
+/// Submits messages to the engine, and waits for capacity when the engine is full.
+///
+/// It doesn't keep the node alive.
 struct MessageSender: Sendable {
   let name: String
   let runtime: NodeRuntime
@@ -20,7 +22,7 @@ struct MessageSender: Sendable {
     }
   }
 
-  /// Waits in `lane` until there is room, or until `deadline`.
+  /// Runs `body`, waiting in `lane` until the engine has capacity or `deadline` passes.
   func attempt<Value: Sendable>(
     in lane: RoomQueue.Lane,
     until deadline: Instant,
@@ -55,7 +57,7 @@ struct MessageSender: Sendable {
     }
   }
 
-  /// Has `handler` answer a question, unless its asker has given up.
+  /// Runs `handler` on a question and sends its answer, unless the caller has timed out.
   func answer(
     _ call: IncomingCall,
     by handler: @escaping @Sendable (ClusterMessage) async throws -> [UInt8]

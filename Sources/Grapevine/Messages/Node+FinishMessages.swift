@@ -1,25 +1,25 @@
 import GrapevineCore
 import GrapevineTransport
 
-// What a node does about messages before it leaves.
+// Drains a node's incoming calls and outgoing messages before it leaves.
 extension Node {
-  /// How long it waits for handlers that have begun, and then for its last messages to arrive.
+  /// How long the node waits for running handlers, and then for its last messages to arrive.
   private static var finishLimit: Duration { .seconds(2) }
-  /// How long it waits for a receiver to read one more of the sends that it has accepted.
+  /// How long the node waits for a receiver to read the next accepted send.
   ///
-  /// A longer drain period replaces it.
+  /// The drain period is used instead if it is longer.
   private static var readLimit: Duration { .seconds(10) }
 
-  /// Has the node refuse further calls, or take them again.
+  /// Sets whether the node refuses new calls.
   func setRefusesCalls(_ refusesCalls: Bool) {
     hub.messages.changeReceivers { $0.refusesCalls = refusesCalls }
   }
 
-  /// Finishes the calls that the node has taken, and waits until its messages have arrived.
+  /// Finishes the calls that the node has accepted, and waits until its messages are delivered.
   func finishMessages(handOver: Duration) async {
     let router = hub.messages
     setRefusesCalls(true)
-    // Callers that choose by key or role should turn to others meanwhile.
+    // Announce leaving, so that callers that select by key or role switch to other members.
     if !router.inspectReceivers(\.isIdle) { try? announceLeaving() }
     await wait(atMost: Self.finishLimit) { router.inspectReceivers(\.isIdle) }
     router.changeReceivers { $0.refuseQueuedCalls() }
@@ -27,7 +27,8 @@ extension Node {
     await waitForDelivery(atMost: Self.finishLimit)
   }
 
-  /// Waits until all live members have acknowledged this node's messages; false if they haven't.
+  /// Waits until all live members have acknowledged this node's messages, and returns whether they
+  /// did.
   @discardableResult
   package func waitForDelivery(atMost limit: Duration) async -> Bool {
     let isDelivered: @Sendable () -> Bool = { [runtime] in
@@ -53,7 +54,7 @@ extension Node {
     await wait(atMost: Self.finishLimit) { router.inspectReceivers(\.isIdle) }
   }
 
-  /// Waits until `isDone`, or until the node has stopped or the task is cancelled.
+  /// Waits until `isDone` returns true, the node stops, the task is cancelled or `limit` expires.
   private func wait(atMost limit: Duration, until isDone: @escaping @Sendable () -> Bool) async {
     let isOver: @Sendable () -> Bool = { [hub] in
       Task.isCancelled || hub.status != .active || isDone()

@@ -1,26 +1,28 @@
 public import GrapevineCore
 import GrapevineTransport
 
+/// The node's API for receiving messages and answering questions.
 extension Node {
   /// The messages that members broadcast or send to this node on `topic` from now on.
   ///
-  /// Call it before you join, so that you get the first ones too.
+  /// Call it before you join, so that you don't miss the first messages.
   ///
   /// ```swift
   /// for await case .message(let message) in try node.messages("cache") { print(message.text) }
   /// ```
   ///
-  /// - Throws: ``NodeError`` with the code `invalidMessage` for an empty or too long topic.
+  /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   public func messages(_ topic: String) throws(NodeError) -> Messages {
     Messages(Listener(try makeInbox(for: topic)), topic: topic, router: hub.messages)
   }
 
-  /// Calls `handler` with each message on `topic` from now on, one after the other.
+  /// Calls `handler` with each message on `topic` from now on, one at a time.
   ///
-  /// It runs in a task of its own, so it can await, and delays nothing else. `onMissed` gets the
-  /// number of messages that are missing at this place; without it, the node logs a warning.
+  /// The handler runs in its own task, so it can await without delaying anything else. `onMissed`
+  /// receives the number of messages that were missed at that point. Without it, the node logs a
+  /// warning.
   ///
-  /// - Throws: ``NodeError`` with the code `invalidMessage` for an empty or too long topic.
+  /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   @discardableResult
   public func receive(
     _ topic: String,
@@ -45,14 +47,14 @@ extension Node {
     }
   }
 
-  /// Answers the questions on `topic` from now on, in place of an earlier handler.
+  /// Answers the questions on `topic` from now on, replacing any earlier handler.
   ///
-  /// Each call of `handler` runs in a task of its own, which is cancelled after the asker's
-  /// timeout or when the node is closed; `gossip.messages.answerLimit` of them run at a time, not
-  /// counting those that wait for a `send` or an `ask`. If it throws, the asker gets the error's
-  /// description.
+  /// Each call of `handler` runs in its own task, which is cancelled when the caller's timeout
+  /// expires or the node is closed. Up to `gossip.messages.answerLimit` calls run concurrently, not
+  /// counting those that wait for a `send` or an `ask`. If the handler throws, the caller receives
+  /// the error's description.
   ///
-  /// - Throws: ``NodeError`` with the code `invalidMessage` for an empty or too long topic.
+  /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   @discardableResult
   public func answer(
     _ topic: String,
@@ -74,7 +76,7 @@ extension Node {
     }
   }
 
-  /// The counters of the node's messages, and the size of their buffers; O(1).
+  /// The node's message counters and buffer sizes; O(1).
   public var messageMetrics: ClusterMessage.Metrics {
     var metrics = runtime.inspectEngine { engine, _ in engine.messageMetrics }
     hub.messages.count(into: &metrics)

@@ -1,22 +1,24 @@
 public import GrapevineCore
 import GrapevineTransport
 
+/// The node's API for sending messages: `broadcast`, `send` and `ask`.
 extension Node {
-  /// What a call does if the node has no room for its message.
+  /// The behavior of a call when the node's send queue is full.
   public enum WhenFull: Sendable, Hashable {
-    /// It waits for room, after earlier calls and within its timeout.
+    /// Wait for capacity behind earlier calls, up to the call's timeout.
     case wait
-    /// It throws `queueFull` at once.
+    /// Throw `queueFull` immediately.
     case fail
   }
 
-  /// Sends a message to all live members, this node included; it doesn't wait for the network.
+  /// Sends a message to all live members, including this node, without waiting for the network.
   ///
-  /// Each member gets it once, and gets this node's broadcasts on one topic in order. A member that
-  /// is cut off for longer than `gossip.messages.retention` learns how many it missed.
+  /// Each member receives it once, and receives this node's broadcasts on one topic in order. A
+  /// member that is cut off for longer than `gossip.messages.retention` learns how many it missed.
   ///
-  /// - Throws: ``NodeError`` with the code `queueFull` if this node is faster than the cluster,
-  ///   `invalidMessage`, `left`, `nameTaken` or `closed`. Then nothing was sent.
+  /// - Throws: ``NodeError`` with the code `queueFull` if this node sends faster than the cluster
+  ///   receives, or with `invalidMessage`, `left`, `nameTaken` or `closed`. In each case nothing
+  ///   was sent.
   public func broadcast(_ topic: String, _ payload: some ClusterMessage.Payload) throws(NodeError) {
     let bytes = payload.payloadBytes
     try sender.attempt(on: topic) { (engine, now) throws(MessageRefusal) in
@@ -25,10 +27,10 @@ extension Node {
     hub.messages.countSent(on: topic)
   }
 
-  /// Broadcasts a message, and waits for room if this node is faster than the cluster.
+  /// Broadcasts a message, and waits for capacity if the send queue is full.
   ///
   /// - Throws: ``NodeError`` as ``broadcast(_:_:)-(String,_)`` does, with `queueFull` only after
-  ///   `timeout`; or with the code `cancelled`. Then nothing was sent.
+  ///   `timeout`, or with the code `cancelled`. In each case nothing was sent.
   public func broadcast(
     _ topic: String,
     _ payload: some ClusterMessage.Payload,
@@ -42,10 +44,10 @@ extension Node {
     hub.messages.countSent(on: topic)
   }
 
-  /// Sends a message to one member, and returns when a receiver in its program has accepted it.
+  /// Sends a message to one member, and returns when a receiver on that member has accepted it.
   ///
-  /// The receiver then gets it, unless it is cancelled or its node stops without leaving. The
-  /// member gets it at most once, also if the call throws.
+  /// An accepted message reaches the receiver unless the receiver is cancelled or its node stops
+  /// without leaving. The member receives the message at most once, even if the call throws.
   ///
   /// - Throws: ``NodeError`` with the code `sendFailed`, whose cause is a
   ///   ``/GrapevineCore/ClusterMessage/Failure``; `unknownMember`, `queueFull`, `invalidMessage`,
@@ -62,7 +64,7 @@ extension Node {
     if let failure = responses.unanswered.first { throw error(for: failure, on: topic) }
   }
 
-  /// The error of a call to one member.
+  /// Returns the error to throw for a failed call to one member.
   func error(for failure: ClusterMessage.Failure?, on topic: String) -> NodeError {
     guard let failure, failure.reason != .cancelled else {
       return hub.endReason(name) ?? .cancelled(name)
@@ -85,7 +87,7 @@ extension Node {
   /// ```
   ///
   /// - Throws: ``NodeError`` with the code `unknownMember`, `queueFull`, `invalidMessage`, `left`,
-  ///   `nameTaken`, `closed` or `cancelled`. Then nobody was asked.
+  ///   `nameTaken`, `closed` or `cancelled`. In each case no member was asked.
   public func ask(
     _ topic: String,
     _ payload: some ClusterMessage.Payload,

@@ -3,8 +3,9 @@ public import GrapevineCore
 extension Node {
   /// The answers to a question, in the order in which they arrive.
   ///
-  /// The sequence ends when every member that was asked has answered or failed, at the latest with
-  /// the timeout. Then ``unanswered`` says who didn't answer. You can stop reading at any time.
+  /// The sequence ends when every member that was asked has answered or failed, at the latest when
+  /// the timeout expires. ``unanswered`` then lists the members that didn't answer. You can stop
+  /// reading at any time.
   public struct Answers: AsyncSequence, Sendable {
     private let call: PendingCall
     private let lifetime: Lifetime
@@ -19,7 +20,7 @@ extension Node {
 
     /// The members that haven't answered, each with the reason, sorted by name.
     ///
-    /// Before the sequence has ended, those that may still answer have the reason `cancelled`. If
+    /// Before the sequence has ended, members that may still answer have the reason `cancelled`. If
     /// the reading task was cancelled, members with unread answers have that reason too.
     public var unanswered: [ClusterMessage.Failure] { call.unanswered }
 
@@ -30,7 +31,7 @@ extension Node {
     public struct Iterator: AsyncIteratorProtocol {
       fileprivate let answers: Answers
 
-      /// The next answer; nil once the sequence has ended or the task is cancelled.
+      /// Returns the next answer, or nil once the sequence has ended or the task is cancelled.
       public mutating func next(
         isolation actor: isolated (any Actor)? = #isolation
       ) async -> ClusterMessage? {

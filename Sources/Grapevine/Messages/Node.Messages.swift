@@ -1,17 +1,17 @@
 public import GrapevineCore
 
 extension Node {
-  /// The messages of one topic as an asynchronous sequence, as ``Node/messages(_:)`` returns it.
+  /// An asynchronous sequence of the messages on one topic, as returned by ``Node/messages(_:)``.
   ///
   /// Its queue is bounded by ``Configuration/watcherQueueLimit`` and
-  /// ``Configuration/watcherQueueByteLimit``. A reader that is too slow gets `.missed` in place of
-  /// broadcasts, and `send` fails for their senders. The sequence ends when the node is closed or
-  /// loses its name; earlier messages still arrive.
+  /// ``Configuration/watcherQueueByteLimit``. If the reader is too slow, it gets `.missed` in place
+  /// of broadcasts, and `send` calls to it fail. The sequence ends when the node is closed or loses
+  /// its name, after delivering the messages that are already queued.
   public struct Messages: AsyncSequence, Sendable {
     private let listener: Listener
     private let router: MessageRouter
     private let lifetime: Lifetime
-    /// Ends the subscription, and drops what is queued.
+    /// Ends the subscription, and drops the queued messages.
     let cancel: @Sendable () -> Void
 
     init(_ listener: Listener, topic: String, router: MessageRouter) {
@@ -29,7 +29,7 @@ extension Node {
     public struct Iterator: AsyncIteratorProtocol {
       fileprivate let messages: Messages
 
-      /// The next notice; nil once the sequence has ended or the task is cancelled.
+      /// Returns the next notice, or nil once the sequence has ended or the task is cancelled.
       public mutating func next(
         isolation actor: isolated (any Actor)? = #isolation
       ) async -> ClusterMessage.Notice? {

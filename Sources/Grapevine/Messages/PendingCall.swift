@@ -1,17 +1,17 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// A send or an ask of this node: the answers that are not read yet, and who has given none.
+/// Collects the unread answers and the failures of one outgoing `send` or `ask`.
 final class PendingCall: Sendable {
   private struct State {
     var waiting: Set<MemberID>
     var failures: [ClusterMessage.Failure] = []
-    /// Says that the last reader was cancelled, so that queued answers may never be read.
+    /// Whether the last reader was cancelled, so that queued answers may never be read.
     var isInterrupted = false
   }
 
   let id: CallID
-  /// Who was called, sorted by name.
+  /// The recipients, sorted by name.
   let members: [MemberID]
   let answers: Inbox<ClusterMessage>
   private let state: Locked<State>
@@ -32,7 +32,7 @@ final class PendingCall: Sendable {
     return failures.sorted { $0.member < $1.member }
   }
 
-  /// Waits for the next answer; nil at the end, or once the task is cancelled.
+  /// Waits for the next answer, or returns nil if the call has ended or the task is cancelled.
   func next() async -> ClusterMessage? {
     let item = await Responder.Slot.lend { await answers.next() }
     state.withLock { $0.isInterrupted = item == nil && Task.isCancelled }
@@ -40,7 +40,7 @@ final class PendingCall: Sendable {
     return answer
   }
 
-  /// Takes a member's outcome; says whether it was the last.
+  /// Records a member's outcome, and returns whether it was the last one outstanding.
   func take(_ outcome: Result<ClusterMessage, ClusterMessage.Failure>) -> Bool {
     state.withLock { state in
       switch outcome {

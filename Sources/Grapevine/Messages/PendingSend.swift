@@ -1,7 +1,7 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// A message in the queues of receivers, whose sender waits until one of them accepts it.
+/// An incoming `send` that is queued at its receivers until one of them accepts it.
 final class PendingSend: Sendable {
   let call: IncomingCall
   private let state = Locked((holderCount: 0, isAccepted: false))
@@ -16,7 +16,7 @@ final class PendingSend: Sendable {
     state.withLock { $0.holderCount += 1 }
   }
 
-  /// Records that a receiver drops the message; says whether its sender is to be refused.
+  /// Records that a receiver has dropped the message, and returns whether the call must be refused.
   func release() -> Bool {
     state.withLock { state in
       state.holderCount -= 1
@@ -24,7 +24,9 @@ final class PendingSend: Sendable {
     }
   }
 
-  /// Accepts the message, unless its timeout has expired; says whether its sender is to be told.
+  /// Accepts the message, and returns whether the sender must be acknowledged.
+  ///
+  /// Returns false if the message was already accepted or its timeout has expired.
   func accept() -> Bool {
     state.withLock { state in
       guard !state.isAccepted, MonotonicClock.now() < call.deadline else { return false }

@@ -1,28 +1,29 @@
 import GrapevineCore
 
-/// A node's listeners and responders by topic, and the responses that follow from their queues.
+/// Routes incoming messages to a node's listeners and responders by topic, and queues the
+/// responses.
 struct Receivers {
   private var listeners: [NameKey: [Listener]] = [:]
   private var responders: [NameKey: Responder] = [:]
-  /// The listeners with sends that wait to be accepted.
+  /// The listeners that have unaccepted sends.
   private var holders = ObjectList<Listener>()
-  /// The questions that are queued or being answered.
+  /// The number of questions that are queued or being answered.
   var questionCount = 0
-  /// Says that the node is leaving, and takes no further calls.
+  /// Whether the node is leaving, and accepts no more calls.
   var refusesCalls = false
   private(set) var unheardCount = 0
   private(set) var overflowCount = 0
-  // What is left to do after unlocking.
+  // Work to perform after unlocking.
   var woken: [Waiters] = []
   var responses: [(response: CallResponse, call: IncomingCall)] = []
 
-  /// Says that all calls that the node has taken are finished.
+  /// Whether every call that the node has accepted is finished.
   var isIdle: Bool { questionCount == 0 && listeners.values.joined().allSatisfy(\.isIdle) }
 
-  /// The sends that were accepted and that no receiver has read.
+  /// The number of accepted sends that haven't been read yet.
   var unreadCount: Int { listeners.values.joined().reduce(0) { $0 + $1.unreadCount } }
 
-  /// The receivers of a topic, and the messages that wait for them.
+  /// The number of receivers and queued messages of a topic.
   struct Queues {
     var listenerCount = 0
     var hasResponder = false
@@ -54,7 +55,7 @@ struct Receivers {
   }
 }
 
-// MARK: Messages that arrive
+// MARK: Incoming messages
 
 extension Receivers {
   mutating func enqueue(_ call: IncomingCall, nodeIsCalling: Bool) {
@@ -84,7 +85,7 @@ extension Receivers {
     unheardCount += listeners.isEmpty ? 1 : 0
     overflowCount += full.count
     if let send, full.count == listeners.count {
-      // Its sender hears of it, so nobody here has missed it.
+      // The sender gets a refusal, so this doesn't count as a missed message.
       return responses.append((listeners.isEmpty ? .noListener : .busy, send.call))
     }
     for listener in full { listener.inbox.miss(1) }
@@ -110,12 +111,12 @@ extension Receivers {
     }
   }
 
-  /// The node begins to wait for a call, and any busy receiver may be the caller.
+  /// Accepts queued sends when the node starts a call, since any busy receiver may be the caller.
   mutating func acceptHeldSends() {
     for listener in holders { acceptSends(of: listener, nodeIsCalling: true) }
   }
 
-  /// Refuses the questions that no handler has begun, and the sends that aren't accepted.
+  /// Refuses the questions that no handler has started, and the sends that haven't been accepted.
   mutating func refuseQueuedCalls() {
     for listener in holders { refuse(listener.dropHeldSends()) }
     for responder in responders.values { refuseQuestions(of: responder) }
@@ -128,7 +129,7 @@ extension Receivers {
   }
 }
 
-// MARK: Receivers that come and go
+// MARK: Adding and removing receivers
 
 extension Receivers {
   mutating func add(_ listener: Listener, on topic: String) {
@@ -144,7 +145,7 @@ extension Receivers {
     finish(listener.inbox)
   }
 
-  /// Has questions go to `responder`; the one before it still answers those that it has.
+  /// Routes new questions to `responder`; the previous responder still answers its queued ones.
   mutating func add(_ responder: Responder, on topic: String) {
     guard let former = responders.updateValue(responder, forKey: NameKey(name: topic)) else {
       return
@@ -158,7 +159,7 @@ extension Receivers {
     finish(responder.inbox)
   }
 
-  /// Ends all receivers; what is queued is still read.
+  /// Ends all receivers; queued messages can still be read.
   mutating func finishAll() {
     for listener in listeners.values.joined() { finish(listener.inbox) }
     for responder in responders.values { finish(responder.inbox) }

@@ -1,9 +1,9 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// The questions on one topic, and how many of them the handler works on.
+/// Queues the questions on one topic, and limits how many of them the handler answers concurrently.
 final class Responder: Sendable {
-  /// A question's place among the `answerLimit`; it is free while its handler waits for a call.
+  /// One of the `answerLimit` slots, which a handler gives up while it waits for a call.
   final class Slot: Sendable {
     @TaskLocal private static var current: Slot?
 
@@ -14,10 +14,10 @@ final class Responder: Sendable {
       self.responder = responder
     }
 
-    /// Says that the task works for a handler that hasn't answered yet.
+    /// Whether the current task belongs to a handler that hasn't answered yet.
     static var isHeld: Bool { current?.state.withLock { !$0.hasEnded } ?? false }
 
-    /// Frees the task's slot, if it has one, while `body` waits for other handlers.
+    /// Releases the task's slot, if it has one, while `body` waits for other handlers.
     static func lend<Value>(
       isolation: isolated (any Actor)? = #isolation,
       _ body: () async -> Value
@@ -47,7 +47,7 @@ final class Responder: Sendable {
 
   let inbox: Inbox<IncomingCall>
   private let answerLimit: Int
-  /// The questions whose handlers have begun, and those among them that wait for no call.
+  /// The number of handlers that have started, and how many of them aren't waiting for a call.
   private let counts = Locked((open: 0, active: 0))
   private let vacancies = Waiters()
 
@@ -56,7 +56,7 @@ final class Responder: Sendable {
     self.answerLimit = answerLimit
   }
 
-  /// Runs `answer` for each question, in a task of its own, until the inbox ends.
+  /// Runs `answer` for each question in a separate task, until the inbox ends.
   func serve(_ answer: @escaping @Sendable (IncomingCall) async -> Void) async {
     await withDiscardingTaskGroup { group in
       while true {
@@ -68,7 +68,9 @@ final class Responder: Sendable {
     }
   }
 
-  /// No more handlers wait than the inbox holds questions.
+  /// Whether another handler may start.
+  ///
+  /// The number of handlers that wait for a call is also limited, to the capacity of the inbox.
   private var hasVacancy: Bool {
     counts.withLock { $0.active < answerLimit && $0.open - $0.active < inbox.limit }
   }

@@ -1,12 +1,13 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// The messages for which the engine had no room, in the order of their calls.
+/// Queues the messages that the engine refused for lack of capacity, and retries them in call
+/// order.
 ///
-/// It changes only under the engine's lock, so no room appears unseen between a refusal and the
-/// wait that follows it.
+/// It is modified only under the engine's lock, so a wake-up can't be lost between a refusal and
+/// the wait that follows it.
 final class RoomQueue: Sendable {
-  /// Messages that need the same room; one lane never waits for another.
+  /// Identifies the messages that compete for the same capacity; lanes never block each other.
   struct Lane: Hashable {
     enum Kind { case broadcast, call, nestedCall, response }
 
@@ -22,12 +23,12 @@ final class RoomQueue: Sendable {
   }
 
   final class Entry: Sendable {
-    /// Hands the message to the engine; false if there is no room.
+    /// Submits the message to the engine, or returns false if the engine is full.
     typealias Attempt = @Sendable (inout Engine, Instant) -> Bool
 
     /// Fulfilled when the entry has left the queue.
     let promise = Promise<Void>()
-    /// Nil once the caller has given up.
+    /// The attempt to retry, or nil once the caller has given up.
     fileprivate let attempt: Locked<Attempt?>
 
     init(_ attempt: @escaping Attempt) {
@@ -39,7 +40,7 @@ final class RoomQueue: Sendable {
 
   private struct State {
     var entries: [Lane: BoundedQueue<Entry>] = [:]
-    /// The lanes with entries, in the order of their turns.
+    /// The nonempty lanes, in round-robin order.
     var turns = BoundedQueue<Lane>(limit: .max)
     var hasEnded = false
   }
@@ -56,7 +57,7 @@ final class RoomQueue: Sendable {
     }
   }
 
-  /// Sends what has room, one message of each lane in turn; returns the entries that were served.
+  /// Retries the messages in round robin over the lanes, and returns the entries that completed.
   func serve(_ engine: inout Engine, now: Instant) -> [Entry] {
     state.withLock { state in
       var (served, refused): ([Entry], [Lane]) = ([], [])
@@ -78,7 +79,7 @@ final class RoomQueue: Sendable {
     }
   }
 
-  /// Ends all waits, those to come included.
+  /// Ends all current and future waits.
   func end() {
     let lanes = state.withLock { state in
       defer { state = State(hasEnded: true) }

@@ -1,10 +1,11 @@
 import GrapevineCore
 public import GrapevineSharding
 
+/// The node's API for placement: its role and weight, sharders, and observers of the peer list.
 extension Node {
-  /// All live members as placement sees them, this node included, sorted by name.
+  /// All live members as placement peers, including this node, sorted by name.
   ///
-  /// Viewers are among them, though they own no keys.
+  /// The list includes viewers, although they own no keys.
   ///
   /// - Complexity: O(n log(n)) in the number of members.
   public var shardMembers: [Peer] { board.snapshot().peers }
@@ -18,8 +19,7 @@ extension Node {
     runtime.inspectEngine { engine, now in engine.localSummary(now: now) }
   }
 
-  /// Returns a sharder that follows the cluster: it places keys on the members that own keys at the
-  /// time of each call.
+  /// Returns a sharder that tracks the cluster, so that each call uses the current members.
   public func attach<Algorithm: Sharder>(
     _ sharder: Algorithm
   ) -> PeerSharder<Algorithm> where Algorithm.Peer == Peer {
@@ -29,20 +29,22 @@ extension Node {
   /// Changes the node's role in placement, and waits until all live members know.
   ///
   /// A viewer can become a participant, which owns keys. A participant can become terminating, to
-  /// hand its keys over before it leaves; that is the same as ``announceLeaving()``. There is no
-  /// way back, but a restarted node is a viewer again. A participant can change its weight.
+  /// hand its keys over before it leaves; that is the same as ``announceLeaving()``. These
+  /// transitions can't be reversed, but a restarted node is a viewer again. A participant can also
+  /// change its weight.
   ///
-  /// The change takes effect on this node at once. It stays even if waiting for the others fails or
-  /// is cancelled.
+  /// The change takes effect on this node immediately. It remains in effect even if waiting for the
+  /// other members fails or is cancelled.
   ///
   /// - Parameters:
   ///   - state: The new role.
   ///   - weight: The node's share of the keys as a participant, in percent of the usual share: 1 to
   ///     ``/GrapevineCore/Member/weightLimit``.
-  ///   - timeout: The longest time to wait for the others.
+  ///   - timeout: The maximum time to wait for the other members.
   /// - Throws: ``NodeError`` with the code `invalidTransition`, whose cause is a
-  ///   ``/GrapevineSharding/StateTransitionError``, or with `invalidChange` for a wrong weight;
-  ///   nothing has changed then. Or what ``waitForReplication(of:timeout:)`` throws.
+  ///   ``/GrapevineSharding/StateTransitionError``, or with `invalidChange` for an invalid weight.
+  ///   In both cases nothing has changed. Also any error that ``waitForReplication(of:timeout:)``
+  ///   throws.
   public func changeShardState(
     to state: PeerState,
     weight: Int = 100,
@@ -93,14 +95,13 @@ extension Node {
     return PeerObservation(subscriber: subscriber, board: board)
   }
 
-  /// The values of ``shardMembers`` as an asynchronous sequence: the present list first, then each
-  /// new one.
+  /// An asynchronous sequence of ``shardMembers``: the current list first, then each new one.
   public var peerLists: PeerLists { PeerLists(board: board, hub: hub, node: name) }
 
   /// Waits until at least `count` members are live, this node included.
   ///
-  /// Call it before the node takes keys or locks: the first node of a new cluster would otherwise
-  /// take them all.
+  /// Call it before the node acquires keys or locks. Otherwise the first node of a new cluster
+  /// would acquire all of them.
   ///
   /// - Returns: The live members, as in ``shardMembers``.
   /// - Throws: ``NodeError`` with the code `sizeNotReached` if the timeout expired; its reason says

@@ -2,7 +2,7 @@ public import GrapevineCore
 import GrapevineHandOver
 public import GrapevineSharding
 
-/// A live member as placement sees it.
+/// A live member with the role and weight that determine which keys it owns.
 public struct Peer: ShardPeer, Hashable, Sendable {
   /// The member's identity.
   public let id: MemberID
@@ -30,7 +30,7 @@ public struct Peer: ShardPeer, Hashable, Sendable {
     self.isSelf = isSelf
   }
 
-  /// The member's name, from which its keys are computed.
+  /// The member's name, which determines the keys that it owns.
   public var name: String { id.name }
 }
 
@@ -51,7 +51,7 @@ extension Peer: Codable {
     case weight
   }
 
-  /// Reads a peer as ``encode(to:)`` writes it; `generation` and `weight` can be missing.
+  /// Decodes a peer in the format of ``encode(to:)``; `generation` and `weight` are optional.
   public init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: CodingKeys.self)
     id = MemberID(
@@ -79,13 +79,13 @@ extension Peer: Codable {
 extension Member {
   /// The member's role in placement.
   ///
-  /// A participant that has announced its leave, or has left, is terminating.
+  /// A participant is terminating once it has announced that it is leaving, or has left.
   public var shardState: PeerState {
     guard weight != nil else { return .viewer }
     return isLeaving || hasLeft ? .terminating : .participant
   }
 
-  /// The member as a peer; nil if it left or is down, since it then owns nothing.
+  /// The member as a peer, or nil if it has left or is down and therefore owns nothing.
   var peer: Peer? {
     guard isLive else { return nil }
     return Peer(

@@ -2,13 +2,13 @@ import GrapevineCore
 import GrapevineTransport
 import Synchronization
 
-/// The peers of a node and the observers of their changes.
+/// Publishes a node's peer list, and notifies observers and waiting tasks when it changes.
 ///
-/// Changes are counted under the engine's lock; everything else compares the count. A sharder is
-/// brought up to date by its next caller. So an observer of a change never finds a sharder from
-/// before that change.
+/// A change increments a counter under the engine's lock, and readers compare that counter to
+/// detect it. A sharder refreshes itself on its next call, so an observer never sees a sharder that
+/// predates the change.
 final class PeerBoard: Sendable {
-  /// The peers, and the number of changes that led to them.
+  /// The peers, and the change count at which they were read.
   struct Snapshot: Sendable {
     var peers: [Peer]
     var changeCount: UInt64
@@ -18,7 +18,7 @@ final class PeerBoard: Sendable {
     weak var runtime: NodeRuntime?
     var delivery: Delivery?
     var observers = ObjectList<PeerSubscriber>()
-    /// The peers that observers got last.
+    /// The snapshot that was last delivered to the observers.
     var told: Snapshot?
     var tellingThread: UInt?
     var isClosed = false
@@ -27,10 +27,10 @@ final class PeerBoard: Sendable {
   private let state = Locked(State())
   private let waiters = Waiters()
   private let changes = Atomic<UInt64>(0)
-  /// The count at the last `wake`.
+  /// The change count at the last call of `wake`.
   private let wokenChanges = Atomic<UInt64>(0)
 
-  /// Connects the board to its node, before it has any observer.
+  /// Connects the board to its node; must be called before any observer is added.
   func start(runtime: NodeRuntime, thread: DeliveryThread) {
     let delivery = Delivery(
       thread: thread,
@@ -45,10 +45,10 @@ final class PeerBoard: Sendable {
     state.withLock { $0.told = first }
   }
 
-  /// How often the peers have changed.
+  /// The number of times that the peers have changed.
   var changeCount: UInt64 { changes.load(ordering: .acquiring) }
 
-  /// The present peers, sorted by the bytes of their names.
+  /// Returns the current peers, sorted by the bytes of their names.
   func snapshot() -> Snapshot {
     let runtime = state.withLock { $0.runtime }
     guard let runtime else { return Snapshot(peers: [], changeCount: changeCount) }
@@ -60,12 +60,12 @@ final class PeerBoard: Sendable {
     }
   }
 
-  /// Counts a change of the peers; to be called under the engine's lock.
+  /// Records a change of the peers; must be called under the engine's lock.
   func noteChange() {
     changes.add(1, ordering: .acquiringAndReleasing)
   }
 
-  /// Wakes observers and waiting tasks after a change; to be called outside every lock.
+  /// Wakes observers and waiting tasks after a change; must be called with no lock held.
   func wake() {
     let count = changeCount
     guard wokenChanges.exchange(count, ordering: .acquiringAndReleasing) != count else { return }
@@ -75,7 +75,7 @@ final class PeerBoard: Sendable {
 
   /// Removes all observers and ends all waits for a change.
   func end() {
-    // Observers are released outside the lock: their deinitializers can call the board.
+    // Release the observers outside the lock, since their deinitializers can call the board.
     let observers = state.withLock { state in
       state.isClosed = true
       defer { state.observers = ObjectList() }
@@ -86,7 +86,7 @@ final class PeerBoard: Sendable {
 
   /// Waits until no observer is running, after all have been removed.
   ///
-  /// An observer can call it too: it doesn't wait for itself.
+  /// An observer may call this too, and doesn't wait for itself.
   func waitForObservers() {
     let own = NativeThread.currentID
     state.wait { state in
@@ -97,7 +97,7 @@ final class PeerBoard: Sendable {
 
 // MARK: Observers
 
-/// An observer of peers, until it returns false.
+/// A peer callback that stays registered until it returns false.
 final class PeerSubscriber: Sendable {
   let tell: @Sendable ([Peer]) -> Bool
 
@@ -111,7 +111,7 @@ extension PeerBoard {
     let current = snapshot()
     state.withLock { state in
       guard !state.isClosed else { return }
-      // The first observer gets changes from now on.
+      // The first observer is notified only of changes from now on.
       if state.observers.isEmpty, state.tellingThread == nil { state.told = current }
       state.observers.append(observer)
     }
@@ -129,7 +129,7 @@ extension PeerBoard {
     }
   }
 
-  /// Calls all observers with the present peers, if these differ from the last ones.
+  /// Calls all observers with the current peers, if they differ from the last delivered list.
   private func tellNext() -> Bool {
     guard hasNews else { return false }
     let current = snapshot()

@@ -1,5 +1,4 @@
-/// The values of ``Node/shardMembers`` as an asynchronous sequence: the present list first, then
-/// each new one.
+/// An asynchronous sequence of ``Node/shardMembers``: the current list first, then each new one.
 ///
 /// A slow reader gets the latest list and skips those in between. The sequence ends when the node
 /// is closed or loses its name, or when the task is cancelled. Iterators are independent of each
@@ -17,7 +16,7 @@ public struct PeerLists: AsyncSequence, Sendable {
 
   private var haveEnded: Bool { hub.endReason(node) != nil }
 
-  /// Creates an iterator that starts with the present list.
+  /// Creates an iterator that starts with the current list.
   public func makeAsyncIterator() -> Iterator {
     Iterator(lists: self)
   }
@@ -31,13 +30,13 @@ public struct PeerLists: AsyncSequence, Sendable {
       self.lists = lists
     }
 
-    /// The next list; nil once the sequence has ended or the task is cancelled.
+    /// Returns the next list, or nil once the sequence has ended or the task is cancelled.
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async -> [Peer]? {
       while !Task.isCancelled, !lists.haveEnded {
         let current = lists.board.snapshot()
-        // A node that ended meanwhile shows no peers, but they are still there.
+        // If the node ended in the meantime, its snapshot is empty although the peers still exist.
         guard !lists.haveEnded else { return nil }
         if current.peers != last {
           last = current.peers

@@ -4,12 +4,12 @@ import GrapevineTransport
 public protocol PeerObserver: Sendable {
   /// Called with the new list, sorted by name, after a change.
   ///
-  /// Observers run one after the other, in the order in which they were added, on the thread that
-  /// all watchers of a ``Node/Loop`` share. They can call the node. A slow observer delays the
-  /// others, but never gossip; its next call has the latest list and skips those in between. It
-  /// never gets the same list twice in a row.
+  /// Observers run sequentially, in the order in which they were added, on the thread that all
+  /// watchers of a ``Node/Loop`` share. They may call the node. A slow observer delays other
+  /// observers, but never gossip. Its next call gets the latest list and skips intermediate ones.
+  /// An observer never gets the same list twice in a row.
   ///
-  /// - Returns: Whether to go on calling this observer.
+  /// - Returns: Whether to keep calling this observer.
   func peersChanged(_ peers: [Peer]) -> Bool
 }
 
@@ -22,17 +22,17 @@ public final class ParticipantObserver: PeerObserver {
   /// The participants of the previous list.
   private let participants = Locked<[Peer]>([])
 
-  /// Creates an observer that calls `next`, until that returns false.
+  /// Creates an observer that calls `next` until `next` returns false.
   public init(_ next: some PeerObserver) {
     self.next = next
   }
 
-  /// Creates an observer that calls `body`, until that returns false.
+  /// Creates an observer that calls `body` until `body` returns false.
   public convenience init(_ body: @escaping @Sendable ([Peer]) -> Bool) {
     self.init(ClosureObserver(body: body))
   }
 
-  /// Passes the list on if its participants differ from those of the previous list.
+  /// Forwards the list if its participants differ from those of the previous list.
   public func peersChanged(_ peers: [Peer]) -> Bool {
     let present = peers.filter { $0.state == .participant }
     let isNew = participants.withLock { previous in
@@ -49,10 +49,10 @@ private struct ClosureObserver: PeerObserver {
   func peersChanged(_ peers: [Peer]) -> Bool { body(peers) }
 }
 
-/// A token with which you can remove an observer of peers.
+/// A token that removes a peer observer.
 ///
-/// You needn't keep it: without ``cancel()`` the observer stays until it returns false or the node
-/// is closed.
+/// You don't need to keep it. Unless you call ``cancel()``, the observer stays registered until it
+/// returns false or the node is closed.
 public struct PeerObservation: Sendable {
   private weak let subscriber: PeerSubscriber?
   private weak let board: PeerBoard?
@@ -64,7 +64,7 @@ public struct PeerObservation: Sendable {
 
   /// Removes the observer; further calls do nothing.
   ///
-  /// A call of the observer that has already begun runs to its end.
+  /// A call to the observer that has already begun runs to completion.
   public func cancel() {
     guard let subscriber else { return }
     board?.remove(subscriber)

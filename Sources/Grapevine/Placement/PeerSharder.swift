@@ -1,10 +1,10 @@
 public import GrapevineSharding
 import GrapevineTransport
 
-/// A sharder that follows the members of a cluster, as ``Node/attach(_:)`` returns it.
+/// A sharder that tracks the members of a cluster, as returned by ``Node/attach(_:)``.
 ///
-/// Each call uses the latest members that the node knows. A watcher or observer of a change finds
-/// that change here. Members that left or are down own nothing.
+/// Each call uses the latest members that the node knows. By the time a watcher or observer is
+/// notified of a change, the sharder reflects it. Members that have left or are down own nothing.
 ///
 /// ```swift
 /// let ring = node.attach(try HashRing(tokensPerNode: 256))
@@ -19,7 +19,7 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
 
   private let board: PeerBoard
   private let state: Locked<State>
-  /// Held by the caller that computes the placement anew, while others wait for it.
+  /// The lock that one caller holds while it recomputes the placement, so that others wait.
   private let computing = Locked(())
 
   init(_ sharder: sending Algorithm, board: PeerBoard) {
@@ -28,7 +28,7 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
     refresh()
   }
 
-  /// A copy of the sharder with the present members, which no longer changes.
+  /// A copy of the sharder with the current members, which isn't updated afterward.
   public var current: Algorithm {
     refresh()
     return state.withLock { $0.sharder }
@@ -51,7 +51,7 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
     }
   }
 
-  /// The `count` different peers that own `key`, the first owner first.
+  /// The `count` distinct peers that own `key`, starting with the primary owner.
   ///
   /// - Throws: ``/GrapevineSharding/ShardingError/notEnoughNodes(needed:available:)`` if fewer
   ///   peers own keys, or ``/GrapevineSharding/ShardingError/negativeCount(_:)``.

@@ -1,8 +1,9 @@
-// The tree along which a segment reaches an audience.
+// Builds the push tree that carries a broadcast segment to its audience.
 extension Audience {
-  /// The first branches of a tree that leaves out the excluded members.
+  /// Returns the top-level branches of a push tree that skips the excluded members.
   ///
-  /// Inner nodes forward to all members on their arc, so the arcs are cut around each exception.
+  /// An inner node forwards to every member on its arc, so the arcs are split around each excluded
+  /// member and each leaf.
   func tree(withLeaves: Bool, avoiding used: [Int], _ node: inout LocalNode) -> [TreePush.Branch] {
     let avoided = used + leaves.compactMap { node.members.slot(of: $0) }
     return node.branches(of: Arc(around: node.key), avoiding: avoided)

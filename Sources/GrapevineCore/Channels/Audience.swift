@@ -1,18 +1,18 @@
-/// The recipients that a channel's new segments are meant for, and how far those let it send.
+/// Decides which recipients pace a broadcast channel, and which slow ones its push trees bypass.
 struct Audience {
-  /// The indices of the recipients that set the pace.
+  /// The indices of the recipients that the sender waits for.
   private(set) var indices: [Int] = []
-  /// The members that the trees leave out.
+  /// The detached members, which the push trees leave out.
   private(set) var excluded: [MemberKey] = []
-  /// The members that have begun to fall behind: they get their own copy, and forward nothing.
+  /// The members that are starting to fall behind, which get a direct copy and forward nothing.
   private(set) var leaves: [MemberKey] = []
-  /// The lowest offset that those who set the pace need.
+  /// The lowest offset that the recipients in `indices` have acknowledged.
   private(set) var acknowledged: UInt64
 
-  /// Each of these members costs the sender one or two more copies of each segment.
+  /// The maximum list lengths, since each listed member costs one or two extra copies per segment.
   private static var limits: (excluded: Int, leaves: Int) { (64, 8) }
 
-  /// Finds the audience among the recipients, and detaches those that have fallen behind.
+  /// Selects the audience from the recipients, and detaches any that have fallen behind.
   init(
     of recipients: inout [Recipient],
     sent: UInt64,
@@ -24,7 +24,8 @@ struct Audience {
     acknowledged = sent
     let live = recipients.indices.filter { recipients[$0].isLive }
     var awaited = live.filter { !recipients[$0].isStalled(pause: pause, at: now) }
-    // If all are silent, the fault is on this side. One that never answered may not know messages.
+    // If every recipient is stalled, the problem is local, so keep waiting for them. Skip only
+    // recipients that never replied, since they may not support messages.
     if awaited.isEmpty { awaited = live.filter { recipients[$0].offset != nil } }
     var positions = awaited.map { recipients[$0].position }
     if positions.contains(where: { $0 + window / 2 < sent }) { positions.sort() }
@@ -33,12 +34,12 @@ struct Audience {
       let recipient = recipients[index]
       let isBehind = recipient.position + window / 2 < pace
       let isSlow = recipient.lag.isCongested || recipient.stall(at: now) > 2 * pause
-      // One that is merely behind may have lost a packet, and gets time for a few repairs.
+      // A recipient that is behind but not slow may have lost a packet, so allow a few repairs.
       let grace = isSlow ? pause : 4 * pause
       if isLinkFull, !recipient.lag.isCongested, !recipient.isStalled(pause: pause, at: now),
         recipient.position + 2 * window > pace
       {
-        // Its repairs wait for this node's link, and a copy of its own would add to that.
+        // Its repairs are queued on this node's own link, and a direct copy would add to the load.
         recipients[index].lag = Lag()
       } else {
         recipients[index].lag.update(isBehind: isBehind, sent: sent, grace: grace, at: now)

@@ -1,9 +1,10 @@
-/// One sender's messages on one topic, to all members or to one.
+/// One sender's ordered messages on one topic, addressed to all members or to a single one.
 struct Channel: Sendable {
   var header: ChannelHeader
   var log = MessageLog()
 
-  /// The start of `range` as a record of at most `size` bytes, and where that ends.
+  /// Returns a segment record of at most `size` bytes from the start of `range`, and its end
+  /// offset.
   func segment(of range: Range<UInt64>, size: Int) -> (record: ChannelRecord, end: UInt64) {
     let part = range.prefix(size - header.segmentOverhead)
     return (.segment(header, offset: part.lowerBound, log.bytes(in: part)), part.upperBound)

@@ -1,11 +1,11 @@
-/// What a ``ChannelTable`` needs to know of a channel.
+/// A channel whose memory use and next deadline a ``ChannelTable`` can track.
 protocol ScheduledChannel: Sendable {
-  /// The bytes of memory that its messages take.
+  /// The memory that the channel's messages use, in bytes.
   var size: Int { get }
   var dueAt: Instant { get }
 }
 
-/// Channels by their numbers, with the sum of their sizes and the next one that is due.
+/// Stores channels by ID, and tracks their total size and earliest deadline.
 struct ChannelTable<Element: ScheduledChannel>: Sendable {
   private struct Timer: Comparable {
     let dueAt: Instant
@@ -17,10 +17,10 @@ struct ChannelTable<Element: ScheduledChannel>: Sendable {
   }
 
   private(set) var size = 0
-  /// From the oldest on.
+  /// The channel IDs, oldest first.
   private(set) var ids: [ChannelID] = []
   private var channels: [ChannelID: Element] = [:]
-  /// A timer whose time is no longer its channel's is skipped.
+  /// The channels' deadlines, including stale ones that are skipped when they fire.
   private var timers = Heap<Timer>()
 
   var count: Int { ids.count }
@@ -35,7 +35,7 @@ struct ChannelTable<Element: ScheduledChannel>: Sendable {
     channels[id] = channel
   }
 
-  /// Changes a channel in place; nil if there is none.
+  /// Modifies a channel in place, or returns nil if the channel doesn't exist.
   @discardableResult
   mutating func update<Result>(_ id: ChannelID, _ body: (inout Element) -> Result) -> Result? {
     guard let index = channels.index(forKey: id) else { return nil }
@@ -52,14 +52,16 @@ struct ChannelTable<Element: ScheduledChannel>: Sendable {
     return apply(&channels.values[index], &size, &timers)
   }
 
-  /// Calls `body` with each channel that is due, which must then be due later.
+  /// Calls `body` for each channel that is due.
+  ///
+  /// `body` must move the channel's deadline past `now`.
   mutating func advance(to now: Instant, _ body: (inout Element) -> Void) {
     while nextDue <= now, let timer = timers.removeLeast() {
       update(timer.id) { if $0.dueAt == timer.dueAt { body(&$0) } }
     }
   }
 
-  /// Changes all channels, and removes those for which `isKept` returns false.
+  /// Calls `isKept` on every channel, and removes the channels for which it returns false.
   mutating func sweep(_ isKept: (inout Element) -> Bool) {
     ids = ids.filter { id in
       guard update(id, isKept) == false else { return true }

@@ -1,11 +1,13 @@
-// The streams that carry large messages, and those that packets fail to bring.
+// Opens and closes the streams that carry large messages, or replace packets that don't arrive.
 extension Courier {
-  /// Says whether a member has answered on a stream.
+  /// Returns whether a message stream to a member has completed its handshake.
   static func hasStream(to key: MemberKey, _ node: inout LocalNode) -> Bool {
     stream(to: key, &node)?.phase == .asking
   }
 
-  /// The way for `size` bytes to a member: much goes over a stream, as soon as one is open.
+  /// Chooses the route for sending `size` bytes to a member.
+  ///
+  /// A large amount goes over a stream as soon as one is open.
   mutating func way(to key: MemberKey, for size: Int, _ node: inout LocalNode) -> Peer {
     var peer = peer(key)
     if case .relay = peer.route { return peer }
@@ -15,9 +17,9 @@ extension Courier {
     return peer
   }
 
-  /// Opens a stream to a member, unless there is one, or no room, or one has just failed.
+  /// Opens a stream to a member, unless one exists, one failed recently, or a limit is reached.
   ///
-  /// Messages take at most a quarter of the streams.
+  /// Messages use at most a quarter of the outbound streams.
   mutating func openStream(to key: MemberKey, _ node: inout LocalNode) {
     guard !node.streams.contains(where: { $0.purpose == .messages && $0.peer == key }),
       openedAt[key].map({ node.clock.since($0) >= 4 * node.patience }) ?? true,
@@ -32,13 +34,13 @@ extension Courier {
     node.open(.messages, to: slot, for: .courier)
   }
 
-  /// Says whether a stream that a peer has opened for messages leaves enough to state and joins.
+  /// Returns whether the inbound message streams leave enough streams for state exchange and joins.
   static func mayAcceptStream(_ node: inout LocalNode) -> Bool {
     let count = node.streams.count { $0.purpose == .messages && $0.isInbound }
     return count <= node.configuration.inboundStreamLimit / 4
   }
 
-  /// Closes the streams that have been idle for a time, and those that nobody answers.
+  /// Closes the streams that have been idle for `time`, and those whose handshake has timed out.
   mutating func closeStreams(idleFor time: UInt64, _ node: inout LocalNode) {
     for session in node.streams where session.owner == .courier {
       let idleTime = (node.clock + node.configuration.streamTimeout).since(session.deadline)

@@ -1,6 +1,6 @@
-/// Carries the records of channels: to one member by the way that works, or to all along a tree.
+/// Routes channel records to one member or along a push tree, and enforces the send rate limit.
 ///
-/// It promises nothing. ``Transmitter`` finds out what was lost.
+/// Delivery is best effort. ``Transmitter`` detects and repairs losses.
 struct Courier: Sendable {
   enum Route: Sendable, Hashable {
     case direct
@@ -8,7 +8,7 @@ struct Courier: Sendable {
     case stream
   }
 
-  /// A member, and a way to it.
+  /// A member and the route that reaches it.
   struct Peer: Sendable {
     let key: MemberKey
     var route: Route
@@ -16,18 +16,19 @@ struct Courier: Sendable {
 
   var metrics = ClusterMessage.Metrics()
   var paths = Paths()
-  /// Says that the failure detector sees packets get lost.
+  /// Whether the failure detector currently observes packet loss.
   var isLossy = false
-  /// When all that was sent so far is within the rate limit.
+  /// The earliest time at which the bytes sent so far comply with the rate limit.
   private(set) var busyUntil = Instant.zero
-  /// The ways to members whose last answer didn't come directly.
+  /// The routes to members whose last reply arrived through a relay or a stream.
   private var detours: [MemberKey: Route] = [:]
-  /// When a stream to a member was opened that this node has not closed for being idle.
+  /// When a stream to each member was last opened, cleared when the stream is closed for being
+  /// idle.
   var openedAt: [MemberKey: Instant] = [:]
 
-  /// How far sending may run ahead of the rate limit.
+  /// How far the sender may run ahead of the rate limit, in nanoseconds.
   static var slack: UInt64 { 1_000_000 }
-  /// After this time without use, a stream gives way to one to another member.
+  /// How long a stream must be idle before it is closed in favor of a stream to another member.
   static var streamLinger: UInt64 { 50_000_000 }
 
   func peer(_ key: MemberKey) -> Peer { Peer(key: key, route: detours[key] ?? .direct) }
@@ -42,22 +43,26 @@ struct Courier: Sendable {
     paths.forget(key)
   }
 
-  /// Says whether a channel may send a segment to a peer now.
+  /// Returns whether a channel may send a segment to a peer now.
   ///
-  /// If not, it gets a turn on the peer's path later, or has to try the stream again.
+  /// If it may not, the channel is queued on the peer's path. On a stream route it isn't queued,
+  /// and the caller must retry.
   mutating func admit(_ id: ChannelID, to peer: Peer, _ node: inout LocalNode) -> Bool {
     guard peer.route == .stream else { return paths.admit(id, to: peer.key, at: node.clock) }
     return Self.stream(to: peer.key, &node).map { node.streams.hasAmpleRoom(on: $0.id) } ?? false
   }
 
-  /// Half of the queue of packets is left to state and heartbeats.
+  /// Returns whether the packet queue is less than half full.
+  ///
+  /// The other half is reserved for state and heartbeats.
   static func hasRoom(_ node: inout LocalNode) -> Bool {
     node.outbox.packets.count < node.configuration.packetQueueLimit / 2
   }
 
-  /// The most bytes of a record to a peer.
+  /// Returns the maximum size of a record sent to a peer, in bytes.
   ///
-  /// A receiver sees progress only in whole records, so those on a stream are large only nearby.
+  /// A receiver makes progress only on complete records, so a stream uses large records only if the
+  /// round trip is under a millisecond.
   func recordSize(to peer: Peer, packetSize: Int) -> Int {
     guard peer.route == .stream else { return packetSize - ChannelSection.overhead }
     return paths[peer.key].delay.average ?? .max < 1_000_000 ? FrameKind.payloadLimit : 16_384
@@ -82,12 +87,14 @@ extension Courier {
       return charge(bytes.count, &node)
     }
     guard let slot = node.members.slot(of: next) else { return }
-    // A relay sees a push for an arc with a single member.
+    // To a relay, this looks like a push to an arc that contains a single member.
     let branch = TreePush.Branch(slot: slot, arc: Arc(lower: peer.key, upper: peer.key))
     begin(record, along: [branch], to: peer.key, &node)
   }
 
-  /// Polls a member on the way that worked last, and in more ways the longer it is silent.
+  /// Polls a member directly and over the last working route.
+  ///
+  /// If the member stays silent, the poll also goes through relays, and later over a stream.
   mutating func poll(
     _ key: MemberKey,
     with record: ChannelRecord,
@@ -110,15 +117,15 @@ extension Courier {
     }
   }
 
-  /// Sends a record along a tree, or several where packets get lost at random.
+  /// Broadcasts a record along one push tree, or along several if there is random packet loss.
   ///
-  /// Returns the members that should be polled now, to keep the congestion window moving.
+  /// Returns the members to poll now, so that the congestion window keeps advancing.
   mutating func spread(
     _ record: ChannelRecord,
     to audience: Audience,
     _ node: inout LocalNode
   ) -> [MemberKey] {
-    // More copies would only lengthen a queue.
+    // On a full link, redundant copies would only lengthen the queue.
     let sparesCopies = paths.isLinkFull(at: node.clock)
     let treeCount = 1 + (isLossy && !sparesCopies ? node.configuration.pushRedundancy : 0)
     var branches: [TreePush.Branch] = []
@@ -127,14 +134,14 @@ extension Courier {
     }
     begin(record, along: branches, to: nil, copyCount: branches.count / treeCount, &node)
     guard paths[nil].window.needsPoll, !branches.isEmpty else { return [] }
-    // These got the segment directly, so the poll arrives after it.
+    // The roots got the segment directly from this node, so a poll reaches them after the segment.
     let roots = branches.map { node.members.key(inSlot: $0.slot) }
     let prompt = roots.filter { !audience.leaves.contains($0) }
     let (witnesses, start) = (prompt.isEmpty ? roots : prompt, node.random.index(roots.count))
     return (0..<min(treeCount, witnesses.count)).map { witnesses[(start + $0) % witnesses.count] }
   }
 
-  /// Passes a push on to the other members on its arc.
+  /// Forwards a push to the other members on its arc.
   mutating func forward(
     _ head: PushHead,
     _ bytes: Span<UInt8>,
@@ -160,7 +167,7 @@ extension Courier {
     section.reserveCapacity(128)
     ChannelSection(speaker: node.key, record: record).write(to: &section)
     push(section, along: branches, hops: 1, &node)
-    // Nobody paces answers, so they must not hold back this node's own messages.
+    // Replies aren't paced, so charging them would delay this node's own messages.
     guard record.header != nil else { return }
     let size = PacketHeader.size + PushHead.size + section.count
     paths.recordPackets(copyCount, ofSize: size, to: member, at: node.clock)

@@ -1,9 +1,10 @@
-/// Another member's channel: it yields each message once and in order, or counts it as missed.
+/// The receiving end of a channel, which delivers each message once and in order or counts it
+/// missed.
 ///
-/// If the sender of broadcasts is gone, this node stands in for it with the latest ones, so that
-/// all get what one has got.
+/// If the sender of a broadcast channel is gone, this node acts as a stand-in and retransmits the
+/// latest messages. A message that reached one member then reaches all of them.
 struct IncomingChannel: Sendable, ScheduledChannel {
-  /// What came of a record.
+  /// The messages that a record completed, and the number of messages that were missed before them.
   struct Yield {
     var missed: UInt64 = 0
     var messages: [[UInt8]] = []
@@ -12,19 +13,21 @@ struct IncomingChannel: Sendable, ScheduledChannel {
   private(set) var channel: Channel
   private var sender: MemberKey
   private var reassembly = Reassembly()
-  /// Says that it knows with which message this node starts.
+  /// Whether this node knows its starting position in the channel.
   private var hasStarted: Bool
-  /// Says that it has yielded something, so that it has something to tell others.
+  /// Whether the channel has delivered or missed a message, so that this node can be a stand-in.
   private var hasYielded = false
   private var standIn: Transmitter?
-  /// How many of the next members it serves as a stand-in.
+  /// The number of immediate successors that this node serves as a stand-in.
   private var reach = 0
-  /// How long the node has run since the channel made progress.
+  /// The node's running time since the channel last made progress.
   private var idleTime: UInt64 = 0
 
-  /// Without a poll, a receipt follows each so many bytes.
+  /// The number of bytes between two unsolicited receipts.
   private static var receiptDistance: UInt64 { 16_384 }
-  /// Twice the longest retention: no copy of a message comes later.
+  /// How long an idle channel is remembered.
+  ///
+  /// This is twice the maximum retention, so no duplicate of a message can arrive later.
   private static var memory: UInt64 { 600_000_000_000 }
 
   init(_ header: ChannelHeader) {
@@ -40,7 +43,10 @@ struct IncomingChannel: Sendable, ScheduledChannel {
 // MARK: Receiving
 
 extension IncomingChannel {
-  /// Takes a record; without room it keeps nothing new but the rest of an incomplete message.
+  /// Handles a record from the sender, a stand-in or a recipient.
+  ///
+  /// Without spare capacity, the channel buffers no new data except the rest of an incomplete
+  /// message.
   mutating func take(
     _ record: ChannelRecord,
     from peer: Courier.Peer,
@@ -59,7 +65,8 @@ extension IncomingChannel {
       hasStarted = hasStarted || offset == 0
       reassembly.add(bytes, at: offset, limit: 4 * node.configuration.messages.window)
     case .poll(_, let clock, _, _) where !hasStarted:
-      // The poll's way here, and clocks that differ by a thousandth, only make it earlier.
+      // Convert the join time to the sender's clock. The poll's latency and a clock drift of up to
+      // 0.1% can only make the result earlier.
       let age = node.clock.since(joinedAt)
       let since = Instant(nanoseconds: clock.since(Instant(nanoseconds: age + age / 1_000)))
       courier.send(.startRequest(id, since: since), to: peer, &node)
@@ -67,7 +74,7 @@ extension IncomingChannel {
     case .poll(_, let clock, let first, _):
       guard first.offset > reassembly.offset, first.count > channel.log.end.count else { break }
       guard knowsWhatIsGone(peer.key, &node) else {
-        // Silence would close the peer's congestion window for all its channels.
+        // Reply anyway: silence would close the peer's congestion window for all its channels.
         courier.send(.receipt(id, clock: clock, offset: before, gaps: []), to: peer, &node)
         return yield
       }
@@ -88,7 +95,10 @@ extension IncomingChannel {
     return yield
   }
 
-  /// A stand-in keeps less than the sender, so it isn't believed while that may come back in time.
+  /// Returns whether to trust a peer's report that messages are no longer available.
+  ///
+  /// A stand-in retains less than the sender, so it isn't trusted while the sender may still return
+  /// within the retention period.
   private func knowsWhatIsGone(_ key: MemberKey, _ node: inout LocalNode) -> Bool {
     guard key != sender else { return true }
     guard let slot = node.members.slot(of: sender) else {
@@ -120,7 +130,7 @@ extension IncomingChannel {
     }
     guard yield.missed > 0 || !yield.messages.isEmpty else { return }
     hasYielded = true
-    // Members that keep up are at most a window apart.
+    // Members that keep up are at most one window apart, so a stand-in needs no more than two.
     let kept = isBroadcast ? 2 * UInt64(node.configuration.messages.window) : 0
     let end = channel.log.end.offset
     channel.log.drop(upTo: end - min(end, kept))
@@ -141,7 +151,7 @@ extension IncomingChannel {
       let gaps = reassembly.gaps(before: end)
       return courier.send(.receipt(id, clock: clock, offset: offset, gaps: gaps), to: peer, &node)
     case .segment:
-      // Each member has its own phase, so that they don't all answer the same packet.
+      // Each member uses a different phase, so that they don't all acknowledge the same packet.
       let phase = node.key.rawValue % Self.receiptDistance
       guard (offset + phase) / Self.receiptDistance > (before + phase) / Self.receiptDistance else {
         return
@@ -153,10 +163,10 @@ extension IncomingChannel {
   }
 }
 
-// MARK: Keeping
+// MARK: Retention
 
 extension IncomingChannel {
-  /// Drops the copies of messages that it has yielded, and segments that came early.
+  /// Drops the copies of delivered messages, and any segments that arrived out of order.
   mutating func dropSpares() {
     channel.log.drop()
     reassembly.dropSegments()
@@ -167,13 +177,14 @@ extension IncomingChannel {
     if size > limit { reassembly.move(to: channel.log.end.offset) }
   }
 
-  /// Drops what has been kept for long enough; says whether the channel itself is still of use.
+  /// Drops expired data, and returns whether the channel itself should be kept.
   ///
-  /// Its position tells a member that returns how much was missed, so it stays while there is room.
+  /// A broadcast channel is kept unless the table is crowded, because its position shows how many
+  /// messages were missed when the sender becomes reachable again.
   mutating func expire(isCrowded: Bool, _ node: inout LocalNode) -> Bool {
     idleTime += min(node.interval, 1_000_000_000)
     channel.log.drop(until: node.retentionStart)
-    // The rest of an incomplete message may be in a stream that stalls.
+    // The rest of an incomplete message may be stuck in a stalled stream.
     let limit = max(node.configuration.messages.retention, node.configuration.streamTimeout)
     if size > 0, idleTime > limit.wholeNanoseconds { shrink(to: 0) }
     guard idleTime >= Self.memory else { return true }
@@ -182,21 +193,25 @@ extension IncomingChannel {
   }
 }
 
-// MARK: Standing in
+// MARK: Stand-in for a lost sender
 
 extension IncomingChannel {
-  /// For how many channels a node chooses recipients in a round, so that a mass failure is quiet.
+  /// Limits how many channels choose recipients per round, to avoid a burst after a mass failure.
   struct Budget {
     private var counts = [8, 8]
 
-    /// Channels that have messages to give, and have not begun to, don't wait for the others.
+    /// Consumes one unit of the budget, and returns whether one was left.
+    ///
+    /// Urgent channels have their own budget. They store messages but have no stand-in yet.
     fileprivate mutating func take(isUrgent: Bool) -> Bool {
       counts[isUrgent ? 0 : 1] -= 1
       return counts[isUrgent ? 0 : 1] >= 0
     }
   }
 
-  /// Stands in for a sender that is gone, or ceases to; choosing recipients takes from `budget`.
+  /// Starts, updates or stops the stand-in, depending on whether the sender is live.
+  ///
+  /// Choosing recipients consumes one unit of `budget`.
   mutating func followMembers(
     budget: inout Budget,
     _ courier: borrowing Courier,
@@ -205,7 +220,7 @@ extension IncomingChannel {
     guard channel.header.isBroadcast, hasYielded, idleTime < Self.memory,
       !node.members.isLive(sender)
     else { return standIn = nil }
-    // Latecomers, and members of releases without messages, pass nothing on. It reaches past them.
+    // Members that joined late or don't support messages relay nothing, so serve more successors.
     let silent = standIn?.recipients.count {
       $0.offset == nil && $0.stall(at: node.clock) > node.patience
     }
@@ -229,7 +244,7 @@ extension IncomingChannel {
     standIn?.resume(key, channel, &courier, &node)
   }
 
-  /// The next live members on the circle, and further ones at doubling distances.
+  /// Returns the next live members on the key circle, plus further ones at doubling distances.
   private func successors(_ node: inout LocalNode) -> [MemberKey] {
     let slots = LiveSlots(on: Arc(around: node.key), in: node.members)
     return sequence(first: 1) { $0 < reach ? $0 + 1 : 2 * $0 }.prefix { $0 <= slots.count }

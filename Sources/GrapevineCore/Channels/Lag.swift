@@ -1,17 +1,17 @@
-/// Whether a recipient of broadcasts keeps up with the others.
+/// Decides when a recipient of broadcasts has fallen so far behind that it is detached.
 ///
-/// One that doesn't is *detached*: the trees leave it out, nobody waits for it, and repairs bring
-/// it the messages at its own pace.
+/// The push trees skip a *detached* recipient, and the sender doesn't wait for it. It receives the
+/// messages through repairs, at its own pace.
 struct Lag: Sendable {
-  /// Says that its last answer waited in a queue that the other members don't have.
+  /// Whether the recipient's last reply was delayed by a queue that other members don't share.
   var isCongested = false
-  /// When it fell behind, and what the channel had sent by then.
+  /// When the recipient fell behind, and the channel's send offset at that time.
   private var behindSince: (time: Instant, sent: UInt64)?
   private var detachedUntil = Instant.zero
-  /// Says that messages were dropped for it since it fell behind.
+  /// Whether messages that the recipient lacks have been given up since it fell behind.
   private var isOverrun = false
 
-  /// How long it must keep up before it returns to the trees.
+  /// How long a detached recipient must keep up before it rejoins the push trees.
   private static var probation: UInt64 { 2_000_000_000 }
 
   func isDetached(at now: Instant) -> Bool {
@@ -26,15 +26,15 @@ struct Lag: Sendable {
     detachedUntil = now.advanced(by: Self.probation)
   }
 
-  /// Keeps it detached while it catches up, which may last longer than the channel sends.
+  /// Keeps a detached recipient detached while it catches up, even if the channel has gone idle.
   mutating func recordShortfall(at now: Instant) {
     if now < detachedUntil { detachedUntil = now.advanced(by: Self.probation) }
   }
 
-  /// Says whether a full channel may drop messages that it lacks.
+  /// Returns whether a full channel may drop messages that the recipient lacks.
   ///
-  /// It may not while the member takes three quarters of the pace: waiting for it costs the others
-  /// little, and some member is the slowest in any flood.
+  /// It may not while the recipient sustains three quarters of the send rate. Waiting then costs
+  /// the others little, and under heavy load some member is always the slowest.
   mutating func yieldsRoom(lacking: UInt64, sent: UInt64, isStalled: Bool, at now: Instant) -> Bool
   {
     guard isDetached(at: now), let behindSince else { return false }

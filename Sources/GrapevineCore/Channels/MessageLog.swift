@@ -1,4 +1,4 @@
-/// The latest messages of a channel, which read as one run of bytes: each after its length.
+/// Stores a channel's recent messages, and exposes them as one length-prefixed byte stream.
 struct MessageLog: Sendable {
   private struct Item {
     let offset: UInt64
@@ -8,19 +8,21 @@ struct MessageLog: Sendable {
     var end: UInt64 { offset + UInt64(MessageLog.lengthSize + bytes.count) }
   }
 
-  /// Where the oldest message that is kept begins.
+  /// The position of the oldest retained message.
   private(set) var first = ChannelPosition()
   private(set) var end = ChannelPosition()
-  /// The bytes of memory that the messages take.
+  /// The memory that the messages use, in bytes.
   private(set) var size = 0
   private var items: [Item] = []
-  /// The items before it are dropped.
+  /// The index of the first item that hasn't been dropped.
   private var head = 0
-  /// Of some dropped messages the time, and how many there had been by then; the latest is exact.
+  /// Samples of dropped messages: the time of each, and the message count up to it.
+  ///
+  /// The last sample is always the most recently dropped message.
   private var marks: [(time: Instant, count: UInt64)] = []
 
   static var lengthSize: Int { 3 }
-  /// What a message takes besides its bytes.
+  /// The memory that a message uses in addition to its payload, in bytes.
   static var overhead: Int { 80 }
   private static var markLimit: Int { 32 }
 
@@ -33,7 +35,9 @@ struct MessageLog: Sendable {
     size += bytes.count + Self.overhead
   }
 
-  /// Drops the oldest message if it ends by `offset` and came by `time`; says whether it did.
+  /// Drops the oldest message if it ends at or before `offset` and is no newer than `time`.
+  ///
+  /// Returns whether a message was dropped.
   mutating func dropFirst(upTo offset: UInt64 = .max, until time: Instant = .never) -> Bool {
     guard count > 0, items[head].end <= offset, items[head].time <= time else { return false }
     first = ChannelPosition(offset: items[head].end, count: first.count + 1)
@@ -49,14 +53,14 @@ struct MessageLog: Sendable {
     while dropFirst(upTo: offset, until: time) {}
   }
 
-  /// Goes on at a later position, without what lies before it.
+  /// Drops all messages, and continues at a later position.
   mutating func skip(to position: ChannelPosition, at time: Instant) {
     drop()
     (first, end) = (position, position)
     mark(time)
   }
 
-  /// The bytes of a range between ``first`` and ``end``.
+  /// Returns the bytes in `range`, which must lie between ``first`` and ``end``.
   func bytes(in range: Range<UInt64>) -> [UInt8] {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(range.count)
@@ -73,7 +77,9 @@ struct MessageLog: Sendable {
     return bytes
   }
 
-  /// Where the kept messages since `time` begin, and how many since then were dropped, at most.
+  /// Returns the position of the first retained message that is no older than `time`.
+  ///
+  /// `missed` is an upper bound on the number of such messages that were already dropped.
   func start(since time: Instant) -> (position: ChannelPosition, missed: UInt64) {
     let index = items[head...].partitionPoint { $0.time >= time }
     let offset = index < items.count ? items[index].offset : end.offset
@@ -84,7 +90,7 @@ struct MessageLog: Sendable {
     )
   }
 
-  /// Keeps a mark for each second, and ever fewer of the distant past.
+  /// Records a drop, keeping about one sample per second and thinning out older samples.
   private mutating func mark(_ time: Instant) {
     if marks.count > 1, time.since(marks[marks.count - 2].time) < 1_000_000_000 {
       marks.removeLast()

@@ -1,19 +1,24 @@
-/// A channel of this node: it sends new messages as fast as the members take them, and keeps them.
+/// The sending end of a channel, which decides when the next segment may go out.
+///
+/// A segment must fit the flow-control window, the congestion window and the rate limit. The
+/// channel retains its messages for repairs.
 struct OutgoingChannel: Sendable, ScheduledChannel {
-  /// The member that it leads to; nil for all.
+  /// The destination member, or nil for a broadcast channel.
   let target: MemberKey?
   private(set) var channel: Channel
   private var transmitter: Transmitter
   private var sendAt = Instant.never
-  /// When it is this channel's turn again under the rate limit.
+  /// The time at which the rate limit lets this channel send again.
   private var turnAt = Instant.zero
-  /// Until when messages that don't fill a packet wait for more.
+  /// The time until which a partly filled packet waits for more messages.
   private var gatherUntil = Instant.zero
-  /// When it last got a message while it was empty, or its target last made progress.
+  /// When a message was last added to the empty channel, or its target last made progress.
   private(set) var activeAt = Instant.zero
 
   private static var gatherTime: UInt64 { 5_000_000 }
-  /// An empty channel to one member stays for so long, as that has to remember each new one.
+  /// How long an empty unicast channel is kept.
+  ///
+  /// Reusing it is cheaper for the receiver, which has to remember every new channel.
   private static var idleLimit: UInt64 { 300_000_000_000 }
 
   init(_ header: ChannelHeader, to target: MemberKey?, _ courier: borrowing Courier) {
@@ -49,7 +54,7 @@ extension OutgoingChannel {
     _ node: inout LocalNode
   ) {
     if case .poll(let header, let clock, _, let end) = record {
-      // The peer stands in for an earlier generation of this process.
+      // The peer is acting as a stand-in for a previous generation of this process.
       return courier.send(.receipt(header.id, clock: clock, offset: end, gaps: []), to: peer, &node)
     }
     let before = transmitter.recipients.first?.offset
@@ -58,11 +63,12 @@ extension OutgoingChannel {
       channel.log.drop(upTo: offset)
       activeAt = node.clock
     }
-    // The window may have moved: one look at all recipients serves a batch of receipts.
+    // The window may have advanced. Defer the send, so that a batch of receipts needs only one scan
+    // of the recipients.
     if transmitter.sent < channel.log.end.offset { sendAt = min(sendAt, node.clock) }
   }
 
-  /// Goes on after a wait for room on the way to a member, or to all.
+  /// Resumes sending after waiting for capacity on a member's path, or on the shared path if nil.
   mutating func resume(_ key: MemberKey?, _ courier: inout Courier, _ node: inout LocalNode) {
     followMembers(&node)
     if let key { transmitter.resume(key, channel, &courier, &node) }
@@ -86,7 +92,7 @@ extension OutgoingChannel {
     }
   }
 
-  /// Sends the next segment to the channel's member; false if it has to wait.
+  /// Sends the next segment to the channel's target, or returns false if it has to wait.
   private mutating func sendSegment(
     to key: MemberKey,
     _ courier: inout Courier,
@@ -94,7 +100,7 @@ extension OutgoingChannel {
   ) -> Bool {
     let rest = transmitter.sent..<channel.log.end.offset
     let peer = courier.way(to: key, for: rest.count, &node)
-    // A receiver keeps four windows of segments that come before a lost packet is repaired.
+    // A receiver buffers up to four windows of segments while a lost packet is being repaired.
     let window = node.configuration.messages.window * (peer.route == .stream ? 4 : 1)
     guard rest.lowerBound < transmitter.acknowledged(by: { _ in true }) + UInt64(window) else {
       return false
@@ -115,7 +121,7 @@ extension OutgoingChannel {
     return true
   }
 
-  /// Sends the next segment along the trees; false if it has to wait.
+  /// Sends the next segment along the push trees, or returns false if it has to wait.
   private mutating func spreadSegment(
     to audience: Audience,
     _ courier: inout Courier,
@@ -130,7 +136,8 @@ extension OutgoingChannel {
     guard rest.lowerBound < audience.acknowledged + UInt64(node.configuration.messages.window)
     else { return false }
     guard !audience.indices.isEmpty || courier.paths[nil].window.hasRoom else {
-      // No answer will open the window, and repairs serve whoever turns up.
+      // No reply will open the window, so skip the send. Repairs will serve any member that
+      // appears.
       transmitter.noteSent(upTo: rest.upperBound, at: node.clock)
       return true
     }
@@ -146,7 +153,7 @@ extension OutgoingChannel {
   private mutating func followMembers(_ node: inout LocalNode) {
     guard transmitter.isOutdated(&node) else { return }
     if channel.header.sender != node.id {
-      // All are polled anew, and so learn that the channel goes on under a later generation.
+      // Reset the recipients, so that each is polled again and learns of the new generation.
       channel.header.sender = node.id
       transmitter.serve([], &node)
     }
@@ -157,17 +164,19 @@ extension OutgoingChannel {
   }
 }
 
-// MARK: Keeping
+// MARK: Retention
 
 extension OutgoingChannel {
-  /// Says whether the live members have acknowledged everything.
+  /// Returns whether the live members have acknowledged every message.
   func isDelivered(_ node: inout LocalNode) -> Bool {
     let end = channel.log.end.offset
     return transmitter.sent == end
       && !transmitter.recipients.contains { $0.lacks(end) && isAwaited($0, &node) }
   }
 
-  /// Drops messages while `isNeeded` says so: those that only very slow members still lack.
+  /// Drops the oldest messages for as long as `isNeeded` returns true.
+  ///
+  /// It drops only messages that are acknowledged, or that only very slow members still lack.
   mutating func makeRoom(_ node: inout LocalNode, while isNeeded: (MessageLog) -> Bool) {
     guard isNeeded(channel.log) else { return }
     followMembers(&node)
@@ -181,7 +190,7 @@ extension OutgoingChannel {
     while isNeeded(channel.log), channel.log.dropFirst(upTo: kept) {}
   }
 
-  /// Drops what has been kept for long enough; says whether the channel itself is still of use.
+  /// Drops expired messages, and returns whether the channel itself should be kept.
   mutating func expire(_ node: inout LocalNode) -> Bool {
     if let target {
       guard channel.log.count > 0 else { return node.clock.since(activeAt) < Self.idleLimit }
@@ -194,9 +203,10 @@ extension OutgoingChannel {
     return true
   }
 
-  /// Says whether messages are kept for a live member.
+  /// Returns whether messages must be retained for a live recipient.
   ///
-  /// One that has never answered a broadcast may run a release without messages.
+  /// A recipient that has never acknowledged a broadcast gets less time, since it may run a release
+  /// without messages.
   private func isAwaited(_ recipient: Recipient, _ node: inout LocalNode) -> Bool {
     let retention = node.configuration.messages.retention.wholeNanoseconds
     let limit = recipient.offset == nil ? min(retention, 5_000_000_000) : retention
@@ -205,7 +215,7 @@ extension OutgoingChannel {
 }
 
 extension LocalNode {
-  /// Messages from before this time need not be kept.
+  /// The start of the retention period, before which messages may be dropped.
   var retentionStart: Instant {
     Instant(nanoseconds: clock.since(Instant.zero + configuration.messages.retention))
   }

@@ -1,6 +1,6 @@
 import GrapevineHashing
 
-/// This node's channels, found by topic and target, and the limits on what they keep.
+/// Owns this node's outgoing channels by topic and target, and enforces their memory limits.
 struct OutgoingChannels: Sendable {
   private struct Address: Hashable {
     let topic: NameKey
@@ -11,21 +11,24 @@ struct OutgoingChannels: Sendable {
   private var ids: [Address: ChannelID] = [:]
   private var topicCount = 0
   private var shared = SharedMessages()
-  /// Before then no room is searched for, as none was just found.
+  /// The earliest time for the next eviction pass, after one that couldn't free enough memory.
   private(set) var searchAt = Instant.zero
 
-  /// What a channel can keep whatever the others do.
+  /// The bytes that each channel may always use, regardless of the other channels.
   private static var reserve: Int { 4_096 }
-  /// What all channels can keep beyond their limits, of responses without a payload.
+  /// The extra bytes that responses without a payload may use beyond the limits, across all
+  /// channels.
   private static var responseReserve: Int { 1 << 20 }
 
-  /// The bytes of memory that the messages take.
+  /// The memory that the messages use, in bytes.
   var size: Int {
     var shared = shared
     return table.size - shared.update(table)
   }
 
-  /// Sends a message to each target, nil being all members; or to none, if one lacks room.
+  /// Sends a message to every target, or to none if any channel is full.
+  ///
+  /// A nil target means all members.
   mutating func send(
     _ bytes: [UInt8],
     on topic: String,
@@ -39,7 +42,7 @@ struct OutgoingChannels: Sendable {
       let address = Address(topic: NameKey(name: topic), target: target)
       channels.append(try channel(at: address, courier, &node))
     }
-    // Nobody here could send it again, and the caller would wait in vain.
+    // A bare response may exceed the limits: nothing would retry it, so the caller would time out.
     let limit = node.configuration.messages.sendByteLimit + Self.responseReserve
     if !isBareResponse || !holds(atMost: limit) {
       let size = bytes.count + MessageLog.overhead
@@ -101,7 +104,7 @@ struct OutgoingChannels: Sendable {
     if case let setting?? = setting { throw .full(setting: setting) }
   }
 
-  /// Has the largest channels give up their delivered messages first.
+  /// Frees memory under `sendByteLimit` by evicting delivered messages, largest channels first.
   private mutating func makeRoom(for size: Int, _ node: inout LocalNode) throws(MessageRefusal) {
     let limit = node.configuration.messages.sendByteLimit
     var share = limit

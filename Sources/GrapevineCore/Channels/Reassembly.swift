@@ -1,4 +1,4 @@
-/// Puts the segments of a channel together into messages, in whatever order they come.
+/// Reassembles a channel's segments into messages, regardless of their arrival order.
 struct Reassembly: Sendable {
   private struct Segment {
     let offset: UInt64
@@ -7,22 +7,22 @@ struct Reassembly: Sendable {
     var end: UInt64 { offset + UInt64(bytes.count) }
   }
 
-  /// All bytes before it have been taken.
+  /// The offset of the first byte that hasn't been consumed.
   private(set) var offset: UInt64 = 0
-  /// The segments that have not been taken, by offset; they may overlap.
+  /// The buffered segments, which are sorted by offset and may overlap.
   private var segments: [Segment] = []
   private var segmentSize = 0
-  /// Of the incomplete message: the bytes of its length so far, that length, and its content.
+  /// The number of bytes of the current message's length prefix that have been read.
   private var lengthCount = 0
   private var length = 0
   private var content: [UInt8] = []
 
   private static var segmentLimit: Int { 1_024 }
 
-  /// The bytes of memory that it takes once the incomplete message is whole.
+  /// The memory that this buffer will use once the current message is complete, in bytes.
   var size: Int { segmentSize + segments.count * MessageLog.overhead + length }
 
-  /// Keeps a segment, and drops those farthest ahead beyond `limit` bytes.
+  /// Buffers a segment, dropping the highest-offset segments if the buffer exceeds `limit` bytes.
   mutating func add(_ bytes: [UInt8], at start: UInt64, limit: Int) {
     let segment = Segment(offset: start, bytes: bytes)
     let index = segments.partitionPoint { $0.offset > start }
@@ -34,7 +34,7 @@ struct Reassembly: Sendable {
     }
   }
 
-  /// The next whole message; throws for a length above `limit`.
+  /// Returns the next complete message, or throws if its length exceeds `limit`.
   mutating func next(limit: Int) throws(MalformedDatagram) -> [UInt8]? {
     while let segment = segments.first, segment.offset <= offset {
       guard segment.end > offset else {
@@ -49,7 +49,7 @@ struct Reassembly: Sendable {
       }
       guard length <= limit else { throw .malformed }
       let part = rest.prefix(length - content.count)
-      // Growing step by step would copy a large message several times.
+      // Reserve the full size, since incremental growth would copy a large message several times.
       if !part.isEmpty { content.reserveCapacity(length) }
       content += part
       offset += UInt64(part.count)
@@ -60,7 +60,7 @@ struct Reassembly: Sendable {
     return nil
   }
 
-  /// Drops the incomplete message; the next one begins at `start`.
+  /// Discards the incomplete message, and expects the next one at `start`.
   mutating func move(to start: UInt64) {
     (offset, lengthCount, length, content) = (start, 0, 0, [])
   }
@@ -69,7 +69,7 @@ struct Reassembly: Sendable {
     (segments, segmentSize) = ([], 0)
   }
 
-  /// The first ranges before `end` that are missing.
+  /// Returns the first few missing ranges before `end`.
   func gaps(before end: UInt64) -> [Range<UInt64>] {
     var gaps: [Range<UInt64>] = []
     var reached = offset

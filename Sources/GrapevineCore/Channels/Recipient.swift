@@ -1,28 +1,30 @@
-/// A member that is to get a channel's messages from this node, and how far it has come.
+/// Tracks one member's progress in a channel, and polls it and resends the bytes that it lacks.
 struct Recipient: Sendable {
   let key: MemberKey
   let addedAt: Instant
-  /// What the channel had sent when the member was added.
+  /// The channel's send offset when the member was added.
   private let firstOffset: UInt64
   private(set) var isLive = true
-  /// It has all bytes before this offset; nil until it answers, which early releases never do.
+  /// The offset up to which the member has acknowledged all bytes.
+  ///
+  /// It is nil until the member replies, which releases without messages never do.
   private(set) var offset: UInt64?
   private(set) var pollAt = Instant.zero
-  /// Says that a poll waits for room on its path.
+  /// Whether a poll is waiting for capacity on the member's path.
   private(set) var awaitsPoll = false
   var lag = Lag()
-  /// The end of the last bytes that went to it over a stream.
+  /// The end offset of the last bytes that were sent to the member over a stream.
   var streamedUpTo: UInt64 = 0
-  /// When it was first polled since it last made progress.
+  /// The time of the first poll since the member last made progress.
   private var stalledAt = Instant.never
-  /// When the latest poll was sent that it has answered.
+  /// The send time of the latest poll that the member has answered.
   private var answeredPoll = Instant.zero
-  /// Answers to earlier polls can't tell whether the last repair arrived.
+  /// The time of the last repair; replies to earlier polls can't show whether it arrived.
   private var repairedAt = Instant.zero
   private var repairedUpTo: UInt64 = 0
-  /// What it lacked at its last answer, while that waits for room on its path.
+  /// The missing ranges from the member's last receipt, until its path has capacity to repair them.
   private var gaps: [Range<UInt64>] = []
-  /// Repairs since it last made progress.
+  /// The number of repairs since the member last made progress.
   private var repairCount = 0
 
   private static var longestPause: UInt64 { 16_000_000_000 }
@@ -33,12 +35,12 @@ struct Recipient: Sendable {
     self.firstOffset = firstOffset
   }
 
-  /// Its offset; a newcomer is taken to need what was sent since it was added.
+  /// The acknowledged offset, or the offset at which the member was added if it hasn't replied yet.
   var position: UInt64 { offset ?? firstOffset }
 
   func lacks(_ end: UInt64) -> Bool { isLive && offset ?? 0 < end }
 
-  /// How long it has been polled without making progress.
+  /// Returns how long the member has been polled without making progress.
   func stall(at now: Instant) -> UInt64 { now.since(stalledAt) }
   func isStalled(pause: UInt64, at now: Instant) -> Bool { stall(at: now) >= 10 * pause }
 
@@ -55,7 +57,7 @@ struct Recipient: Sendable {
 // MARK: Polling
 
 extension Recipient {
-  /// Polls it if its path has room, and otherwise waits for a turn there.
+  /// Polls the member if its path has capacity, and otherwise queues the poll on that path.
   mutating func pollInTurn(
     _ channel: Channel,
     end: UInt64,
@@ -67,12 +69,14 @@ extension Recipient {
       return poll(channel, end: end, &courier, &node)
     }
     awaitsPoll = true
-    // A busy path is no fault of the member's, but a silent one is.
+    // Waiting for a busy path doesn't count as a stall, unless the member has stopped replying.
     if courier.paths.isSilent(key, at: now) { stalledAt = min(stalledAt, now) }
     pollAt = now.advanced(by: max(node.patience, stall(at: now) / 16))
   }
 
-  /// Asks what it lacks: ever more rarely while it stalls, and in more ways while it is silent.
+  /// Asks the member which bytes it lacks.
+  ///
+  /// Polls back off while the member is stalled, and try more routes while it is silent.
   mutating func poll(
     _ channel: Channel,
     end: UInt64,
@@ -89,40 +93,40 @@ extension Recipient {
       end: end
     )
     guard !isStreaming(&node) else {
-      // In a packet, the poll would overtake the bytes that it asks for.
+      // Send the poll on the stream, since a packet would overtake the bytes that it asks about.
       pollAt = now.advanced(by: 4 * pause)
       return courier.send(record, to: Courier.Peer(key: key, route: .stream), &node)
     }
     let (stall, roundTrip) = (stall(at: now), courier.paths[key].delay.average ?? 0)
-    // One that has never answered by now most likely runs a release without messages.
+    // A member that still hasn't replied at all probably runs a release without messages.
     let isDeaf = offset == nil && stalledAt < node.retentionStart
     let backOff = isDeaf ? stall / 2 : min(stall / 16, Self.longestPause)
     pollAt = now.advanced(by: max(backOff, 2 * roundTrip))
     courier.poll(key, with: record, clock: clock, &node)
   }
 
-  /// Takes a receipt; says whether it is the first answer to the latest poll so far.
+  /// Handles a receipt, and returns whether it answers a newer poll than any receipt before it.
   mutating func take(offset reported: UInt64, poll: Instant) -> Bool {
     let isProgress = offset.map { $0 < reported } ?? true
     let isLatest = poll > answeredPoll
     if isProgress { noteProgress() }
-    // It goes back if it had to drop an incomplete message.
+    // The offset moves backward if the member had to drop an incomplete message.
     if isProgress || isLatest { offset = reported }
     if isLatest { answeredPoll = poll }
     return isLatest
   }
 
-  /// Says that bytes are on their way to it in a stream that doesn't hang.
+  /// Returns whether bytes are in flight to the member on a stream that hasn't stalled.
   private func isStreaming(_ node: inout LocalNode) -> Bool {
     position < streamedUpTo && stall(at: node.clock) < 2 * node.patience
       && Courier.hasStream(to: key, &node)
   }
 }
 
-// MARK: Repairing
+// MARK: Repairs
 
 extension Recipient {
-  /// Records what it lacks, unless a repair is under way.
+  /// Records the ranges that the member lacks and reports the loss, unless a repair is in flight.
   mutating func recordGaps(
     _ gaps: [Range<UInt64>],
     of channel: Channel,
@@ -131,16 +135,16 @@ extension Recipient {
   ) {
     guard answeredPoll > repairedAt else { return }
     self.gaps = gaps
-    // A detached member lacks most bytes because nobody has sent them.
+    // For a detached member, bytes that were never sent to it don't indicate loss.
     let isAttached = !lag.isDetached(at: now)
     guard let first = gaps.first, isAttached || first.lowerBound < repairedUpTo else { return }
-    // What a tree lost on this node's full link says nothing about the member's own path.
+    // A broadcast that was lost on this node's full link says nothing about the member's own path.
     let isTreeLoss = channel.header.isBroadcast && first.lowerBound >= repairedUpTo
     if !isTreeLoss || !paths.isLinkFull(at: now) { paths.handleLoss(on: key, at: now) }
     if isAttached { paths.handleLoss(on: nil, at: now) }
   }
 
-  /// Sends a burst of what it lacks; says whether a poll should follow at once.
+  /// Resends a burst of missing bytes, and returns whether a poll should follow immediately.
   mutating func repair(
     _ channel: Channel,
     avoidsStream: Bool,
@@ -178,7 +182,10 @@ extension Recipient {
     return !isPaced && (fillsWindow || !rest.isEmpty && repairCount == 1)
   }
 
-  /// A path may drop large packets, or a stream may hang: after some repairs it tries both in turn.
+  /// Chooses the route and the record size for a repair.
+  ///
+  /// A path may drop large packets, and a stream may hang. After four repairs without progress,
+  /// repairs therefore alternate between small packets and a stream.
   private func way(
     avoidsStream: Bool,
     _ courier: inout Courier,

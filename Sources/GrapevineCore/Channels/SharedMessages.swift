@@ -1,18 +1,18 @@
-/// Messages that lie in several channels, but only once in memory.
+/// Tracks messages whose storage several channels share, so that their memory is counted only once.
 struct SharedMessages: Sendable {
-  /// For each its bytes, and in each channel its number.
+  /// The size of each shared message, and its sequence number in each channel that contains it.
   private var messages: [(size: Int, places: [(channel: ChannelID, number: UInt64)])] = []
 
-  /// Smaller ones aren't worth the bookkeeping.
+  /// The size below which a message isn't worth tracking.
   private static var sizeMinimum: Int { 1_024 }
 
-  /// Notes a message that is about to be appended to `channels`.
+  /// Records a message that is about to be appended to `channels`.
   mutating func add(size: Int, to channels: [ChannelID], of table: ChannelTable<OutgoingChannel>) {
     guard channels.count > 1, size >= Self.sizeMinimum else { return }
     messages.append((size, channels.map { ($0, table[$0]?.channel.log.end.count ?? 0) }))
   }
 
-  /// Forgets what channels have dropped; returns the bytes that their sizes count more than once.
+  /// Forgets dropped messages, and returns the number of bytes that the channel sizes overcount.
   @discardableResult
   mutating func update(_ table: ChannelTable<OutgoingChannel>) -> Int {
     for index in messages.indices {

@@ -1,23 +1,24 @@
-/// Sees to it that members get what a channel has sent: it polls them, and repairs their gaps.
+/// Makes a channel reliable by polling its recipients and retransmitting the bytes that they lack.
 struct Transmitter: Sendable {
-  /// In the order of their keys.
+  /// The recipients, sorted by key.
   private(set) var recipients: [Recipient] = []
-  /// All bytes before it have been sent once.
+  /// The offset up to which all bytes have been sent at least once.
   private(set) var sent: UInt64 = 0
   private(set) var dueAt = Instant.never
-  /// How often a member has asked where to start, and had joined after the last message.
+  /// The number of start requests from members that joined after the last message.
   private(set) var latecomerCount = 0
-  /// The next round of polls comes no sooner.
+  /// The earliest time for the next round of polls.
   private var restUntil = Instant.zero
-  /// What was sent a pause ago, and should have arrived; and what will be that at `dueAt`.
+  /// The send offset one poll interval ago, up to which all bytes should have arrived by now.
   private var settled: UInt64 = 0
+  /// The value that `expected` will have at `dueAt`.
   private var settling: UInt64 = 0
-  /// What ``Paths`` said at the last round of polls.
+  /// The poll interval that ``Paths`` reported at the last round of polls.
   private var pause: UInt64
   private var isLinkFull = false
-  /// Who is polled next, where there are too many for one time.
+  /// The index of the next recipient to poll, when there are too many for one round.
   private var cursor = 0
-  /// How often the members had changed when the recipients were chosen.
+  /// The member table's change count when the recipients were chosen.
   private var membersAsOf: UInt64?
 
   private static var pollLimit: Int { 128 }
@@ -26,7 +27,7 @@ struct Transmitter: Sendable {
 
   func isOutdated(_ node: inout LocalNode) -> Bool { membersAsOf != node.members.addressChanges }
 
-  /// Has these members served from now on; `keys` are in order.
+  /// Replaces the recipients with the members in `keys`, which must be sorted.
   mutating func serve(_ keys: [MemberKey], _ node: inout LocalNode) {
     membersAsOf = node.members.addressChanges
     recipients = keys.map { key in
@@ -47,7 +48,7 @@ struct Transmitter: Sendable {
     settling = end
   }
 
-  /// Records that the only recipient's bytes so far are in a stream.
+  /// Records that the bytes sent so far are on a stream to the channel's only recipient.
   mutating func recordStreamed() {
     for index in recipients.indices { recipients[index].streamedUpTo = sent }
   }
@@ -64,12 +65,12 @@ struct Transmitter: Sendable {
     )
   }
 
-  /// The lowest offset that a live recipient needs, among those that are waited for.
+  /// Returns the lowest acknowledged offset among the live recipients that satisfy `isAwaited`.
   func acknowledged(by isAwaited: (Recipient) -> Bool) -> UInt64 {
     recipients.reduce(sent) { $1.isLive && $1.position < $0 && isAwaited($1) ? $1.position : $0 }
   }
 
-  /// The detached recipients for which a full channel doesn't keep messages, in ascending order.
+  /// Returns the sorted keys of the detached recipients whose messages a full channel may drop.
   mutating func overrun(at now: Instant) -> [MemberKey] {
     recipients.indices.compactMap { index in
       let recipient = recipients[index]
@@ -83,7 +84,7 @@ struct Transmitter: Sendable {
     }
   }
 
-  /// Polls the recipients that have not acknowledged what they should have by now.
+  /// Polls the recipients that haven't acknowledged the bytes that should have reached them.
   mutating func advance(_ channel: Channel, _ courier: inout Courier, _ node: inout LocalNode) {
     guard node.clock >= dueAt else { return }
     (settled, settling, pause) = (settling, sent, courier.paths.pause)
@@ -101,13 +102,13 @@ struct Transmitter: Sendable {
       }
       next = min(next, recipients[index].pollAt)
     }
-    // On a full link, a round of polls leaves seven eighths of the time to messages.
+    // On a full link, polls use at most an eighth of the time.
     let time = isLinkFull ? courier.paths[nil].time(forPackets: count) : 0
     restUntil = node.clock.advanced(by: max(pause, 8 * time))
     dueAt = max(next, restUntil, count > 0 ? courier.busyUntil : .zero)
   }
 
-  /// Takes a recipient's answer.
+  /// Handles a receipt or a start request from a recipient.
   mutating func take(
     _ record: ChannelRecord,
     from peer: Courier.Peer,
@@ -118,7 +119,7 @@ struct Transmitter: Sendable {
     guard let index = index(of: peer.key) else { return }
     switch record {
     case .startRequest(let id, var since):
-      // This node may have known of the newcomer before that knew of anybody.
+      // This node may have learned of the new member before that member recorded its join time.
       if recipients[index].offset == nil { since = min(since, recipients[index].addedAt) }
       let (position, missed) = channel.log.start(since: since)
       if missed == 0, position == channel.log.end { latecomerCount += 1 }
@@ -142,7 +143,7 @@ struct Transmitter: Sendable {
     }
   }
 
-  /// Polls a member at once, to learn that the bytes before the poll have left the network.
+  /// Polls a member immediately; its reply shows that all earlier bytes have left the network.
   mutating func probe(
     _ key: MemberKey,
     _ channel: Channel,
@@ -153,7 +154,7 @@ struct Transmitter: Sendable {
     recipients[index].poll(channel, end: due(to: index, at: node.clock), &courier, &node)
   }
 
-  /// Repairs or polls a member whose path has room again.
+  /// Resumes repairs and polls for a member whose path has capacity again.
   mutating func resume(
     _ key: MemberKey,
     _ channel: Channel,
@@ -173,7 +174,7 @@ struct Transmitter: Sendable {
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) {
-    // On a full link, a stream would push out the new segments for the other members.
+    // On a full link, a stream would crowd out the new segments for the other members.
     let avoidsStream = isLinkFull && channel.header.isBroadcast && sent < channel.log.end.offset
     guard recipients[index].repair(channel, avoidsStream: avoidsStream, &courier, &node) else {
       return
@@ -190,7 +191,9 @@ struct Transmitter: Sendable {
     recipients[index].pollInTurn(channel, end: due(to: index, at: node.clock), &courier, &node)
   }
 
-  /// What a recipient should have by now; no tree is bringing a detached one anything.
+  /// Returns the offset that a recipient should have reached by now.
+  ///
+  /// No push is in flight to a detached recipient, so it is asked about everything that was sent.
   private func due(to index: Int, at now: Instant) -> UInt64 {
     recipients[index].lag.isDetached(at: now) ? sent : settled
   }

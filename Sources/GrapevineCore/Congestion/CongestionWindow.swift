@@ -1,52 +1,56 @@
-/// How many bytes may be in flight on a path, found from queueing delay and loss.
+/// Decides how fast a sender may send on a path, by sizing a window from queueing delay and loss.
 ///
-/// The answer to a poll shows that all bytes sent before the poll have left the network, delivered
-/// or lost. So the window needs no acknowledgement for each packet, and serves all channels.
-/// As in TCP Vegas, it keeps a small backlog in the queue of the slowest link.
+/// The window limits the bytes in flight. The reply to a poll shows that all bytes sent before the
+/// poll have left the network, whether delivered or lost. The window therefore needs no per-packet
+/// acknowledgements, and all channels can share it. Like TCP Vegas, it aims for a small backlog in
+/// the queue of the bottleneck link.
 struct CongestionWindow: Sendable {
   private var size = Self.initialSize
   private var sent: UInt64 = 0
   private var drained: UInt64 = 0
-  /// The unanswered polls, each with the bytes that had been sent by then.
+  /// The unanswered polls, each with the total bytes sent before it.
   private var polls: [(clock: Instant, sent: UInt64)] = []
-  /// The latest round trips; the least delayed counts, as one late member or moment is no queue.
+  /// The latest round-trip samples.
+  ///
+  /// Only the least delayed one is used, since a single late reply doesn't indicate a queue.
   private var samples = [PathDelay.Sample]()
   private var isStartingUp = true
-  /// The size at which a queue last overflowed.
+  /// The window size at which a queue last overflowed.
   private var overflowSize = UInt64.max
-  /// The window has been full while the bytes before this count were in flight.
+  /// The value of `sent` when the window was last full.
   private var limitedUpTo: UInt64 = 0
-  /// Until then, loss and delay are still the results of the size before the last reduction.
+  /// The end of the recovery period, during which loss and delay still reflect the previous size.
   private var recoveryEnd = Instant.zero
-  /// Until then, round trips are known from a time when this window added nothing to a queue.
+  /// The time until which the baseline round trip, measured with a drained queue, stays valid.
   private var baselineEnd = Instant.zero
 
   private static var packetSize: UInt64 { 1_400 }
   private static var initialSize: UInt64 { 10 * packetSize }
   private static var sizeLimit: UInt64 { 16 << 20 }
-  /// The bytes that it keeps in a queue: enough to fill a link, few enough to share it.
+  /// The target backlog in bytes, which is large enough to fill a link and small enough to share
+  /// it.
   private static var backlogLimit: UInt64 { 18_000 }
-  /// A small packet costs its receiver nearly as much as a full one.
+  /// The minimum size charged per packet, since a small packet costs the receiver almost as much.
   private static var chargeMinimum: Int { 256 }
   private static var pollLimit: Int { 64 }
   private static var sampleCount: Int { 3 }
-  /// A shorter delay can come from a scheduler as well as from a queue.
+  /// The delay below which scheduling jitter can't be distinguished from queueing.
   private static var jitter: UInt64 { 1_000_000 }
-  /// From this delay on, loss is taken for the overflow of a queue.
+  /// The queueing delay at or above which loss is treated as a queue overflow.
   private static var queueDelay: UInt64 { 5_000_000 }
-  /// From this delay on, it shrinks without any loss, so that heartbeats aren't late.
+  /// The queueing delay at which the window shrinks even without loss, to keep heartbeats on time.
   private static var delayLimit: UInt64 { 100_000_000 }
 
   var hasRoom: Bool { sent - drained < size || PlantedFault.messageIgnoresCongestion.isPlanted }
   var oldestPoll: Instant? { polls.first?.clock }
   var seesQueue: Bool { sample.queueing >= Self.queueDelay }
   var wasLastDelayed: Bool { samples.last?.queueing ?? 0 >= 2 * Self.queueDelay }
-  /// Says that a poll should follow now, to keep the window moving.
+  /// Whether a poll should be sent now to keep the window advancing.
   var needsPoll: Bool { !hasRoom || sent - (polls.last?.sent ?? drained) >= size / 2 }
 
   private var sample: PathDelay.Sample { samples.min() ?? PathDelay.Sample() }
 
-  /// How long `count` small packets take if the link is full.
+  /// Returns how long `count` small packets take to send on a full link.
   func time(forPackets count: Int, roundTrip: UInt64) -> UInt64 {
     UInt64(count * Self.chargeMinimum) * roundTrip / size
   }
@@ -62,7 +66,7 @@ struct CongestionWindow: Sendable {
     polls.append((clock, sent))
   }
 
-  /// Handles the answer to a poll; false if a later poll has been answered before.
+  /// Handles the reply to a poll, or returns false if a later poll has already been answered.
   @discardableResult
   mutating func handleAnswer(to clock: Instant, _ new: PathDelay.Sample?, at now: Instant) -> Bool {
     guard let index = polls.lastIndex(where: { $0.clock <= clock }) else { return false }
@@ -82,7 +86,10 @@ struct CongestionWindow: Sendable {
     return true
   }
 
-  /// Shrinks the window; loss without a queue may be random, and leaves it its initial size.
+  /// Shrinks the window after a loss.
+  ///
+  /// Loss without queueing delay may be random, so it normally doesn't shrink the window below its
+  /// initial size.
   mutating func handleLoss(at now: Instant, recoveryTime: UInt64) {
     guard now >= recoveryEnd else { return }
     let isLong = { (sample: PathDelay.Sample) in sample.total >= Self.queueDelay }
@@ -92,17 +99,17 @@ struct CongestionWindow: Sendable {
     } else if now < baselineEnd || samples.count(where: isLong) < Self.sampleCount {
       size = max(size * 7 / 10, min(2 * size, Self.initialSize))
     } else {
-      // A queue that was full at every measurement looks like a long way. Let it drain once.
+      // A permanently full queue looks like a long path. Drain it once to measure the baseline.
       (size, baselineEnd) = (Self.packetSize, now.advanced(by: 2 * PathDelay.period))
     }
   }
 
-  /// The bytes to add in a round trip.
+  /// Returns the number of bytes by which the window grows per round trip.
   private func growth(backlog: UInt64) -> UInt64 {
     guard let worst = samples.max()?.queueing, samples.count == Self.sampleCount,
       worst < 2 * Self.queueDelay
     else {
-      // As in CUBIC, it lingers below the size that caused loss.
+      // As in CUBIC, grow slowly just below the size that caused loss.
       let isNearLoss = size > overflowSize / 8 * 5 && size < overflowSize
       return max(Self.packetSize / 8, size / 32) / (isNearLoss ? 3 : 1)
     }

@@ -1,6 +1,7 @@
-/// The way to one member, or out of this node: its window, and the channels that wait for room.
+/// The congestion state for one member or for this node's own link, with the channels waiting on
+/// it.
 struct Path: Sendable {
-  /// A channel that has something for a member, or for all.
+  /// A channel that is waiting to send to one member, or to all members if `member` is nil.
   struct Turn: Hashable {
     let channel: ChannelID
     let member: MemberKey?
@@ -8,18 +9,18 @@ struct Path: Sendable {
 
   var window = CongestionWindow()
   var delay = PathDelay()
-  /// When the first poll was sent since the last answer.
+  /// The time of the first poll since the last reply.
   private var silentSince = Instant.never
-  /// The rounds of polls since the last answer, and when the next one begins.
+  /// The number of poll rounds since the last reply.
   private var roundCount = 0
   private var roundEnd = Instant.zero
-  /// When one more packet may pass the full window, in case all answers were lost.
+  /// The time at which one more packet may bypass a full window, in case all replies were lost.
   private(set) var retryAt = Instant.zero
   private var turns = Queue<Turn>()
   private var waiting: Set<Turn> = []
 
   private static var retryTimes: ClosedRange<UInt64> { 5_000_000...1_000_000_000 }
-  /// The round trip of a member that hasn't answered yet.
+  /// The round-trip time assumed for a member that hasn't replied yet.
   private static var assumedRoundTrip: UInt64 { 25_000_000 }
 
   var hasWaiters: Bool { !turns.isEmpty }
@@ -27,7 +28,7 @@ struct Path: Sendable {
   func isOpen(at now: Instant) -> Bool { window.hasRoom || now >= retryAt }
   func silence(at now: Instant) -> UInt64 { now.since(silentSince) }
 
-  /// How long `count` small packets take if the link is full.
+  /// Returns how long `count` small packets take to send on a full link.
   func time(forPackets count: Int) -> UInt64 {
     window.time(forPackets: count, roundTrip: delay.average ?? 0)
   }
@@ -48,7 +49,7 @@ struct Path: Sendable {
     )
   }
 
-  /// Records a poll; returns the number of unanswered rounds if it begins a new round.
+  /// Records a poll, and returns the number of unanswered rounds if the poll starts a new round.
   @discardableResult
   mutating func recordPoll(_ clock: Instant, roundTime: UInt64) -> Int? {
     window.recordPoll(clock)

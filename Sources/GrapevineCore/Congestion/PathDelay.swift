@@ -1,6 +1,6 @@
-/// The round trips to a member: their average, and the shortest of the last seconds.
+/// Estimates the average round-trip time to a member, and the queueing delay of each sample.
 struct PathDelay: Sendable {
-  /// A round trip, ordered by the part of it that was spent in queues.
+  /// A round-trip measurement, ordered by the time that it spent in queues.
   struct Sample: Comparable {
     var total: UInt64 = 0
     var queueing: UInt64 = 0
@@ -8,12 +8,14 @@ struct PathDelay: Sendable {
     static func < (first: Sample, second: Sample) -> Bool { first.queueing < second.queueing }
   }
 
-  /// Nil before the first answer.
+  /// The smoothed round-trip time, or nil before the first reply.
   private(set) var average: UInt64?
   private var least: (current: UInt64, previous: UInt64) = (.max, .max)
   private var periodEnd = Instant.zero
 
-  /// After two periods, a new route or the standing queue of other traffic counts as normal.
+  /// The period over which the minimum round trip is tracked.
+  ///
+  /// After two periods, a new route or a standing queue from other traffic becomes the baseline.
   static var period: UInt64 { 5_000_000_000 }
 
   @discardableResult

@@ -1,7 +1,8 @@
-/// The congestion control of a node's messages: a ``Path`` to each peer, and one that all share.
+/// Decides which channel may send next, using one congestion window per peer and one shared by all.
 ///
-/// The shared path makes the node one flow on its own link, however many peers it has. Any peer's
-/// answer makes room on it, so a slow peer fills only its own path.
+/// The shared ``Path`` makes the node behave as a single flow on its own link, regardless of the
+/// number of peers. A reply from any peer frees capacity on it, so a slow peer fills only its own
+/// path.
 struct Paths: Sendable {
   /// A member, or nil for the shared path.
   typealias Key = MemberKey?
@@ -16,19 +17,21 @@ struct Paths: Sendable {
   }
 
   private var paths: [Key: Path] = [:]
-  /// When a path with waiting channels is looked at next; other timers for it are skipped.
+  /// The next check of each path that has waiting channels; timers with other times are stale.
   private var dueTimes: [Key: Instant] = [:]
-  /// The turn on the shared path that is being served.
+  /// The waiter that was just dequeued from the shared path, and may bypass its queue.
   private var sharedTurn: Path.Turn?
   private var timers = Heap<Timer>()
-  /// The average over all members that keep up.
+  /// The average round-trip time of all members that aren't detached.
   private var roundTrip: UInt64 = 0
-  /// The link counts as full for a while, since its queue drains after each loss.
+  /// The time until which the link counts as full.
+  ///
+  /// The state is sticky because the link's queue drains briefly after each loss.
   private var linkFullUntil = Instant.zero
   private(set) var lastPoll = Instant.zero
 
   var nextDue: Instant { timers.least?.dueAt ?? .never }
-  /// The time between two polls, in which a push passes through a tree.
+  /// The time between two polls, which is long enough for a push to traverse a tree.
   var pause: UInt64 { max(25_000_000, 2 * roundTrip) }
 
   subscript(key: Key) -> Path {
@@ -38,21 +41,23 @@ struct Paths: Sendable {
 
   mutating func forget(_ key: MemberKey) { (paths[key], dueTimes[key]) = (nil, nil) }
 
-  /// The clock for a poll: no two have the same, so an answer names its poll.
+  /// Returns a unique timestamp for a poll, so that a reply identifies the poll that it answers.
   mutating func nextPoll(at now: Instant) -> Instant {
     lastPoll = max(now, lastPoll.advanced(by: 1))
     return lastPoll
   }
 
-  /// Says that a member hasn't answered for so long that it says nothing about this node's link.
+  /// Returns whether a member has been silent for so long that it is excluded from the shared path.
   func isSilent(_ member: MemberKey, at now: Instant) -> Bool {
     self[member].silence(at: now) > 4 * pause
   }
 
-  /// Says that packets to all members wait in a queue, which is then on this node's own link.
+  /// Returns whether packets to all members are queueing, which means this node's own link is full.
   func isLinkFull(at now: Instant) -> Bool { now < linkFullUntil }
 
-  /// On a full link all round trips are long, so the member's must be twice the average.
+  /// Returns whether a member's replies are delayed by a queue that other members don't share.
+  ///
+  /// On a full link every round trip is long, so the member's must exceed twice the average.
   func hasOwnQueue(_ member: MemberKey, at now: Instant) -> Bool {
     self[member].window.wasLastDelayed && !self[nil].window.seesQueue
       && (!isLinkFull(at: now) || self[member].delay.average ?? 0 > 2 * roundTrip)
@@ -62,7 +67,9 @@ struct Paths: Sendable {
     self[member].window.needsPoll || self[nil].window.needsPoll
   }
 
-  /// Says whether a channel may send now, to a member or to all; if not, it gets a turn later.
+  /// Returns whether a channel may send to a member now, or broadcast if `member` is nil.
+  ///
+  /// If it may not, the channel is queued until the path has capacity.
   mutating func admit(_ id: ChannelID, to member: MemberKey?, at now: Instant) -> Bool {
     var key = member
     if let member, self[member].isOpen(at: now) {
@@ -70,7 +77,8 @@ struct Paths: Sendable {
       key = nil
     }
     let turn = Path.Turn(channel: id, member: member)
-    // A member's answer makes room, which would always go to that member again.
+    // Serve waiters first, or the capacity that a member's reply frees would always go back to that
+    // member.
     let isNext = turn == sharedTurn || !self[nil].hasWaiters
     guard key != nil || !isNext || !self[nil].isOpen(at: now) else { return true }
     self[key].enqueue(turn)
@@ -78,7 +86,7 @@ struct Paths: Sendable {
     return false
   }
 
-  /// The next channel that has waited, and may send now.
+  /// Dequeues the next waiting channel that may send now.
   mutating func nextTurn(at now: Instant) -> Path.Turn? {
     sharedTurn = nil
     while nextDue <= now, let timer = timers.least {
@@ -95,7 +103,7 @@ struct Paths: Sendable {
     return nil
   }
 
-  /// Records packets to a member, or the copies of a broadcast.
+  /// Records packets sent to a member, or the copies of a broadcast if `member` is nil.
   mutating func recordPackets(
     _ count: Int,
     ofSize size: Int,
@@ -109,14 +117,16 @@ struct Paths: Sendable {
     self[nil].recordPackets(count, ofSize: size, at: now)
   }
 
-  /// Records a poll; returns the member's unanswered rounds if it begins a new round.
+  /// Records a poll, and returns the member's unanswered rounds if the poll starts a new round.
   mutating func recordPoll(_ clock: Instant, to member: MemberKey) -> Int? {
     let roundTime = max(pause, 2 * (self[member].delay.average ?? 0))
     if !isSilent(member, at: clock) { self[nil].recordPoll(clock, roundTime: roundTime) }
     return self[member].recordPoll(clock, roundTime: roundTime)
   }
 
-  /// Handles a member's answer to a poll; the delay of a detached one is its own.
+  /// Handles a member's reply to a poll.
+  ///
+  /// The delay of a detached member doesn't affect the shared path.
   mutating func handleAnswer(
     to poll: Instant,
     from peer: Courier.Peer,
@@ -135,11 +145,11 @@ struct Paths: Sendable {
     for key in [peer.key, nil] { schedule(key, at: now) }
     guard let time, !isDetached else { return }
     if isFirst { self[nil].delay.add(time, at: now) }
-    // One member that was paused must not slow the repairs of all.
+    // Cap the sample, so that one paused member doesn't slow down the repairs for all members.
     roundTrip = (7 * roundTrip + min(time, pause)) / 8
   }
 
-  /// Handles an answer that doesn't name its poll: it may be to any that the member owes.
+  /// Handles a start request, which may be the reply to any of the member's outstanding polls.
   mutating func handleStartRequest(from member: MemberKey, at now: Instant) {
     let oldest = self[member].window.oldestPoll ?? .zero
     for (key, poll) in [(member, lastPoll), (nil, oldest)] {
@@ -150,7 +160,7 @@ struct Paths: Sendable {
   }
 
   mutating func handleLoss(on key: Key, at now: Instant) {
-    // A poll asks for what was sent up to two pauses before it.
+    // A poll asks about bytes that were sent up to two poll intervals earlier.
     let time = 2 * pause + (self[key].delay.average ?? 0)
     self[key].window.handleLoss(at: now, recoveryTime: time)
     schedule(key, at: now)

@@ -1,10 +1,10 @@
-/// A lock that a node holds or wants, and the members that have yet to agree.
+/// The state of a lock that this node holds or is acquiring, with the members yet to agree.
 struct LockClaim: Sendable {
-  /// How far the question to one member is.
+  /// The state of the request to one member.
   enum Stage: Sendable {
     case unasked
     case asked
-    /// The member has answered without agreeing, and is asked again later.
+    /// The member replied without agreeing, and will be asked again later.
     case refused
   }
 
@@ -13,33 +13,36 @@ struct LockClaim: Sendable {
     var stage = Stage.unasked
   }
 
-  /// Zero while the claim rests: in a grace period, or after it was outbid.
+  /// The claimed epoch, or zero while the claim is suspended by a grace period or a higher claim.
   var epoch: LockEpoch = 0
   var isHeld = false
   var waiting: [Wait] = []
-  /// Only answers to later questions count.
+  /// The sequence number after which requests belong to this claim; older replies are ignored.
   var sequence: SequenceNumber = 0
-  /// The ``Locks/askingTime(_:)`` at which the node began to ask.
+  /// The ``Locks/activeTime(_:)`` at which the node sent its first request.
   var askingSince: UInt64 = 0
-  /// The next attempt needs a higher epoch than this.
+  /// The epoch that the next attempt must exceed.
   var outbidBy: LockEpoch = 0
-  /// The member that has answered that it holds the lock.
+  /// The member that replied that it holds the lock.
   var holder: MemberKey?
-  /// Whether the user knows that only ``holder`` is in the way.
+  /// Whether the user has been notified that only ``holder`` blocks the claim.
   var isQueued = false
-  /// The members that asked while the lock was held; they are told of its release.
+  /// The members that requested the lock while it was held, and are notified of its release.
   private(set) var askers: [MemberKey] = []
-  /// Higher epochs that other members claimed while the lock was held, and can never be granted.
+  /// Higher epochs that other members claimed while the lock was held, and that are known to have
+  /// failed.
   private(set) var voidEpochs: [LockEpoch] = []
-  /// A higher claim that may yet succeed or have succeeded; its owner's agreement makes it void.
+  /// A higher claim by another member whose outcome is unknown.
+  ///
+  /// The claim becomes void when that member agrees to this node's lock.
   var doubt: LockPromise?
 
-  /// The most ``askers``, and the most ``voidEpochs``.
+  /// The maximum length of ``contenders`` and of ``voidEpochs``.
   static let listLimit = 16
 
   func stage(of member: MemberKey) -> Stage? { waiting.first { $0.member == member }?.stage }
 
-  /// Waits for a member's answer at `stage`; nil once it has agreed or is no longer needed.
+  /// Sets the stage of the request to a member; nil stops waiting for that member.
   mutating func setStage(_ stage: Stage?, of member: MemberKey) {
     let index = waiting.firstIndex { $0.member == member }
     switch (index, stage) {
@@ -50,7 +53,7 @@ struct LockClaim: Sendable {
     }
   }
 
-  /// Moves a member on to `next` if it is at `stage`; returns whether it was.
+  /// Moves a member from `stage` to `next`, or returns false if it isn't at `stage`.
   mutating func move(_ member: MemberKey, from stage: Stage, to next: Stage) -> Bool {
     guard let index = waiting.firstIndex(where: { $0.member == member }),
       waiting[index].stage == stage
@@ -63,9 +66,10 @@ struct LockClaim: Sendable {
     if askers.count < Self.listLimit, !askers.contains(member) { askers.append(member) }
   }
 
-  /// Notes that this holder has refused a member's claim.
+  /// Records that this node, as the holder, has refused a member's claim.
   ///
-  /// A member that has agreed to this lock never takes it with that epoch. Any other may be deaf.
+  /// If the member has agreed to this node's lock, the refused epoch can never be granted. Any
+  /// other member may be unable to hear this node, so its claim remains unresolved.
   mutating func recordRefusal(of epoch: LockEpoch, to member: MemberKey) {
     guard epoch > self.epoch, !voidEpochs.contains(epoch) else { return }
     if stage(of: member) == nil {
@@ -75,7 +79,7 @@ struct LockClaim: Sendable {
     }
   }
 
-  /// Returns whether the epoch is new, and took the place of no other.
+  /// Records a void epoch, and returns whether it was new and didn't evict an older one.
   @discardableResult
   mutating func addVoidEpoch(_ epoch: LockEpoch) -> Bool {
     guard !voidEpochs.contains(epoch) else { return false }

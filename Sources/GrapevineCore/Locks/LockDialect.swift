@@ -1,31 +1,32 @@
-/// Finds out whether a member understands batches of lock requests.
+/// Detects whether a member supports batched lock requests.
 ///
-/// Earlier releases drop them without an answer, and so do their relays. So while batches go
-/// unanswered, the node asks for each lock singly, and sends an empty batch with each round.
+/// Earlier releases drop batches without replying, even when they act as relays. While batches go
+/// unanswered, the node therefore requests each lock separately, and probes with an empty batch in
+/// every round.
 struct LockDialect: Sendable {
-  /// The member's ``LockBatch/pauseLimit`` in nanoseconds; nil until a batch of it has arrived.
+  /// The member's ``LockBatch/pauseLimit`` in nanoseconds, or nil until it has sent a batch.
   private(set) var pauseLimit: UInt64?
-  /// Whether the member must get a batch even if no lock waits for it.
+  /// Whether the member must be sent a batch, even if there are no lock requests for it.
   var needsGreeting = false
-  /// Whether the member is yet to be asked to confirm its locks with this node.
+  /// Whether the member still has to be asked to confirm its locks with this node.
   var requestsConfirmation = false
 
-  /// The rounds since the last answer to a batch.
+  /// The number of rounds since the member last replied to a batch.
   private var missedRounds = 0
-  /// Those of them in which the member answered another question.
+  /// The number of missed rounds in which the member did reply to an unbatched request.
   private var singleRounds = 0
 
-  // The round under way.
+  // State of the current round.
   private(set) var hasAsked = false
   private var hasBatchReply = false
   private var hasSingleReply = false
 
-  /// After this many rounds, packet loss is an unlikely reason for missing answers.
+  /// The number of missed rounds after which packet loss is an unlikely explanation.
   private static let patience = 6
 
   var asksSingly: Bool { missedRounds >= (pauseLimit == nil ? 1 : Self.patience) }
 
-  /// Whether single answers are the only ones that arrive.
+  /// Whether the member replies only to unbatched requests.
   var answersSinglyOnly: Bool { singleRounds >= Self.patience }
 
   var isEarlierRelease: Bool { pauseLimit == nil && answersSinglyOnly }
@@ -34,7 +35,7 @@ struct LockDialect: Sendable {
     (needsGreeting || requestsConfirmation) && !hasAsked && !isEarlierRelease
   }
 
-  /// What stays true of a member that is no longer live.
+  /// The part of this state that remains valid after the member is no longer live.
   var atRest: LockDialect {
     var dialect = LockDialect()
     dialect.pauseLimit = pauseLimit

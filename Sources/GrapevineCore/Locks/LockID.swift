@@ -8,7 +8,7 @@ package struct LockID: Hashable, Sendable, Comparable {
     self.rawValue = rawValue
   }
 
-  /// The lock `key` of those that share `prefix`.
+  /// Creates the ID of the lock for `key` in the ring named `prefix`.
   package init(prefix: String, key: String) {
     var stream = XXH64.Stream()
     stream.append(contentsOf: prefix.utf8)
@@ -23,10 +23,10 @@ package struct LockID: Hashable, Sendable, Comparable {
   }
 }
 
-/// The number of a grant of a lock; later grants of the same lock have higher ones.
+/// The fencing number of a lock grant; later grants of the same lock have higher epochs.
 package typealias LockEpoch = UInt64
 
-/// A time at which a lock needs attention.
+/// A deadline at which a lock's state must be checked again.
 package struct LockTimer: Comparable, Sendable {
   package let dueAt: Instant
   package let lock: LockID

@@ -1,21 +1,21 @@
-/// What a node remembers of each lock: the epochs that it promised, and those that were granted.
+/// Remembers the promised and granted epochs of each lock, and answers requests from them.
 struct LockMemory: Sendable {
   private typealias Promise = (epoch: LockEpoch, owner: MemberKey)
 
   private struct Record: Sendable {
-    /// The highest epoch that this node has promised, and to whom.
+    /// The highest epoch that this node has promised, which went to `owner`.
     var promised: LockEpoch
     var owner: MemberKey
-    /// The highest epoch with which some node is known to have held the lock.
+    /// The highest epoch that is known to have been granted.
     var granted: LockEpoch = 0
-    /// The promise to another member before that, which may have crashed unnoticed.
+    /// The previous promise, made to a different member that may have crashed unnoticed.
     var earlier: Promise?
-    /// The last one before both whose owner was no longer live when it was replaced.
+    /// The most recent older promise whose owner was no longer live when it was replaced.
     var orphaned: Promise?
   }
 
   private var records: [LockID: Record] = [:]
-  /// The highest epoch of all locks that have been forgotten.
+  /// The assumed epoch of locks without a record, which is at least that of any forgotten lock.
   private var floor: LockEpoch = 0
   private var highest: LockEpoch = 0
   private let limit: Int
@@ -26,7 +26,7 @@ struct LockMemory: Sendable {
 
   var count: Int { records.count }
 
-  /// The highest epoch that this node knows for a lock.
+  /// Returns the highest epoch that this node knows for a lock.
   func epoch(of id: LockID) -> LockEpoch {
     records[id].map { max($0.promised, $0.granted) } ?? floor
   }
@@ -63,9 +63,9 @@ struct LockMemory: Sendable {
   }
 }
 
-// The answers of a node that doesn't hold the lock.
+// Replies for locks that this node doesn't hold.
 extension LockMemory {
-  /// Answers a member that wants a lock, and promises the epoch if it is the highest.
+  /// Replies to a member that claims a lock, and promises the epoch if it is the highest so far.
   mutating func answerClaim(
     _ request: LockRequest,
     of peer: MemberKey,
@@ -81,7 +81,7 @@ extension LockMemory {
     return LockReply(id: id, epoch: epoch, answer: .free)
   }
 
-  /// Tells a holder whether another node has held its lock since, or may have.
+  /// Replies to a holder, reporting whether another node has acquired its lock since, or may have.
   mutating func answerHolder(
     _ request: LockRequest,
     _ peer: MemberKey,
@@ -99,7 +99,9 @@ extension LockMemory {
     return LockReply(id: id, epoch: epoch, answer: .free, promise: promise)
   }
 
-  /// The higher epochs that others were promised; first those whose owners can't be asked.
+  /// Returns the higher epochs that were promised to members other than `peer`.
+  ///
+  /// Promises whose owners are no longer live come first.
   func promises(against request: LockRequest, of peer: MemberKey, _ node: LocalNode)
     -> [LockPromise]
   {
@@ -109,7 +111,7 @@ extension LockMemory {
       .map { LockPromise(epoch: $0.epoch, owner: node.members.isLive($0.owner) ? $0.owner : nil) }
     let others =
       open.filter { $0.owner == nil } + open.filter { ($0.owner ?? node.key) != node.key }
-    // This node's own claim matters least: it can't have succeeded.
+    // Report this node's own claim only if there is no other, since it can't have succeeded.
     return others.isEmpty ? Array(open.prefix(1)) : others
   }
 }

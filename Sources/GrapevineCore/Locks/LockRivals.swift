@@ -1,19 +1,20 @@
-/// Which members may hold which locks, so that a claim knows whose silence it must wait out.
+/// Tracks which members may hold each lock, to decide whether a claim can skip a silent member.
 ///
-/// A node asks every member before it takes a lock, and goes on asking those that don't answer. So
-/// a member that has never asked this node for a lock doesn't hold it, unless the network is split.
+/// A node asks every member before it acquires a lock, and keeps asking any that don't reply. So a
+/// member that has never requested a lock from this node doesn't hold it, unless the network is
+/// partitioned.
 struct LockRivals: Sendable {
   private struct Rival: Sendable {
-    /// The locks that the member may hold; nil for any, once there was no room for one more.
+    /// The locks that the member may hold, or nil for any lock once the limit has been exceeded.
     var locks: Set<LockID>? = []
-    /// Until when claims wait for it in any case.
+    /// The time until which claims wait for the member, even if it can't hold the lock.
     var awaitedUntil = Instant.zero
   }
 
   private var rivals: [MemberKey: Rival] = [:]
-  /// The locks of all members together.
+  /// The total number of locks recorded across all members.
   private(set) var lockCount = 0
-  /// The locks that nodes say they hold which are no members yet, and until when that counts.
+  /// The locks that unknown senders say they hold, and when those reports expire.
   private var strangers: (locks: Set<LockID>, until: Instant) = ([], .zero)
   private let limit: Int
 
@@ -21,7 +22,7 @@ struct LockRivals: Sendable {
     self.limit = limit
   }
 
-  /// Notes whether a member may hold a lock, after its request or reply.
+  /// Records whether a member may hold a lock, based on its latest request or reply.
   mutating func note(_ member: MemberKey, _ id: LockID, mayHold: Bool) {
     var rival = rivals.removeValue(forKey: member) ?? Rival()
     lockCount -= rival.locks?.count ?? 0
@@ -31,19 +32,19 @@ struct LockRivals: Sendable {
     rivals[member] = rival
   }
 
-  /// Lets no claim pass over a member before `time`.
+  /// Makes all claims wait for a member until at least `time`.
   mutating func wait(for member: MemberKey, until time: Instant) {
     rivals[member, default: Rival()].awaitedUntil = time
   }
 
-  /// Keeps claims off a lock for `time`, in which its holder can become a member.
+  /// Blocks claims on a lock for `time`, so that its unknown holder can become a member.
   mutating func noteStranger(holding id: LockID, for time: UInt64, now: Instant) {
     if now >= strangers.until { strangers.locks = [] }
     if strangers.locks.count < limit { strangers.locks.insert(id) }
     strangers.until = now.advanced(by: time)
   }
 
-  /// From when on no stranger's word is in the way of a claim.
+  /// Returns the time until which an unknown sender's report blocks claims on a lock.
   func freeAt(_ id: LockID) -> Instant { strangers.locks.contains(id) ? strangers.until : .zero }
 
   mutating func forget(_ member: MemberKey) {
@@ -54,12 +55,12 @@ struct LockRivals: Sendable {
     rivals[member].map { $0.locks?.contains(id) ?? true } ?? false
   }
 
-  /// Whether a member has had its time to answer.
+  /// Returns whether the time to wait for a member's reply has expired.
   func isSilent(_ member: MemberKey, now: Instant) -> Bool {
     now >= rivals[member]?.awaitedUntil ?? .zero
   }
 
-  /// Whether a member is silent and can't hold the lock.
+  /// Returns whether a member has timed out and can't be holding the lock.
   func isBystander(_ member: MemberKey, of id: LockID, now: Instant) -> Bool {
     isSilent(member, now: now) && !mayHold(member, id)
   }

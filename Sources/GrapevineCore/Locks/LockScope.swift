@@ -1,11 +1,11 @@
 import GrapevineHashing
 
-/// A ring of members that share locks, by the XXH64 of its prefix.
+/// Identifies a lock ring by the XXH64 of its prefix, and names its reserved keys in the state.
 ///
-/// Each member has a reserved entry with its ``RingAnnouncement``. A second entry may list what has
-/// changed since.
+/// Each member of the ring has a reserved entry with its ``RingAnnouncement``. An optional second
+/// entry lists the changes since that announcement.
 package struct LockScope: Hashable, Sendable {
-  /// The most scopes that a member has open.
+  /// The maximum number of scopes that a member can have open.
   package static let limit = 8
 
   let key: String
@@ -16,7 +16,7 @@ package struct LockScope: Hashable, Sendable {
     self.init(digits: String(repeating: "0", count: 16 - digits.count) + digits)
   }
 
-  /// The ring whose announcements have this key; nil for other keys.
+  /// Creates the scope that an announcement key belongs to, or returns nil for any other key.
   init?(key: String) {
     guard key.hasPrefix(ReservedKeys.lockScope), key.utf8.count == ReservedKeys.sizeLimit else {
       return nil
@@ -40,18 +40,20 @@ package enum RingValue: Hashable, Sendable {
   case changes([UInt8])
 }
 
-/// What a node knows of a ring at one moment.
+/// A node's view of a ring's members and announcements at one moment.
 package struct RingSnapshot: Sendable {
   package struct Entries: Sendable {
     package let member: Member
     package let announcement: StoredEntry
-    /// Nil unless it is newer than the announcement.
+    /// The changes entry, or nil unless it is newer than the announcement.
     package let changes: StoredEntry?
   }
 
   /// The live members of the ring, sorted by name.
   package let members: [Entries]
-  /// Whether this node may announce changes alone: all members read them, and it has room.
+  /// Whether this node may announce only its changes instead of its full list.
+  ///
+  /// All members must support that, and the node must have capacity for another entry.
   package let acceptsChanges: Bool
   /// The number of live members of the cluster.
   package let clusterSize: Int
@@ -60,10 +62,10 @@ package struct RingSnapshot: Sendable {
 }
 
 extension Engine {
-  /// Becomes a member of a scope.
+  /// Joins a scope, and publishes this node's first announcement.
   ///
-  /// - Throws: ``StateError`` if this node is one, or has as many scopes as it can have open, or as
-  ///   ``update(_:now:)`` does.
+  /// - Throws: ``StateError`` if this node is already a member or has reached the scope limit, or
+  ///   any error that ``update(_:now:)`` throws.
   package mutating func open(
     _ scope: LockScope,
     announcing value: [UInt8],
@@ -83,16 +85,17 @@ extension Engine {
     locks.enterRing(&node)
   }
 
-  /// Changes what this node announces in a scope.
+  /// Updates this node's announcement in a scope.
   ///
-  /// Nothing happens if it has left, or has no room for changes.
+  /// Does nothing if the node has left, or has no capacity for a changes entry.
   package mutating func announce(_ value: RingValue, in scope: LockScope, now: Instant) {
     switch value {
     case .announcement(let bytes):
       tick(now)
       let before = ownVersion
       guard (try? state.set(reserved: scope.key, bytes, &node)) != nil else { return }
-      // An announcement that equals the last one keeps its version, and wouldn't outdate them.
+      // Delete the changes explicitly: an unchanged announcement keeps its version, so it wouldn't
+      // supersede them.
       state.delete(scope.changesKey, &node)
       pushOwnState(since: before)
     case .changes(let bytes):
@@ -100,7 +103,7 @@ extension Engine {
     }
   }
 
-  /// Ends the node's membership of a scope; nothing happens if it was no member, or has left.
+  /// Leaves a scope; does nothing if the node isn't a member of it or has left the cluster.
   package mutating func close(_ scope: LockScope, now: Instant) {
     tick(now)
     guard node.phase == .active else { return }
@@ -110,7 +113,7 @@ extension Engine {
     pushOwnState(since: before)
   }
 
-  /// The members of a scope and their entries.
+  /// Returns the members of a scope and their entries.
   ///
   /// - Complexity: O(number of members).
   package func snapshot(of scope: LockScope, now: Instant) -> RingSnapshot {
@@ -135,7 +138,10 @@ extension Engine {
     )
   }
 
-  /// Replicas allow only ``ReservedKeys/count`` entries beyond the limit, and this isn't one.
+  /// Returns whether the changes entry exists already or fits within the entry limit.
+  ///
+  /// Replicas allow only ``ReservedKeys/count`` entries beyond the limit, and that allowance
+  /// doesn't cover this entry.
   private func hasRoomForChanges(in scope: LockScope) -> Bool {
     let state = node.members.state(node.slot)
     return state.liveCount < node.configuration.entryLimit

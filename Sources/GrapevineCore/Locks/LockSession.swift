@@ -1,18 +1,20 @@
-/// The lock questions that a node has for one member, asked in rounds.
+/// Queues this node's lock requests to one member, and paces and retries them in rounds.
 ///
-/// A round sends at most a window of packets ahead of their answers. When it ends, the unanswered
-/// questions are asked again. The lists may name locks that no longer wait for the member; the
-/// ``LockClaim`` decides.
+/// The number of unanswered packets is limited to a window. When a round ends, unanswered requests
+/// are sent again. The lists may contain locks that no longer wait for the member; the
+/// ``LockClaim`` is authoritative.
 struct LockSession: Sendable {
   var unasked = Queue<LockID>()
   var asked: [LockID] = []
   var refused: [LockID] = []
-  /// Releases that the member is yet to be told of.
+  /// The release notifications that haven't been sent to the member yet.
   var released = Queue<LockReply>()
   var dialect = LockDialect()
-  /// Whether the member has suspected this node, and has answered no lock question since.
+  /// Whether the member may be unable to hear this node.
+  ///
+  /// This is the case if it has suspected this node, and hasn't replied to a lock request since.
   var mayBeDeaf = false
-  /// Until when the member counts as paused: its refutation has yet to reach the others.
+  /// The time until which the member is treated as paused, so that its refutation can propagate.
   var sparedUntil = Instant.zero
   /// Whether ``LockSessions/active`` lists the member.
   fileprivate var isActive = false
@@ -20,13 +22,12 @@ struct LockSession: Sendable {
   private(set) var roundEndsAt = Instant.never
   private var unansweredCount = 0
   private var hasAnswer = false
-  /// The length of a round.
   private var pause: UInt64 = 0
-  /// From this time on, each round is twice as long as the last.
+  /// The time from which each round lasts twice as long as the previous one.
   private var backsOffAt = Instant.zero
   private var retriesRefusedAt = Instant.zero
 
-  /// The most unanswered packets.
+  /// The maximum number of unanswered packets.
   private var window: Int { dialect.asksSingly ? 64 : 4 }
 
   var hasRoom: Bool { unansweredCount < window }
@@ -35,10 +36,10 @@ struct LockSession: Sendable {
     !released.isEmpty || dialect.isGreetingDue || (hasRoom && !unasked.isEmpty)
   }
 
-  /// Whether more questions wait than one packet takes, so that repeats could overload the member.
+  /// Whether more requests are queued than fit in one packet, so retries could overload the member.
   private var isCongested: Bool { unasked.count > LockFormat.batchLimit }
 
-  /// Shortens the rounds, because there is a new question.
+  /// Resets the back-off for a new request, unless the session is congested.
   mutating func hurry(_ node: inout LocalNode) {
     guard !isCongested else { return }
     pause = node.lockRoundLength
@@ -57,7 +58,7 @@ struct LockSession: Sendable {
     hasAnswer = true
   }
 
-  /// Begins a round, unless one is under way or no question is open.
+  /// Begins a round, unless one is in progress or no request is outstanding.
   mutating func beginRound(_ node: inout LocalNode) {
     let isOpen = !asked.isEmpty || !refused.isEmpty || !hasRoom || dialect.hasAsked
     guard roundEndsAt == .never, isOpen else { return }
@@ -65,24 +66,25 @@ struct LockSession: Sendable {
     roundEndsAt = node.clock.advanced(by: pause)
   }
 
-  /// Ends the round; returns the questions to repeat.
+  /// Ends the round, and returns the locks whose requests must be sent again.
   mutating func endRound(_ node: inout LocalNode) -> (unanswered: [LockID], refused: [LockID]) {
     let unanswered = asked
-    // Under load, answers are more likely late than lost.
+    // Under load, replies are more likely late than lost, so reopen only part of the window.
     unansweredCount = isCongested ? max(0, min(window, unansweredCount) - window / 4) : 0
     let backsOff = isCongested ? !hasAnswer : node.clock >= backsOffAt
     if backsOff { pause = min(2 * pause, node.interval) }
     (asked, hasAnswer, roundEndsAt) = ([], false, .never)
     dialect.endRound()
     guard node.clock >= retriesRefusedAt, !refused.isEmpty else { return (unanswered, []) }
-    // A holder announces its releases, so long lists are repeated only in case that was lost.
+    // A holder announces its releases, so these retries only cover a lost announcement. Retry long
+    // lists less often.
     let rounds = UInt64(refused.count / LockFormat.batchLimit)
     retriesRefusedAt = node.clock.advanced(by: min(rounds * pause, node.interval))
     defer { refused = [] }
     return (unanswered, refused)
   }
 
-  /// Forgets all questions; returns their locks.
+  /// Discards all requests, and returns their locks.
   mutating func removeAll() -> [LockID] {
     var locks = asked + refused
     while let id = unasked.next() { locks.append(id) }
@@ -98,10 +100,10 @@ extension LockSession {
   }
 }
 
-/// The lock sessions of a node with its members.
+/// This node's lock sessions, one per member.
 struct LockSessions: Sendable {
   private var byMember: [MemberKey: LockSession] = [:]
-  /// The members whose sessions have work, in the order in which they get to send.
+  /// The members whose sessions have pending work, in sending order.
   private(set) var active: [MemberKey] = []
 
   var isEmpty: Bool { byMember.isEmpty }
@@ -113,7 +115,7 @@ struct LockSessions: Sendable {
     }
   }
 
-  /// Changes a session that has work afterwards.
+  /// Modifies a member's session, and marks it as active.
   mutating func activate(_ member: MemberKey, _ body: (inout LockSession) -> Void) {
     func change(_ session: inout LockSession) -> Bool {
       body(&session)
@@ -123,7 +125,7 @@ struct LockSessions: Sendable {
     if !change(&self[member]) { active.append(member) }
   }
 
-  /// Drops the sessions without work from the list, and lets those go first that still must send.
+  /// Deactivates idle sessions, and moves the sessions with packets to send to the front.
   mutating func reorder() {
     var (sending, waiting): ([MemberKey], [MemberKey]) = ([], [])
     for member in active {

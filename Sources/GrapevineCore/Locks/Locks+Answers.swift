@@ -1,19 +1,19 @@
-// How a node answers lock requests.
+// Decides how this node replies to other members' lock requests.
 extension Locks {
   mutating func answer(
     _ request: LockRequest,
     to peer: MemberKey,
     _ node: inout LocalNode
   ) -> LockReply {
-    // The peer may take this node for an earlier release.
+    // The peer may have mistaken this node for an earlier release, so send it a batch.
     if node.members.isLive(peer) { greet(peer, &node) }
     var reply = answer(request, to: peer, sparing: pausedMembers(against: peer, &node), &node)
-    // This node knows that its own claim has failed, so that must not count as a grant.
+    // This node's own claim is known to have failed, so don't report it as a possible grant.
     if reply.promise?.owner == node.key { reply.promise = nil }
     return reply.single
   }
 
-  /// Answers as many requests as fit in a packet; the peer repeats the rest.
+  /// Replies to as many requests as fit in one packet; the peer retries the rest.
   mutating func answer(
     _ batch: LockBatch<LockRequest>,
     to peer: MemberKey,
@@ -23,15 +23,15 @@ extension Locks {
       updateDialect(of: peer, &node) { $0.record(batch) }
       if batch.requestsConfirmation, !claims.isEmpty { confirm(with: [peer], &node) }
     }
-    // The seed's questions can overtake its answer to a join. A *wait* would make this node count
-    // as a possible holder, and then its crash would stall the claim.
+    // The seed's requests can overtake its reply to the join. Replying *wait* would mark this node
+    // as a possible holder, and a crash of this node would then stall the claim.
     guard !isNew else { return node.lockBatch([]) }
     let spared = pausedMembers(against: peer, &node)
     var room = node.configuration.maximumPacketSize - LockFormat.headSize
     var replies: [LockReply] = []
     for request in batch.items where room >= LockFormat.itemSize + LockFormat.promiseSize {
       let reply = answer(request, to: peer, sparing: spared, &node)
-      // One promise may be void, so each further one gets a reply of its own.
+      // The first promise may be void, so report each additional promise in a separate reply.
       let further =
         reply.promise == nil ? [] : memory.promises(against: request, of: peer, node).dropFirst()
       let size = LockFormat.itemSize + (reply.promise == nil ? 0 : LockFormat.promiseSize)
@@ -65,7 +65,7 @@ extension Locks {
         if !request.isHeld { claims[id]?.recordRefusal(of: request.epoch, to: peer) }
         return LockReply(id: id, epoch: own, answer: .held)
       }
-      // Of two holders, as after a split, the later one keeps the lock.
+      // If there are two holders, such as after a partition, the higher epoch wins.
       concede(id, &node)
     }
     guard request.isHeld || !spared.contains(where: { rivals.mayHold($0, id) }) else { return wait }
@@ -73,7 +73,7 @@ extension Locks {
       request.isHeld
       ? memory.answerHolder(request, peer, &node) : memory.answerClaim(request, of: peer, &node)
     guard let claim = claims[id] else { return reply }
-    // A claim that still waits for the holder can't succeed without it.
+    // A claim that still waits for the holder's reply can't succeed without it, so it may continue.
     let isOutbid =
       request.isHeld
       ? claim.stage(of: peer) == nil || claim.epoch <= request.epoch : reply.answer == .free
@@ -84,14 +84,16 @@ extension Locks {
     return reply
   }
 
-  /// The suspected members that may keep their locks through a pause which `peer` won't wait for.
+  /// Returns the suspected members that may keep their locks through a longer pause than `peer`
+  /// waits.
   ///
-  /// Such a member has checked the settings of all that it knows, but `peer` may have joined since.
+  /// Such a member has checked the pause limits of all members that it knows, but `peer` may have
+  /// joined since then.
   private mutating func pausedMembers(against peer: MemberKey, _ node: inout LocalNode)
     -> [MemberKey]
   {
     guard node.pauseLimit > node.shortestPauseLimit else { return [] }
-    // Limits travel in whole milliseconds.
+    // Pause limits are transmitted in whole milliseconds.
     let limit = max(node.shortestPauseLimit, sessions[peer].dialect.pauseLimit ?? 0)
     guard node.pauseLimit / 1_000_000 > limit / 1_000_000 else { return [] }
     let candidates = node.livePeers.filter {
@@ -106,7 +108,9 @@ extension Locks {
     return candidates.filter { sessions[$0].sparedUntil > node.clock }
   }
 
-  /// A member that speaks of any lock isn't silent, however many other packets are lost.
+  /// Records whether a member may hold a lock, and restarts its silence timeout.
+  ///
+  /// A message about any lock shows that the member isn't silent, even if other packets are lost.
   private mutating func recordContact(
     with peer: MemberKey,
     about id: LockID,
@@ -131,9 +135,9 @@ extension Locks {
   }
 }
 
-// How a node handles the replies to its own requests.
+// Handles the replies to this node's own requests.
 extension Locks {
-  /// Records a reply that any release could have sent.
+  /// Records an unbatched reply, which any release could have sent.
   mutating func recordSingleReply(from peer: MemberKey) {
     if sessions[peer].dialect.hasAsked { sessions[peer].dialect.recordSingleReply() }
   }
@@ -148,7 +152,8 @@ extension Locks {
     recordSingleReply(from: peer)
     var reply = reply
     if reply.answer == .outbid, epoch(of: reply.id) != nil {
-      // It may stand for a mere promise, which the answer to a batch would tell from a grant.
+      // An unbatched *outbid* may mean only a promise. Only a batch reply distinguishes a promise
+      // from a grant.
       let promise = LockPromise(epoch: reply.epoch, owner: nil)
       let isFinal = sessions[peer].dialect.answersSinglyOnly
       reply.answer = isFinal ? .free : .wait
@@ -166,7 +171,7 @@ extension Locks {
     guard node.members.contains(peer) else { return }
     if batch.items.isEmpty, sessions[peer].dialect.pauseLimit == nil, !sessions[peer].asked.isEmpty
     {
-      // It was still joining, which takes much less than a round.
+      // The peer was still joining, which takes much less than a round, so retry soon.
       sessions[peer].shortenRound(to: node.clock.advanced(by: Question.pause))
       nextDue = min(nextDue, sessions[peer].roundEndsAt)
     }
@@ -200,7 +205,7 @@ extension Locks {
     if sessions[peer].hasPacketsToSend { nextDue = min(nextDue, node.clock) }
   }
 
-  /// Keeps one reply for each lock: the first whose promise isn't void, or else the last.
+  /// Keeps one reply per lock: the first whose promise isn't void, or otherwise the last.
   private func decisive(among replies: [LockReply]) -> [LockReply] {
     var kept: [LockReply] = []
     kept.reserveCapacity(replies.count)
@@ -216,7 +221,7 @@ extension Locks {
     return kept
   }
 
-  /// The state of a claim that waits for `peer`, and whether `sequence` is one of its questions.
+  /// Returns the state of a claim that waits for `peer`, and whether `sequence` belongs to it.
   private func status(
     of id: LockID,
     with peer: MemberKey,
@@ -227,7 +232,7 @@ extension Locks {
     return (stage, claim.isHeld, distance > 0 && distance <= lastSequence &- claim.sequence)
   }
 
-  /// Handles an answer about a lock that the node wants; returns whether `peer` agrees.
+  /// Handles a reply about a lock that this node is acquiring, and returns whether `peer` agrees.
   private mutating func handleForClaimed(
     _ reply: LockReply,
     _ peer: MemberKey,
@@ -248,7 +253,7 @@ extension Locks {
     return false
   }
 
-  /// Handles an answer about a lock that the node holds; returns whether `peer` agrees.
+  /// Handles a reply about a lock that this node holds, and returns whether `peer` agrees.
   private mutating func handleForHeld(
     _ reply: LockReply,
     _ peer: MemberKey,
@@ -257,7 +262,7 @@ extension Locks {
     let id = reply.id
     guard let epoch = epoch(of: id), reply.answer != .wait else { return false }
     guard reply.answer == .free else {
-      // Another node took the lock meanwhile, as on the other side of a split.
+      // Another node has acquired the lock in the meantime, for example across a partition.
       if reply.epoch >= epoch { concede(id, &node) }
       return false
     }
@@ -269,7 +274,7 @@ extension Locks {
       claims[id]?.voidEpochs.contains(promise.epoch) == false
     else { return true }
     guard let owner = promise.owner else {
-      // Nobody can tell any more whether that claim succeeded.
+      // There is no way left to find out whether that claim succeeded.
       concede(id, &node)
       return false
     }
@@ -282,16 +287,17 @@ extension Locks {
     return false
   }
 
-  /// Notes that the owner of a claim to a held lock has given it up.
+  /// Records that a member has given up its claim to a lock that this node holds.
   ///
-  /// Other members may have promised to earlier claims, which only a live owner can clear up.
+  /// The other members are asked again. They may have promised epochs to earlier claims, which can
+  /// be resolved only while their owners are live.
   private mutating func dismiss(_ claim: LockPromise, about id: LockID, _ node: inout LocalNode) {
     if claims[id]?.doubt == claim { claims[id]?.doubt = nil }
     guard claims[id]?.addVoidEpoch(claim.epoch) == true else { return }
     askAgain(node.livePeers.filter { $0 != claim.owner }, about: id, &node)
   }
 
-  /// Asks a member that has answered without agreeing again later.
+  /// Schedules a later retry for a member that replied without agreeing.
   private mutating func postpone(_ id: LockID, with peer: MemberKey) {
     guard claims[id]?.move(peer, from: .asked, to: .refused) == true else { return }
     sessions[peer].refused.append(id)

@@ -1,9 +1,9 @@
-// Which lock questions go to which member, and when they are repeated.
+// Decides which lock requests are sent to each member, and when they are retried.
 extension Locks {
-  /// The most packets that go out at a time; a full batch counts as five.
+  /// The maximum number of packets sent at a time; a full batch counts as five.
   static let packetLimit = 256
 
-  /// Does what is due; returns the questions to send.
+  /// Runs the timers that are due, and returns the requests to send.
   mutating func advance(_ node: inout LocalNode) -> [Question] {
     guard nextDue <= node.clock else { return [] }
     lostTime += node.clock.since(nextDue)
@@ -39,7 +39,7 @@ extension Locks {
     return questions
   }
 
-  /// When the first round, rest or confirmation ends.
+  /// The earliest deadline among the rounds, the claim timers and the pending confirmation.
   var earliestTimer: Instant {
     let first = min(timers.least?.dueAt ?? .never, confirmation.dueAt)
     return sessions.active.reduce(first) { min($0, sessions[$1].roundEndsAt) }
@@ -56,10 +56,10 @@ extension Locks {
   }
 }
 
-// MARK: What to ask
+// MARK: Scheduling requests
 
 extension Locks {
-  /// Schedules the question about a lock whose claim has the member as `unasked`.
+  /// Queues a lock request to a member that the claim lists as `unasked`.
   mutating func enqueue(_ id: LockID, for member: MemberKey, _ node: inout LocalNode) {
     sessions.activate(member) { session in
       session.unasked.append(id)
@@ -68,7 +68,7 @@ extension Locks {
     nextDue = min(nextDue, node.clock)
   }
 
-  /// Schedules an empty batch, which is repeated until the member answers.
+  /// Schedules an empty batch as a handshake, which is retried until the member replies.
   mutating func greet(_ member: MemberKey, _ node: inout LocalNode) {
     guard !sessions[member].dialect.isEarlierRelease else { return }
     sessions.activate(member) { session in
@@ -78,13 +78,13 @@ extension Locks {
     nextDue = min(nextDue, node.clock)
   }
 
-  /// Requires new answers of `members` for all locks that are held or claimed.
+  /// Requires fresh replies from `members` for all held and claimed locks.
   mutating func askAgain(_ members: [MemberKey], _ node: inout LocalNode) {
     for id in sortedLocks where claims[id]?.epoch != 0 { askAgain(members, about: id, &node) }
   }
 
   mutating func askAgain(_ members: [MemberKey], about id: LockID, _ node: inout LocalNode) {
-    // An answer that is already on its way may predate the other side's grant.
+    // A reply that is already in flight may predate a grant on the other side.
     if epoch(of: id) != nil { ignoreEarlierAnswers(about: id, &node) }
     for member in members where claims[id]?.stage(of: member) != .unasked {
       claims[id]?.setStage(.unasked, of: member)
@@ -92,18 +92,18 @@ extension Locks {
     }
   }
 
-  /// Goes on without a member that is no longer live.
+  /// Stops waiting for a member that is no longer live, and resolves the claims that needed it.
   mutating func stopWaiting(for member: MemberKey, _ node: inout LocalNode) {
     if sessions[member].mayBeDeaf, !claims.isEmpty { confirm(with: node.livePeers, &node) }
     let locks = sessions[member].removeAll()
-    // Members that know it as a holder may have agreed before they suspected it.
+    // Members that know it as a holder may have agreed to a claim before they suspected it.
     let mayBePaused = !locks.isEmpty && mayMissPausedHolder(node)
     for id in locks where claims[id]?.stage(of: member) != nil {
       if claims[id]?.doubt?.owner == member {
-        // Nobody can tell any more whether its claim succeeded.
+        // There is no way left to find out whether the member's claim succeeded.
         concede(id, &node)
       } else if epoch(of: id) == nil, mayBePaused || rivals.mayHold(member, id) {
-        // It may have refused this epoch, which must then never be granted.
+        // The member may have refused this epoch, so restart the claim with a new one.
         start(id, &node)
       } else {
         claims[id]?.setStage(nil, of: member)
@@ -153,9 +153,10 @@ extension Locks {
     }
     let isGreeting = requests.isEmpty && room > 0 && dialect.isGreetingDue
     guard isGreeting || !requests.isEmpty else { return }
-    // Every release answers this one, which tells an earlier release from a silent member.
+    // Every release replies to a version request, which distinguishes an earlier release from a
+    // silent member.
     if isGreeting, dialect.asksSingly { requests.append(.version) }
-    // It goes last, because an earlier release closes a stream that brings a batch.
+    // The batch goes last, because an earlier release closes a stream that carries a batch.
     if isGreeting || (dialect.asksSingly && !dialect.hasAsked && !dialect.isEarlierRelease) {
       requests.append(makeBatch([]))
       room -= 2

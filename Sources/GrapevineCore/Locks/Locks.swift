@@ -1,38 +1,38 @@
-/// The locks of a node: it takes one when every live member that may hold it has agreed.
+/// Decides when this node gets a lock: once every live member that may hold it has agreed.
 ///
-/// A member that agrees promises to let nobody have the lock with a lower epoch, and gives up its
-/// own claim. So of two nodes that know each other, only one gets it. `+Asking` sends the
-/// questions, and `+Answers` answers those of others and handles the replies.
+/// A member that agrees promises to refuse lower epochs for the lock, and gives up its own claim.
+/// So if two nodes know each other, only one of them gets the lock. `+Asking` sends the requests.
+/// `+Answers` replies to other members' requests and handles their replies.
 struct Locks: Sendable {
   var claims: [LockID: LockClaim] = [:]
   var memory: LockMemory
   var rivals: LockRivals
   var sessions = LockSessions()
-  /// When claims try again after a rest, or have waited long enough for silent members.
+  /// The times at which suspended claims restart, or claims stop waiting for silent members.
   var timers = Heap<LockTimer>()
   var confirmation = Confirmation()
   var nextDue = Instant.never
-  /// The sequence number of the latest question.
+  /// The sequence number of the latest request.
   var lastSequence: SequenceNumber = 0
-  /// The total time by which this process was late for ``nextDue``.
+  /// The total time by which this process has run late for ``nextDue``.
   var lostTime: UInt64 = 0
 
-  /// When the grace period ends, and locks may be taken.
+  /// The end of the grace period, after which locks may be acquired.
   private(set) var allowedAt: Instant
-  /// Since when holders have had the chance to ask this node.
+  /// The time since which this node has been able to receive requests from lock holders.
   private var listeningSince: Instant
-  /// Whether the node has neither had a peer nor held a lock.
+  /// Whether the node has never had a peer and never held a lock.
   private(set) var isNew = true
-  /// Whether the node has been in a lock ring, and so needs to know each member's dialect.
+  /// Whether the node has joined a lock ring, and so needs to know which members support batches.
   private(set) var hasRings = false
 
-  /// The members with which the node is about to confirm its locks.
+  /// The members with which the node is about to reconfirm its locks.
   ///
-  /// That touches every lock, so requests for it are collected for a round.
+  /// A confirmation touches every lock, so requests for one are coalesced for a round.
   struct Confirmation: Sendable {
     var members: Set<MemberKey> = []
     var dueAt = Instant.never
-    /// Reports that this node is down count from this incarnation on.
+    /// The lowest incarnation at which a report that this node is down is still new.
     var incarnation: UInt64 = 0
   }
 
@@ -43,34 +43,35 @@ struct Locks: Sendable {
     allowedAt = now.advanced(by: configuration.lockGrace.wholeNanoseconds)
   }
 
-  /// The epoch of a lock that the node holds; nil if it does not.
+  /// Returns the epoch of a lock that this node holds, or nil if it doesn't hold the lock.
   func epoch(of id: LockID) -> LockEpoch? { claims[id].flatMap { $0.isHeld ? $0.epoch : nil } }
 
-  /// The locks that are held or claimed, in an order that is the same in every process.
+  /// The held and claimed locks, in a deterministic order.
   var sortedLocks: [LockID] { claims.map(\.key).sorted() }
 
-  /// A clock that stands still while this process is late with its questions.
+  /// Returns the time on a clock that stops while this process is late in sending its requests.
   func askingTime(_ now: Instant) -> UInt64 {
     min(now, nextDue).since(Instant(nanoseconds: lostTime))
   }
 }
 
 extension LocalNode {
-  /// How long a lock request waits for its answer at first.
+  /// The initial timeout of a lock request, before any back-off.
   var lockRoundLength: UInt64 {
     max(1, min(max(interval / 8, 2 * roundTrip), interval, questionPatience / 4))
   }
 
-  /// How long a claim waits for a bystander: until packets, relays, a stream and chains of relays
-  /// have all been tried.
+  /// How long a claim waits for a silent member that can't hold the lock.
+  ///
+  /// This is long enough to try packets, relays, a stream and chains of relays.
   var lockSilenceLimit: UInt64 { questionPatience / 4 * 13 }
 
-  /// How late any node may run without losing its locks.
+  /// How long any node can be paused without losing its locks, regardless of settings.
   var shortestPauseLimit: UInt64 { 2 * interval }
 
-  /// How late a member may run before this node could declare it down, with an interval to spare.
+  /// How long a member can be paused before this node could declare it down, less one interval.
   ///
-  /// A node adopts another's report after three quarters of its own grace.
+  /// A node adopts another member's down report after three quarters of its own suspicion grace.
   var pauseLimit: UInt64 {
     let grace = interval.multipliedClamping(configuration.suspicionGrace)
     return max(shortestPauseLimit, grace / 4 * 3 + interval / 2)
@@ -80,14 +81,14 @@ extension LocalNode {
 // MARK: Claims
 
 extension Locks {
-  /// Begins to take a lock, unless it is held or being taken.
+  /// Starts acquiring a lock, unless it is already held or claimed.
   mutating func claim(_ id: LockID, _ node: inout LocalNode) {
     guard claims[id] == nil else { return }
     claims[id] = LockClaim()
     start(id, &node)
   }
 
-  /// Asks all live members for a new epoch of a lock, as soon as the grace period allows.
+  /// Requests a lock from all live members under a new epoch, as soon as the grace period allows.
   mutating func start(_ id: LockID, _ node: inout LocalNode) {
     guard let former = claims[id] else { return }
     let time = max(allowedAt, rivals.freeAt(id))
@@ -104,10 +105,11 @@ extension Locks {
     conclude(id, &node)
   }
 
-  /// The time in milliseconds, as far as the generation was one, and some bits of this node's key.
+  /// Returns the lowest epoch for a new claim, built from the time and 12 bits of this node's key.
   ///
-  /// So an epoch is above earlier ones that no live member remembers, and differs from those on the
-  /// other side of a split.
+  /// The time is the generation, by default the start time in milliseconds, plus the uptime. An
+  /// epoch is therefore higher than earlier epochs that no live member remembers, and differs from
+  /// the epochs on the other side of a partition.
   private static func leastEpoch(_ node: LocalNode) -> LockEpoch {
     let elapsed = node.clock.since(node.startedAt) / 1_000_000
     let (time, overflow) = node.id.generation.addingReportingOverflow(elapsed)
@@ -115,7 +117,7 @@ extension Locks {
     return time << 12 | node.key.rawValue & 0xFFF
   }
 
-  /// Stops asking for a lock that isn't held, so that another member's claim comes through.
+  /// Suspends a pending claim until `time`, so that another member's claim can succeed.
   mutating func rest(_ id: LockID, until time: Instant) {
     guard let claim = claims[id], claim.epoch > 0, !claim.isHeld else { return }
     claims[id] = LockClaim()
@@ -128,13 +130,13 @@ extension Locks {
     nextDue = min(nextDue, time)
   }
 
-  /// Takes the lock if nobody is in the way, or tells the user that only its holder is.
+  /// Grants the lock if no member blocks it, or notifies the user if only the holder does.
   mutating func conclude(_ id: LockID, _ node: inout LocalNode) {
     guard let claim = claims[id], claim.epoch > 0, !claim.isHeld else { return }
     let silenceEnd = claim.askingSince + node.lockSilenceLimit
     let rest = silenceEnd - min(silenceEnd, askingTime(node.clock))
     for wait in claim.waiting where wait.member != claim.holder {
-      // The next round may end well after the claim has waited long enough.
+      // Set a timer, since the next round may end long after the silence limit.
       if rest > 0, rest < 2 * node.lockRoundLength { wake(id, at: node.clock.advanced(by: rest)) }
       guard rest == 0, isBystander(wait.member, of: id, &node) else { return }
     }
@@ -143,9 +145,9 @@ extension Locks {
       claims[id]?.isQueued = true
       return
     }
-    // Bystanders are asked until they answer: that is how they learn who holds the lock.
+    // Keep asking the skipped members until they reply, so that they learn who holds the lock.
     claims[id]?.isHeld = true
-    // An *outbid* to the claim would look like news of a later grant.
+    // A late *outbid* reply to the claim would be mistaken for a report of a later grant.
     if !claim.waiting.isEmpty { ignoreEarlierAnswers(about: id, &node) }
     memory.recordGrant(id, claim.epoch)
     isNew = false
@@ -153,13 +155,13 @@ extension Locks {
     node.tell(.lockGranted(id, epoch: claim.epoch))
   }
 
-  /// Whether a claim that has waited long enough can do without the answer of a member.
+  /// Returns whether a claim that has reached the silence limit can skip a member's reply.
   private func isBystander(_ member: MemberKey, of id: LockID, _ node: inout LocalNode) -> Bool {
     rivals.isBystander(member, of: id, now: node.clock)
       && hasListened(for: longestPauseLimit(node), node)
   }
 
-  /// Whether each holder has asked this node, or has been paused for `pauseLimit`.
+  /// Returns whether every holder has either contacted this node or been paused for `pauseLimit`.
   private func hasListened(for pauseLimit: UInt64, _ node: LocalNode) -> Bool {
     node.clock >= listeningSince.advanced(by: pauseLimit).advanced(by: 2 * node.interval)
   }
@@ -168,7 +170,8 @@ extension Locks {
     node.livePeers.reduce(node.pauseLimit) { max($0, sessions[$1].dialect.pauseLimit ?? 0) }
   }
 
-  /// Whether a member that this node takes for dead may be a paused holder that it never heard.
+  /// Returns whether a member that appears dead may be a paused holder that never contacted this
+  /// node.
   func mayMissPausedHolder(_ node: LocalNode) -> Bool {
     let limit = longestPauseLimit(node)
     return limit / 1_000_000 > node.pauseLimit / 1_000_000 && !hasListened(for: limit, node)
@@ -178,29 +181,31 @@ extension Locks {
 // MARK: Members
 
 extension Locks {
-  /// Includes a member that joined or came back in all claims.
+  /// Adds a member that joined or came back to all claims.
   ///
-  /// It is asked about held locks too, so every member knows their epochs.
+  /// The member is asked about held locks too, so that every member knows their epochs.
   mutating func add(
     _ member: MemberKey,
     isReturning: Bool,
     isJoining: Bool,
     _ node: inout LocalNode
   ) {
-    // This node may have come to a cluster with locks.
+    // This node may have joined a cluster in which locks are already held.
     if isNew { beginGrace(&node) }
     if isJoining, node.livePeerCount <= 1 { listeningSince = node.clock }
     isNew = false
     if hasRings { greet(member, &node) }
-    // Its locks may have been granted again without it, and it may never hear that it was down.
+    // The member's locks may have been granted to others, and it may never learn that it was
+    // declared down.
     if isReturning, memory.count > 0 { requestConfirmation(of: member, &node) }
     guard !claims.isEmpty else { return }
-    // It is in its grace period, as a rule. To wait longer would let a crash loop starve claims.
+    // The member is normally in its grace period. A longer wait would let a crash loop starve
+    // claims.
     rivals.wait(for: member, until: node.clock.advanced(by: 2 * node.lockRoundLength))
     askAgain([member], &node)
   }
 
-  /// Goes on with the claims that wait for members that are no longer live.
+  /// Schedules an immediate check of the claims that wait for members that are no longer live.
   mutating func handleDeparture(_ node: inout LocalNode) {
     if !sessions.active.isEmpty { nextDue = min(nextDue, node.clock) }
   }
@@ -211,21 +216,22 @@ extension Locks {
     rivals.forget(member)
   }
 
-  /// Begins to find out which members run an earlier release.
+  /// Starts detecting which members run a release without batches.
   mutating func enterRing(_ node: inout LocalNode) {
     guard !hasRings else { return }
     hasRings = true
     for member in node.livePeers { greet(member, &node) }
   }
 
-  /// Whether a live member is known to run a release without batches.
+  /// Returns whether any live member is known to run a release without batches.
   func knowsEarlierRelease(_ node: LocalNode) -> Bool {
     node.livePeers.contains { sessions[$0].dialect.isEarlierRelease }
   }
 
-  /// Handles a report that this node is down: its author may have taken this node's locks.
+  /// Handles a report that this node is down, since the reporter may have acquired this node's
+  /// locks.
   ///
-  /// That holds even if the node has refuted the suspicion that led to the report.
+  /// This applies even if the node has refuted the suspicion that led to the report.
   mutating func handleDownReport(at incarnation: UInt64, _ node: inout LocalNode) {
     guard incarnation >= confirmation.incarnation else { return }
     confirmation.incarnation = incarnation + 1
@@ -234,22 +240,23 @@ extension Locks {
     if !claims.isEmpty { confirm(with: node.livePeers, &node) }
   }
 
-  /// Finds out whether a member that suspects this node can hear it.
+  /// Handles a suspicion of this node by checking whether the suspecting member can hear it.
   ///
-  /// A deaf one takes this node's locks. If it dies, only those that it has asked know of that.
+  /// A member that can't hear this node may acquire its locks. If that member then dies, only the
+  /// members that it asked know about those grants.
   mutating func handleAccusation(by member: MemberKey, _ node: inout LocalNode) {
     guard hasRings || !claims.isEmpty, node.members.isLive(member) else { return }
     sessions[member].mayBeDeaf = true
     greet(member, &node)
   }
 
-  /// Has a member ask this node again about all its locks.
+  /// Asks a member to reconfirm all of its locks with this node.
   private mutating func requestConfirmation(of member: MemberKey, _ node: inout LocalNode) {
     sessions[member].dialect.requestsConfirmation = true
     greet(member, &node)
   }
 
-  /// Asks `members` again about all locks, a round from now at the latest.
+  /// Schedules a confirmation of all locks with `members`, at most one round from now.
   mutating func confirm(with members: [MemberKey], _ node: inout LocalNode) {
     confirmation.members.formUnion(members)
     confirmation.dueAt = min(confirmation.dueAt, node.clock.advanced(by: node.lockRoundLength))
@@ -260,7 +267,8 @@ extension Locks {
 // MARK: Pauses
 
 extension Locks {
-  /// Whether no member can have declared this node down while it ran late by `lateness`.
+  /// Returns whether a pause of `lateness` is too short for any member to have declared this node
+  /// down.
   func survives(_ lateness: UInt64, _ node: LocalNode) -> Bool {
     if lateness < node.shortestPauseLimit || PlantedFault.lockOutlastsPause.isPlanted {
       return true
@@ -271,10 +279,10 @@ extension Locks {
 
   mutating func handlePause(lateness: UInt64, _ node: inout LocalNode) {
     guard lateness >= node.shortestPauseLimit else { return }
-    // The system may have dropped requests meanwhile.
+    // The operating system may have dropped requests during the pause.
     listeningSince = node.clock
     guard !survives(lateness, node) else { return }
-    // A node that knows no member has nobody to catch up with.
+    // A node without other members has no updates to wait for, so it needs no grace period.
     if node.members.count > 1 { beginGrace(&node) }
     dropHeldLocks(&node)
   }
@@ -287,13 +295,14 @@ extension Locks {
   }
 }
 
-// MARK: The end of a lock
+// MARK: Releasing and losing locks
 
 extension Locks {
-  /// Releases a lock, or gives up the claim to it.
+  /// Releases a lock, or abandons the claim to it.
   mutating func release(_ id: LockID, _ node: inout LocalNode) {
     guard let claim = claims.removeValue(forKey: id) else { return }
-    // A holder that missed the claim must learn that it failed, while this node can still say so.
+    // A holder that missed the claim must learn that it failed, and only this node can confirm
+    // that.
     for wait in claim.waiting where !claim.isHeld && wait.member != claim.holder {
       if rivals.mayHold(wait.member, id) { requestConfirmation(of: wait.member, &node) }
     }
@@ -304,19 +313,19 @@ extension Locks {
     }
   }
 
-  /// Loses a lock that another node holds too, or has held since.
+  /// Gives up a lock that another node also holds, or has held in the meantime.
   mutating func concede(_ id: LockID, _ node: inout LocalNode) {
     node.metrics.locksContested += 1
     drop(id, &node)
   }
 
-  /// Loses all locks and begins a grace period, because the others treat this node as dead.
+  /// Drops all held locks and starts a grace period, because other members consider this node dead.
   mutating func lose(_ node: inout LocalNode) {
     beginGrace(&node)
     dropHeldLocks(&node)
   }
 
-  /// Gives up all locks and claims for good.
+  /// Drops all locks and claims permanently.
   mutating func giveUp(_ node: inout LocalNode) {
     allowedAt = .never
     for id in sortedLocks { drop(id, &node) }
@@ -333,7 +342,7 @@ extension Locks {
 }
 
 extension Locks: SelfVerifying {
-  /// Throws if a claim has no promise, or waits for a member that nobody asks; O(claims).
+  /// Throws if a claim lacks a promise, or waits for a member without an active session; O(claims).
   func verifyInvariants() throws(BrokenInvariant) {
     let active = Set(sessions.active)
     for id in sortedLocks {

@@ -1,10 +1,10 @@
-/// A lock, and what a member of its ring says about it.
+/// A lock, and the state that a ring member announces for it.
 package struct ListedLock: Hashable, Sendable {
   package enum State: Sendable, CaseIterable {
     case held
-    /// The member gets the lock as soon as its holder releases it.
+    /// The member acquires the lock as soon as the current holder releases it.
     case queued
-    /// The member can't take the lock, so that another must stand in.
+    /// The member can't acquire the lock, so another member must stand in.
     case declined
     case unlisted
   }
@@ -18,21 +18,21 @@ package struct ListedLock: Hashable, Sendable {
   }
 }
 
-/// What a member of a lock ring tells the others: the value of its ``LockScope`` entry.
+/// The encoded list of locks that a ring member publishes in its ``LockScope`` entry.
 ///
-/// An empty value announces nothing. Such a member knows only the default placement, and takes no
+/// A member that publishes an empty value supports only the default placement, and doesn't take
 /// part in hand-overs.
 package struct RingAnnouncement: Hashable, Sendable {
   package struct Header: Hashable, Sendable {
-    /// A hash of the placement that the member was given; zero for the default one.
+    /// A hash of the member's placement, or zero for the default placement.
     package var rules: UInt64
-    /// Whether its store can grant it locks.
+    /// Whether the member's store can grant locks.
     package var isReady: Bool
-    /// Whether it takes no further keys, because it has stopped serving.
+    /// Whether the member has stopped serving, and accepts no more keys.
     package var isWithdrawn = false
-    /// Whether the value has the extension, so that the member knows all rules of hand-overs.
+    /// Whether the value has the extension section, so the member supports all hand-over rules.
     package var isExtended = true
-    /// Whether it holds more locks than it lists.
+    /// Whether the member holds more locks than it lists.
     package var holdsMore = false
 
     package init(rules: UInt64, isReady: Bool) {
@@ -42,16 +42,16 @@ package struct RingAnnouncement: Hashable, Sendable {
   }
 
   package var header: Header
-  /// Sorted by ID, each once.
+  /// The locks, sorted by ID and without duplicates.
   package var locks: [ListedLock]
-  /// The ring's name, for people who look at it; left out if it has no room.
+  /// The ring's name for diagnostics, which is omitted if it doesn't fit.
   package var name: String?
 
-  /// The most locks in each list before the extension.
+  /// The maximum number of locks in each list before the extension section.
   package static let lockLimit = 4_096
-  /// Flags, rules and two counts.
+  /// The size of the flags, the rules hash and two counts.
   private static let headerSize = 13
-  /// Flags and three counts.
+  /// The size of the extension's flags and three counts.
   private static let extensionSize = 10
   private static let readyFlag: UInt8 = 1
   private static let withdrawnFlag: UInt8 = 1
@@ -63,19 +63,21 @@ package struct RingAnnouncement: Hashable, Sendable {
     self.name = name
   }
 
-  /// How many locks each list before the extension can have in a value of `size` bytes.
+  /// Returns how many locks fit in each list before the extension, in a value of `size` bytes.
   package static func capacity(in size: Int) -> Int {
     max(0, min(lockLimit, (size - headerSize) / 16))
   }
 
-  /// The most bytes of an announcement, or of changes, with `count` locks.
+  /// Returns the maximum encoded size of an announcement or change list with `count` locks.
   package static func size(listing count: Int) -> Int { headerSize + extensionSize + 8 * count }
 }
 
 // MARK: Writing
 
 extension RingAnnouncement {
-  /// The value, with as many locks as fit in `sizeLimit` bytes; empty if none does.
+  /// Encodes the announcement with as many locks as fit in `sizeLimit` bytes.
+  ///
+  /// Returns an empty value if no lock would fit.
   package func value(sizeLimit: Int) -> [UInt8] {
     let capacity = Self.capacity(in: sizeLimit)
     guard capacity > 0 else { return [] }
@@ -103,7 +105,7 @@ extension RingAnnouncement {
     return value
   }
 
-  /// The value of the entry that lists changes since the announcement.
+  /// Encodes the changes since the last announcement.
   package static func value(changes: [ListedLock]) -> [UInt8] {
     var value: [UInt8] = []
     for state in ListedLock.State.allCases {
@@ -113,7 +115,7 @@ extension RingAnnouncement {
     return value
   }
 
-  /// Moves locks from a list to the value; returns how many.
+  /// Writes up to `limit` locks, removes them from `locks`, and returns their number.
   @discardableResult
   private static func write(
     _ locks: inout ArraySlice<LockID>,
@@ -131,7 +133,9 @@ extension RingAnnouncement {
 // MARK: Reading
 
 extension RingAnnouncement {
-  /// Reads a value; nil if it is empty or malformed, but a malformed extension counts as none.
+  /// Decodes a value, or returns nil if it is empty or malformed.
+  ///
+  /// A malformed extension is treated as absent.
   package init?(_ value: [UInt8]) {
     var reader = WireReader(0..<value.count)
     guard let flags = try? reader.byte(value.span),
@@ -154,7 +158,7 @@ extension RingAnnouncement {
     if bytes.count == size { name = String(validating: bytes, as: UTF8.self) }
   }
 
-  /// Reads the changes since an announcement, sorted by ID; none if the value is malformed.
+  /// Decodes a change list sorted by ID, or returns an empty list if the value is malformed.
   package static func changes(in value: [UInt8]) -> [ListedLock] {
     var reader = WireReader(0..<value.count)
     let changes = try? read(ListedLock.State.allCases, atMost: .max, value.span, &reader)
@@ -180,13 +184,13 @@ extension RingAnnouncement {
 }
 
 extension [ListedLock] {
-  /// The state of a lock in a list that is sorted by ID; O(log n).
+  /// Returns the state of a lock in O(log n); the list must be sorted by ID.
   package func state(of id: LockID) -> ListedLock.State? {
     let index = partitionPoint { $0.id >= id }
     return index < count && self[index].id == id ? self[index].state : nil
   }
 
-  /// The list sorted by ID; of several entries for one lock the first counts.
+  /// Returns the list sorted by ID, keeping only the first entry for each lock.
   package func sortedByID() -> [ListedLock] {
     var unique: [ListedLock] = []
     for lock in sorted(by: { $0.id < $1.id }) where lock.id != unique.last?.id {

@@ -1,15 +1,15 @@
-/// The sends and asks of this node that wait for responses.
+/// Tracks this node's outstanding `send` and `ask` calls until each recipient responds or fails.
 struct Calls: Sendable {
-  /// The calls on one topic to the same members.
+  /// Identifies the calls that share a topic and a set of recipients.
   struct Lane: Hashable {
     let topic: NameKey
-    /// In ascending order.
+    /// The recipients, sorted by key.
     let recipients: [MemberKey]
   }
 
   private struct Call {
     let lane: Lane
-    /// In the order of their keys.
+    /// The recipients that haven't responded, sorted by key.
     var waiting: [(key: MemberKey, id: MemberID)]
   }
 
@@ -24,16 +24,19 @@ struct Calls: Sendable {
 
   private var calls: [CallID: Call] = [:]
   private var laneCounts: [Lane: Int] = [:]
-  /// One for each call, and some for calls that have ended.
+  /// The deadline of each call, plus stale entries for calls that have ended.
   private var timeouts = Heap<Timeout>()
-  /// When to look for calls to members that are gone.
+  /// When to check for calls whose recipients are down or have left.
   private var checkAt = Instant.never
   private(set) var failureCount = 0
 
   var count: Int { calls.count }
   var dueAt: Instant { min(checkAt, timeouts.least?.dueAt ?? .never) }
 
-  /// A lane takes at most half of what the others leave, so that a stuck one blocks no other.
+  /// Returns whether a lane may start another call.
+  ///
+  /// A lane may use at most half of the capacity that other lanes leave free, so a stuck lane can't
+  /// block them.
   func hasRoom(in lane: Lane, limit: Int) -> Bool { count + laneCounts[lane, default: 0] < limit }
 
   mutating func begin(_ id: CallID, in lane: Lane, deadline: Instant, _ node: inout LocalNode) {
@@ -56,7 +59,7 @@ struct Calls: Sendable {
     if !calls.isEmpty { checkAt = now }
   }
 
-  /// Takes a member's response: its answer, or the reason why there is none.
+  /// Handles a member's response, which is either an answer or a refusal.
   mutating func take(
     _ message: ClusterMessage,
     refusal: ClusterMessage.Failure.Reason?,
@@ -74,7 +77,7 @@ struct Calls: Sendable {
     fail(id, .init(message.sender, refusal, detail: String(decoding: detail, as: UTF8.self)), &node)
   }
 
-  /// Gives up on members that are gone, and on all once the time is over.
+  /// Fails the recipients that are down or have left, and all recipients of calls that timed out.
   mutating func advance(_ node: inout LocalNode) {
     if node.clock >= checkAt {
       checkAt = .never
@@ -85,7 +88,7 @@ struct Calls: Sendable {
     }
   }
 
-  /// Ends all calls: the node takes no packets any more.
+  /// Cancels all calls, because the node no longer receives packets.
   mutating func endAll(_ node: inout LocalNode) {
     for id in ids {
       for member in calls[id]?.waiting ?? [] { fail(id, .init(member.id, .cancelled), &node) }
@@ -93,7 +96,7 @@ struct Calls: Sendable {
     }
   }
 
-  /// The calls in the order of their deadlines, among some that have ended.
+  /// The IDs of the calls in deadline order, including some calls that have already ended.
   private var ids: [CallID] {
     var rest = timeouts
     return (0..<rest.count).compactMap { _ in rest.removeLeast()?.id }

@@ -1,12 +1,12 @@
 extension ClusterMessage {
-  /// Why a member didn't take a message, or didn't answer it.
+  /// The reason why a member didn't accept or answer a message.
   public struct Failure: Error, Sendable, Hashable {
-    /// The member.
+    /// The member that the call failed for.
     public let member: MemberID
-    /// What happened; give a `switch` over it a default.
+    /// The kind of failure; include a `default` case when you switch over it.
     public let reason: Reason
-    /// For ``Reason/handlerFailed`` and ``Reason/invalidAnswer``, the start of the error's
-    /// description; otherwise empty.
+    /// The start of the error's description for ``Reason/handlerFailed`` and
+    /// ``Reason/invalidAnswer``, and otherwise empty.
     public let detail: String
 
     package init(_ member: MemberID, _ reason: Reason, detail: String = "") {
@@ -17,26 +17,26 @@ extension ClusterMessage {
 
     /// A kind of failure.
     public struct Reason: Sendable, Hashable, CustomStringConvertible {
-      /// The reason in words that follow the member's name.
+      /// A description of the reason, phrased to follow the member's name.
       public let description: String
 
-      /// The program doesn't listen to the topic, or is leaving; it didn't get the message.
+      /// The member has no listener for the topic or is leaving, so the message wasn't delivered.
       public static let noListener = Reason(description: "does not listen to the topic")
-      /// The member's queue for the topic is full; its program didn't get the message.
+      /// The member's queue for the topic is full, so the message wasn't delivered.
       public static let busy = Reason(description: "has no room in its queue for the topic")
       /// The member's handler threw an error, or its answer was too large.
       public static let handlerFailed = Reason(description: "failed to answer")
-      /// The member answered, but too many bytes of answers were unread here.
+      /// The member answered, but this node dropped the answer because too many bytes were unread.
       public static let answerDropped = Reason(description: "answered, but too much was unread")
       /// The member answered, but its answer doesn't decode.
       public static let invalidAnswer = Reason(description: "gave an answer that does not decode")
-      /// The timeout expired; the member may have got the message, or may still get it.
+      /// The timeout expired; the member may have received the message, or may still receive it.
       public static let timedOut = Reason(description: "did not respond in time")
-      /// The member is down, or was restarted; it may have got the message.
+      /// The member is down or has restarted; it may have received the message.
       public static let down = Reason(description: "is down")
-      /// The member has left; it may have got the message.
+      /// The member has left; it may have received the message.
       public static let left = Reason(description: "has left")
-      /// This node stopped, or the task was cancelled; the member may have got the message.
+      /// This node stopped or the task was cancelled; the member may have received the message.
       public static let cancelled = Reason(description: "had not responded when the call ended")
     }
   }
@@ -49,14 +49,14 @@ extension ClusterMessage.Failure: CustomStringConvertible {
   }
 }
 
-/// Why the engine refuses to send a message; nothing was sent.
+/// The reason why the engine refused to send a message, in which case nothing was sent.
 package enum MessageRefusal: Error, Sendable, Hashable, CustomStringConvertible {
   case invalidTopic(size: Int)
   case tooLarge(size: Int)
   case unknownMember(String)
-  /// There is no room now, by the setting of this name.
+  /// The limit that the named setting configures has been reached.
   case full(setting: String)
-  /// Earlier messages to the same recipients wait for room.
+  /// Earlier messages to the same recipients are still waiting for capacity.
   case queued
   case inactive(StateError)
 

@@ -1,25 +1,25 @@
 extension ClusterMessage {
-  /// Counters of a node's messages, from zero when it starts, and what it holds for them.
+  /// A node's message counters since it started, and the current size of its message buffers.
   public struct Metrics: Sendable, Hashable, Codable {
-    /// Broadcasts of this node.
+    /// Broadcasts sent by this node.
     public var broadcastsOut = 0
     /// Broadcasts received, this node's own included.
     public var broadcastsIn = 0
-    /// Broadcasts that were no longer kept when this node asked for them.
+    /// Broadcasts that had already been discarded when this node requested them.
     public var broadcastsMissed = 0
-    /// Messages sent or asked, counted once for each recipient.
+    /// Outgoing `send` and `ask` calls, counted once per recipient.
     public var callsOut = 0
-    /// Messages that were sent to this node, or asked of it.
+    /// Incoming `send` and `ask` calls.
     public var callsIn = 0
-    /// Recipients that didn't take or answer a message of this node.
+    /// Recipients that didn't accept or answer a call from this node.
     public var callsFailed = 0
-    /// Messages received on a topic that nobody here listens to.
+    /// Messages received on a topic that has no listener on this node.
     public var unheard = 0
-    /// Messages for which a receiver's queue had no room.
+    /// Messages that didn't fit in a receiver's queue.
     public var overflows = 0
-    /// Attempts to send that found no room; a call that waits makes several.
+    /// Send attempts that hit a limit; a call that waits for capacity can count several times.
     public var refusals = 0
-    /// Packets sent for messages, including acknowledgements and those forwarded.
+    /// Packets sent for messages, including acknowledgements and forwarded packets.
     public var packetsOut = 0
     /// Bytes of messages sent again because a member lacked them.
     public var bytesResent = 0
@@ -27,10 +27,10 @@ extension ClusterMessage {
     public var sendBufferSize = 0
     /// The bytes that count against ``GossipConfiguration/Messages/receiveByteLimit``.
     public var receiveBufferSize = 0
-    /// The channels that the node keeps, its own and others'.
+    /// The number of outgoing and incoming channels.
     public var channelCount = 0
 
-    /// Creates counters of zero.
+    /// Creates metrics with all counters at zero.
     public init() {}
   }
 }

@@ -1,4 +1,4 @@
-/// A message that a member broadcast, sent or asked.
+/// A message that a member sent with `broadcast`, `send` or `ask`.
 public struct ClusterMessage: Sendable, Hashable, Codable {
   /// The member that sent it, which can be this node.
   public let sender: MemberID
@@ -7,9 +7,9 @@ public struct ClusterMessage: Sendable, Hashable, Codable {
   /// The content, up to ``payloadSizeLimit`` bytes.
   public let payload: [UInt8]
 
-  /// The most bytes of a topic: 100.
+  /// The maximum size of a topic: 100 bytes.
   public static var topicSizeLimit: Int { 100 }
-  /// The most bytes of a payload: 1 MiB.
+  /// The maximum size of a payload: 1 MiB.
   public static var payloadSizeLimit: Int { 1 << 20 }
 
   /// Creates a message.
@@ -29,21 +29,21 @@ extension ClusterMessage: CustomStringConvertible {
 }
 
 extension ClusterMessage {
-  /// What a message can carry: `[UInt8]`, `String`, or a type of yours that conforms.
+  /// A value that a message can carry: `[UInt8]`, `String`, or your own conforming type.
   public protocol Payload: Sendable {
     /// The bytes to send.
     var payloadBytes: [UInt8] { get }
   }
 
-  /// What a receiver gets: a message, or the number of messages that it missed.
+  /// An element that a receiver gets: either a message or a count of missed messages.
   public enum Notice: Sendable, Hashable, Codable {
     /// The next message.
     case message(ClusterMessage)
-    /// So many messages are missing here: the node was cut off, or the receiver was too slow.
+    /// Messages were missed at this point, because the node was cut off or the receiver too slow.
     case missed(count: Int)
   }
 
-  /// A choice among the live members, this node included.
+  /// A selection of live members, which can include this node.
   public struct Recipients: Sendable {
     package let names: [String]?
     package let includes: @Sendable (Member) -> Bool
@@ -60,9 +60,9 @@ extension ClusterMessage {
       Recipients(names: names) { _ in true }
     }
 
-    /// The members that have `key`, and `value` for it if you give one: `.having("role", "db")`.
+    /// The members that have `key`, optionally with the given value, as in `.having("role", "db")`.
     ///
-    /// Members that are about to leave aren't among them.
+    /// Members that are about to leave are excluded.
     public static func having(_ key: String, _ value: String? = nil) -> Recipients {
       matching { member in
         guard !member.isLeaving, let found = member[key] else { return false }
@@ -75,7 +75,7 @@ extension ClusterMessage {
       Recipients(names: nil, includes: condition)
     }
 
-    /// The names of those that are chosen among `members`.
+    /// Returns the names of the selected members.
     package func choose(from members: @autoclosure () -> [Member]) -> [String] {
       names ?? members().filter { $0.isLive && includes($0) }.map(\.name)
     }

@@ -1,13 +1,13 @@
-/// What the engine tells its driver about messages.
+/// An event about messages that the engine reports to its driver.
 package enum MessageEvent: Sendable, Hashable {
   case broadcast(ClusterMessage)
-  /// So many of a sender's broadcasts won't come.
+  /// This many broadcasts from a sender were lost and won't be delivered.
   case missed(Int, topic: String, sender: MemberID)
-  /// A member sends or asks; the driver is to respond.
+  /// A `send` or an `ask` has arrived, and the driver must respond to it.
   case call(IncomingCall)
-  /// A member has responded to a call of this node, or never will; once for each that was called.
+  /// A recipient has responded to this node's call or has failed; emitted once per recipient.
   case outcome(CallID, Result<ClusterMessage, ClusterMessage.Failure>)
-  /// Since the last refusal there may be room again, or all messages may have been delivered.
+  /// The driver should check again: capacity may be free, or all messages may be delivered.
   case progress
 }
 
@@ -15,18 +15,18 @@ package enum MessageEvent: Sendable, Hashable {
 package struct IncomingCall: Sendable, Hashable {
   package let id: CallID
   package let message: ClusterMessage
-  /// Says that the sender wants an answer, not just to know that the program has the message.
+  /// Whether the sender expects an answer, and not only an acknowledgement.
   package let isQuestion: Bool
-  /// From then on the sender doesn't wait any more.
+  /// The time at which the sender stops waiting.
   package let deadline: Instant
 }
 
-/// What a node says to a call.
+/// A node's response to an incoming call.
 package struct CallResponse: Sendable {
   let kind: CallMessage.Kind
   var payload: [UInt8] = []
 
-  /// The most bytes of an error's description.
+  /// The maximum size of an error description, in bytes.
   static var detailSizeLimit: Int { 512 }
 
   package static var taken: CallResponse { CallResponse(kind: .done) }

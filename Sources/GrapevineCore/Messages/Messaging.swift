@@ -1,17 +1,17 @@
-/// Messages: broadcasts, and calls that wait for responses.
+/// The engine's entry point for messages, which sends and delivers broadcasts, calls and responses.
 ///
-/// Both travel in channels, which deliver once and in order. Channels share nothing with replicated
-/// state or with each other, so that none waits for another.
+/// All of them travel in channels, which deliver once and in order. Channels are independent of
+/// replicated state and of each other, so none blocks another.
 struct Messaging: Sendable {
   private var outgoing = OutgoingChannels()
   private var incoming = ChannelTable<IncomingChannel>()
   private var calls = Calls()
   private var courier = Courier()
-  /// When this node first knew of another member.
+  /// When this node first learned of another member.
   private var joinedAt = Instant.never
-  /// When incoming channels were last searched for memory to give back.
+  /// When memory was last reclaimed from the incoming channels.
   private var reclaimedAt = Instant.zero
-  /// Says that the driver has been refused something, and waits for ``MessageEvent/progress``.
+  /// Whether the driver is waiting for a ``MessageEvent/progress`` event.
   private var isAwaited = false
   private var progressAt = Instant.never
   private(set) var nextDue = Instant.never
@@ -27,7 +27,7 @@ struct Messaging: Sendable {
 
   var hasChannels: Bool { outgoing.table.count + incoming.count > 0 }
 
-  /// Says whether the live members have acknowledged all that this node has sent.
+  /// Returns whether the live members have acknowledged every message that this node has sent.
   mutating func isDelivered(_ node: inout LocalNode) -> Bool {
     let isDone = outgoing.table.ids.allSatisfy { outgoing.table[$0]?.isDelivered(&node) ?? true }
     isAwaited = isAwaited || !isDone
@@ -38,7 +38,8 @@ struct Messaging: Sendable {
     let count = max(outgoing.table.count, incoming.count)
     try require(count <= limits.channelLimit, "\(count) channels")
     try require(calls.count <= limits.callLimit, "\(calls.count) calls")
-    // The last record may have begun a message, and completed empty ones of three bytes each.
+    // The last record may have started a maximum-size message, and completed many empty messages
+    // that take only three bytes each on the wire.
     let slack = ClusterMessage.payloadSizeLimit + limits.window * MessageLog.overhead
     try require(incoming.size <= limits.receiveByteLimit + slack, "\(incoming.size) bytes received")
   }
@@ -53,7 +54,7 @@ struct Messaging: Sendable {
     )
   }
 
-  /// Has the driver try again; one event serves a whole batch of packets.
+  /// Schedules a progress event if the driver waits for one; it covers a whole batch of packets.
   private mutating func recordProgress(at now: Instant) {
     guard isAwaited else { return }
     (isAwaited, progressAt) = (false, max(now, outgoing.searchAt))
@@ -80,9 +81,11 @@ extension Messaging {
     deliver(ClusterMessage(sender: node.id, topic: topic, payload: payload), &node)
   }
 
-  /// Sends to members or asks them; returns the call's number, and those whose outcomes follow.
+  /// Starts a `send` or an `ask`, and returns its ID and the members that will each have an
+  /// outcome.
   ///
-  /// A nested call passes `callLimit`, which the calls that wait for its handler may have used up.
+  /// A nested call is exempt from `callLimit`, because the calls that wait for its handler may have
+  /// exhausted that limit.
   mutating func call(
     _ kind: CallMessage.Kind,
     _ payload: [UInt8],
@@ -122,7 +125,7 @@ extension Messaging {
     to call: IncomingCall,
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
-    // By name: the caller may have gone on under a later generation.
+    // Look up the caller by name, since it may have moved to a later generation.
     guard !node.isSilent, let key = node.members.key(named: call.message.sender.name) else {
       return
     }
@@ -145,7 +148,7 @@ extension Messaging {
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
     let isCall = message.kind == .send || message.kind == .ask
-    // A caller that is down here has just shown that it lives.
+    // Respond even to a caller that is marked down, since its call has just shown that it is alive.
     let peers = keys.filter { $0 != node.key && (!isCall || node.members.isLive($0)) }
     try send(
       message.bytes,
@@ -196,7 +199,7 @@ extension Messaging {
 // MARK: Receiving
 
 extension Messaging {
-  /// Passes on a push with a record, and takes the record if this node is on its arc.
+  /// Forwards a push that carries a channel record, and handles the record if it is for this node.
   @inline(never)
   mutating func takePush(
     _ head: PushHead,
@@ -251,9 +254,9 @@ extension Messaging {
     of header: ChannelHeader,
     _ node: inout LocalNode
   ) {
-    // A missed call is its caller's to report.
+    // Report only missed broadcasts. A missed call is reported by its caller.
     if header.isBroadcast, yield.missed > 0 {
-      // No sum of what peers claim may overflow.
+      // Clamp the count, so that values from peers can't overflow the sum.
       let count = Int(min(yield.missed, 1 << 30))
       courier.metrics.broadcastsMissed = min(courier.metrics.broadcastsMissed + count, 1 << 62)
       node.tell(.message(.missed(count, topic: header.topic, sender: header.sender)))
@@ -303,7 +306,7 @@ extension Messaging {
   }
 }
 
-// MARK: Time and members
+// MARK: Timers and membership
 
 extension Messaging {
   mutating func advance(_ node: inout LocalNode) {
@@ -338,7 +341,7 @@ extension Messaging {
     schedule()
   }
 
-  /// A member has come, or its status has changed.
+  /// Handles a new member, or a change of a member's status.
   mutating func noteMembersChanged(at now: Instant) {
     joinedAt = min(joinedAt, now)
     calls.noteMembersChanged(at: now)
