@@ -1,6 +1,7 @@
-// docs/performance.md has the measurement behind each value.
+// Presets for one machine, one data center and several regions. docs/performance.md has the
+// measurements behind the values.
 extension GossipConfiguration {
-  /// Settings for nodes on one machine, as in development: a crash is known in half a second.
+  /// Settings for nodes on one machine, as in development, which detect a crash in half a second.
   ///
   /// The ``interval`` is 100 ms, so a process that stops for half a second is declared down too.
   public static var local: GossipConfiguration {

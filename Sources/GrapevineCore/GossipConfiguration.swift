@@ -5,19 +5,20 @@
 public struct GossipConfiguration: Sendable, Hashable {
   /// The time between two scheduled heartbeats, 10 ms to 1 h.
   ///
-  /// Each pause varies by up to 10 % either way. Failure detection and idle traffic scale with it.
+  /// Each interval varies by up to 10 % either way. Failure detection time and idle traffic scale
+  /// with this setting.
   public var interval: Duration = .milliseconds(500)
 
   /// The cluster's label, 1 to 255 bytes; nil for none.
   ///
-  /// Nodes with different labels never merge, nor do a node with a label and one without. White
-  /// space at either end, such as the line end of a file, is ignored. The label prevents accidents;
-  /// it is no secret.
+  /// Nodes with different labels never merge, nor does a node with a label merge with one without.
+  /// Leading and trailing white space, such as a file's final newline, is ignored. The label
+  /// prevents accidents; it is not a secret.
   public var label: String?
 
   /// The largest UDP payload that the node sends, in bytes, 512 to 65,507.
   ///
-  /// The default fits every IPv6 path: 1,280 bytes less 48 for the headers. The kernel fragments
+  /// The default fits every IPv6 path: 1,280 bytes minus 48 for the headers. The kernel fragments
   /// packets that exceed the path's MTU, and many networks drop fragments. The node accepts larger
   /// packets from others.
   public var maximumPacketSize = 1_232
@@ -25,36 +26,37 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// The most packets sent in answer to one received packet, 1 to 64.
   public var burst = 8
 
-  /// The most packets that wait to be sent, 64 to 1,048,576; further ones are dropped and counted.
+  /// The most packets queued for sending, 64 to 1,048,576; further ones are dropped and counted.
   public var packetQueueLimit = 4_096
 
-  /// How many bytes a peer may lack before they are sent over TCP instead of UDP, 1 KiB to 1 GiB.
+  /// The amount of missing data, in bytes, above which a peer is updated over TCP instead of UDP, 1
+  /// KiB to 1 GiB.
   public var streamThreshold = 32_768
 
-  /// How long a connection attempt or a stream without progress may last, 100 ms to 10 min.
+  /// The timeout for connection attempts and for streams that make no progress, 100 ms to 10 min.
   public var streamTimeout: Duration = .seconds(10)
 
-  /// The most bytes that one stream queues ahead of its socket, 64 KiB to 1 GiB.
+  /// The most bytes that one stream queues for its socket, 64 KiB to 1 GiB.
   public var streamQueueLimit = 262_144
 
   /// The most bytes that all streams together buffer in each direction, 1 MiB to 1 TiB.
   ///
-  /// Incoming, this counts incomplete messages: beyond the limit the node ends the stream whose
-  /// message has been incomplete for longest. Outgoing, it counts queued data: beyond the limit the
-  /// node prepares no more. One message of the largest size always fits.
+  /// For input, this counts incomplete messages. Over the limit, the node closes the stream whose
+  /// message has been incomplete the longest. For output, it counts queued data, and the node stops
+  /// producing more while over the limit. One message of the largest size always fits.
   public var streamMemoryLimit = 8_388_608
 
-  /// The most streams that peers may hold open to this node, 1 to 65,536; others are told to try
-  /// again.
+  /// The most open inbound streams, 1 to 65,536; further peers are asked to retry.
   public var inboundStreamLimit = 64
 
-  /// The most streams that this node holds open to others, 1 to 65,536; further ones wait.
+  /// The most open outbound streams, 1 to 65,536; further ones wait.
   public var outboundStreamLimit = 8
 
   /// How long the holder of a name has to answer before another node may take the name, 10 ms to 10
   /// min.
   ///
-  /// With a raised ``suspicionGrace`` it has at least as long as its locks outlast a pause.
+  /// If ``suspicionGrace`` is raised, the timeout is at least as long as the longest pause that
+  /// locks survive.
   public var nameCheckTimeout: Duration = .seconds(2)
 
   /// The most addresses that the node remembers as seeds, 1 to 1,048,576; the oldest is dropped
@@ -66,28 +68,30 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// How many members observe each member's heartbeats, 1 to 8.
   ///
-  /// They get them in turn. With three, two can agree on a crash while the third is itself down or
-  /// cut off.
+  /// Heartbeats go to the observers round robin. With three observers, two can agree on a crash
+  /// while the third is down or cut off.
   public var observerCount = 3
 
-  /// Whether a member whose process ends is found within milliseconds, not by its silence.
+  /// Whether to detect a member's process exit within milliseconds, instead of waiting for missed
+  /// heartbeats.
   ///
-  /// Each observer then keeps a silent TCP connection to the member, which takes about twice
-  /// ``observerCount`` descriptors on each node.
+  /// Each observer then keeps an idle TCP connection to the member. This uses about twice
+  /// ``observerCount`` file descriptors on each node.
   public var fastDetection = true
 
-  /// Whether changes are pushed along a tree at once, or travel with heartbeats and pulls alone.
+  /// Whether changes are pushed along a tree immediately, or spread only through heartbeats and
+  /// pulls.
   public var push = PushMode.tree
 
-  /// Into how many parts each step of a push splits the members still to be reached, 2 to 16.
+  /// The number of branches at each level of a push tree, 2 to 16.
   ///
   /// With eight a push reaches 64 members in two hops and 4,096 in four.
   public var pushFanout = 8
 
-  /// Along how many different trees each push is sent, 1 to 4.
+  /// The number of different trees along which each push is sent, 1 to 4.
   ///
-  /// With two, a lost packet rarely costs a member the push. A node that sees packet loss may add
-  /// one.
+  /// With two trees, a lost packet rarely makes a member miss the push. A node that sees packet
+  /// loss may add one more.
   public var pushRedundancy = 2
 
   /// The most hops that a push travels, 1 to 64.
@@ -95,11 +99,10 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// The most pushes that a node starts in an interval, 1 to 1,000.
   ///
-  /// Heartbeats and pulls carry the changes beyond it, and those larger than a packet.
+  /// Heartbeats and pulls carry any further changes, as well as changes larger than a packet.
   public var pushLimit = 20
 
-  /// The most packets that a node spends at once on pushes about other members' status, 16 to
-  /// 4,096.
+  /// The burst limit, in packets, for pushes about other members' status, 16 to 4,096.
   ///
   /// The budget refills within four intervals. It bounds what a node sends when many members go
   /// down or come up together; heartbeats then carry the rest.
@@ -110,29 +113,29 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// The phi at which an observer probes a silent member, 1 to 64.
   ///
-  /// A higher value is slower and makes fewer mistakes. A phi of 8 means that one silence in 10⁸ of
-  /// a live member would last this long.
+  /// A higher value detects crashes more slowly and causes fewer false alarms. A phi of 8 means
+  /// that a live member stays silent this long once in 10⁸ times.
   public var suspicionThreshold = 8
 
   /// How many gaps between a member's heartbeats an observer keeps to compute phi, 4 to 1,024.
   ///
-  /// The default covers a minute and a half, or half a minute under heavy loss: enough to recognise
-  /// a lossy path, and short enough to follow when it changes. A node judges loss from at least 16
-  /// gaps, so keep this times ``observerCount`` well above 16: otherwise it never notices heavy
-  /// loss, and goes on sending each heartbeat to one observer.
+  /// The default covers a minute and a half, or half a minute under heavy loss. That is long enough
+  /// to recognize a lossy path, and short enough to follow changes. A node needs at least 16 gaps
+  /// to estimate loss, so keep this value times ``observerCount`` well above 16. Otherwise the node
+  /// never notices heavy loss, and keeps sending each heartbeat to only one observer.
   public var arrivalWindow = 64
 
-  /// How many intervals of silence lead to a probe whatever the phi, 3 to 1,000.
+  /// The number of silent intervals that triggers a probe regardless of phi, 3 to 1,000.
   ///
-  /// Intervals in which it is another observer's turn to hear the member don't count.
+  /// Intervals in which the heartbeat goes to another observer don't count.
   public var silenceLimit = 20
 
-  /// How many members are asked for an indirect probe of a silent one, up to 16.
+  /// The number of relays for an indirect probe of a silent member, up to 16.
   public var relayCount = 3
 
   /// The most silent members that a node probes at a time, 1 to 1,024.
   ///
-  /// It bounds the traffic that the loss of many members causes. The others wait for their turn.
+  /// This bounds the traffic after a mass failure. Further silent members are probed later.
   public var verificationLimit = 5
 
   /// The most indirect probes and other relayed requests that await an answer, 16 to 65,536.
@@ -143,39 +146,40 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// How many intervals pass between the second observer's suspicion and the moment the member is
   /// declared down, 1 to 100.
   ///
-  /// In this time a live member refutes the suspicion. It is never shorter than two intervals or
-  /// eight round trips. If all nodes have a longer one, locks survive longer pauses.
+  /// A live member refutes the suspicion during this time. The grace period is never shorter than
+  /// two intervals or eight round trips. If all nodes use a longer one, locks survive longer
+  /// pauses.
   public var suspicionGrace = 2
 
   /// How many intervals the suspicion of a single observer must last to declare a member down, 1 to
   /// 1,000.
   public var loneAccuserGrace = 20
 
-  /// For how many intervals an observer trusts its suspicion of a member less after the member
-  /// refuted one, up to 10,000.
+  /// For how many intervals an observer is slower to suspect a member that refuted its suspicion,
+  /// up to 10,000.
   ///
-  /// It doubles its threshold for that member, so that one bad link does not cause suspicions again
-  /// and again.
+  /// The observer doubles its threshold for that member, so that one bad link does not cause
+  /// repeated suspicions.
   public var cautionSpan = 120
 
   /// The largest factor by which a node that runs late raises its own ``suspicionThreshold``, 1 to
   /// 64.
   public var healthLimit = 8
 
-  /// The most calls of `waitForReplication` that wait at a time, 1 to 1,048,576; a further one
-  /// fails with `busy`.
+  /// The most concurrent calls of `waitForReplication`, 1 to 1,048,576; a further one fails with
+  /// `busy`.
   public var spreadLimit = 1_024
 
-  /// How long a node takes no locks after it starts, meets its first peer, or loses its locks to a
-  /// pause, 1 ms to 10 min.
+  /// How long a node acquires no locks after it starts, meets its first peer, or loses its locks to
+  /// a pause, 1 ms to 10 min.
   ///
-  /// In this time the node and the other members learn of each other.
+  /// This gives the node and the other members time to discover each other.
   public var lockGrace: Duration = .seconds(2)
 
-  /// For how many locks a node remembers the last epoch and who asked, 1 to 16,777,216.
+  /// The most locks for which a node remembers the last epoch and the requesters, 1 to 16,777,216.
   ///
-  /// Beyond it, later epochs are higher than necessary, and a crashed member that had asked for
-  /// some locks delays all of them until it is declared down.
+  /// Over the limit, new epochs are higher than necessary. Also, if a member that requested locks
+  /// crashes, every lock is delayed until that member is declared down.
   public var lockMemoryLimit = 65_536
 
   /// How many tombstones older than ``tombstoneAge`` make a node compact its state, 1 to 2³⁰.
@@ -189,20 +193,20 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// How long a member tombstone is kept, 1 ms to a year.
   ///
-  /// The tombstone keeps outdated state from bringing an expired member back. Values below
-  /// ``memberExpiry`` count as that.
+  /// The tombstone keeps outdated state from bringing an expired member back. The effective
+  /// lifetime is at least ``memberExpiry``.
   public var graveLifetime: Duration = .seconds(86_400)
 
   /// The most member tombstones that are kept, 1 to 16,777,216; the oldest is dropped first.
   public var graveLimit = 4_096
 
-  /// The most members that a node holds, itself included, 2 to 16,777,216.
+  /// The most members that a node stores, itself included, 2 to 16,777,216.
   public var memberLimit = 100_000
 
   /// The most keys that one member may have, 1 to 2³⁰.
   ///
-  /// Tombstones of deleted keys need room as well, but never cause a new key to be refused: if they
-  /// leave none, the older half of them is dropped before ``tombstoneAge``.
+  /// Tombstones of deleted keys count toward the limit, but never cause a new key to be refused. If
+  /// they use up the limit, the older half of them is dropped before ``tombstoneAge``.
   public var entryLimit = 1_000_000
 
   /// The largest key, in bytes of UTF-8, 1 to 65,535.
@@ -211,9 +215,9 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// The largest value, in bytes, up to 8 MiB.
   public var valueSizeLimit = 1_048_576
 
-  /// The most bytes of other members' state that a node holds, bookkeeping included, up to 2⁴⁶.
+  /// The most bytes of other members' state that a node stores, bookkeeping included, up to 2⁴⁶.
   ///
-  /// New state beyond it is refused, counted, and logged once for each member.
+  /// New state over the limit is refused, counted, and logged once for each member.
   public var remoteStateLimit = 1_073_741_824
 
   /// The limits of `broadcast`, `send` and `ask`.
@@ -240,10 +244,11 @@ public struct InvalidConfiguration: Error, Hashable, Sendable, CustomStringConve
   public let name: String
   /// The value that was given.
   public let value: String
-  /// What is allowed, such as `10 ms to 1 h`.
+  /// The allowed values, such as `10 ms to 1 h`.
   public let rule: String
-  /// What is wrong with this value, where the rule alone does not tell, and what is allowed: `the
-  /// port is 65536: it must be at most 65535`.
+  /// A specific explanation for cases where `rule` alone is not enough.
+  ///
+  /// For example: `the port is 65536: it must be at most 65535`.
   package let problem: String?
 
   /// Creates an error about the setting `name`.
@@ -258,7 +263,7 @@ public struct InvalidConfiguration: Error, Hashable, Sendable, CustomStringConve
     self.problem = problem
   }
 
-  /// What is wrong or allowed, to follow the value and a colon.
+  /// The part of the description that follows the value and a colon.
   package var reason: String { problem ?? "it must be \(rule)" }
 
   /// The error as a sentence.
@@ -268,7 +273,7 @@ public struct InvalidConfiguration: Error, Hashable, Sendable, CustomStringConve
 extension InvalidConfiguration {
   /// Whether the names, the values and the rules are equal.
   public static func == (first: InvalidConfiguration, second: InvalidConfiguration) -> Bool {
-    // A program can't give `problem` to an error that it compares with.
+    // Ignore `problem`, because user code can't set it on an error that it compares against.
     first.name == second.name && first.value == second.value && first.rule == second.rule
   }
 
@@ -281,10 +286,10 @@ extension InvalidConfiguration {
 }
 
 extension InvalidConfiguration {
-  /// Checks the name of a node or the label of a cluster, without white space at its ends.
+  /// Validates a node name or cluster label, ignoring leading and trailing white space.
   ///
-  /// One in which bytes were replaced is refused: others would become the same, and two clusters
-  /// would merge.
+  /// Text that contains U+FFFD is rejected. Different invalid inputs would decode to the same text,
+  /// which could merge two clusters.
   package static func check(
     word: String,
     name: String,
@@ -307,7 +312,7 @@ extension InvalidConfiguration {
 extension GossipConfiguration {
   /// Checks that every setting is in its range.
   ///
-  /// - Throws: ``InvalidConfiguration`` for the first setting that is not.
+  /// - Throws: ``InvalidConfiguration`` for the first setting that is out of range.
   public func validate() throws(InvalidConfiguration) {
     try check("interval", interval, .milliseconds(10), .seconds(3_600))
     if let label {

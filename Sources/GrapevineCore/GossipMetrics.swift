@@ -1,4 +1,4 @@
-/// Counters of a node's protocol, from zero when it starts.
+/// A node's protocol counters, which start at zero.
 public struct GossipMetrics: Sendable, Hashable, Codable {
   /// Packets received.
   public var packetsIn = 0
@@ -16,14 +16,14 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public var streamBytesIn = 0
   /// Bytes sent over streams.
   public var streamBytesOut = 0
-  /// The most bytes that ever waited in one stream for its socket.
+  /// The peak number of bytes queued on a single stream.
   public var streamQueuePeak = 0
   /// Streams that ended before their work was done.
   public var streamsFailed = 0
   /// Inbound streams that this node refused.
   ///
-  /// Either it was busy, or the peer had another label, no protocol version in common, or a name
-  /// that another member holds.
+  /// Either this node was busy, or the peer had a different label, no protocol version in common,
+  /// or the name of another member.
   public var streamsRefused = 0
   /// Heartbeats received.
   public var heartbeatsIn = 0
@@ -45,19 +45,19 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public var pushPacketsIn = 0
   /// Pushes received that contained something new.
   public var pushesNew = 0
-  /// The number of hops that the last push with something new took to this node.
+  /// The number of hops that the latest push with new data took to reach this node.
   public var pushHopsLast = 0
-  /// Pulls: times that a packet showed that a peer had more, and this node asked for it at once.
+  /// Pulls sent: immediate requests for data after a packet showed that a peer was ahead.
   public var pullsOut = 0
-  /// Pings sent, including those for other members.
+  /// Pings sent, including those on behalf of other members.
   public var pingsOut = 0
   /// Pings received.
   public var pingsIn = 0
-  /// Indirect probes that this node asked others for.
+  /// Indirect probes that this node requested from other members.
   public var relaysOut = 0
-  /// Indirect probes that others asked this node for.
+  /// Indirect probes that other members requested from this node.
   public var relaysIn = 0
-  /// Answers to pings received.
+  /// Acks received.
   public var acksIn = 0
   /// Silent members that only an indirect probe reached.
   public var relayAnswers = 0
@@ -69,12 +69,12 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public var accusationsOut = 0
   /// Members that this node itself declared down.
   public var verdictsOut = 0
-  /// Members that this node declared down on one observer's suspicion, which had lasted long
-  /// enough.
+  /// Members that this node declared down after a single observer's suspicion outlasted its grace
+  /// period.
   public var loneVerdicts = 0
-  /// Reports that a member is down which this node checked with that member first.
+  /// Reports that a member is down which this node first verified by pinging that member.
   public var challengesOut = 0
-  /// Members that refuted such a report.
+  /// Reports that a member is down which the member refuted when this node pinged it.
   public var challengesRefuted = 0
   /// Times that this process did not run for an interval or longer.
   public var pauses = 0
@@ -82,11 +82,11 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public var requestsOut = 0
   /// Locks that this node obtained.
   public var locksGranted = 0
-  /// Locks that this node gave up because another member held them or had been promised them.
+  /// Locks that this node gave up because another member held them or had a promise for them.
   public var locksContested = 0
   /// Requests for replication status and locks received, including those to relay.
   public var requestsIn = 0
-  /// Replies to such requests received.
+  /// Replies received to requests for replication status and locks.
   public var repliesIn = 0
   /// Keys of other members applied.
   public var entriesIn = 0
@@ -94,7 +94,7 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public var entriesOut = 0
   /// Times that this node dropped its own old tombstones.
   public var compactions = 0
-  /// Updates about an expired member that its member tombstone rejected.
+  /// Updates about an expired member that were rejected because of its tombstone.
   public var gravesHit = 0
   /// Snapshots applied.
   public var snapshotsIn = 0
@@ -111,40 +111,40 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   /// Received messages that were dropped, by reason.
   public var drops = Drops()
 
-  /// Creates counters of zero.
+  /// Creates metrics with all counters at zero.
   public init() {}
 
   /// Why a received message, or a part of it, was dropped.
   public enum DropReason: Int, Sendable, Hashable, Codable, CaseIterable {
-    /// It is shorter than a header.
+    /// The message is shorter than a header.
     case tooShort
-    /// It does not begin with the protocol's magic byte.
+    /// The message does not begin with the protocol's magic byte.
     case wrongMagic
-    /// It has a protocol version that this node does not speak.
+    /// The message has a protocol version that this node does not support.
     case wrongVersion
-    /// It is encrypted, and this node has no keys.
+    /// The message is encrypted, and this node has no keys.
     case sealed
-    /// It comes from a cluster with another label.
+    /// The message comes from a cluster with a different label.
     case wrongLabel
-    /// It is of an unknown kind.
+    /// The message is of an unknown kind.
     case unknownKind
-    /// It violates the wire format.
+    /// The message violates the wire format.
     case malformed
-    /// It contains a name or key that is not UTF-8.
+    /// The message contains a name or key that is not UTF-8.
     case notUTF8
-    /// It builds on a version that this node does not have yet.
+    /// The update builds on a version that this node does not have yet.
     case gap
-    /// It was prepared for another replica, and applying it could lose a deletion.
+    /// The update was prepared for another replica, and applying it could lose a deletion.
     case refused
-    /// It is about a previous instance of a member, or an expired one.
+    /// The update is about an expired member or a previous instance.
     case stale
-    /// It is about a member whose key on the wire belongs to another member.
+    /// The update is about a member whose key on the wire collides with another member's.
     case keyCollision
-    /// It would exceed a limit.
+    /// Accepting the message would exceed a limit.
     case limit
-    /// It comes from this node itself.
+    /// The message comes from this node itself.
     case fromSelf
-    /// It is meant for another member, or a previous instance of this one.
+    /// The message is meant for another member, or for a previous instance of this one.
     case misdirected
   }
 
@@ -152,7 +152,7 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public struct Drops: Sendable, Hashable, Codable {
     private var counts = [Int](repeating: 0, count: DropReason.allCases.count)
 
-    /// Creates counts of zero.
+    /// Creates a value with all counts at zero.
     public init() {}
 
     /// Decodes the counts; there must be one for each reason.

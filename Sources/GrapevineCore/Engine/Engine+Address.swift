@@ -1,12 +1,12 @@
-// The address that others are told, and addresses of others that can't be right.
+// Changes this node's advertised address, and samples the addresses of its peers.
 extension Engine {
-  /// Has others told another address of this node from now on.
+  /// Changes the address that this node advertises.
   package mutating func move(to endpoint: Endpoint, now: Instant) {
     tick(now)
     let incarnation = node.members.status(node.slot).incarnation
     guard node.phase == .active, endpoint != node.endpoint, incarnation < .max - 1 else { return }
     heartbeats.removeSeeds { $0 == endpoint }
-    // A member's address changes with its incarnation; but where nobody knows it, it is a newcomer.
+    // An address change needs a new incarnation, unless no peer knows this node yet.
     let isKnown = names.isAccepted || node.members.count > 1
     node.members.update(node.slot) {
       $0.endpoint = endpoint
@@ -16,8 +16,8 @@ extension Engine {
     if isKnown { pushStatus(of: node.key) }
   }
 
-  /// The addresses of at most `limit` live members, evenly spread among all; of seeds where no
-  /// other member is live.
+  /// Returns the addresses of up to `limit` live peers, sampled evenly, or seed addresses if it
+  /// finds none.
   package func peerEndpoints(atMost limit: Int) -> [Endpoint] {
     var endpoints: [Endpoint] = []
     let step = max(1, node.members.count / limit)

@@ -1,12 +1,13 @@
-// The life of a crash, as the engine takes part in it: it tells others what the detector finds out.
+// Connects the failure detector to the rest of the engine: routes pings, acks and closed liveness
+// connections to it, and pushes its findings.
 extension Engine {
   @inline(__always)
   var outlook: Outlook { detector.outlook(node.members) }
 
-  /// Does what is due about silent members.
+  /// Runs the failure detector's timers, and acts on its findings.
   mutating func detectFailures() {
     if node.clock >= detector.rings.dueAt { detector.updateRings(&node) }
-    // The others may have taken over what a damped node held.
+    // Other members may have taken over a damped node's locks.
     if detector.beginsCheckWhileDamped(node) { locks.lose(&node) }
     push(detector.checkReachability(&node))
     var pass = detector.beginPass()
@@ -21,14 +22,15 @@ extension Engine {
     }
   }
 
-  /// Handles the end of a liveness connection.
+  /// Handles a closed liveness connection, and pushes an exit report if the close indicates a
+  /// crash.
   mutating func handleEnd(_ closure: StreamClosure, ofKept id: StreamID) {
     guard let key = liveness.handleEnd(closure, of: id, &node), detector.handleExit(of: key, &node)
     else { return }
     noteUpdate(after: push.add(exit: key, outlook, &node))
   }
 
-  /// Answers the hello of an observer's liveness connection, which came from `port`.
+  /// Accepts or refuses an observer's liveness connection, whose hello names source port `port`.
   mutating func answerObserver(_ observer: MemberKey, from port: UInt16, _ session: StreamSession) {
     if let code = Liveness.refusal(of: session, by: observer, from: port, &node) {
       return refuse(session.id, [code.rawValue])
@@ -38,15 +40,15 @@ extension Engine {
     liveness.hold(session.id, for: observer, &node)
   }
 
-  /// Tells others that this node has refuted, if it has.
+  /// Pushes this node's new status if it has refuted a claim.
   mutating func push(_ refutation: FailureDetector.Refutation?) {
     guard let refutation else { return }
-    // It was cut off: what it has not told yet of others it does not push.
+    // This node was cut off, so drop its pending, unreliable status updates about other members.
     if refutation == .verdict { push.removeStatuses(but: node.key) }
     pushStatus(of: node.key)
   }
 
-  // MARK: Pings and their answers
+  // MARK: Pings and acks
 
   /// Answers a ping that is meant for this instance.
   ///
@@ -59,14 +61,14 @@ extension Engine {
     node.metrics.pingsIn += 1
     if let section = ping.section { takeUpdateOfSelf(section) }
     guard !node.isSilent else { return }
-    // Refuting may have begun a new instance; the one that was asked for is no more.
+    // Refuting may have raised the generation, in which case the pinged instance no longer exists.
     guard ping.target == node.key else { return }
     if ping.section != nil { locks.handleAccusation(by: peer, &node) }
     let claim = (ping.section?.claim).map { detector.answer(to: $0, node) }
     node.acknowledge(ping.sequence, node.key, to: source, saying: claim)
   }
 
-  /// Takes an answer: to a question of this node, or to one that it asked for another.
+  /// Routes an ack to the part that sent or relayed the ping.
   mutating func takeAck(
     _ ack: Ping,
     _ bytes: Span<UInt8>,
@@ -77,10 +79,10 @@ extension Engine {
     let owner = node.acks.owner(of: ack.sequence)
     let isDirect = peer == ack.target
     if isDirect, let section = ack.section {
-      // A member that is asked about a report may concede it.
+      // A challenged member may confirm the report that it is down.
       let isAsked = owner == .challenge && detector.challenges.expects(ack.sequence, from: peer)
       if apply(section, bytes, by: isAsked ? .challenge : .push, from: peer).isBehind {
-        // A member that had a tombstone here has refuted that.
+        // The member refuted its tombstone, so fetch its state again.
         AntiEntropy.pull([peer], from: source, &node)
       }
     }
@@ -98,7 +100,7 @@ extension Engine {
     }
   }
 
-  /// Compares state over a stream with a member that answers only probes by stream.
+  /// Starts a sync over a stream with a member that answered a probe only over a stream.
   mutating func handleProbeAnswer(on id: StreamID, by peer: MemberKey) {
     guard detector.takeAnswer(by: id, of: peer, &node), let slot = node.members.slot(of: peer)
     else { return }

@@ -1,4 +1,4 @@
-// Messages on streams: each goes to the part that it is for.
+// Dispatches each message received on a stream to the part of the engine that handles it.
 extension Engine {
   mutating func handle(
     _ kind: FrameKind,
@@ -31,7 +31,7 @@ extension Engine {
     }
   }
 
-  // MARK: Exchanges
+  // MARK: Syncs
 
   private mutating func handle(
     _ kind: FrameKind,
@@ -47,7 +47,7 @@ extension Engine {
     case .digest:
       let confirmed = try antiEntropy.syncs[sync].handleDigest(bytes, reader, &node)
       noteConfirmed(confirmed, by: peer)
-      // A packet may have been on its way since before the peer forgot what it held.
+      // Trust the stream's digest over packets, which may predate the peer losing its state.
       queries.spreads.end(for: peer, holding: confirmed ?? 0, &node)
       if !session.isInbound { inquiries.noteStreamAnswer(of: peer, &node) }
     case .delta:
@@ -83,7 +83,7 @@ extension Engine {
         && antiEntropy.indexOfSync(on: id).map { antiEntropy.syncs[$0].isPeerNew } == true
       var isNew = apply(section, bytes, by: .exchange, from: sender).hasProgress
       if isNewcomer, node.members.contains(section.key) { pushNewcomer(section.key) }
-      // The section may have made this node silent, which ends all streams.
+      // Applying the section may have superseded this node, which closes all streams.
       guard let sync = antiEntropy.indexOfSync(on: id) else { continue }
       if section.state?.isSnapshot == true {
         let othersSize = antiEntropy.stagedSize - antiEntropy.syncs[sync].stagedSize
@@ -100,7 +100,7 @@ extension Engine {
     antiEntropy.indexOfSync(on: id).map { antiEntropy.syncs[$0].hasReceivedDone } ?? false
   }
 
-  /// Ends an outbound exchange in which both sides are done.
+  /// Finishes an outbound sync once both sides are done.
   mutating func finishSyncIfDone(_ id: StreamID) {
     guard let sync = antiEntropy.indexOfSync(on: id), antiEntropy.syncs[sync].hasReceivedDone,
       antiEntropy.syncs[sync].hasSentDone, let session = node.streams.find(id),

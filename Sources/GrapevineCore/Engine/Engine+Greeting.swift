@@ -1,7 +1,7 @@
-// The first message in each direction of a stream: who is there, what for, and whether a newcomer's
-// name is taken.
+// Runs the stream handshake, which accepts or refuses a peer based on its label, protocol version,
+// purpose and name.
 extension Engine {
-  /// This node's greeting: versions, label, purpose, and its identity and status.
+  /// Encodes this node's hello: protocol versions, label, purpose, identity and status.
   func hello(_ purpose: StreamPurpose) -> [UInt8] {
     var bytes: [UInt8] = []
     Hello(label: node.outbox.label, purpose: purpose, instance: node.instance).write(to: &bytes)
@@ -59,7 +59,7 @@ extension Engine {
     }
   }
 
-  /// Answers who opened a stream.
+  /// Accepts or refuses the hello of an inbound stream.
   private mutating func answer(
     _ hello: Hello,
     _ peer: MemberID,
@@ -84,7 +84,7 @@ extension Engine {
     }
     if hello.purpose == .sync, hello.instance != node.instance, !node.hasRoom(for: peer) {
       node.noteMemberRefused(peer)
-      // Who does not read the limit comes back, as to one that is busy.
+      // Older peers ignore the appended limit and retry, as they would with any busy node.
       var refusal = [RefusalCode.busy.rawValue]
       refusal.appendVarint(UInt64(node.configuration.memberLimit))
       refuse(id, refusal)
@@ -98,9 +98,9 @@ extension Engine {
     if [.inquiry, .messages].contains(hello.purpose) { node.streams.begin(.asking, on: id) }
   }
 
-  /// Another process that goes by this node's name has opened a stream.
+  /// Handles a stream opened by another process with this node's name.
   ///
-  /// This node answers, so it keeps its name, unless it is the newcomer of the two.
+  /// This node keeps its name because it still answers, unless it is the newer of the two.
   private mutating func meetTwin(
     _ twin: MemberID,
     _ claim: Section.Claim,
@@ -120,11 +120,12 @@ extension Engine {
       node.streams.enqueue(.hello, hello(.ping), on: id)
       guard node.members.count > 1 else { return }
       if twin == own, node.endpoint < claim.endpoint {
-        // It yields when it hears that; but some hold its entries for this node's by now.
+        // The competitor yields on receiving the hello, but some peers may already have stored its
+        // entries as this node's.
         raiseGeneration(above: own.generation)
       } else if twin.generation >= own.generation {
-        // A newcomer yields when it hears that. One that still answers after a moment has been a
-        // member for longer, and stays.
+        // A new competitor yields on receiving the hello. If it still answers a second later, it
+        // has been a member for longer and keeps the name.
         check(rival: twin, at: claim.endpoint, isHeldByOthers: false, after: 1_000_000_000)
       }
     } else {
@@ -133,8 +134,10 @@ extension Engine {
     }
   }
 
-  /// Says whether this node, that nobody has taken for a member so far, is to leave its name to a
-  /// twin that asks for it: of two newcomers the earlier one stays.
+  /// Returns whether this node must give up its name to a competitor that is checking it.
+  ///
+  /// Only a node that no peer has accepted yields. Of two such nodes, the earlier one keeps the
+  /// name.
   private func isNewcomer(besides twin: MemberID, at twinEndpoint: Endpoint) -> Bool {
     guard !names.isAccepted else { return false }
     let own = node.id
@@ -142,7 +145,7 @@ extension Engine {
       ? names.check == nil || twinEndpoint < node.endpoint : twin.generation < own.generation
   }
 
-  /// The slot of another member, or instance, that has a newcomer's name.
+  /// Returns the slot of a member or instance whose name conflicts with that of a joining peer.
   private func holder(of peer: MemberID, _ claim: Section.Claim) -> Int? {
     guard let key = node.members.key(named: peer.name), let slot = node.members.slot(of: key) else {
       return nil
@@ -155,7 +158,7 @@ extension Engine {
       && known.status.incarnation >= claim.status.incarnation ? slot : nil
   }
 
-  /// The refusal of a newcomer whose name another has, which has answered or is gone.
+  /// Encodes a `nameHeld` refusal, with the name's holder and whether that holder answered.
   func nameHeld(by holder: MemberID, _ claim: Section.Claim, isAnswered: Bool) -> [UInt8] {
     var payload = [RefusalCode.nameHeld.rawValue]
     let head = Section.begin(MemberKey(holder), in: &payload)
@@ -174,7 +177,7 @@ extension Engine {
     node.streams.close(id, .finish)
   }
 
-  /// Goes on after the other side has answered this node's greeting.
+  /// Handles the peer's reply to the hello of an outbound stream.
   private mutating func greet(
     _ hello: Hello,
     _ peer: MemberID,
@@ -185,7 +188,7 @@ extension Engine {
     let isTwin = hello.instance != node.instance && peer.name.hasSameBytes(as: node.id.name)
     switch session.purpose {
     case .ping where isTwin && claim.status.verdict == .left:
-      // It answers until it is closed, but holds the name no more.
+      // A node that has left answers until it shuts down, but no longer owns the name.
       fail(id, .closed, .finish)
     case .ping:
       finishPing(session, by: peer, isSelf: hello.instance == node.instance)
@@ -256,7 +259,7 @@ extension Engine {
     }
   }
 
-  /// The cluster knows this node's name as that of another instance, or of a twin.
+  /// Handles a refusal because another instance or process has this node's name.
   private mutating func takeNameHeld(
     _ holder: MemberID,
     _ claim: Section.Claim,
@@ -269,7 +272,7 @@ extension Engine {
     node.streams.close(session.id, .finish)
     let join = joins.index(of: session.owner.joinTicket)
     if names.isEstablished(node), holder.generation < node.id.generation {
-      // Others have this node for a member: the holder is told of that, asks back, and yields.
+      // This node is already a member. Ping the holder, so that it checks the conflict and yields.
       if node.streams.outboundCount < node.configuration.outboundStreamLimit,
         !node.streams.contains(where: { $0.purpose == .ping && $0.peer == MemberKey(holder) })
       {
@@ -289,10 +292,10 @@ extension Engine {
       return
     }
     if hasAnswered, !names.isEstablished(node), holder == node.id {
-      // To ask it would make it take another generation, as if others took the two for one.
+      // Yield without a check, which would make the holder raise its generation needlessly.
       return yieldName(to: holder, at: claim.endpoint)
     }
-    // Where it has answered others already, this lets it know of this node.
+    // If the holder has already answered a peer, this check only informs it of the conflict.
     check(rival: holder, at: claim.endpoint, hasAnswered: hasAnswered)
   }
 
@@ -301,8 +304,9 @@ extension Engine {
   }
 }
 
-// What newcomers are told that want the name of a member.
+// MARK: Name takeovers
 extension Engine {
+  /// Accepts or refuses the streams of the new members that waited for a takeover check.
   mutating func answer(_ answer: Names.Answer?) {
     guard let answer else { return }
     for id in answer.streams {
@@ -318,7 +322,8 @@ extension Engine {
     }
   }
 
-  /// Lets a newcomer in whose name is free, or tells it that it needs a later generation for that.
+  /// Accepts a new member whose name is vacant, or refuses it if it first needs a higher
+  /// generation.
   private mutating func welcome(_ id: StreamID, _ slot: Int) {
     guard let peer = node.streams.find(id)?.peerID else { return }
     if node.members.id(inSlot: slot).generation < peer.generation {
@@ -335,8 +340,10 @@ extension Engine {
     produce(id)
   }
 
-  /// Refuses a newcomer, and tells it who has its name: one that has answered, or whose name is
-  /// free for a later generation.
+  /// Refuses a new member, and sends it the identity of the name's holder.
+  ///
+  /// A holder that did not answer is reported as down, so that the new member retries with a higher
+  /// generation.
   private mutating func refuseName(_ id: StreamID, _ slot: Int, isAnswered: Bool) {
     var claim = node.members[slot].claim(now: node.clock)
     if !isAnswered { claim.status.verdict = max(claim.status.verdict, .down) }

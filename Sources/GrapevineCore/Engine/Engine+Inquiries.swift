@@ -1,10 +1,11 @@
-// Questions that only a member itself can answer.
+// Answers lock and version requests from peers, and routes the replies to this node's own requests.
 extension Engine {
   mutating func ask(_ questions: [Question]) {
     for question in questions { inquiries.ask(question, &node) }
   }
 
-  /// Has one more member asked where all live ones are: it joined, or lives again.
+  /// Adds a member that joined or came back to all requests that need an answer from every live
+  /// member.
   mutating func widen(to key: MemberKey, isReturning: Bool) {
     locks.add(key, isReturning: isReturning, isJoining: !joins.pending.isEmpty, &node)
     queries.spreads.widen(to: key)
@@ -57,7 +58,7 @@ extension Engine {
     }
   }
 
-  /// Takes a question from who opened the stream, or the answer to one.
+  /// Handles a request on an inbound stream, or a reply on an outbound one.
   mutating func takeInquiry(
     _ bytes: Span<UInt8>,
     _ start: WireReader,

@@ -1,6 +1,6 @@
-// What a simulator looks at to hold a node to its promises.
+// Exposes internal state, so that the simulator and tests can check the engine's guarantees.
 extension Engine {
-  /// The addresses that are contacted now and then.
+  /// The seed addresses that the node contacts periodically.
   package var seedEndpoints: [Endpoint] { heartbeats.seeds }
 
   package var ownKey: MemberKey { node.key }
@@ -11,38 +11,39 @@ extension Engine {
 
   package var ownIncarnation: UInt64 { node.members.status(node.slot).incarnation }
 
-  /// Says whether the node takes part: it neither left nor gave its name up.
+  /// Whether the node has neither left nor given up its name.
   package var isActive: Bool { node.phase == .active }
 
   package var hasLeft: Bool { node.phase == .left }
 
-  /// Says whether it gave its name up, so that it sends and takes nothing more.
+  /// Whether the node has given up its name, and no longer sends or handles anything.
   package var isSuperseded: Bool { node.isSilent }
 
-  /// Says whether it has stopped refuting: see ``FlapDamping``.
+  /// Whether the node has stopped refuting; see ``FlapDamping``.
   package var isDamped: Bool { detector.damping.isActive }
 
-  /// How many intervals have begun.
+  /// The number of rounds started so far.
   package var roundNumber: UInt64 { heartbeats.roundCount }
 
-  /// Members whose rhythm is kept, each of which may cost a packet when its time comes.
+  /// The number of observed members, each of which may trigger a packet at its deadline.
   package var observedCount: Int { detector.observations.count }
   package var suspectedCount: Int { detector.suspicions.count }
   package var exitCheckCount: Int { detector.exits.count }
-  /// Liveness connections to the members that this node observes, and from its observers.
+  /// The number of liveness connections to observed members (`watched`) and from observers
+  /// (`held`).
   package var livenessCounts: (watched: Int, held: Int) {
     (liveness.watchedCount, liveness.heldCount)
   }
   package var spreadCount: Int { queries.spreads.waits.count }
-  /// Names of live members that newcomers want.
+  /// The number of name takeovers that are being tracked.
   package var takeoverCount: Int { names.takeovers.count }
-  /// The most packets about locks that may leave at a deadline, without those to relays.
+  /// The maximum number of lock packets sent at one deadline, excluding packets to relays.
   package var lockPacketLimit: Int { locks.sessions.isEmpty ? 0 : Locks.packetLimit + 1 }
 
   /// The highest epoch that the node knows for a lock.
   package func knownEpoch(of id: LockID) -> LockEpoch { locks.memory.epoch(of: id) }
 
-  /// When the first of all that waits for its time is due, looked up one by one.
+  /// The earliest timer, found by scanning all timers instead of using cached deadlines.
   package var earliestDue: Instant {
     var earliest = Instant.never
     for session in node.streams { earliest = min(earliest, session.deadline) }
@@ -53,7 +54,7 @@ extension Engine {
     for observation in detector.observations { earliest = min(earliest, observation.dueAt) }
     for index in detector.suspicions.indices {
       earliest = min(earliest, detector.suspicions[index].dueAt)
-      // Those beyond the limit wait for their turn.
+      // Suspects beyond the batch limit wait for the next batch.
       let askAt = detector.suspicions[index].askAt
       let turnAt = node.clock.advanced(by: max(node.interval / 16, 1))
       earliest = min(earliest, askAt > node.clock ? askAt : turnAt)
@@ -67,38 +68,38 @@ extension Engine {
     return node.phase == .active ? min(earliest, state.nextDue) : earliest
   }
 
-  /// The waits of `spread` that go on, with the versions that are waited for.
+  /// The pending waits for replication, with their target versions.
   package var openSpreads: [(ticket: SpreadTicket, version: Version)] {
     queries.spreads.waits.map { ($0.ticket, $0.version) }
   }
 
-  /// The members that are suspected and not judged yet, in the order of their keys.
+  /// The open suspicions, sorted by member key.
   package var openSuspicions: [Suspicion] {
     detector.suspicions.indices.map { detector.suspicions[$0] }.sorted { $0.key < $1.key }
   }
 
-  /// Says whether a place is held for an answer to another's question that came too late already.
+  /// Whether a relayed request is still stored after its timeout.
   package var hasStaleRelay: Bool { inquiries.relays.contains { $0.endsAt <= node.clock } }
 
-  /// Says whether this node itself has found a member silent, and that one has not refuted it.
+  /// Returns whether this node itself suspects a member that has not refuted the suspicion yet.
   package func suspects(_ key: MemberKey) -> Bool {
     detector.observations.index(of: key).map { detector.observations[$0].isSuspected } ?? false
   }
 
-  /// The version held of an instance; nil if it is unknown.
+  /// Returns the version of this node's replica of an instance, or nil if the instance is unknown.
   package func version(of key: MemberKey) -> Version? {
     node.members.slot(of: key).map { node.members.state($0).version }
   }
 
-  /// Says whether what is held of an instance is all that its owner held at that version; nil if it
-  /// is unknown.
+  /// Returns whether an instance's replica has everything that the owner had at that version, or
+  /// nil if the instance is unknown.
   package func isWhole(_ key: MemberKey) -> Bool? {
     node.members.slot(of: key).map {
       node.members.state($0).version >= node.members.state($0).horizon
     }
   }
 
-  /// The entry of one key of one instance, unless it is deleted; O(1).
+  /// Returns an instance's entry for a key in O(1), or nil if it is missing or deleted.
   package func entry(_ key: String, of member: MemberKey) -> Entry? {
     guard let slot = node.members.slot(of: member), let entry = node.members.state(slot).find(key),
       !entry.isDeleted, !entry.isReserved
@@ -110,7 +111,7 @@ extension Engine {
     node.members.slot(of: key).map { node.members.status($0) }
   }
 
-  /// When a packet of the member itself came last; zero for never.
+  /// Returns when the last packet arrived directly from a member, or zero if none has.
   package func heardAt(_ key: MemberKey) -> Instant {
     node.members.slot(of: key).map { node.members.heardAt($0) } ?? .zero
   }
@@ -122,7 +123,7 @@ extension Engine {
     }
   }
 
-  /// What is held for others at this moment.
+  /// The engine's current resource usage.
   package var holdings: Holdings {
     Holdings(
       members: node.members.count,
@@ -138,8 +139,9 @@ extension Engine {
     )
   }
 
-  /// Says whether a live member that nobody suspects, other than `suspected` and this node, has
-  /// been heard of since `time`: whether someone else could confirm a suspicion.
+  /// Returns whether another member could confirm a suspicion of `suspected`.
+  ///
+  /// Such a member is a live, unsuspected peer that was heard from at or after `time`.
   package func hasOtherJudge(than suspected: MemberKey, heardSince time: Instant) -> Bool {
     (0..<node.members.count).contains { slot in
       let key = node.members.key(inSlot: slot)
@@ -149,7 +151,7 @@ extension Engine {
     }
   }
 
-  /// Says whether the record of a member that is none of `others` has this address.
+  /// Returns whether any member except `others` has this address.
   package func hasMember(at endpoint: Endpoint, besides others: [MemberKey] = []) -> Bool {
     (0..<node.members.count).contains { slot in
       node.members.endpoint(inSlot: slot) == endpoint
@@ -158,19 +160,20 @@ extension Engine {
   }
 }
 
-/// What an engine holds for others, by kind.
+/// The resources that an engine is using, by kind.
 package struct Holdings: Sendable, Hashable {
   package var members: Int
   package var buried: Int
   package var streams: Int
-  /// Messages that came in half, and what waits to be sent.
+  /// The bytes of partly received messages and of unsent data.
   package var streamBytes: Int
-  /// Snapshots that came in part.
+  /// The bytes of partly received snapshots.
   package var stagedBytes: Int
-  /// Packets that wait to be sent.
+  /// The number of queued packets.
   package var packets: Int
-  /// Pings for others, verdicts that were put to a member, and waits of callers.
+  /// The number of relayed requests, challenges, replication waits, reachability checks and
+  /// takeovers.
   package var questions: Int
-  /// Exchanges and pulls that are remembered.
+  /// The number of tracked exchanges and pulls.
   package var exchanges: Int
 }

@@ -1,10 +1,11 @@
+/// Checks the engine's internal consistency and resource limits, for tests and simulations.
 extension Engine: SelfVerifying {
-  /// Throws if what is stored does not agree with itself, or exceeds its limit; O(all entries).
+  /// Throws if the state is inconsistent or exceeds a limit; O(all entries).
   package func verifyInvariants() throws(BrokenInvariant) {
     try verifyInvariants(of: node.configuration)
   }
 
-  /// Throws if what is stored does not agree with itself, or exceeds a limit of `configuration`.
+  /// Throws if the state is inconsistent or exceeds a limit of `configuration`.
   package func verifyInvariants(
     of configuration: GossipConfiguration
   ) throws(BrokenInvariant) {
@@ -30,23 +31,25 @@ extension Engine: SelfVerifying {
     try locks.verifyInvariants()
   }
 
-  /// How much of an instance's state is held; nil if it is unknown.
+  /// Returns the progress of an instance's replica, or nil if the instance is unknown.
   ///
-  /// What ``verifyInvariants()`` can't see is that it goes back.
+  /// Callers use this to check that a replica never moves backward, which ``verifyInvariants()``
+  /// can't see.
   package func progress(of key: MemberKey) -> Progress? {
     node.members.slot(of: key).map { node.members.state($0).progress }
   }
 
-  /// Throws if more of something is held than `configuration` allows; O(streams).
+  /// Throws if any resource exceeds its limit in `configuration`; O(streams).
   ///
-  /// It is cheap enough to be asked after each input.
+  /// This is cheap enough to call after every input.
   package func verifyLimits(of configuration: GossipConfiguration) throws(BrokenInvariant) {
     try require(node.members.count <= configuration.memberLimit, "\(node.members.count) members")
     try require(
       node.tombstones.count <= configuration.graveLimit,
       "\(node.tombstones.count) member tombstones"
     )
-    // What came last may take more memory than bytes, be it for a larger table of keys.
+    // Allow slack: the last update may use more memory than its size, for example by growing a key
+    // table.
     let stateLimit = configuration.remoteStateLimit
     try require(
       node.remoteStateSize <= stateLimit + stateLimit / 2 + 32_768,
@@ -89,7 +92,7 @@ extension Engine: SelfVerifying {
     )
     try require(names.takeovers.count <= Takeover.limit, "\(names.takeovers.count) checks of names")
     try require(push.count <= configuration.pushLimit, "\(push.count) pushes")
-    // The own status may come on top.
+    // This node's own status may exceed the limit by one.
     try require(
       push.pending.statuses.count <= PendingPush.limit + 1
         && push.pending.newcomers.count <= PendingPush.limit,
@@ -104,7 +107,7 @@ extension Engine: SelfVerifying {
     try verifyAcks()
   }
 
-  /// Checks that the owners who remove their entries leave none behind.
+  /// Checks that owners that remove their own ack entries don't leak any.
   private func verifyAcks() throws(BrokenInvariant) {
     let awaited: [(AckTable.Owner, Int)] = [
       (.challenge, detector.challenges.open.count), (.relay, inquiries.relays.count),
@@ -128,7 +131,7 @@ extension Engine: SelfVerifying {
       node.streams.inboundCount <= configuration.inboundStreamLimit,
       "\(node.streams.inboundCount) inbound streams"
     )
-    // A name check and those of a leave may come on top.
+    // One name check and the leave notifications may exceed the limit.
     try require(
       node.streams.outboundCount <= configuration.outboundStreamLimit + Leaving.askedLimit + 1,
       "\(node.streams.outboundCount) outbound streams"
@@ -177,8 +180,8 @@ extension Engine: SelfVerifying {
     )
   }
 
-  /// Each live member that someone suspects has a suspicion of just that incarnation, and nobody
-  /// else has one.
+  /// Checks that exactly the live, suspected members have a suspicion, each for its current
+  /// incarnation.
   private func verifySuspicions() throws(BrokenInvariant) {
     for index in detector.suspicions.indices {
       let suspicion = detector.suspicions[index]

@@ -1,7 +1,8 @@
-// How a node leaves.
+// Starts and drives this node's graceful leave.
 extension Engine {
-  /// Marks this node as left and tells live members until three have acknowledged it;
-  /// `leaveFinished` follows.
+  /// Marks this node as left, and notifies live members until three have acknowledged.
+  ///
+  /// A `leaveFinished` event follows.
   package mutating func leave(now: Instant) {
     tick(now)
     guard node.phase == .active else {
@@ -28,7 +29,7 @@ extension Engine {
     if joins.leaving?.noteEnded(id) == true { advanceLeave() }
   }
 
-  /// Tells others that this node leaves, until enough have acknowledged it.
+  /// Notifies more members if necessary, and ends the leave once it is finished.
   mutating func advanceLeave() {
     if joins.leaving?.advance(&node) == true { joins.leaving = nil }
   }

@@ -1,25 +1,26 @@
-// What a section of a delta or of a stream changes about members.
+// Applies received sections to the member table, and decides whether to admit a new member or
+// instance.
 extension Engine {
-  /// The way that a section has come.
+  /// How a section reached this node.
   enum Path: Sendable {
-    /// At once: by push, or from the member itself.
+    /// Without delay: in a push, or directly from the member.
     case push
-    /// Some time after, from anyone.
+    /// Through anti-entropy: from any member, and possibly outdated.
     case exchange
-    /// In whatever way, and it was put to the member since, which did not answer, or conceded it.
+    /// After a challenge, which the member either confirmed or did not answer.
     case challenge
   }
 
   struct Applied: Sendable {
-    /// Something was new.
+    /// Whether the section contained anything new.
     var hasProgress = false
-    /// The sender has more of the member than is held here now.
+    /// Whether the sender has more of the member's state than this node does.
     var isBehind = false
-    /// The sender takes a member for live that has a tombstone here.
+    /// Whether the sender lists a member as live for which this node has a tombstone.
     var hasTombstone = false
   }
 
-  /// Applies a section that `sender` has sent; its format has been checked.
+  /// Applies a section from `sender`, whose format must already be validated.
   mutating func apply(
     _ section: Section,
     _ bytes: Span<UInt8>,
@@ -42,9 +43,9 @@ extension Engine {
     return applied
   }
 
-  /// The slot of the member that a section is about, after adding it if it is new.
+  /// Returns the slot of the section's member, adding the member if it is new.
   ///
-  /// Nil for a section about this node itself, or one that is refused.
+  /// Returns nil if the section is about this node or is rejected.
   private mutating func takeMember(
     _ section: Section,
     _ bytes: Span<UInt8>,
@@ -78,10 +79,10 @@ extension Engine {
     return admit(id, section.key, claim, isOwnWord: sender == section.key).map { ($0, true) }
   }
 
-  /// Adds a member; nil if it is refused.
+  /// Adds a member and returns its slot, or nil if the member is rejected.
   ///
-  /// Where a newcomer itself says that it has the name of a live member, that one is asked first.
-  /// What others say of it they have found out already.
+  /// If a new member itself claims the name of a live member, the holder is probed first. A claim
+  /// that arrives through a third member has already passed that check.
   private mutating func admit(
     _ id: MemberID,
     _ key: MemberKey,
@@ -111,7 +112,7 @@ extension Engine {
         if claim.status.verdict == .alive {
           check(rival: id, at: claim.endpoint, isHeldByOthers: !isOwnWord)
         } else if node.phase == .active, names.mayRaise {
-          // A later instance of this name has ended, and not all have forgotten it.
+          // A later instance with this name has ended, but some members still remember it.
           raiseGeneration(above: id.generation)
         }
         return nil
@@ -136,9 +137,9 @@ extension Engine {
     return slot
   }
 
-  /// Merges what is claimed of a known member; says whether anything was new.
+  /// Merges a status claim about a known member, and returns whether anything was new.
   ///
-  /// A report that a member is down, which nothing here confirms, is put to that member first.
+  /// A report that the member is down is challenged first if this node has no evidence for it.
   mutating func merge(_ claim: Section.Claim, _ slot: Int, by path: Path) -> Bool {
     if path != .challenge,
       let isNew = detector.challenge(claim, slot, isPushed: path == .push, &node)
@@ -151,7 +152,7 @@ extension Engine {
     return true
   }
 
-  /// Goes on from a member's new status, `before` being nil for a newcomer.
+  /// Notifies the other parts of a member's new status; `before` is nil for a new member.
   private mutating func handleStatus(_ slot: Int, _ key: MemberKey, before: MemberStatus?) {
     detector.note(slot, before: before, &node)
     messaging.noteMembersChanged(at: node.clock)
@@ -162,7 +163,7 @@ extension Engine {
     }
   }
 
-  /// A member is none any more.
+  /// Drops a removed member's state from all parts of the engine.
   mutating func forgetMember(_ key: MemberKey) {
     detector.forget(key, &node)
     inquiries.forget(key)

@@ -1,4 +1,5 @@
-// The messages of the node's user; what arrives comes as ``MessageEvent``.
+// The entry points for user messages: broadcasts, calls and responses. Incoming messages are
+// emitted as ``MessageEvent``.
 extension Engine {
   package var messageMetrics: ClusterMessage.Metrics { messaging.metrics }
 
@@ -12,7 +13,9 @@ extension Engine {
     try messaging.broadcast(payload, on: topic, &node)
   }
 
-  /// Sends to members or asks them; an outcome follows for each of those returned, by `deadline`.
+  /// Sends a message or request to the named members.
+  ///
+  /// An outcome for each returned member follows by `deadline`.
   package mutating func call(
     _ kind: CallMessage.Kind,
     _ payload: [UInt8],
@@ -43,12 +46,12 @@ extension Engine {
     try messaging.respond(response, to: call, &node)
   }
 
-  /// Gives up a call; no further outcome follows.
+  /// Cancels a call; no further outcome follows.
   package mutating func cancelCall(_ id: CallID) { messaging.cancel(id, at: node.clock) }
 
-  /// Says whether the live members have acknowledged all messages of this node.
+  /// Returns whether all live members have acknowledged all of this node's messages.
   ///
-  /// If not, ``MessageEvent/progress`` says when to ask again.
+  /// If not, ``MessageEvent/progress`` signals when to check again.
   package mutating func hasDeliveredMessages() -> Bool {
     node.isSilent || messaging.isDelivered(&node)
   }

@@ -1,7 +1,7 @@
-// What this node does when others say that it is down, or that its name is taken: it refutes, goes
-// on as a later instance, or leaves the name to another.
+// Handles claims that this node is down or that its name is taken: the node refutes the claim,
+// raises its generation, or gives up the name.
 extension Engine {
-  /// Takes what others say about this node: never its state, and its status only to refute it.
+  /// Handles a section about this node itself, which may be refuted but is never applied.
   mutating func takeUpdateOfSelf(_ section: Section) {
     let own = node.members[node.slot]
     if let claim = section.claim {
@@ -13,8 +13,8 @@ extension Engine {
         return
       }
       guard claim.status.verdict != .left, claim.status.incarnation < .max else {
-        // An earlier instance with this very identity has left, or a later instance of the name has
-        // taken its place somewhere: neither returns, whatever its incarnation.
+        // Either an earlier process with this exact identity left, or a later instance replaced it
+        // on some peer. No incarnation can undo that, so a new generation is needed.
         raiseGeneration(above: own.id.generation)
         return
       }
@@ -25,14 +25,14 @@ extension Engine {
     }
     guard let state = section.state, names.mayRaise else { return }
     if state.end > own.state.version || state.compacted > own.state.compacted {
-      // An earlier instance with this very identity wrote or dropped more than this one has; who
-      // holds that would refuse what this one writes.
+      // An earlier process with this exact identity wrote or compacted further than this one. Peers
+      // that have its state would reject this node's writes.
       names.noteForeignState()
       raiseGeneration(above: own.id.generation)
     }
   }
 
-  /// Asks, by stream, whether another holder of this node's name lives.
+  /// Starts checking, over a stream, whether another process with this node's name is alive.
   mutating func check(
     rival: MemberID,
     at rivalEndpoint: Endpoint,
@@ -50,12 +50,12 @@ extension Engine {
     carryOut(names.begin(check, after: pause, &node))
   }
 
-  /// Goes on with the name check after its stream has failed.
+  /// Handles a failure of the name check's stream.
   mutating func handleNameCheck(_ failure: JoinFailure) {
     switch failure {
     case .busy: carryOut(names.putOffCheck(&node))
     case .closed where names.check?.hasAnswered == true:
-      // The rival had the name a moment ago, and says itself that it stops.
+      // The competitor held the name until just now, and reports that it is shutting down.
       names.outliveRival()
       joins.resume(at: node.clock.advanced(by: node.shortPause))
     default: carryOut(names.finishCheck(isAlive: false, &node))
@@ -70,23 +70,25 @@ extension Engine {
     }
   }
 
-  /// A packet came from someone with this node's key.
+  /// Starts a name check after a packet arrived with this node's own key as its sender.
   mutating func checkTwin(at source: Endpoint) {
     guard source != node.endpoint else { return }
     check(rival: node.id, at: source, isHeldByOthers: false)
   }
 
-  /// Says nothing more, as one that has left and is forgotten, or whose identity lives elsewhere.
+  /// Stops all activity of a node that has left, once it has expired or its identity is in use
+  /// elsewhere.
   ///
-  /// Else it would keep that one alive when it dies; and of others it may tell what is long over,
-  /// as it looks after nobody. Until all was told of leaving it goes on.
+  /// Otherwise its packets would keep a crashed successor looking alive. It would also spread
+  /// outdated statuses, because it no longer observes any member. The call has no effect until the
+  /// leave has been announced.
   mutating func fallSilent(after successor: MemberID) {
     guard node.phase == .left, joins.leaving == nil, push.pending.isEmpty else { return }
     node.phase = .superseded(by: successor)
     endWaits()
   }
 
-  /// Goes silent for good: the other goes on under the name.
+  /// Gives up the name to `competitor`, and stops all activity permanently.
   mutating func yieldName(to rival: MemberID, at rivalEndpoint: Endpoint) {
     let own = node.id
     locks.giveUp(&node)
@@ -106,15 +108,15 @@ extension Engine {
     heartbeats.fallSilent()
   }
 
-  /// Begins a new instance with a generation above an earlier one's, with the same keys and values.
+  /// Continues as a new instance with a generation above `generation`, keeping all keys and values.
   ///
-  /// Two live nodes that can't reach each other would drive each other on; so after a few times
-  /// this one yields.
+  /// Two live nodes that can't reach each other would outbid each other forever, so this node
+  /// yields after a few raises.
   mutating func raiseGeneration(above generation: UInt64) {
     guard node.phase == .active else { return }
     let own = node.members[node.slot]
     guard generation >= own.id.generation else {
-      // Raised far enough already; what was asked with the previous instance is to be asked again.
+      // The generation is already high enough. Retry the joins that used the previous instance.
       joins.resume(at: node.clock.advanced(by: node.shortPause))
       return
     }
@@ -124,7 +126,7 @@ extension Engine {
       return
     }
     names.noteRaised()
-    // Whoever took the previous instance for dead may have taken what it held.
+    // Members that declared the previous instance down may have taken over its locks.
     locks.lose(&node)
     liveness.abortAll(&node)
     guard let old = node.members.remove(node.key) else { return }
@@ -145,8 +147,9 @@ extension Engine {
     pushNewcomer(node.key)
   }
 
-  /// The next instance whose key nobody holds: a stranger can make up a name and a generation with
-  /// any key.
+  /// Returns the next instance whose key is not in use.
+  ///
+  /// An attacker can craft a name and generation that hash to any key.
   private func laterInstance(of name: String, above generation: UInt64) -> MemberID? {
     var generation = generation
     while generation < .max {

@@ -1,6 +1,6 @@
-// Datagrams as they come in: each goes to the part that it is for.
+// Parses incoming datagrams, dispatches them by kind, and limits replies to unknown addresses.
 extension Engine {
-  /// Takes one datagram.
+  /// Handles one incoming datagram.
   package mutating func receive(_ datagram: Span<UInt8>, from source: Endpoint, now: Instant) {
     tick(now)
     node.metrics.packetsIn += 1
@@ -81,11 +81,11 @@ extension Engine {
       antiEntropy.noteAgreement(with: peer)
       guard let slot = node.members.slot(of: peer) else { return }
       node.members.noteConfirmed(slot, ownVersion)
-      // The owner has no more than this replica, which still waits for more.
+      // The fingerprints match, yet the replica expects versions that its owner doesn't have.
       if !node.members.isWhole(slot) { node.verifyHighestVersion(slot) }
       return
     }
-    // Where much is said at once, the next scheduled one is soon enough, unless many are missing.
+    // During a flood of updates, ignore early heartbeats unless this node lacks many members.
     let isFarAhead = heartbeat.memberCount - node.members.count > node.configuration.crowdSize
     guard heartbeat.isScheduled || isFarAhead || !isFlooded else { return }
     if antiEntropy.noteDifference(in: heartbeat, from: peer, at: source, &node) {
@@ -93,10 +93,10 @@ extension Engine {
     }
   }
 
-  /// Bounds what goes back to an address that is not the one of the member who claims to speak, and
-  /// says whether it is such a one.
+  /// Limits the reply bytes if `source` is not the sender's known address, and returns whether it
+  /// did.
   ///
-  /// It may be that of someone who asked for nothing.
+  /// The source address may be spoofed to direct replies at a victim.
   private mutating func ration(
     _ source: Endpoint,
     of sender: MemberKey,
@@ -112,17 +112,17 @@ extension Engine {
     return true
   }
 
-  /// A packet from an address that is no member's is answered with at most so many times its bytes,
-  /// or a single packet if that is more.
+  /// The maximum ratio of reply bytes to request bytes for an unknown source address.
   ///
-  /// Eight: a digest of all members is answered with all that its sender lacks, as among members,
-  /// and a packet with a forged address is worth no more than what a name server gives for it.
+  /// One full packet is always allowed. A factor of eight lets a digest of all members get a
+  /// complete reply, as it would between members. A spoofed packet then gains no more amplification
+  /// than it would from a DNS server.
   static var strangerFactor: Int { 8 }
 
-  /// Notes which version of this node's state a peer has, if it said so.
+  /// Records the version of this node's state that a peer reported, if any.
   mutating func noteConfirmed(_ version: Version?, by peer: MemberKey) {
     guard let version, let slot = node.members.slot(of: peer) else { return }
-    // Who asks for a member that it does not know says 0, too.
+    // Version 0 proves nothing, because a peer also sends it for a member that it doesn't know.
     if version > 0 { names.noteAccepted(.byPacket) }
     node.members.noteConfirmed(slot, version)
   }
@@ -136,7 +136,7 @@ extension Engine {
     var reader = start
     guard let byte = try? reader.byte(bytes) else { return }
     var found = AntiEntropy.Findings()
-    // While members come, whom they joined tells the others.
+    // While many members are joining, only the node that each one contacted pushes it.
     let wasCalm =
       node.members.count <= heartbeats.countAtRound && !antiEntropy.catchUp.isUnderWay(node)
     while !reader.isAtEnd {

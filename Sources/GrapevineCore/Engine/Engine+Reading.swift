@@ -1,29 +1,29 @@
-// What the driver and its user set and count.
+// The engine's read side: its output queues for the driver, and member and key lookups for the
+// user.
 extension Engine {
   package var configuration: GossipConfiguration { node.configuration }
 
   package var metrics: GossipMetrics { node.outbox.metrics }
 
-  /// Says whether changes of single keys are worth telling.
+  /// Whether to emit events for changes to individual keys.
   package var reportsEntries: Bool {
     get { node.outbox.reportsEntries }
     set { node.outbox.reportsEntries = newValue }
   }
 
-  /// What a simulation makes this engine do besides; nothing elsewhere.
+  /// The faults that a simulation injects; empty in production.
   package var quirks: Quirks {
     get { node.quirks }
     set { node.quirks = newValue }
   }
 }
 
-// What the driver pulls after each input.
+// MARK: Outputs
 extension Engine {
-  /// Says whether there is a datagram to pull.
+  /// Whether a datagram is waiting to be pulled.
   package var hasDatagrams: Bool { !node.outbox.packets.isEmpty }
 
-  /// Appends the next datagram's bytes to `buffer` and returns where to send them; nil when none
-  /// is left.
+  /// Appends the next datagram to `buffer` and returns its destination, or nil if none is left.
   package mutating func nextDatagram(into buffer: inout [UInt8]) -> Endpoint? {
     let start = buffer.count
     node.metrics.packetsDiscarded = node.outbox.packets.droppedCount
@@ -42,19 +42,19 @@ extension Engine {
   }
 }
 
-// What the driver's user reads.
+// MARK: Members and keys
 extension Engine {
   package var localID: MemberID { node.members.id(inSlot: node.slot) }
   package var localEndpoint: Endpoint { node.endpoint }
 
-  /// The wrapping sum over all members; two engines with the same sum hold the same.
+  /// The wrapping sum of all members' hashes; engines with equal fingerprints have the same state.
   package var fingerprint: UInt64 { node.members.fingerprint }
   package var memberCount: Int { node.members.count }
   package var liveMemberCount: Int { node.members.liveCount }
-  /// Members held alive, this node not counted.
+  /// The number of live members, excluding this node.
   package var livePeerCount: Int { node.livePeerCount }
 
-  /// Bytes of keys, values and bookkeeping held for all members.
+  /// The memory used by all members' keys, values and bookkeeping, in bytes.
   package var stateSize: Int { node.members.footprint }
 
   /// All known members with their entries, sorted by name.
@@ -84,7 +84,7 @@ extension Engine {
     view(node.slot, now: now, withEntries: false)
   }
 
-  /// The entry of one key of one member, unless it is deleted; O(1).
+  /// Returns a member's entry for a key in O(1), or nil if it is missing or deleted.
   package func entry(_ key: String, of name: String) -> Entry? {
     guard let member = node.members.key(named: name), let slot = node.members.slot(of: member),
       let entry = node.members.state(slot).find(key), !entry.isDeleted, !entry.isReserved
@@ -92,9 +92,10 @@ extension Engine {
     return entry.entry
   }
 
-  /// The keys of the user that this node has set or deleted after `version`.
+  /// Returns the user keys that this node has set or deleted after `version`.
   ///
-  /// It returns nil if they don't tell everything: tombstones are gone, or the node is leaving.
+  /// Returns nil if the list would not describe every change, because tombstones were compacted or
+  /// the node has started leaving since.
   package func ownKeys(changedAfter version: Version) -> [String]? {
     let state = node.members.state(node.slot)
     guard state.compacted <= version, version <= state.version,
@@ -108,7 +109,7 @@ extension Engine {
     return changed
   }
 
-  /// The version held of a member's state; nil if it is unknown.
+  /// Returns the version of this node's replica of a member, or nil if the member is unknown.
   package func version(of name: String) -> Version? {
     guard let key = node.members.key(named: name), let slot = node.members.slot(of: key) else {
       return nil
@@ -116,7 +117,7 @@ extension Engine {
     return node.members.state(slot).version
   }
 
-  /// The known members that suspect a member, or did when it was judged.
+  /// Returns the known observers that suspect a member, or suspected it when it was declared down.
   package func suspectedBy(of name: String) -> [MemberID] {
     guard let key = node.members.key(named: name), let slot = node.members.slot(of: key) else {
       return []
@@ -137,12 +138,12 @@ extension Engine {
     return places.map { view($0.slot, now: now, withEntries: withEntries) }
   }
 
-  /// The most bytes of a weight in decimal digits that is read.
+  /// The maximum length of a decimal weight that is parsed, in bytes.
   private static var weightSizeLimit: Int { 20 }
 
   private func weight(of state: VersionedState) -> Int? {
     guard let entry = state.find(ReservedKeys.participant), !entry.isDeleted else { return nil }
-    // What others say can be as long as any value.
+    // A peer can make this value as long as any other, so check its length before parsing.
     let isShort = entry.header.value.count <= Self.weightSizeLimit
     let weight = isShort ? Int(entry.entry.text) : nil
     return weight.map { min(max($0, 1), Member.weightLimit) } ?? 100

@@ -1,6 +1,6 @@
-// What an engine tells of itself to those who watch over it.
+// Builds the engine's diagnostic report for metrics and status pages.
 extension Engine {
-  /// All of it at this moment, the peers sorted by name.
+  /// Returns a snapshot of the diagnostics, with peers sorted by name.
   ///
   /// - Complexity: O(members × log members + entries of this node that some peer lacks).
   package func report(now: Instant) -> EngineReport {
@@ -101,17 +101,17 @@ extension Engine {
 }
 
 extension VersionedState {
-  /// Says whether there is an entry of that key which is not deleted.
+  /// Returns whether `key` exists and is not deleted.
   func has(_ key: String) -> Bool {
     find(key).map { !$0.isDeleted } ?? false
   }
 }
 
-/// The sizes of a state's entries from a version on, for those who have not got them.
+/// Computes how many bytes of a state a peer lacks, given the version that the peer confirmed.
 private struct Backlog {
   let version: Version
   private var versions: [Version] = []
-  /// Of each entry, the bytes of it and of all after it.
+  /// Suffix sums: the size of each entry plus all later entries.
   private var sizes: [Int] = []
 
   init(_ state: VersionedState, after least: Version) {
@@ -125,7 +125,7 @@ private struct Backlog {
     for index in sizes.indices.dropLast().reversed() { sizes[index] += sizes[index + 1] }
   }
 
-  /// The bytes of keys and values in the entries after `version`.
+  /// Returns the total size of the keys and values after `version`.
   func size(after version: Version) -> Int {
     var lower = 0
     var upper = versions.count

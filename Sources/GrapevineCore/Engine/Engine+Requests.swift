@@ -1,8 +1,9 @@
-// What the node's user asks for.
+// The entry points for user requests: key updates, seeds, joins, locks, replication waits and
+// reachability checks.
 extension Engine {
-  /// Applies all changes with consecutive versions, or none; returns the version after them.
+  /// Applies all changes atomically with consecutive versions, and returns the new version.
   ///
-  /// - Throws: ``StateError``; then nothing has changed.
+  /// - Throws: ``StateError``, in which case nothing has changed.
   package mutating func update(
     _ changes: [Change],
     now: Instant
@@ -14,7 +15,7 @@ extension Engine {
     return ownVersion
   }
 
-  /// Gives a key of the library's own a value; returns the version after it.
+  /// Sets one of the library's reserved keys, and returns the new version.
   mutating func setReserved(
     _ key: String,
     _ value: [UInt8],
@@ -27,8 +28,8 @@ extension Engine {
     return ownVersion
   }
 
-  /// Announces that this node is about to leave, so that others take over what it holds; returns
-  /// the version after it.
+  /// Announces that this node is about to leave, so that other members take over its work, and
+  /// returns the new version.
   ///
   /// - Throws: ``StateError`` as ``update(_:now:)`` does.
   @discardableResult
@@ -36,14 +37,14 @@ extension Engine {
     try setReserved(ReservedKeys.leaving, [], now: now)
   }
 
-  /// Announces that this node owns keys from now on; returns the version after it.
+  /// Announces that this node owns shard keys from now on, and returns the new version.
   ///
   /// - Throws: ``StateError`` as ``update(_:now:)`` does.
   package mutating func participate(weight: Int, now: Instant) throws(StateError) -> Version {
     try setReserved(ReservedKeys.participant, Array("\(weight)".utf8), now: now)
   }
 
-  /// Tells others of the keys that this node seals with; returns the version after it.
+  /// Announces which encryption keys this node uses, and returns the new version.
   ///
   /// - Throws: ``StateError`` as ``update(_:now:)`` does.
   @discardableResult
@@ -54,19 +55,19 @@ extension Engine {
     try setReserved(ReservedKeys.sealing, Array(sealing.text.utf8), now: now)
   }
 
-  /// Adds addresses that are contacted now and then for ever, unless a live member has them.
+  /// Adds seed addresses, which are contacted periodically for as long as no live member has them.
   package mutating func addSeeds(_ endpoints: [Endpoint], now: Instant) {
     tick(now)
     heartbeats.addSeeds(endpoints, &node)
   }
 
-  /// Forgets addresses that were contacted now and then; members keep theirs.
+  /// Removes seed addresses, without affecting members at those addresses.
   package mutating func removeSeeds(_ endpoints: Set<Endpoint>, now: Instant) {
     tick(now)
     heartbeats.removeSeeds(where: endpoints.contains)
   }
 
-  /// Begins to join the node at `target`; the outcome comes as an event.
+  /// Starts joining the node at `target`; an event reports the outcome.
   ///
   /// The address is remembered as a seed.
   package mutating func join(_ target: Endpoint, now: Instant) -> JoinTicket {
@@ -88,7 +89,7 @@ extension Engine {
     return ticket
   }
 
-  /// Gives up a join that has not finished; its outcome is `.failed(.closed)`.
+  /// Cancels an unfinished join, whose outcome becomes `.failed(.closed)`.
   package mutating func cancelJoin(_ ticket: JoinTicket, now: Instant) {
     tick(now)
     for session in node.streams where session.owner == .join(ticket) {
@@ -99,39 +100,42 @@ extension Engine {
   }
 }
 
-// Locks, and what is asked of other members.
+// MARK: Locks and queries
 extension Engine {
-  /// Begins to take a lock; `lockGranted` follows once the live members have agreed.
+  /// Starts acquiring a lock; `lockGranted` follows once the live members have agreed.
   ///
-  /// Nothing happens if it is held, or being taken. A node that has been a member for less than
-  /// `lockGrace` waits for the rest of that.
+  /// Does nothing if this node already holds or is acquiring the lock. A node that has been a
+  /// member for less than `lockGrace` first waits for that time to pass.
   package mutating func claimLock(_ id: LockID, now: Instant) {
     tick(now)
     if node.phase == .active { locks.claim(id, &node) }
   }
 
-  /// Lets go of a lock, or of the claim to it; no event follows.
+  /// Releases a lock or cancels its acquisition; no event follows.
   package mutating func releaseLock(_ id: LockID, now: Instant) {
     tick(now)
     locks.release(id, &node)
   }
 
-  /// The epoch of a lock that this node holds; nil if it does not.
+  /// Returns the epoch of a lock that this node holds, or nil if it doesn't hold the lock.
   package func lockEpoch(of id: LockID) -> LockEpoch? { locks.epoch(of: id) }
 
-  /// Whether the node holds a lock at `now`, even if no input has told it of a pause yet.
+  /// Returns whether the node holds a lock at `now`, accounting for a pause that the engine has not
+  /// processed yet.
   package func holds(_ id: LockID, epoch: LockEpoch, now: Instant) -> Bool {
     lockEpoch(of: id) == epoch && locks.survives(now.since(heartbeats.roundAt), node)
   }
 
-  /// Whether the node's grace period is over.
+  /// Returns whether the node's `lockGrace` period is over.
   package func mayTakeLocks(now: Instant) -> Bool { now >= locks.allowedAt }
 
-  /// Says whether the node holds a lock or is about to take it.
+  /// Returns whether the node holds or is acquiring a lock.
   package func isClaiming(_ id: LockID) -> Bool { locks.claims[id] != nil }
 
-  /// Finds out when every live member holds `version` of the own state, or gives up at `deadline`;
-  /// `spreadFinished` follows.
+  /// Starts waiting until every live member has `version` of this node's state, or until
+  /// `deadline`.
+  ///
+  /// An event reports the outcome.
   package mutating func spread(
     upTo version: Version,
     deadline: Instant,
@@ -141,22 +145,22 @@ extension Engine {
     return queries.spreads.begin(version, deadline: deadline, &node)
   }
 
-  /// Says whether as many requests wait as may.
+  /// Whether the number of pending waits has reached `replicationWaitLimit`.
   package var isSpreadRefused: Bool {
     queries.spreads.waits.count >= node.configuration.spreadLimit
   }
 
-  /// Gives up a request; no event follows.
+  /// Cancels a wait for replication; no event follows.
   package mutating func cancelSpread(_ ticket: SpreadTicket, now: Instant) {
     tick(now)
     queries.spreads.cancel(ticket)
   }
 
-  /// Tries to reach a member by packet, by stream and by way of others, until all have answered or
-  /// `deadline`; `reachFinished` follows.
+  /// Checks whether a member is reachable by packet, by stream and through relays.
   ///
-  /// Returns nil where there is nothing to try: the node takes no part, does not know the member,
-  /// is that member, or has as many attempts or streams under way as it may.
+  /// An event reports the outcome once all paths have answered, or at `deadline`. Returns nil if
+  /// this node is not active, the member is unknown or is this node, or too many checks or streams
+  /// are in progress.
   package mutating func reach(
     _ name: String,
     deadline: Instant,
@@ -166,7 +170,7 @@ extension Engine {
     return queries.reaches.begin(name, deadline: deadline, &node)
   }
 
-  /// Gives up an attempt; no event follows.
+  /// Cancels a reachability check; no event follows.
   package mutating func cancelReach(_ ticket: ReachTicket, now: Instant) {
     tick(now)
     queries.reaches.cancel(ticket, &node)

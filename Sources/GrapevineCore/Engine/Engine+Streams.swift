@@ -1,6 +1,6 @@
-// Streams: what the driver reports, and who gets the outcome.
+// Handles the driver's stream events, and routes each stream's outcome to the part that opened it.
 extension Engine {
-  /// Takes an inbound connection, whose bytes come by `streamReceived`.
+  /// Registers an inbound connection, whose data then arrives through `streamReceived`.
   package mutating func streamAccepted(from source: Endpoint, now: Instant) -> StreamID {
     tick(now)
     node.metrics.streamsIn += 1
@@ -14,7 +14,7 @@ extension Engine {
     return node.streams.add(.sync, with: source, for: .peer, now: node.clock)
   }
 
-  /// Takes an outbound connection that is established, from the local port `port`.
+  /// Starts the handshake on an outbound connection that was established from local port `port`.
   package mutating func streamOpened(_ id: StreamID, from port: UInt16 = 0, now: Instant) {
     tick(now)
     guard let session = node.streams.find(id), session.phase == .connecting else { return }
@@ -47,7 +47,7 @@ extension Engine {
     resumeHeldBack()
   }
 
-  /// Says that the socket took `count` of the bytes queued.
+  /// Records that the socket accepted `count` of the queued bytes.
   package mutating func streamWrote(_ id: StreamID, _ count: Int, now: Instant) {
     tick(now)
     guard node.streams.isOpen(id) else { return }
@@ -67,7 +67,7 @@ extension Engine {
     antiEntropy.endSync(on: id)
   }
 
-  // MARK: Time
+  // MARK: Timeouts
 
   var streamDeadline: Instant {
     PlantedFault.neverCloseStream.isPlanted ? .never : node.streams.nextDue
@@ -81,14 +81,14 @@ extension Engine {
     resumeHeldBack()
   }
 
-  // MARK: Bytes out
+  // MARK: Output
 
-  /// Sends what a stream has to send, up to the queue limit.
+  /// Produces and flushes a stream's outgoing data, up to the queue limit.
   mutating func produce(_ id: StreamID) {
     while node.flush(id), let index = antiEntropy.indexOfSync(on: id),
       antiEntropy.syncs[index].prepareMessage(&node)
     {
-      // Drawn for each message and not for each piece, so that large states come through.
+      // The fault fires per message, not per frame, so that large states still get through.
       if node.quirks.act(at: .brokenStream) { return fail(id, .interrupted, .abort) }
     }
     finishSyncIfDone(id)
@@ -100,7 +100,7 @@ extension Engine {
 
   // MARK: Outcomes
 
-  /// Ends a stream that did not do its work, and notifies its owner.
+  /// Closes a failed stream, and notifies its owner.
   mutating func fail(_ id: StreamID, _ failure: JoinFailure, _ end: Streams.End) {
     guard let session = node.streams.close(id, end) else { return }
     node.metrics.streamsFailed += 1
@@ -121,12 +121,12 @@ extension Engine {
     }
   }
 
-  /// Ends a ping stream that `peer` has answered, and notifies its owner.
+  /// Closes a ping stream that `peer` has answered, and notifies its owner.
   mutating func finishPing(_ session: StreamSession, by peer: MemberID, isSelf: Bool) {
     let key = MemberKey(peer)
     node.streams.close(session.id, .finish)
     push(detector.noteAnswer(by: key, &node))
-    // A packet of this node's own came back by another of its addresses.
+    // The address is another address of this node, so it is useless as a seed.
     if isSelf { heartbeats.removeSeeds { $0 == session.endpoint } }
     switch session.owner {
     case .reach: queries.reaches.takeAnswer(by: session.id, of: key, &node)

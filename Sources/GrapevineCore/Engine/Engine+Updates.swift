@@ -1,9 +1,9 @@
-// What is new here, and how others hear of it: by a push at once, and by early heartbeats.
+// Spreads updates through pushes and early heartbeats, and applies and forwards incoming pushes.
 extension Engine {
   @inline(__always)
   var isFlooded: Bool { push.isFlooded(outlook, node) }
 
-  /// Lets others hear soon that there is something new.
+  /// Schedules early heartbeats, so that peers learn of an update soon.
   mutating func noteUpdate(within milliseconds: UInt64? = nil) {
     let outlook = outlook
     heartbeats.hasten(
@@ -14,7 +14,7 @@ extension Engine {
     )
   }
 
-  /// Lets heartbeats tell what a push did not.
+  /// Schedules early heartbeats after a push, and sooner if the push left something out.
   mutating func noteUpdate(after outcome: TreePush.Outcome) {
     switch outcome {
     case .waits: break
@@ -35,12 +35,12 @@ extension Engine {
     noteUpdate(after: push.add(status: key, outlook, &node))
   }
 
-  /// Pushes a member that came to this node first.
+  /// Pushes a new member that contacted this node first.
   mutating func pushNewcomer(_ key: MemberKey) {
     noteUpdate(after: push.add(newcomer: key, outlook, &node))
   }
 
-  /// Takes a push whose format has been checked: applies it and passes it on, new or not.
+  /// Applies a validated push, and forwards it even if it contains nothing new.
   mutating func takePush(
     _ head: PushHead,
     _ bytes: Span<UInt8>,
@@ -49,7 +49,7 @@ extension Engine {
     at source: Endpoint
   ) {
     node.metrics.pushPacketsIn += 1
-    // Who is known of nobody here must not make this node send to many.
+    // An unknown sender must not be able to make this node fan out packets.
     let isFromMember = node.members.contains(peer)
     if isFromMember {
       push.forward(head, bytes, start, lossAt: detector.lossAt(node.members), &node)
@@ -67,7 +67,7 @@ extension Engine {
         behind.append(section.key)
       }
     }
-    // Updates about this node itself may have made it yield its name.
+    // An update about this node may have made it give up its name.
     guard !node.isSilent else { return }
     if hasProgress {
       node.metrics.pushesNew += 1

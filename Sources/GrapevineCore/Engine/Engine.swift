@@ -1,24 +1,25 @@
-/// The protocol as a value: no clock, socket, thread or hidden randomness.
+/// The whole protocol as a deterministic state machine, without clocks, sockets, threads or hidden
+/// randomness.
 ///
 /// The same identity, configuration, seed and inputs give the same outputs, byte for byte. Each
-/// input carries the time. After an input the outputs (datagrams, stream actions, events) are
-/// pulled until they are nil, and `nextDeadline` says when to call `advance(to:)`.
+/// input carries the current time. After an input, the caller pulls datagrams, stream actions and
+/// events until none are left. `nextDeadline` says when to call `advance(to:)`.
 package struct Engine: Sendable {
-  /// What all parts know: the node itself, its members, and what goes out.
+  /// The state that all parts share: identity, members and outbox.
   package internal(set) var node: LocalNode
 
-  // How nodes come to hold the same.
+  // MARK: Replication
   var heartbeats: Heartbeats
   var push: TreePush
   var antiEntropy = AntiEntropy()
 
-  // Who is there.
+  // MARK: Membership
   var detector: FailureDetector
   var liveness = Liveness()
   var joins = Joins()
   var names = Names()
 
-  // What users ask for.
+  // MARK: User requests
   var state = LocalState()
   var queries = Queries()
   var locks: Locks
@@ -50,7 +51,7 @@ package struct Engine: Sendable {
     heartbeats = Heartbeats(&node)
   }
 
-  /// Moves the clock on; one that is handed in from the past is taken for standing still.
+  /// Advances the clock and detects process pauses; a `now` in the past leaves the clock unchanged.
   mutating func tick(_ now: Instant) {
     let before = node.clock
     node.clock = max(node.clock, now)
@@ -62,16 +63,16 @@ package struct Engine: Sendable {
   }
 }
 
-// What time brings.
+// MARK: Timers
 extension Engine {
-  /// Does what is due at `nextDeadline`.
+  /// Runs all timers that are due at `now`.
   ///
-  /// Calling it earlier does nothing.
+  /// Calling this before `nextDeadline` does nothing.
   package mutating func advance(to now: Instant) {
     tick(now)
     expireStreams()
     joins.advance(&node)
-    // Anything below may end a stream for which a join waits.
+    // Any step below may free a stream that a join is waiting for.
     defer { if !joins.pending.isEmpty { joins.advance(&node) } }
     guard !node.isSilent else { return }
     names.advanceCheck(&node)
@@ -96,7 +97,7 @@ extension Engine {
     advanceLeave()
   }
 
-  /// When to call `advance(to:)` next; never in the past after a call of it.
+  /// When to call `advance(to:)` next; never in the past right after such a call.
   package var nextDeadline: Instant {
     var deadline = streamDeadline
     if !joins.pending.isEmpty {
@@ -117,7 +118,7 @@ extension Engine {
     detector.health.noteTick(lateness: lateness, interval: node.interval, now: node.clock)
     heartbeats.beginRound(&node)
     push.beginRound()
-    // Answers are rare: one slow moment must not make this node patient for ever.
+    // Acks are rare, so decay the estimate. Otherwise one slow ack would inflate timeouts forever.
     node.roundTrip -= node.roundTrip / 64
     for key in node.expireMembers() { forgetMember(key) }
     heartbeats.noteMemberCount(node.members.count)
@@ -135,7 +136,7 @@ extension Engine {
     if node.phase == .active { actForNoReason() }
     let observers = detector.currentObservers(&node)
     let outlook = outlook
-    // A damped node doesn't refute: only being heard tells others that it lives.
+    // A damped node doesn't refute, so only its heartbeats show other members that it is alive.
     let reachesFurther = push.isFlooded(outlook, node) || detector.damping.isActive
     heartbeats.beat(to: observers, outlook, reachesFurther: reachesFurther, &node)
     detector.probeRandomMember(inRound: heartbeats.roundCount, &node)
@@ -144,7 +145,7 @@ extension Engine {
     if messaging.hasChannels { messaging.runRound(isLossy: outlook.isLossy, &node) }
   }
 
-  /// See ``Quirks``.
+  /// Injects a needless refutation or a spurious suspicion; see ``InjectedFaults``.
   private mutating func actForNoReason() {
     if node.quirks.act(at: .needlessRefutation),
       node.members.status(node.slot).incarnation < .max - 1

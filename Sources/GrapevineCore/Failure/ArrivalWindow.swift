@@ -1,23 +1,24 @@
-/// The latest gaps between the scheduled heartbeats of one member.
+/// A sliding window of the gaps between one member's scheduled heartbeats, from which phi is
+/// computed.
 ///
-/// Gaps are kept in parts of the gossip interval, ``unit`` to an interval, so that sums stay small
-/// whatever the interval is.
+/// Gaps are stored as fractions of the gossip interval (``unit`` per interval), so that the sums
+/// stay small for any interval.
 package struct ArrivalWindow: Sendable {
   package static let unit: UInt64 = 1_024
-  /// The rounds below which a rhythm is not known well: the deviation then counts double.
+  /// The number of rounds of history below which the minimum deviation is doubled.
   package static let cautiousCount = 8
 
   private let limit: Int
   private let gapLimit: UInt64
   private var gaps: [UInt32] = []
-  /// The oldest gap once the window is full.
+  /// The index of the oldest gap once the window is full.
   private var head = 0
   private var sum: UInt64 = 0
   private var squareSum: UInt64 = 0
-  /// Heartbeats that should have come in these gaps and did not.
+  /// The number of expected heartbeats that did not arrive during these gaps.
   package private(set) var missedCount = 0
 
-  /// Creates an empty window of `limit` gaps, none counted as more than `gapLimit` intervals.
+  /// Creates an empty window that stores up to `limit` gaps, each capped at `gapLimit` intervals.
   package init(limit: Int, gapLimit: Int) {
     self.limit = limit
     self.gapLimit = UInt64(gapLimit) * Self.unit
@@ -25,7 +26,7 @@ package struct ArrivalWindow: Sendable {
 
   package var count: Int { gaps.count }
 
-  /// Takes a gap of `nanoseconds`.
+  /// Adds a gap, replacing the oldest one if the window is full.
   package mutating func add(_ nanoseconds: UInt64, interval: UInt64) {
     let (product, overflow) = nanoseconds.multipliedReportingOverflow(by: Self.unit)
     let gap = overflow ? gapLimit : min(product / max(1, interval), gapLimit)
@@ -44,10 +45,10 @@ package struct ArrivalWindow: Sendable {
     missedCount += Self.missed(in: gap)
   }
 
-  /// The gap, in nanoseconds, at which phi reaches `phi`.
+  /// Returns the gap, in nanoseconds, at which the suspicion level reaches `phi`.
   ///
-  /// The mean is at least an interval, and the deviation at least a quarter of one, or a half while
-  /// few gaps are known; each stands for `pace` rounds.
+  /// The mean is at least one interval. The deviation is at least a quarter of an interval, or half
+  /// an interval during warm-up. Each stored gap counts as `period` rounds of warm-up.
   package func gap(phi: Int, interval: UInt64, pace: UInt64 = 1) -> UInt64 {
     let (mean, deviation) = distribution(pace: pace)
     let units = mean + deviation * PhiAccrual.deviations(phi: phi) / 1_000
@@ -56,7 +57,7 @@ package struct ArrivalWindow: Sendable {
     return overflow ? .max : product / Self.unit
   }
 
-  /// The phi of a silence of `nanoseconds`.
+  /// Returns phi for a silence of the given length.
   package func phi(of nanoseconds: UInt64, interval: UInt64, pace: UInt64 = 1) -> Double {
     let (mean, deviation) = distribution(pace: pace)
     let units = Double(nanoseconds) * Double(Self.unit) / Double(max(1, interval))

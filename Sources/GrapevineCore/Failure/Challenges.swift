@@ -1,15 +1,16 @@
-/// Reports from elsewhere that a member is down, which that member is asked about first.
+/// Verifies another node's report that a member is down by pinging that member before adopting the
+/// report.
 struct Challenges: Sendable {
   struct Challenge: Sendable {
     let key: MemberKey
-    /// What an answer to it is known by.
+    /// The sequence number that identifies acks to this challenge.
     let sequence: SequenceNumber
     let claim: Section.Claim
-    /// When the member was asked first.
+    /// When the member was first pinged.
     var startedAt: Instant
-    /// When the report is adopted.
+    /// When the report is adopted unless the member refutes it.
     var endsAt: Instant
-    /// When something is to be done about it: asking again, or adopting it.
+    /// When to ping again or adopt the report.
     var dueAt: Instant
   }
 
@@ -18,7 +19,9 @@ struct Challenges: Sendable {
   @inline(__always)
   var nextDue: Instant { open.reduce(.never) { min($0, $1.dueAt) } }
 
-  /// Asks a member about a report; says no if it is being asked already, or too many others are.
+  /// Starts a challenge by pinging the member with the report.
+  ///
+  /// Returns false if the member already has a challenge, or if too many are pending.
   mutating func begin(
     _ claim: Section.Claim,
     _ slot: Int,
@@ -46,12 +49,13 @@ struct Challenges: Sendable {
     return true
   }
 
-  /// Says whether an answer is one to a report: then the member may concede it.
+  /// Returns whether an ack answers a pending challenge, in which case the member may confirm that
+  /// it is down.
   func expects(_ sequence: SequenceNumber, from key: MemberKey) -> Bool {
     open.contains { $0.key == key && $0.sequence == sequence }
   }
 
-  /// A member has a new incarnation, which refutes the reports about earlier ones.
+  /// Ends a member's challenge if its new incarnation refutes the report.
   mutating func noteIncarnation(_ incarnation: UInt64, of key: MemberKey, _ node: inout LocalNode) {
     guard let index = open.firstIndex(where: { $0.key == key }),
       open[index].claim.status.incarnation < incarnation
@@ -60,7 +64,7 @@ struct Challenges: Sendable {
     node.metrics.challengesRefuted += 1
   }
 
-  /// Lets all go on as if a time had not passed.
+  /// Postpones all challenges by the length of a process pause.
   mutating func shift(by length: UInt64) {
     for index in open.indices {
       open[index].startedAt = open[index].startedAt.advanced(by: length)
@@ -68,11 +72,10 @@ struct Challenges: Sendable {
     }
   }
 
-  /// Asks again those who have not answered; returns the next report that its member has not
-  /// refuted in time.
+  /// Retries unanswered challenges, and returns the next report that was not refuted in time.
   ///
-  /// Who was heard meanwhile lives, and did not hear of it: the report is dropped until an exchange
-  /// brings it again.
+  /// If a packet arrived from the member in the meantime, it is alive and merely missed the pings.
+  /// The report is then dropped until anti-entropy delivers it again.
   mutating func nextUnrefuted(_ node: inout LocalNode) -> (claim: Section.Claim, slot: Int)? {
     while let index = open.firstIndex(where: { $0.dueAt <= node.clock }) {
       let challenge = open[index]
@@ -90,7 +93,7 @@ struct Challenges: Sendable {
     return nil
   }
 
-  /// When a member is asked again: a ping may be lost, and so may its answer.
+  /// Returns when to ping again, in case the ping or its ack was lost.
   private static func nextAsking(before end: Instant, _ node: LocalNode) -> Instant {
     min(end, node.clock.advanced(by: max(node.interval / 4, min(node.roundTrip, node.interval))))
   }

@@ -1,8 +1,9 @@
-/// This node's own checks of members whose process, as observers report, has ended.
+/// Confirms a crash that observers inferred from closed liveness connections, so that the member
+/// can be declared down immediately.
 ///
-/// Two observers must have seen their liveness connection end. The node then pings the member and
-/// connects to it. The process is gone if the connection is refused or another instance answers,
-/// and the member stays silent. In all other cases the suspicion takes its usual course.
+/// Two observers must have seen their liveness connection close. This node then pings the member
+/// and connects to it. The process is gone if the connection is refused or another instance
+/// answers, and the ping gets no reply. In all other cases the suspicion runs its normal course.
 struct ExitChecks: Sendable {
   private struct Check: Sendable {
     let key: MemberKey
@@ -11,18 +12,18 @@ struct ExitChecks: Sendable {
     var attemptCount = 0
     var askedAt = Instant.zero
     var stream: StreamID?
-    /// Whether the last connection showed that the member no longer has its port.
+    /// Whether the last connection attempt showed that the member no longer listens on its port.
     var isPortGone = false
     var dueAt = Instant.never
   }
 
   private var checks: [Check] = []
 
-  /// The most members that are checked at a time.
+  /// The maximum number of concurrent checks.
   static let limit = 64
-  /// The most connections to one member.
+  /// The maximum number of connection attempts per member.
   static let attemptLimit = 4
-  /// The least time for which a ping's answer is awaited.
+  /// The minimum time to wait for an ack, in nanoseconds.
   static let shortestSilence: UInt64 = 5_000_000
 
   var count: Int { checks.count }
@@ -30,9 +31,9 @@ struct ExitChecks: Sendable {
   @inline(__always)
   var nextDue: Instant { checks.reduce(.never) { min($0, $1.dueAt) } }
 
-  /// Records that an observer has seen a suspected member's connection end.
+  /// Records that an observer saw its liveness connection to a suspected member close.
   ///
-  /// `needsSecond` is false if no other observer exists. One mark is then enough.
+  /// `needsSecond` is false if there is no other observer. One report is then enough.
   mutating func record(
     _ witness: MemberKey,
     against key: MemberKey,
@@ -56,12 +57,12 @@ struct ExitChecks: Sendable {
     if let stream = checks.remove(at: index).stream { node.streams.close(stream, .abort) }
   }
 
-  /// Ends all checks: after a pause, answers may lie unread.
+  /// Cancels all checks, because acks may still be unread after a process pause.
   mutating func removeAll(_ node: inout LocalNode) {
     while let check = checks.last { remove(check.key, &node) }
   }
 
-  /// Handles the outcome of a check's connection: who answered, or why nobody did.
+  /// Handles the result of a check's connection: the key of the node that answered, or the failure.
   mutating func handle(
     _ outcome: Result<MemberKey, JoinFailure>,
     of stream: StreamID,
@@ -77,19 +78,20 @@ struct ExitChecks: Sendable {
       checks[index].isPortGone = true
       checks[index].dueAt = check.askedAt.advanced(by: max(2 * roundTrip, Self.shortestSilence))
     case .failure(.interrupted):
-      // A dying process may close its listener last, which resets the connections that wait there.
+      // A dying process may close its listener last, which resets the connections in its backlog.
       checks[index].dueAt = node.clock.advanced(by: 500_000 << UInt64(2 * check.attemptCount - 2))
     case .failure: break
     }
   }
 
-  /// Makes the attempts that are due; returns the slot of the next member whose process is gone.
+  /// Runs the attempts that are due, and returns the slot of the next member whose process has
+  /// exited.
   mutating func nextGone(_ node: inout LocalNode) -> Int? {
     while let index = checks.firstIndex(where: { $0.dueAt <= node.clock }) {
       let check = checks[index]
       checks[index].dueAt = .never
       guard node.phase == .active, let slot = node.members.slot(of: check.key) else { continue }
-      // A packet may have left before the process ended, so it calls for another attempt.
+      // A packet received since the ping may have been sent before the exit, so try again.
       if check.isPortGone, node.members.heardAt(slot) < check.askedAt { return slot }
       guard check.attemptCount < Self.attemptLimit, node.confront(slot) else { continue }
       let deadline = node.clock.advanced(by: node.patience)

@@ -1,6 +1,7 @@
-// When a suspected member is declared down, and when a report of that is believed.
+// Decides when a suspected member is declared down, and when to trust another node's report that a
+// member is down.
 extension FailureDetector {
-  /// Declares the next suspected member down that has had its time to refute; nil if there is none.
+  /// Declares down the next suspect whose grace period has expired; returns nil if there is none.
   mutating func judgeNext(_ pass: inout Pass, _ node: inout LocalNode) -> Finding? {
     guard suspicions.dueAt <= node.clock else { return nil }
     while pass.judged < suspicions.count {
@@ -12,7 +13,7 @@ extension FailureDetector {
       if let slot = node.members.slot(of: suspicion.key),
         isDown(pass.judged, slot, &pass.witnessed, &node)
       {
-        // The last suspicion takes the place of this one, and is looked at next.
+        // Removal moves the last suspicion to this index, so the index doesn't advance.
         let observers = node.members.status(slot).suspectedBy
         declareDown(slot, by: .silence, &node)
         return Self.isSpeaker(among: observers, node) ? .update(suspicion.key) : .known
@@ -23,8 +24,10 @@ extension FailureDetector {
     return nil
   }
 
-  /// When one of those who could confirm a suspicion was heard of last: a member that lives and
-  /// that nobody suspects; nil if there is none.
+  /// Returns when this node last heard from a peer that could confirm a suspicion, or nil if there
+  /// is no such peer.
+  ///
+  /// A peer qualifies if it is live and not suspected.
   private static func lastSignOfOthers(_ node: LocalNode) -> Instant? {
     let heard = node.members.lastHeard(since: .zero).last { !node.members.isSuspected($0) }
     if let heard { return node.members.heardAt(heard) }
@@ -37,7 +40,7 @@ extension FailureDetector {
     return last
   }
 
-  /// Says whether a suspected member is down; else when to look again.
+  /// Returns whether a suspect should be declared down now, and schedules its next evaluation.
   private mutating func isDown(
     _ index: Int,
     _ slot: Int,
@@ -51,23 +54,25 @@ extension FailureDetector {
     let lonely = node.interval.multipliedClamping(node.configuration.loneAccuserGrace)
     let hasStoodLong = node.clock.since(suspicion.firstAt) >= max(lonely, grace)
     suspicions[index].dueAt = Self.timeToJudge(node.clock.advanced(by: node.interval), node)
-    // No push brings a refutation to one that has left.
+    // A node that has left receives no pushes, so it would miss a refutation.
     guard node.phase == .active else { return false }
     let heardAt = node.members.heardAt(slot)
     if heardAt > suspicion.since {
-      // It lives, and has not heard what is said of it. If it falls silent now, that counts anew.
+      // The member is alive but unaware of the suspicion. Restart the grace period from its last
+      // packet.
       suspicions[index].restart(at: heardAt, askAt: Self.timeToAsk(node))
       return false
     }
     guard !PlantedFault.neverJudge.isPlanted else { return false }
     guard suspicions.unanswered(index, now: node.clock) >= grace / 4 else {
-      // This node ran late, or had many to ask.
+      // The suspect hasn't had time to answer: this node ran late, or had many suspects to ping.
       suspicions[index].dueAt = Self.timeToAsk(node)
       return false
     }
     if !hasTwo, hasStoodLong { node.metrics.loneVerdicts += 1 }
     if hasTwo || hasStoodLong { return true }
-    // Nobody is left who could confirm the suspicion if none was heard of since shortly before.
+    // If no healthy peer has been heard since just before the suspicion, none is left to confirm
+    // it.
     let shortlyBefore = Instant(
       nanoseconds: suspicion.firstAt.since(Instant(nanoseconds: 2 * node.interval))
     )
@@ -77,10 +82,10 @@ extension FailureDetector {
     return witnessedAt.map { $0 < shortlyBefore } ?? true
   }
 
-  /// The next moment from `time` on at which suspicions are judged.
+  /// Rounds `time` up to the next point at which suspicions are evaluated.
   ///
-  /// It is one in 16 in an interval, and the same for all: so that a pass over all suspicions and
-  /// members is made as often at most, however many come one after the other.
+  /// All suspicions share 16 such points per interval. This bounds the number of passes over
+  /// suspicions and members, however many suspicions arrive.
   static func timeToJudge(_ time: Instant, _ node: LocalNode) -> Instant {
     let step = max(node.interval / 16, 1)
     return time.advanced(by: (step - time.nanoseconds % step) % step)
@@ -98,8 +103,8 @@ extension FailureDetector {
     note(slot, before: before, &node)
   }
 
-  /// Whether this node is the first unsuspected observer, which tells the others that a member is
-  /// down.
+  /// Returns whether this node is the first unsuspected observer, which announces that the member
+  /// is down.
   private static func isSpeaker(among observers: [MemberKey], _ node: LocalNode) -> Bool {
     let speaker = observers.first { key in
       guard let slot = node.members.slot(of: key) else { return false }
@@ -108,10 +113,11 @@ extension FailureDetector {
     return speaker == node.key
   }
 
-  // MARK: Reports from elsewhere
+  // MARK: Reports from other nodes
 
-  /// Puts a doubtful report that a member is down to that member first; returns whether that is
-  /// new, or nil if there is no doubt.
+  /// Challenges a report that a member is down if this node has no evidence for it.
+  ///
+  /// Returns whether a new challenge started, or nil if the report needs no challenge.
   mutating func challenge(
     _ claim: Section.Claim,
     _ slot: Int,
@@ -123,12 +129,11 @@ extension FailureDetector {
     return isDoubtful ? challenges.begin(claim, slot, grace: Self.grace(node), &node) : nil
   }
 
-  /// Says whether there is doubt about a report: its member is held alive here, and nothing here
-  /// speaks for its being down.
+  /// Returns whether a report declares a live member down without local evidence to support it.
   ///
-  /// A member is suspected before it is declared down, and this node hears of that and gives the
-  /// member the time to refute. A report that comes out of nothing, as of who can be heard but does
-  /// not hear, or of a forger, makes nobody down who answers.
+  /// Normally this node learns of a suspicion first, and gives the member time to refute it. A
+  /// report without that history may be forged, or come from a node that can send but not receive.
+  /// It must not take down a member that still answers.
   private func isDoubtful(
     _ claim: Section.Claim,
     _ slot: Int,
@@ -141,12 +146,12 @@ extension FailureDetector {
     guard claim.status.incarnation == status.incarnation,
       let index = suspicions.index(of: node.members.key(inSlot: slot))
     else { return true }
-    // One that was asked a moment ago may be about to refute it.
+    // A member that was pinged only recently may be about to refute the suspicion.
     return node.members.heardAt(slot) > suspicions[index].firstAt
       || suspicions.unanswered(index, now: node.clock) < Self.grace(node) / 2
   }
 
-  /// See ``Quirks``.
+  /// Returns whether fault injection forces an unnecessary challenge; see ``InjectedFaults``.
   private func isDoubtedForNoReason(
     _ claim: Section.Claim,
     _ slot: Int,

@@ -1,7 +1,9 @@
-// The fast way: a member's kernel has closed its liveness connections.
+// Suspects a member immediately when `Liveness` decides that its closed connection means a crash,
+// and passes observers' exit reports to `ExitChecks`.
 extension FailureDetector {
-  /// Suspects an observed member whose connection has ended in order; returns whether others are to
-  /// be told.
+  /// Suspects an observed member whose liveness connection was closed cleanly.
+  ///
+  /// Returns whether to push the exit to other members.
   mutating func handleExit(of key: MemberKey, _ node: inout LocalNode) -> Bool {
     guard let index = observations.index(of: key), let slot = node.members.slot(of: key),
       node.members.isLive(slot)
@@ -12,7 +14,7 @@ extension FailureDetector {
     return true
   }
 
-  /// Records an observer's mark, if the member is still suspected in that incarnation.
+  /// Records an observer's exit report, if the member is still suspected in that incarnation.
   mutating func record(_ mark: ExitMark, of key: MemberKey, _ node: inout LocalNode) {
     guard node.configuration.fastDetection, node.members.contains(mark.observer),
       let index = suspicions.index(of: key), suspicions[index].incarnation == mark.incarnation

@@ -1,7 +1,10 @@
-// Who hears whose heartbeats: a member's successors on a few rings observe it.
+// Keeps track of which members this node observes and which observe it, as the observer rings
+// change.
 extension FailureDetector {
-  /// Lets the rings be computed anew if a member that came onto them, or fell off them, has a place
-  /// near this node or those that it observes: of many thousand hardly one has.
+  /// Invalidates the cached rings if a member that entered or left them could affect this node.
+  ///
+  /// Only members near this node or near its observed members matter. In a cluster of thousands,
+  /// very few do.
   mutating func noteRingChange(by key: MemberKey, isLoss: Bool = false, _ node: inout LocalNode) {
     guard
       rings.depends(on: key) || observations.index(of: key) != nil
@@ -11,13 +14,13 @@ extension FailureDetector {
     if isLoss { rings.noteLoss(node) }
   }
 
-  /// The members that observe this node.
+  /// Returns the members that observe this node, recomputing the rings if necessary.
   mutating func currentObservers(_ node: inout LocalNode) -> [MemberKey] {
     if rings.observers == nil { updateRings(&node) }
     return rings.observers ?? []
   }
 
-  /// Computes who observes this node, and whom it observes.
+  /// Computes which members observe this node and which members it observes.
   mutating func updateRings(_ node: inout LocalNode) {
     var current = ObserverRings(
       table: node.members,
@@ -29,7 +32,7 @@ extension FailureDetector {
     let lossAt = lossAt(node.members)
     if lossAt != nil {
       toldSlots = current.observers(of: node.slot)
-      // Where many are lost, those who have not answered so far are not waited for.
+      // During a mass failure, skip members that didn't answer the first round of their probe.
       for observation in observations where observation.verification?.round == 2 {
         if let slot = node.members.slot(of: observation.key) { current.remove(slot) }
       }
@@ -47,8 +50,9 @@ extension FailureDetector {
     if let lossAt { probeUnheard(since: lossAt, node) }
   }
 
-  /// Where many are being lost, no other observer may be left to alert this one: so it waits for
-  /// nobody's turn.
+  /// Immediately probes observed members that have been silent since a mass failure began.
+  ///
+  /// No other observer may be left to alert this node, so it doesn't wait for its round-robin turn.
   private mutating func probeUnheard(since lossAt: Instant, _ node: LocalNode) {
     for index in observations.indices
     where observations[index].heardAt < lossAt && observations[index].awaitsTurn(node) {
@@ -74,7 +78,7 @@ extension FailureDetector {
         former.first?.key == key
         ? former.removeFirst() : Observation(of: key, isInherited: isInherited, node)
       observation.place(among: member.observers, rank: member.rank)
-      // A random member that has answered waits for nothing any more.
+      // A random sample that has answered has no timer, so start one now that it is observed.
       if observation.dueAt == .never, !observation.isSuspected {
         observation.dueAt = node.clock.advanced(by: node.interval)
         observation.probeAt = observation.dueAt.advanced(by: node.interval / 2)
@@ -84,11 +88,10 @@ extension FailureDetector {
     observations = current + former.filter { $0.isKept(node.members) }
   }
 
-  /// Probes a random member that this node does not observe, now and then, and more often where
-  /// many are being lost.
+  /// Probes a random unobserved member every 16 rounds, or every round during a mass failure.
   ///
-  /// Members that crashed together may have been each other's observers, so that nobody would miss
-  /// them.
+  /// Members that crash together may be each other's observers, in which case no other node would
+  /// notice.
   mutating func probeRandomMember(inRound round: UInt64, _ node: inout LocalNode) {
     guard node.phase == .active else { return }
     observations.removeAll { $0.isSample && $0.dueAt == .never && !$0.isSuspected }
@@ -104,7 +107,7 @@ extension FailureDetector {
 }
 
 extension Observation {
-  /// Notes who observes the member, this node among them.
+  /// Stores the member's observers and this node's rank among them.
   fileprivate mutating func place(among observers: [MemberKey], rank: Int) {
     if rank != self.rank || observers.count != otherObservers.count + 1 {
       rhythm.restart(observerCount: observers.count)
@@ -114,8 +117,11 @@ extension Observation {
     isSample = false
   }
 
-  /// Says whether it goes on though another observes the member now: who suspects a member waits
-  /// for its refutation, and what was begun is brought to its end.
+  /// Returns whether to keep the observation although this node is not one of the member's
+  /// observers.
+  ///
+  /// A node that suspects a member waits for its refutation, and the probe of a random sample runs
+  /// to completion.
   fileprivate func isKept(_ members: MemberTable) -> Bool {
     (isSuspected || (isSample && verification != nil)) && members.isLive(key)
   }

@@ -1,6 +1,6 @@
-// Silence: an overdue member is pinged, then probed.
+// Decides when a silent member is pinged and probed, and handles the answers.
 extension FailureDetector {
-  /// Notes a packet of a member itself.
+  /// Records that a packet arrived directly from a member.
   mutating func noteHeard(
     _ key: MemberKey,
     isScheduled: Bool = false,
@@ -18,7 +18,7 @@ extension FailureDetector {
     noteLife(index, &node)
   }
 
-  /// Notes that an observed member lives, however that was found out.
+  /// Records direct or indirect proof that an observed member is alive, and resets its deadlines.
   mutating func noteLife(_ index: Int, _ node: inout LocalNode) {
     observations[index].heardAt = node.clock
     observations[index].isInherited = false
@@ -36,7 +36,8 @@ extension FailureDetector {
     observations[index].probeAt = deadlines.probe
   }
 
-  /// The process was not run, or had more to do than time: what it takes for silence was its own.
+  /// Handles a pause or overload of this process, so that the gap is not mistaken for silence of
+  /// other members.
   mutating func notePause(
     lateness: UInt64,
     since before: Instant,
@@ -48,7 +49,7 @@ extension FailureDetector {
     node.metrics.pauses += 1
     node.tell(.wasPaused(.nanoseconds(Int64(clamping: lateness))))
     heardAnyAt = node.clock
-    // From the last time that it surely ran; what was open then goes on as if no time had passed.
+    // Shift all timers by the time since the process last ran, as if the pause had not happened.
     let length = node.clock.since(before)
     node.members.shiftHeard(by: length)
     for index in observations.indices {
@@ -60,8 +61,9 @@ extension FailureDetector {
     exits.removeAll(&node)
   }
 
-  /// The others have declared this node down: it was cut off, and what it took for their silence is
-  /// as old as that; so they get the time to be heard anew before it judges.
+  /// Restarts all silence timers and grace periods after this node was declared down.
+  ///
+  /// The node was probably cut off, so the silence it measured says nothing about other members.
   mutating func distrustSilence(_ node: inout LocalNode) {
     for index in observations.indices { noteLife(index, &node) }
     for index in suspicions.indices {
@@ -73,8 +75,9 @@ extension FailureDetector {
 
   // MARK: Probes
 
-  /// Probes an observed member that has been silent for long, and suspects it if it answered no
-  /// probe; returns it if others are to be told.
+  /// Takes the next step for an overdue member: pings it, probes it, or suspects it.
+  ///
+  /// Returns the member's key if there is a new suspicion to push.
   mutating func lookInto(_ index: Int, _ node: inout LocalNode) -> MemberKey? {
     guard observations[index].dueAt <= node.clock else { return nil }
     guard node.phase == .active, !observations[index].isSuspected,
@@ -98,7 +101,7 @@ extension FailureDetector {
       return nil
     }
     guard node.members.status(slot).suspectedBy.count < 2 else {
-      // Two are enough; what comes of it is seen soon.
+      // Two observers already suspect the member, which is enough. Wait for the outcome.
       observations[index].verification = nil
       observations[index].dueAt = node.clock.advanced(by: Self.grace(node))
       return nil
@@ -111,14 +114,14 @@ extension FailureDetector {
     return suspect(index, slot, &node)
   }
 
-  /// Pings a member whose heartbeat is overdue; any packet of it is an answer.
+  /// Pings a member whose heartbeat is overdue; any packet from it counts as an answer.
   private mutating func pingOverdue(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
     node.ping(slot, node.takeSequence())
     let next = node.clock.advanced(by: node.patience / 2)
     observations[index].dueAt = min(next, observations[index].probeAt)
   }
 
-  /// Says whether so many members are being probed; looks no further than it takes to tell.
+  /// Returns whether at least `count` members are being probed.
   func isProbing(_ count: Int) -> Bool {
     var missing = count
     for observation in observations where observation.verification != nil {
@@ -146,8 +149,10 @@ extension FailureDetector {
     if observations[index].rhythm.isInTurn { pingWitness(besides: slot, &node) }
   }
 
-  /// Finds out whether this node hears anyone at all: where members are heard in turn, two
-  /// intervals without a packet don't tell.
+  /// Pings a recently heard peer to check that this node can receive packets at all.
+  ///
+  /// With round-robin heartbeats, two intervals without a packet don't prove that the node is cut
+  /// off.
   private func pingWitness(besides slot: Int, _ node: inout LocalNode) {
     guard node.clock.since(heardAnyAt) >= node.interval / 2, !isProbing(2),
       let witness = node.members.lastHeard(since: .zero).last(where: { $0 != slot })
@@ -177,8 +182,10 @@ extension FailureDetector {
     observations[index].verification?.stream = stream
   }
 
-  /// Pings a silent member, and asks others to ping it; where no packet can be queued, says no, and
-  /// the member is probed a moment later: what was never sent is not to be answered.
+  /// Pings a silent member directly and through relays.
+  ///
+  /// If the ping can't be queued, this schedules a retry and returns false. A member must not be
+  /// suspected for missing a ping that was never sent.
   private mutating func probe(
     _ index: Int,
     _ slot: Int,
@@ -198,7 +205,7 @@ extension FailureDetector {
 
   // MARK: Answers
 
-  /// Takes an answer to a probe, from the member itself or from one that has reached it.
+  /// Handles an ack to a probe, from the member itself or from a relay.
   mutating func take(_ ack: Ping, from peer: MemberKey, _ node: inout LocalNode) {
     guard let index = observations.index(of: ack.target),
       let verification = observations[index].verification,
@@ -226,8 +233,10 @@ extension FailureDetector {
     timedPing.send(to: slot, &node)
   }
 
-  /// Takes an answer by stream; says whether the two are to compare all that they hold by stream,
-  /// too: no heartbeat tells whether the member has updates, or misses some.
+  /// Handles a probe answer that arrived over a stream, and returns whether to sync with the member
+  /// over a stream too.
+  ///
+  /// While the member's heartbeats don't arrive, nothing else reveals that the two states differ.
   mutating func takeAnswer(
     by stream: StreamID,
     of peer: MemberKey,
@@ -238,9 +247,9 @@ extension FailureDetector {
     else { return false }
     node.metrics.streamAnswers += 1
     streamAnswerAt = node.clock
-    // It lives, and could judge others: who hears it is not the last one.
+    // The member is alive and could confirm suspicions, so this node is not the last survivor.
     noteHeard(peer, &node)
-    // Its observers see to it; not each who probes a random member.
+    // Only the member's observers sync with it, not every node that samples it at random.
     guard !observations[index].isSample, let slot = node.members.slot(of: peer) else {
       return false
     }

@@ -1,13 +1,14 @@
-// What this node says against those who suspect it or declare it down, and when it says nothing.
+// Decides whether this node refutes a claim that it is suspected or down, and runs the reachability
+// checks for flap damping.
 extension FailureDetector {
-  /// What this node has refuted.
+  /// The kind of claim that this node refuted.
   enum Refutation: Sendable {
     case suspicion
     case verdict
   }
 
-  /// Answers what is claimed against this node by a higher incarnation, unless that is damped: see
-  /// ``FlapDamping``.
+  /// Refutes a claim against this node by raising its incarnation, unless ``FlapDamping`` prevents
+  /// that.
   mutating func refute(_ claimed: MemberStatus, _ node: inout LocalNode) -> Refutation? {
     let own = node.members.status(node.slot)
     guard node.phase == .active, claimed.incarnation >= own.incarnation,
@@ -28,8 +29,10 @@ extension FailureDetector {
     return isDown ? .verdict : .suspicion
   }
 
-  /// What this node says of itself to who claims something: that it is down as is claimed, while it
-  /// doesn't refute that, so that those who hear it agree with the others.
+  /// Returns the status that this node reports for itself in reply to `claim`.
+  ///
+  /// A damped node confirms a claim that it is down. Members that can still reach it then agree
+  /// with the rest of the cluster.
   func answer(to claim: Section.Claim, _ node: LocalNode) -> Section.Claim {
     let own = node.members[node.slot].claim(now: node.clock)
     let isConceded =
@@ -38,15 +41,15 @@ extension FailureDetector {
     return isConceded ? claim : own
   }
 
-  // MARK: Whether this node can be reached
+  // MARK: Reachability checks
 
-  /// Says that a damped node is about to ask others again whether they hear it.
+  /// Returns whether this node is damped and about to start another reachability check.
   func beginsCheckWhileDamped(_ node: LocalNode) -> Bool {
     damping.isActive && damping.dueAt <= node.clock && damping.check == nil
       && node.phase == .active
   }
 
-  /// Asks some members whether they hear this node, when that is due.
+  /// Starts, retries or times out the check of whether members can reach this node.
   mutating func checkReachability(_ node: inout LocalNode) -> Refutation? {
     guard damping.dueAt <= node.clock else { return nil }
     guard node.phase == .active else {
@@ -65,7 +68,7 @@ extension FailureDetector {
   }
 
   private mutating func beginCheck(_ node: inout LocalNode) -> Refutation? {
-    // Where many are being lost, most may be gone.
+    // Skip the check during a mass failure, when most members may be down.
     let asked =
       lossAt(node.members) == nil || damping.isActive ? Self.membersToAsk(&node) : []
     guard !asked.isEmpty else { return endDamping(&node) }
@@ -91,11 +94,11 @@ extension FailureDetector {
       node.ping(slot, check.sequence)
       if check.hasStreams { _ = node.pingByStream(slot) }
     }
-    // Who has not answered by the next time is asked by stream, too: packets alone may be lost.
+    // Every second attempt also uses streams, in case only UDP is failing.
     damping.check?.hasStreams = !check.hasStreams
   }
 
-  /// Some members held alive; where there is none, some that are down.
+  /// Returns a few random live members, or down members if no peer is live.
   private static func membersToAsk(_ node: inout LocalNode) -> [MemberKey] {
     let count = node.configuration.verificationLimit
     let live = node.randomLiveMembers(count)
@@ -105,7 +108,7 @@ extension FailureDetector {
     return down.prefix(count).map { node.members.key(inSlot: $0) }
   }
 
-  /// Notes that a member has answered this node itself, by packet or by stream.
+  /// Records a member's direct answer, by packet or by stream, for the current reachability check.
   mutating func noteAnswer(by peer: MemberKey, _ node: inout LocalNode) -> Refutation? {
     guard node.phase == .active, damping.check != nil else { return nil }
     damping.contact = peer
@@ -123,8 +126,10 @@ extension FailureDetector {
     return refute(damping.incarnation, isDown: true, &node)
   }
 
-  /// When this node may suspect a member: seldom while it is damped, as who can't be reached is no
-  /// good judge of others, unless there is nobody left who could be a better one.
+  /// Returns the earliest time at which flap damping lets this node suspect a member.
+  ///
+  /// A damped node suspects members only rarely, because its own network is unreliable. The limit
+  /// is lifted if it has heard from no peer for a long time, as it may be the only node left.
   func suspectsAt(_ node: LocalNode) -> Instant {
     let isAlone =
       node.clock.since(heardAnyAt) >= UInt64(3 * FlapDamping.pause) * node.interval

@@ -1,9 +1,13 @@
-// Who else is asked about a silent member, and how its observers alert each other by that.
+// Chooses the relays for indirect probes, which also alert a silent member's other observers.
 extension FailureDetector {
-  /// Who is asked to ping a silent member: the one that reached it last, its other observers once
-  /// if they hear it in turn, then random members, those first that were heard of lately.
+  /// Returns the slots of the relays to ask for an indirect probe of a silent member.
   ///
-  /// None where many are silent, or while one whose observer was lost has not been pinged itself.
+  /// The relay that last reached the member comes first. With round-robin heartbeats the member's
+  /// other observers follow, once per probe. Then come recently heard members, and finally random
+  /// ones.
+  ///
+  /// Returns no relays while three or more members are being probed, or in the first round of an
+  /// inherited probe.
   func relays(for observation: Observation, _ node: inout LocalNode) -> [Int] {
     let count = node.configuration.relayCount
     guard !isProbing(3), let verification = observation.verification,
@@ -23,7 +27,7 @@ extension FailureDetector {
       chosen.append(slot)
     }
     for slot in known.compactMap(node.members.slot(of:)) + heard { consider(slot) }
-    // Keys are hashes, so those that follow a random one are random, too.
+    // Keys are hashes, so consecutive members from a random start are a random sample.
     let liveCount = node.members.liveCount
     let start = node.random.index(liveCount)
     for rank in start..<start + liveCount {
@@ -33,10 +37,11 @@ extension FailureDetector {
     return chosen
   }
 
-  /// Probes a member that another of its observers probes, unless it was just heard here.
+  /// Schedules an early probe when another observer probes the same member, unless this node heard
+  /// from it recently.
   ///
-  /// Left alone, this node would begin only when its own turn has passed. It waits a moment: the
-  /// member may answer the ping that this node has just relayed.
+  /// Otherwise this node would start only after its own round-robin turn. It waits briefly, because
+  /// the member may answer the ping that this node has just relayed.
   mutating func noteProbe(of key: MemberKey, by peer: MemberKey, _ node: inout LocalNode) {
     guard let index = observations.index(of: key), observations[index].awaitsTurn(node),
       observations[index].otherObservers.contains(peer)

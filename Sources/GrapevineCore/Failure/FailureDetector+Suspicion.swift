@@ -1,11 +1,13 @@
-// Suspicion: a member that answers no probe has to refute.
+// Decides when a member that answers no probe becomes a suspect, and pings suspects so that they
+// can refute.
 extension FailureDetector {
-  /// The intervals for which a member that answered by stream alone is kept in mind.
+  /// For how many intervals after a stream-only answer probes also wait for their stream.
   private static let streamMemory: UInt64 = 60
 
-  /// When this node may suspect a member: not while it runs late, and later when it hears nobody.
+  /// Returns the earliest time at which this node may suspect a probed member.
   ///
-  /// From the third place on an observer waits a moment: the first two are enough.
+  /// The node waits while it is running late, and waits longer if it hears from no peer at all.
+  /// Observers after the first two add a short delay, because two suspicions are enough.
   mutating func suspicionAllowedAt(
     _ verification: Observation.Verification,
     _ observation: Observation,
@@ -15,7 +17,7 @@ extension FailureDetector {
     let suspectsAt = suspectsAt(node)
     guard node.clock >= suspectsAt else { return suspectsAt }
     if node.clock.since(heardAnyAt) >= 2 * node.interval {
-      // The same time for all of them: it is one silence.
+      // This node may be cut off itself, so all suspicions share one delay.
       let excusedUntil = silenceExcusedUntil ?? node.clock.advanced(by: 2 * node.interval)
       silenceExcusedUntil = excusedUntil
       guard node.clock >= excusedUntil else { return excusedUntil }
@@ -23,10 +25,10 @@ extension FailureDetector {
     let turn = observation.rank < 2 ? 0 : node.interval / 8
     var allowedAt = max(node.clock, verification.startedAt.advanced(by: node.patience + turn))
     if !verification.isInherited {
-      // One that was alerted waits until it has missed a heartbeat itself.
+      // An observer that was alerted by another one waits until it has missed a heartbeat itself.
       allowedAt = max(allowedAt, observation.rhythm.overdueAt(heardAt: observation.heardAt))
     }
-    // Where packets have failed to reach a member that lives, the stream's answer is waited for.
+    // If packets recently failed to reach a live member, wait for the probe's stream as well.
     guard let streamAnswerAt,
       node.clock.since(streamAnswerAt) < Self.streamMemory * node.interval,
       let session = verification.stream.flatMap({ node.streams.find($0) })
@@ -34,7 +36,7 @@ extension FailureDetector {
     return max(allowedAt, session.deadline)
   }
 
-  /// Suspects an observed member; returns it if that is new.
+  /// Suspects an observed member, and returns its key if that changed its status.
   mutating func suspect(_ index: Int, _ slot: Int, _ node: inout LocalNode) -> MemberKey? {
     let key = observations[index].key
     let own = node.key
@@ -53,7 +55,7 @@ extension FailureDetector {
     return key
   }
 
-  /// See ``Quirks``.
+  /// Suspects a random observed member if fault injection says so; see ``InjectedFaults``.
   mutating func suspectForNoReason(_ node: inout LocalNode) -> MemberKey? {
     guard !observations.isEmpty, node.quirks.act(at: .hastyAccusation) else { return nil }
     let index = node.random.index(observations.count)
@@ -63,8 +65,9 @@ extension FailureDetector {
     return suspect(index, slot, &node)
   }
 
-  /// Keeps suspicions, rings and observation in step with a status that has changed, or is that of
-  /// a newcomer.
+  /// Updates suspicions, rings and observations after a member's status changed.
+  ///
+  /// `before` is nil for a new member.
   mutating func note(_ slot: Int, before: MemberStatus?, _ node: inout LocalNode) {
     guard before != nil || node.members.isSuspected(slot) else { return }
     let key = node.members.key(inSlot: slot)
@@ -126,7 +129,8 @@ extension FailureDetector {
     )
   }
 
-  /// An observed member has refuted: if this node suspected it, it is slower to do so again.
+  /// Handles a refutation by an observed member, doubling its flap penalty if this node suspected
+  /// it.
   private mutating func noteRefutation(_ index: Int, _ node: inout LocalNode) {
     if observations[index].isSuspected {
       let former =
@@ -140,10 +144,10 @@ extension FailureDetector {
     noteLife(index, &node)
   }
 
-  /// Tells suspected members what is held of them: one that lives answers with its refutation.
+  /// Pings suspects with their status, so that a live one answers with its refutation.
   ///
-  /// That is pushed to all, too, but a push may be lost, and the member may not even have heard
-  /// that it is suspected. So each node asks for itself.
+  /// Refutations are also pushed, but a push may be lost, and the member may not even know that it
+  /// is suspected. Every node therefore pings the suspect itself.
   mutating func askSuspected(_ node: inout LocalNode) {
     guard suspicions.askAt <= node.clock else { return }
     let nextStep = Self.timeToJudge(node.clock.advanced(by: 1), node)
@@ -159,8 +163,10 @@ extension FailureDetector {
     }
   }
 
-  /// When a member is asked next whose grace began `age` ago: three times within the grace, the
-  /// first when a pushed refutation would have come, and ever less often after it.
+  /// Returns when to ping a suspect next, given the `age` of its grace period.
+  ///
+  /// There are three pings within the grace period, the first at about the time a pushed refutation
+  /// would have arrived. After that the delay grows exponentially.
   static func timeToAsk(after age: UInt64 = 0, _ node: LocalNode) -> Instant {
     let pause = grace(node) / 4
     return timeToJudge(node.clock.advanced(by: age < 3 * pause ? pause : age), node)

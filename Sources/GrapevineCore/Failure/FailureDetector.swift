@@ -1,13 +1,14 @@
-/// Finds out which members have crashed, by their silence.
+/// Detects crashed members from missing heartbeats and unanswered probes.
 ///
-/// A few observers hear each member in turn. They ping and then probe a member that is silent for
-/// longer than its ``Rhythm`` explains (`+Probes`). If it answers no probe, they suspect it
-/// (`+Suspicion`), and each node declares it down unless it refutes that (`+Down`).
+/// Each member sends heartbeats to a few observers, round robin. An observer pings and then probes
+/// a member that is silent for longer than its ``HeartbeatSchedule`` predicts (`+Probes`). If the
+/// probe fails, the observer suspects the member (`+Suspicion`). Every node then declares the
+/// member down unless it refutes the suspicion (`+Down`).
 ///
-/// `+Exits` is the fast way, for a process that has ended on a running host.
+/// `+Exits` is the fast path for a process that exits while its host keeps running.
 ///
-/// `+Observers` computes who observes whom, and `+Relays` who is asked for indirect probes.
-/// `+Refutation` has what this node does when it is suspected itself.
+/// `+Observers` assigns observers, and `+Relays` chooses relays for indirect probes. `+Refutation`
+/// handles suspicions of this node itself.
 struct FailureDetector: Sendable {
   /// The members that this node observes, sorted by key.
   var observations: [Observation] = []
@@ -20,11 +21,12 @@ struct FailureDetector: Sendable {
 
   var health: LocalHealth
   var damping: FlapDamping
-  /// When a packet of anyone came last.
+  /// When the last packet from any member arrived.
   var heardAnyAt: Instant
-  /// When a silent member has last answered by stream; nil if none has.
+  /// When a probed member last answered over a stream; nil if none has.
   var streamAnswerAt: Instant?
-  /// Until when suspicions are put off for the silence of everyone; nil while someone is heard.
+  /// The time until which suspicions are deferred because all peers are silent; nil while packets
+  /// arrive.
   var silenceExcusedUntil: Instant?
 
   init(_ node: LocalNode) {
@@ -41,7 +43,7 @@ struct FailureDetector: Sendable {
     return min(deadline, suspicions.dueAt, suspicions.askAt, min(challenges.nextDue, exits.nextDue))
   }
 
-  /// What the silence of members says about the network.
+  /// Estimates the network's health from missed heartbeats and open suspicions.
   func outlook(_ members: MemberTable) -> Outlook {
     var missed = 0
     var seen = 0
@@ -52,20 +54,23 @@ struct FailureDetector: Sendable {
     return Outlook(lossAt: lossAt(members), missed: missed, seen: seen)
   }
 
-  /// See ``Outlook/lossAt``: many are being lost where at least four members are suspected, and at
-  /// least one in 64 of those that live.
+  /// Returns when the current mass failure began, or nil if there is none.
+  ///
+  /// A mass failure means that at least four members, and at least one in 64 live members, are
+  /// suspected.
   func lossAt(_ members: MemberTable) -> Instant? {
     suspicions.count >= max(4, members.liveCount / 64) ? suspicions.first : nil
   }
 
-  /// Since when one must have been heard of to count as live: for two intervals, or since many were
-  /// first seen to be lost.
+  /// Returns the time since which a member must have been heard to count as recently heard.
+  ///
+  /// This is two intervals ago, or the start of the mass failure if there is one.
   func recently(_ node: LocalNode) -> Instant {
     lossAt(node.members)
       ?? Instant(nanoseconds: node.clock.since(Instant(nanoseconds: 2 * node.interval)))
   }
 
-  /// How long a suspected member has to refute that.
+  /// Returns how long a suspect has to refute the suspicion, in nanoseconds.
   static func grace(_ node: LocalNode) -> UInt64 {
     max(
       node.interval.multipliedClamping(node.configuration.suspicionGrace),
@@ -73,41 +78,42 @@ struct FailureDetector: Sendable {
     )
   }
 
-  /// A member is none any more: nobody suspects or observes it.
+  /// Drops the suspicion and the observation of a removed member.
   mutating func forget(_ key: MemberKey, _ node: inout LocalNode) {
     endSuspicion(of: key, &node)
     if let index = observations.index(of: key) { observations.remove(at: index) }
   }
 }
 
-// MARK: - What is found out
+// MARK: - Findings
 
 extension FailureDetector {
-  /// Something that others are to hear of.
+  /// A result of failure detection that the engine must act on.
   enum Finding: Sendable {
-    /// This node suspects a member, or is the one to tell that it is down.
+    /// This node must push the member's status, because it suspects the member or announces it as
+    /// down.
     case update(MemberKey)
-    /// A member is down, as others find out by themselves.
+    /// This node declared a member down, and doesn't need to push that.
     case known
-    /// Somebody reports that the member in a slot is down, and it has not refuted that.
+    /// The member in the given slot was reported down, and did not refute the report in time.
     case report(Section.Claim, Int)
   }
 
-  /// A pass over all that is due.
+  /// The cursor of one pass over all due observations and suspicions.
   struct Pass: Sendable {
     var observed: Range<Int>
     var judged = 0
     var hasJudged = false
-    /// When one of those who could confirm a suspicion was heard of last, once that was looked up.
+    /// The cached result of `lastHeardFromHealthyPeer`; nil until it is computed.
     var witnessed: Instant??
   }
 
   mutating func beginPass() -> Pass { Pass(observed: observations.indices) }
 
-  /// Goes on with what is due, up to the next finding.
+  /// Continues the pass until the next finding; returns nil when the pass is complete.
   mutating func next(_ pass: inout Pass, _ node: inout LocalNode) -> Finding? {
     if let slot = exits.nextGone(&node) {
-      // Each node checks for itself, so none needs to be told.
+      // Every node runs its own exit check, so no push is needed.
       declareDown(slot, by: .exit, &node)
       return .known
     }
@@ -124,7 +130,7 @@ extension FailureDetector {
 }
 
 extension UInt64 {
-  /// The product, or the maximum where that can't be said.
+  /// Returns the product, or `UInt64.max` on overflow.
   func multipliedClamping(_ factor: Int) -> UInt64 {
     let (product, overflow) = multipliedReportingOverflow(by: UInt64(factor))
     return overflow ? .max : product

@@ -1,55 +1,57 @@
-/// When a node stops refuting that it is silent or down, and when it begins again.
+/// Decides when a poorly reachable node stops refuting suspicions, and when it resumes.
 ///
-/// Only the node itself can refute, so nobody else has to agree. It refutes at once, and then asks
-/// some members whether they hear it. If most don't, twice in a row, it would be declared down
-/// again and again: it stays down, until most have answered it several times in a row.
+/// Only the node itself can refute, so the decision is local. The node refutes immediately, and
+/// then pings a few members. If most of them don't answer in two consecutive checks, the node would
+/// keep flapping between alive and down. It therefore stays down until it passes several checks in
+/// a row.
 package struct FlapDamping: Sendable {
-  /// Says that this node doesn't refute now.
+  /// Whether the node is damped, and so doesn't refute.
   package private(set) var isActive = false
-  /// The highest incarnation that is to be refuted once damping ends.
+  /// The highest incarnation to refute when damping ends.
   package private(set) var incarnation: UInt64 = 0
-  /// When to go on with the check, or to begin the next one.
+  /// When to continue the current check or start the next one.
   package var dueAt = Instant.never
   package var check: Check?
-  /// When this node may suspect a member next while it is damped.
+  /// The earliest time at which this node may suspect another member while it is damped.
   package var suspectsAt = Instant.zero
-  /// The member that answered last: it is asked each time, so that this node hears of somebody.
+  /// The member that answered last, which every check pings so that this node stays in contact with
+  /// a peer.
   package var contact: MemberKey?
 
   private var failureCount = 0
   private var successCount = 0
-  /// The checks in a row that are to pass before damping ends.
+  /// The number of consecutive checks that must pass before damping ends.
   package private(set) var goal = 0
   private var beganAt = Instant.zero
   private let interval: UInt64
 
-  /// Checks that must fail one after the other before this node stops refuting.
+  /// The number of consecutive failed checks after which this node stops refuting.
   package static let failureLimit = 2
-  /// The first ``goal``; it doubles each time that damping begins anew.
+  /// The initial ``requiredSuccesses``, which doubles each time damping starts again.
   package static let firstGoal = 2
-  /// The greatest ``goal``.
+  /// The upper limit of ``requiredSuccesses``.
   package static let goalLimit = 8
-  /// The intervals for which answers are waited for: members may be far away.
+  /// How many intervals a check waits for answers, allowing for distant members.
   package static let length = 4
-  /// The intervals between two checks while this node is damped.
+  /// The number of intervals between checks while this node is damped.
   package static let pause = 4
-  /// The intervals after which an earlier damping is forgotten: half an hour by default.
+  /// The number of intervals after which an earlier damping is forgotten: half an hour by default.
   package static let memory = 3_600
-  /// The least intervals between two members that a damped node suspects.
+  /// The minimum number of intervals between two suspicions by a damped node.
   package static let suspicionPause = 20
 
   package init(interval: UInt64) {
     self.interval = interval
   }
 
-  /// Some members are asked whether they hear this node.
+  /// A reachability check, in which this node pings a few members and counts their answers.
   package struct Check: Sendable {
     package let sequence: SequenceNumber
     package let endsAt: Instant
     package let count: Int
-    /// Those who have not answered yet.
+    /// The members that have not answered yet.
     package var waiting: [MemberKey]
-    /// Says that those are to be asked by stream, too, when they are asked next.
+    /// Whether the next attempt also pings over streams.
     package var hasStreams = false
 
     package init(sequence: SequenceNumber, endsAt: Instant, waiting: [MemberKey]) {
@@ -59,11 +61,11 @@ package struct FlapDamping: Sendable {
       count = waiting.count
     }
 
-    /// Says that at least half of them have answered.
+    /// Whether at least half of the members have answered.
     package var isPassed: Bool { 2 * waiting.count <= count }
   }
 
-  /// Notes that there is something to refute; says whether this node does so.
+  /// Records a claim against this node, and returns whether the node may refute it now.
   package mutating func permitsRefutation(of incarnation: UInt64, now: Instant) -> Bool {
     if isActive {
       self.incarnation = max(self.incarnation, incarnation)
@@ -73,7 +75,7 @@ package struct FlapDamping: Sendable {
     return !isActive
   }
 
-  /// Notes that most members have not answered.
+  /// Records a failed check, and starts damping after `failureLimit` failures in a row.
   package mutating func noteFailure(now: Instant) {
     check = nil
     successCount = 0
@@ -87,7 +89,7 @@ package struct FlapDamping: Sendable {
     dueAt = now.advanced(by: isActive ? UInt64(Self.pause) * interval : 1)
   }
 
-  /// Notes that at least half have answered; says whether damping ends.
+  /// Records a passed check, and returns whether damping should end.
   package mutating func noteSuccess(now: Instant) -> Bool {
     check = nil
     failureCount = 0
@@ -96,7 +98,7 @@ package struct FlapDamping: Sendable {
     return isActive && successCount >= goal
   }
 
-  /// Lets this node refute again.
+  /// Ends damping and any running check, so that this node refutes again.
   package mutating func end() {
     isActive = false
     failureCount = 0

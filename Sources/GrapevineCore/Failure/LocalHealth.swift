@@ -1,24 +1,25 @@
-/// How well this process itself runs: one whose own ticks come late takes what it sees as silence
-/// for its own fault first (Lifeguard: Dadgar, Phillips, Currey 2017).
+/// Tracks whether this process runs on time, and makes it slower to suspect others when it doesn't.
+///
+/// This is the local health multiplier of Lifeguard (Dadgar, Phillips, Currey 2017).
 package struct LocalHealth: Sendable {
   private let limit: Int
-  /// By how much the process lags: zero if it runs on time.
+  /// Rises with each late tick; zero if the process runs on time.
   private var score = 0
   private var ticksOnTime = 0
-  /// No suspicion before this.
+  /// The time before which this node must not suspect any member.
   package private(set) var calmAt = Instant.zero
 
-  /// Ticks on time after which the score falls by one.
+  /// The number of on-time ticks after which the score drops by one.
   package static let recoveryCount = 4
 
   package init(limit: Int) {
     self.limit = limit
   }
 
-  /// What thresholds are multiplied by: from 1 to the limit.
+  /// The factor applied to suspicion thresholds, from 1 to the limit.
   package var multiplier: Int { 1 + score }
 
-  /// Notes a tick that came `lateness` nanoseconds after its time.
+  /// Records a tick that ran `lateness` nanoseconds late.
   package mutating func noteTick(lateness: UInt64, interval: UInt64, now: Instant) {
     guard lateness > interval / 4 else {
       ticksOnTime += 1
@@ -33,7 +34,7 @@ package struct LocalHealth: Sendable {
     calmAt = max(calmAt, now.advanced(by: 2 * interval))
   }
 
-  /// Notes that the process did not run for a while.
+  /// Records a process pause as a late tick.
   package mutating func notePause(interval: UInt64, now: Instant) {
     noteTick(lateness: .max, interval: interval, now: now)
   }

@@ -1,35 +1,36 @@
-/// What a node knows of the rhythm of a member that it observes, and how far it has got with
-/// looking into its silence.
+/// The failure detector's state for one observed member: heartbeat statistics, deadlines and the
+/// current probe.
 package struct Observation: Sendable {
   package let key: MemberKey
   package var rhythm: Rhythm
-  /// The place of this node among the member's observers.
+  /// This node's position among the member's observers.
   package var rank = 0
   package var otherObservers: [MemberKey] = []
-  /// When the member last proved that it lives.
+  /// When this node last had proof that the member is alive.
   package var heardAt: Instant
-  /// When something is to be done about it.
+  /// When the next ping, probe round or suspicion is due.
   package var dueAt: Instant
-  /// When it is probed if it stays silent; until then it is only pinged.
+  /// When to probe the member if it stays silent; until then it is only pinged.
   package var probeAt: Instant
   package var verification: Verification?
-  /// Says that this node suspects the member, and that it has not refuted that.
+  /// Whether this node suspects the member and the member has not refuted that.
   package var isSuspected = false
-  /// By how much the threshold is multiplied, since the member has refuted this node.
+  /// The multiplier of the suspicion threshold, raised when the member refutes a suspicion by this
+  /// node.
   package var caution = 1
   package var cautionEndsAt = Instant.zero
-  /// The member by way of which this one answered last.
+  /// The relay through which the member last answered.
   package var relay: MemberKey?
-  /// Says that it was told that the member answers streams only.
+  /// Whether an event has already reported that the member answers only over streams.
   package var hasToldStreamOnly = false
-  /// Says that the member was picked at random, and is let go of when it answers.
+  /// Whether the member was picked for a single random probe, and is dropped once it answers.
   package var isSample = false
-  /// Says that it has not been heard of since another of its observers was lost, or may be.
+  /// Whether the member may have lost another observer and has not been heard from since.
   package var isInherited: Bool
 
   package static let cautionLimit = 8
 
-  /// Begins to observe a member; one whose observer was lost is probed at once.
+  /// Starts observing a member; an inherited member is probed immediately.
   init(of key: MemberKey, isInherited: Bool, _ node: LocalNode) {
     self.key = key
     self.isInherited = isInherited
@@ -39,7 +40,8 @@ package struct Observation: Sendable {
     (dueAt, probeAt) = isInherited ? (heardAt, heardAt) : (usual.ping, usual.probe)
   }
 
-  /// Says that the member has been silent for an interval, and that only its turns excuse that.
+  /// Returns whether the member has been silent for an interval, and is not probed yet only because
+  /// its heartbeats go round robin.
   func awaitsTurn(_ node: LocalNode) -> Bool {
     rhythm.isInTurn && verification == nil && !isSuspected && node.clock < probeAt
       && node.clock.since(heardAt) >= node.interval
@@ -47,31 +49,33 @@ package struct Observation: Sendable {
 
   mutating func probe(at time: Instant) { (dueAt, probeAt) = (time, time) }
 
-  /// A look into a member's silence: two rounds of questions, then the suspicion.
+  /// A probe of a silent member: two rounds of pings, followed by a suspicion if both fail.
   package struct Verification: Sendable {
     package var sequence: SequenceNumber
     package var startedAt: Instant
     package var round = 1
-    /// Says that it began without a silence, since the member's observer was lost: then the member
-    /// alone is asked first.
+    /// Whether the probe started because the member may have lost an observer, not because it was
+    /// overdue.
+    ///
+    /// The first round of such a probe is a direct ping only.
     package var isInherited: Bool
     package var stream: StreamID?
   }
 }
 
-/// A member that others or this node find silent, and that is not judged yet.
+/// An open suspicion of a member, which lasts until the member refutes it or is declared down.
 package struct Suspicion: Sendable {
   package let key: MemberKey
   package let incarnation: UInt64
   /// When this node learned of the first suspecting observer.
   package var firstAt: Instant
-  /// When this node learned of a second one.
+  /// When this node learned of the second suspecting observer.
   package var secondAt: Instant?
-  /// When it is judged.
+  /// When the suspicion is next evaluated.
   package var dueAt: Instant
-  /// When this node asks the member next.
+  /// When to ping the suspect next.
   package var askAt: Instant
-  /// When this node asked the member first.
+  /// When this node first pinged the suspect.
   package var askedAt: Instant?
 
   package init(
@@ -88,10 +92,10 @@ package struct Suspicion: Sendable {
     self.askAt = askAt
   }
 
-  /// When its grace began.
+  /// When the grace period began.
   var since: Instant { secondAt ?? firstAt }
 
-  /// Lets it count as if it had been learned of at `time`, and the member had not been asked.
+  /// Restarts the suspicion at `time`, as if the suspect had not been pinged yet.
   mutating func restart(at time: Instant, askAt: Instant) {
     firstAt = time
     if secondAt != nil { secondAt = time }
@@ -101,7 +105,7 @@ package struct Suspicion: Sendable {
 }
 
 extension [Observation] {
-  /// The place of a member in a list that is sorted by key.
+  /// Finds a member by binary search; the array must be sorted by key.
   func index(of key: MemberKey) -> Int? {
     var (lower, upper) = (0, count)
     while lower < upper {

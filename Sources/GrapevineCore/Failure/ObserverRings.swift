@@ -1,21 +1,22 @@
 import GrapevineHashing
 
-/// Who hears whose heartbeats: on each of several rings, each with an order of its own, a member's
-/// successor.
+/// Assigns each member its observers: its successor on each of several independently ordered hash
+/// rings.
 ///
-/// On the rings are the members that are held alive and that nobody suspects, and the node that
-/// computes them. A member that is suspected has a place all the same, so it keeps the observers it
-/// had. Every node computes the same observers from the same table.
+/// The rings contain all live, unsuspected members and the local node. A suspected member still has
+/// a position, so it keeps its observers. Every node computes the same observers from the same
+/// table.
 package struct ObserverRings {
   private let table: MemberTable
   private let own: Int
   private let keysBySlot: [MemberKey]
-  /// For each ring the members' places, by slot.
+  /// The position of each member on each ring, indexed by ring and then by slot.
   private let places: [[UInt64]]
   private var isOnRings: [Bool]
 
-  /// How many members' successors are looked for by walks through all; to sort the rings, where all
-  /// are on them, costs as much as so many.
+  /// The maximum number of members whose successors are found by linear scans.
+  ///
+  /// Sorting the full rings costs about as much as this many scans.
   package static let walkLimit = 32
 
   /// - Complexity: O(members × rings).
@@ -30,19 +31,19 @@ package struct ObserverRings {
     }
   }
 
-  /// Takes a member off the rings as if it were suspected.
+  /// Removes a member from the rings, as if it were suspected.
   package mutating func remove(_ slot: Int) {
     isOnRings[slot] = false
   }
 
-  /// The observers of a member: one per ring, none twice, never itself.
+  /// Returns a member's observers: one per ring, all distinct, and never the member itself.
   ///
-  /// Where a ring's successor is taken already, the next on that ring stands in; so with at most
-  /// one member more than there are rings everyone observes everyone.
+  /// If a ring's successor already observes the member, the next member on that ring is used. So
+  /// with at most one more member than rings, all members observe each other.
   /// - Complexity: O(members × rings).
   package func observers(of slot: Int) -> [Int] { successors(of: slot).map(\.slot) }
 
-  /// The observers of a member, in the order of the rings, and how far each is on its ring.
+  /// Returns a member's observers in ring order, each with its distance on its ring.
   private func successors(of slot: Int) -> [(slot: Int, distance: UInt64)] {
     var observers: [(slot: Int, distance: UInt64)] = []
     for ring in places {
@@ -50,7 +51,7 @@ package struct ObserverRings {
       var best: Int?
       var leastDistance = UInt64.max
       for other in ring.indices {
-        // Few are nearer than all before them, so this is asked first.
+        // The distance test rejects most members, so it comes first.
         let distance = ring[other] &- start
         guard distance <= leastDistance, isOnRings[other], other != slot,
           !observers.contains(where: { $0.slot == other })
@@ -64,7 +65,7 @@ package struct ObserverRings {
     return observers
   }
 
-  /// The same, by what ``sorted()`` gives.
+  /// Returns a member's observers by binary search in the result of ``sortedRings()``.
   ///
   /// - Complexity: O(rings × (log(members) + rings)).
   private func successors(
@@ -72,7 +73,7 @@ package struct ObserverRings {
     in orders: [[(place: UInt64, slot: Int)]]
   ) -> [(slot: Int, distance: UInt64)] {
     var observers: [(slot: Int, distance: UInt64)] = []
-    // No two members have the same place on a ring, which is a bijection's of their keys.
+    // Positions on a ring are unique, because they are a bijection of the keys.
     for (ring, order) in zip(places, orders) {
       let lower = order.partitionPoint { $0.place >= ring[slot] }
       let circle = [order[lower...], order[..<lower]].joined()
@@ -85,7 +86,7 @@ package struct ObserverRings {
     return observers
   }
 
-  /// Those who are on the rings, in the order of each.
+  /// Returns the members of each ring, sorted by position.
   private func sorted() -> [[(place: UInt64, slot: Int)]] {
     let members = isOnRings.indices.filter { isOnRings[$0] }
     return places.map { ring in
@@ -93,16 +94,17 @@ package struct ObserverRings {
     }
   }
 
-  /// The members held alive that this node observes, each with the place that it has among their
+  /// Returns the live members that this node observes, each with this node's rank among its
   /// observers.
   ///
-  /// On the ring with number r, from zero on, at most r members can lie between the two, all taken
-  /// on earlier rings: so only a few have to be looked at.
-  /// - Complexity: O(members × rings²); where many are suspected, so that many are to be looked at,
-  ///   O(members × rings × (log(members) + rings)).
+  /// On ring r (counted from zero), at most r members can lie between a member and its observer,
+  /// all of them chosen on earlier rings. So only a few candidates need checking.
+  /// - Complexity: O(members × rings²), or O(members × rings × (log(members) + rings)) if many
+  ///   members are suspected and therefore candidates.
   package func observedByOwn() -> [Observed] { lookAround().observed }
 
-  /// Who observes the node itself, whom it observes, and which members could change that.
+  /// Computes this node's observers, the members it observes, and the ring arcs that determine
+  /// both.
   package func lookAround() -> (observers: [Int], observed: [Observed], reach: Reach) {
     var reached = Reach()
     var isCandidate = [Bool](repeating: false, count: table.count)
@@ -121,7 +123,7 @@ package struct ObserverRings {
         if other != own, table.isLive(other) { isCandidate[other] = true }
       }
     }
-    /// Whoever comes between a member and one of its observers, on that one's ring, displaces it.
+    /// A member that lands between a member and its observer on a ring replaces that observer.
     func note(_ slot: Int, _ successors: [(slot: Int, distance: UInt64)]) {
       for number in places.indices {
         let length = number < successors.count ? successors[number].distance : .max
@@ -144,17 +146,17 @@ package struct ObserverRings {
     return (observers.map(\.slot), observed, reached)
   }
 
-  /// A member that the node observes.
+  /// A member that this node observes.
   package struct Observed: Equatable {
     package var slot: Int
     package var key: MemberKey
-    /// All who observe it, in the order of their turns.
+    /// All of the member's observers, in round-robin order.
     package var observers: [MemberKey]
-    /// The place of the node among them.
+    /// This node's index in `observers`.
     package var rank: Int
   }
 
-  /// The parts of the rings on which it depends who observes a node, and whom it observes.
+  /// The ring arcs that determine a node's observers and the members it observes.
   package struct Reach: Sendable {
     private var parts: [Part] = []
 
@@ -168,8 +170,8 @@ package struct ObserverRings {
       parts.append(Part(ring: UInt64(ring), start: start, length: length))
     }
 
-    /// Says whether a member that comes or goes may observe the node, or a member that it observes,
-    /// or be observed by it; if not, all stays as it is.
+    /// Returns whether a member lies on one of the arcs, so that adding or removing it could change
+    /// the node's neighborhood.
     package func holds(_ member: MemberKey) -> Bool {
       parts.contains { mix64(member.rawValue, $0.ring) &- $0.start <= $0.length }
     }

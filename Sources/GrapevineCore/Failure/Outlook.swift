@@ -1,16 +1,17 @@
-/// What the failure detector makes of the network at this moment.
+/// The failure detector's current estimate of packet loss and mass failure.
 struct Outlook: Sendable {
-  /// Where many members are being lost, the time when that was first seen: who was heard of since
-  /// lives.
+  /// When the current mass failure began; nil if there is none.
+  ///
+  /// Members that were heard after this time have survived it.
   var lossAt: Instant?
-  /// Of the latest scheduled heartbeats to this node, those that were lost.
+  /// The number of recent scheduled heartbeats to this node that were lost.
   var missed: Int
-  /// Those that came.
+  /// The number of recent scheduled heartbeats that arrived.
   var seen: Int
 
-  /// Says that one scheduled heartbeat in twenty is seen to be lost.
+  /// Whether more than one in twenty scheduled heartbeats is lost.
   var isLossy: Bool { loses(oneIn: 20) }
 
-  /// Says whether enough heartbeats came to tell that more than one in so many is lost.
+  /// Returns whether more than one in `count` heartbeats is lost; false until 16 have arrived.
   func loses(oneIn count: Int) -> Bool { seen >= 16 && missed * count > missed + seen }
 }

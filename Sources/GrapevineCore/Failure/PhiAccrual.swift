@@ -1,22 +1,27 @@
-/// The phi accrual failure detector (Hayashibara, Défago, Yared, Katayama 2004): phi is −log₁₀ of
-/// the chance that a live member lets a gap grow this long.
+/// Converts between phi and standard deviations for the phi accrual failure detector.
 ///
-/// Gaps are taken as normally distributed. A threshold of phi thus stands for a number of standard
-/// deviations above the mean, and the gap is compared with that: no logarithm, the same everywhere.
+/// Phi is −log₁₀ of the probability that a live member stays silent this long (Hayashibara, Défago,
+/// Yared, Katayama 2004). Gaps are assumed to be normally distributed, so each phi corresponds to a
+/// number of standard deviations above the mean. A lookup table replaces the logarithm, which gives
+/// identical results on all platforms.
 package enum PhiAccrual {
-  /// Thousandths of a standard deviation above the mean at which phi is reached: z where half of
-  /// erfc(z / √2) is 10^−phi, for phi from 1 on; beyond the table its last value.
+  /// Returns how far above the mean a gap reaches `phi`, in thousandths of a standard deviation.
+  ///
+  /// This is the z for which erfc(z / √2) / 2 = 10^−phi. `phi` is clamped to the table, which
+  /// starts at 1.
   package static func deviations(phi: Int) -> UInt64 {
     UInt64(table[min(max(phi, 1), table.count) - 1])
   }
 
   package static let phiMaximum = table.count
 
-  /// The phi of a gap so many standard deviations above the mean, from 0 to ``phiMaximum``: between
-  /// the lines of the table, and below its first one, a straight line.
+  /// Returns phi, from 0 to ``phiMaximum``, for a gap that is `deviations` standard deviations
+  /// above the mean.
+  ///
+  /// Values between table entries, and below the first one, are interpolated linearly.
   package static func phi(deviations: Double) -> Double {
     let thousandths = deviations * 1_000
-    // Half of all gaps are above the mean.
+    // Half of all gaps exceed the mean, so phi at the mean is log₁₀(2).
     let share = thousandths / Double(table[0])
     guard share > 0 else { return max(0, 0.301_03 * (1 + share)) }
     guard share > 1 else { return 0.301_03 + 0.698_97 * share }

@@ -1,19 +1,19 @@
-/// When the scheduled heartbeats of one member reach one of its observers, and when one is overdue.
+/// Predicts when a member's next heartbeat reaches this observer, and decides when it is overdue.
 ///
-/// A member sends to one observer in turn, or to all of them in each round. No packet says which:
-/// the gaps do.
+/// In each round a member sends either to one observer, round robin, or to all of them. Packets
+/// don't say which mode is in use, so the observer infers it from the gaps.
 package struct Rhythm: Sendable {
-  /// The latest gaps, each divided by the pace at which it came.
+  /// The recent gaps, each divided by the period at that time.
   package private(set) var window: ArrivalWindow
-  /// Rounds from one heartbeat to the next: one, or as many as the member has observers.
+  /// The number of rounds between heartbeats: one, or the member's number of observers.
   package private(set) var pace: UInt64 = 1
   private var observerCount: UInt64 = 1
   private let interval: UInt64
-  /// When the last heartbeat came; nil where the next one begins a gap.
+  /// When the last heartbeat arrived; nil if the time until the next one should not count as a gap.
   private var arrivedAt: Instant?
-  /// Says that the last gap was too short for all observers to have had their turn.
+  /// Whether the last gap was too short for a full round-robin cycle.
   private var wasShort = false
-  /// The last gap, if it is due either to loss or to a change of pace: the next one tells which.
+  /// The last gap, if it could mean either loss or a change of period; the next gap decides which.
   private var doubtfulGap: UInt64?
 
   package init(_ configuration: GossipConfiguration) {
@@ -21,14 +21,15 @@ package struct Rhythm: Sendable {
     interval = configuration.interval.wholeNanoseconds
   }
 
-  /// Says that the member's other observers hear it in other rounds than this one does.
+  /// Whether the member sends its heartbeats to one observer per round.
   package var isInTurn: Bool { pace > 1 }
 }
 
 // MARK: Arrivals
 
 extension Rhythm {
-  /// Notes that the member has other observers now, so that their turns may have moved.
+  /// Resets the prediction after the member's observers changed, which may shift the round-robin
+  /// order.
   package mutating func restart(observerCount: Int) {
     if self.observerCount != observerCount { pace = 1 }
     self.observerCount = UInt64(observerCount)
@@ -36,13 +37,13 @@ extension Rhythm {
     skipGap()
   }
 
-  /// Lets the time until the next heartbeat count as no gap.
+  /// Excludes the time until the next heartbeat from the statistics.
   package mutating func skipGap() { arrivedAt = nil }
 
-  /// Notes a scheduled heartbeat.
+  /// Records the arrival of a scheduled heartbeat.
   package mutating func noteArrival(at now: Instant) {
     if let arrivedAt {
-      // What comes sooner is a copy, or was held up.
+      // Ignore a heartbeat that follows this closely: it is a duplicate or was delayed.
       guard now.since(arrivedAt) >= interval / 4 else { return }
       add(now.since(arrivedAt))
     }
@@ -68,10 +69,10 @@ extension Rhythm {
 // MARK: Silence
 
 extension Rhythm {
-  /// When to ping a member that has been silent since `heardAt`, and when to probe it.
+  /// Returns when to ping and when to probe a member that has been silent since `heardAt`.
   ///
-  /// The pings stand in for the heartbeats that go to other observers meanwhile. In turn the probe
-  /// comes a little sooner, as it must alert those observers first.
+  /// The pings replace the heartbeats that go to other observers in the meantime. In round-robin
+  /// mode the probe starts slightly earlier, because it first has to alert those observers.
   package func deadlines(heardAt: Instant, phi: Int) -> (ping: Instant, probe: Instant) {
     let silence = window.gap(phi: phi, interval: interval, pace: pace)
     let tenth = interval / 10
@@ -83,22 +84,24 @@ extension Rhythm {
     )
   }
 
-  /// When a member that has been silent since `heardAt` has missed a heartbeat.
+  /// Returns the time at which a member that has been silent since `heardAt` has missed a
+  /// heartbeat.
   func overdueAt(heardAt: Instant) -> Instant { expected(after: heardAt).advanced(by: margin) }
 
   /// How late a heartbeat may be.
   private var margin: UInt64 { interval / 10 * 4 }
 
-  /// The phi of a silence; the turns of other observers are no part of it.
+  /// Returns phi for the current silence, excluding the rounds in which heartbeats go to other
+  /// observers.
   package func phi(heardAt: Instant, now: Instant) -> Double {
     let silence = now.advanced(by: interval).since(expected(after: heardAt))
     return window.phi(of: silence, interval: interval, pace: pace)
   }
 
-  /// When the next sign of life should come: with this observer's turn, and an interval after the
-  /// last sign at the earliest.
+  /// Returns when the next heartbeat is expected: at this observer's next turn, but at least one
+  /// interval after `heardAt`.
   ///
-  /// After two missed turns it isn't known any more when they are.
+  /// After two missed turns the round-robin position is unknown, and only the interval applies.
   private func expected(after heardAt: Instant) -> Instant {
     let earliest = heardAt.advanced(by: interval)
     guard let turn = arrivedAt?.advanced(by: pace * interval) else { return earliest }

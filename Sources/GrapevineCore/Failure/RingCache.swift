@@ -1,12 +1,12 @@
-/// What a node keeps of the ``ObserverRings``, and when they are to be computed anew: that takes a
-/// walk through all members.
+/// Caches the result of ``ObserverRings``, which scans all members, and decides when to recompute
+/// it.
 struct RingCache: Sendable {
-  /// Who observes this node; nil where that is to be computed anew.
+  /// The members that observe this node; nil if they must be recomputed.
   private(set) var observers: [MemberKey]?
   private(set) var dueAt = Instant.never
-  /// Where on the rings a member makes a difference to this node; nil if it does anywhere.
+  /// The arcs on which a membership change affects this node; nil if any change does.
   private var reach: ObserverRings.Reach?
-  /// Says that a member fell off the rings since they were computed, or may have.
+  /// Whether a member may have dropped off the rings since they were computed.
   private(set) var hasLostObservers = false
 
   init(observers: [MemberKey]? = nil, reach: ObserverRings.Reach? = nil) {
@@ -14,10 +14,10 @@ struct RingCache: Sendable {
     self.reach = reach
   }
 
-  /// Says whether it matters that a member comes onto the rings, or falls off them.
+  /// Returns whether adding or removing this member could change the cached result.
   func depends(on key: MemberKey) -> Bool { observers == nil || reach?.holds(key) != false }
 
-  /// Lets the rings be computed with the next round.
+  /// Marks the rings for recomputation by the next round.
   mutating func invalidate(_ node: inout LocalNode) {
     if node.quirks.act(at: .lateRings) {
       dueAt = min(dueAt, node.clock.advanced(by: node.interval))
@@ -26,7 +26,8 @@ struct RingCache: Sendable {
     }
   }
 
-  /// Lets the rings be computed soon, so that whom a lost member observed is not left alone.
+  /// Schedules an early recomputation, so that the members observed by a lost member get a new
+  /// observer.
   mutating func noteLoss(_ node: LocalNode) {
     hasLostObservers = true
     dueAt = min(dueAt, node.clock.advanced(by: node.interval / 16))

@@ -1,22 +1,24 @@
-/// The open suspicions, found by member.
+/// Stores the open suspicions, indexed by member, and picks the suspects to ping next.
 ///
-/// They lie in no order: the last takes the place of one that goes, so that as many as there are
-/// members can be told, and refuted, in O(1) each.
+/// The list is unordered, and removal swaps in the last element. Adding and removing are therefore
+/// O(1), even if all members are suspected.
 package struct SuspicionList: Sendable {
   private var suspicions: [Suspicion] = []
   private var places: [MemberKey: Int] = [:]
-  /// No suspicion is due before.
+  /// A lower bound on the `dueAt` of all suspicions.
   package private(set) var dueAt = Instant.never
-  /// No member is to be asked before.
+  /// A lower bound on the `nextPingAt` of all suspicions.
   package private(set) var askAt = Instant.never
-  /// Where the search for those to be asked goes on.
+  /// The index at which the round-robin search for suspects to ping resumes.
   private var turn = 0
-  /// No suspicion was learned of before; never, where there are none.
+  /// A lower bound on the `firstSuspectedAt` of all suspicions; `never` if there are none.
   private var bound = Instant.never
 
-  /// The most members that are asked at one time, which bounds the pings after a mass failure.
+  /// The maximum number of suspects pinged in one batch, which bounds traffic after a mass failure.
   package static let askLimit = 4
-  /// So many are asked within two intervals; where more are suspected, no verdict waits for that.
+  /// The number of suspects that can be pinged within two intervals.
+  ///
+  /// With more suspects than this, a member may be declared down without having been pinged.
   package static let crowdSize = 128
 
   package init() {}
@@ -26,7 +28,7 @@ package struct SuspicionList: Sendable {
 
   package func index(of key: MemberKey) -> Int? { places[key] }
 
-  /// A suspicion; its member is not to be changed.
+  /// Accesses a suspicion, whose key must not change.
   package subscript(index: Int) -> Suspicion {
     get { suspicions[index] }
     set {
@@ -38,7 +40,7 @@ package struct SuspicionList: Sendable {
     }
   }
 
-  /// Adds one of a member that has none; returns where it lies.
+  /// Adds a suspicion for a member that has none, and returns its index.
   package mutating func append(_ suspicion: Suspicion) -> Int {
     precondition(places[suspicion.key] == nil, "a second suspicion of one member")
     places[suspicion.key] = suspicions.count
@@ -60,9 +62,11 @@ package struct SuspicionList: Sendable {
     if suspicions.isEmpty { (dueAt, askAt, bound) = (.never, .never, .never) }
   }
 
-  /// Returns where those lie that are to be asked now; `againAt` says when each is asked next.
+  /// Returns the indices of the suspects to ping now, and reschedules each for the time that
+  /// `nextPing` returns.
   ///
-  /// Where more than ``askLimit`` are due, the others come first the next time, at `othersAt`.
+  /// If more than ``pingBatchLimit`` are due, the rest go first in the next batch, at
+  /// `nextBatchAt`.
   package mutating func takeTurns(
     now: Instant,
     othersAt: Instant,
@@ -85,13 +89,14 @@ package struct SuspicionList: Sendable {
     return asked
   }
 
-  /// For how long a member has been asked in vain; in a crowd, for how long it has been suspected.
+  /// Returns the time since a suspect was first pinged, or since it was first suspected if the list
+  /// exceeds ``pingCapacity``.
   package func unanswered(_ index: Int, now: Instant) -> UInt64 {
     let suspicion = suspicions[index]
     return now.since(count > Self.crowdSize ? suspicion.firstAt : suspicion.askedAt ?? now)
   }
 
-  /// Lets all go on as if a time had not passed.
+  /// Postpones all suspicions by the length of a process pause.
   mutating func shift(by length: UInt64) {
     for index in suspicions.indices {
       suspicions[index].firstAt = suspicions[index].firstAt.advanced(by: length)
@@ -102,7 +107,7 @@ package struct SuspicionList: Sendable {
     findNextDue()
   }
 
-  /// Looks anew when the next one is due, and which was the first.
+  /// Recomputes the earliest deadline and the start of the oldest suspicion.
   ///
   /// - Complexity: O(suspicions).
   package mutating func findNextDue() {
@@ -110,7 +115,8 @@ package struct SuspicionList: Sendable {
     bound = suspicions.reduce(.never) { min($0, $1.firstAt) }
   }
 
-  /// When the first of those that are open was learned of, or of those that were when
-  /// ``findNextDue()`` was called last.
+  /// When the oldest suspicion began; nil if there are none.
+  ///
+  /// Suspicions removed since the last ``recomputeBounds()`` still count.
   package var first: Instant? { suspicions.isEmpty ? nil : bound }
 }

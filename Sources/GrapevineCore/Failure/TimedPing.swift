@@ -19,7 +19,7 @@ struct TimedPing: Sendable {
     node.noteRoundTrip(elapsed, to: ack.target)
   }
 
-  /// The age of the pending ping; nil if there is none, or it counts as lost.
+  /// Returns the age of the pending ping, or nil if there is none or it has timed out.
   private func age(_ node: LocalNode) -> UInt64? {
     guard let age = pending.map({ node.clock.since($0.sentAt) }) else { return nil }
     return age <= LocalNode.roundTripLimit * node.interval ? age : nil

@@ -1,24 +1,26 @@
-/// Heartbeats: a few bytes that tell others what this node holds.
+/// Decides when to send heartbeats, which carry this node's state fingerprint, and which members
+/// get them.
 ///
-/// Once an interval one of its observers hears it, a random member now and then, and those that may
-/// come back. Where there are updates, a few more heartbeats come early.
+/// One observer gets a heartbeat each interval. Random members, seeds and down members get one
+/// occasionally. After an update, a few extra heartbeats are sent early.
 struct Heartbeats: Sendable {
   private(set) var roundAt: Instant
   private(set) var roundCount: UInt64 = 0
-  /// How many members were known when the round began.
+  /// The number of known members when the round began.
   private(set) var countAtRound = 1
   private(set) var earlyAt = Instant.never
   private var earlyCount = 0
-  /// How often the early heartbeats that come next are to be sent again.
+  /// How many times to repeat the next early heartbeats.
   private var earlyRepeats = 0
-  /// Updates since the last early heartbeats that no second push has confirmed.
+  /// The number of updates since the last early heartbeats that no duplicate push has confirmed.
   private var unconfirmedCount = 0
-  /// Says that too many packets are lost for the observers to take turns.
+  /// Whether packet loss is too high for round-robin heartbeats.
   private var isVeryLossy = false
 
-  /// Addresses that are contacted now and then for ever, unless a live member has them.
+  /// Addresses that are contacted periodically for as long as no live member has them.
   private(set) var seeds: [Endpoint] = [] { didSet { lostAsOf = nil } }
-  /// Addresses of those that may come back, as of that many changes of the table's addresses.
+  /// The addresses of down members and unconnected seeds, cached until the table's `addressChanges`
+  /// counter moves.
   private var lost: [Endpoint] = []
   private var lostAsOf: UInt64?
   private var lostCursor = 0
@@ -35,7 +37,7 @@ struct Heartbeats: Sendable {
 // MARK: Rounds
 
 extension Heartbeats {
-  /// Begins a round; the next one comes an interval later, or a tenth more or less.
+  /// Starts a round, and schedules the next one an interval later with ±10% jitter.
   mutating func beginRound(_ node: inout LocalNode) {
     let jitter = node.interval / 10
     roundAt = node.clock.advanced(by: node.interval - jitter + node.random.below(2 * jitter + 1))
@@ -45,20 +47,22 @@ extension Heartbeats {
 
   mutating func noteMemberCount(_ count: Int) { countAtRound = count }
 
-  /// Lets the round begin now, as the process did not run when it was due.
+  /// Reschedules a round that was missed during a process pause.
   mutating func makeUp(at time: Instant) { roundAt = time }
 
-  /// Tells the observer whose turn it is, and others from time to time.
+  /// Sends this round's heartbeats: one to the next observer, and occasionally one to a random
+  /// member.
   ///
-  /// Where many packets or members are being lost, all observers get a heartbeat. With
-  /// `reachesFurther` as many go out in any case, as when heartbeats must spread the updates.
+  /// Under heavy packet loss or mass failure, all observers get a heartbeat. With `widensFanout`,
+  /// that many heartbeats are sent in any case, for example when they must carry updates instead of
+  /// pushes.
   mutating func beat(
     to observers: [MemberKey],
     _ outlook: Outlook,
     reachesFurther: Bool,
     _ node: inout LocalNode
   ) {
-    // Two thresholds, so that the pace doesn't change back and forth.
+    // Use hysteresis, so that the mode doesn't flip back and forth.
     isVeryLossy = outlook.loses(oneIn: isVeryLossy ? 10 : 6)
     let isInTurn = !isVeryLossy && outlook.lossAt == nil
     let turn = Int(roundCount % UInt64(max(1, observers.count)))
@@ -69,10 +73,10 @@ extension Heartbeats {
     if let lossAt = outlook.lossAt { Self.sendToSurvivor(heardSince: lossAt, &node) }
   }
 
-  /// Sends random members the heartbeats that the other observers don't get.
+  /// Sends one heartbeat to a random member for each observer that is skipped in this round.
   ///
-  /// The observers keep their rhythm. Nodes that know of no turns would take a mix of short and
-  /// long gaps for an unsteady member, and be slow to miss it.
+  /// This keeps the observers' schedule regular. Older nodes that don't know round robin would read
+  /// a mix of short and long gaps as jitter, and be slow to detect a crash.
   private static func sendInPlace(of observers: [MemberKey], _ node: inout LocalNode) {
     for slot in node.randomLiveMembers(max(0, observers.count - 1)) {
       let isObserver = observers.contains(node.members.key(inSlot: slot))
@@ -96,8 +100,10 @@ extension Heartbeats {
     send(to: node.members.endpoint(inSlot: slot), &node)
   }
 
-  /// Where many are being lost, the observers may be among them: those who are known to live are to
-  /// compare what they hold all the same.
+  /// Sends a heartbeat to a member that is known to have survived a mass failure.
+  ///
+  /// The observers may be among the failed members, and the survivors still need to compare their
+  /// state.
   private static func sendToSurvivor(heardSince lossAt: Instant, _ node: inout LocalNode) {
     let survivors = node.members.lastHeard(since: lossAt)
     guard !survivors.isEmpty else { return }
@@ -119,10 +125,10 @@ extension Heartbeats {
 // MARK: Updates
 
 extension Heartbeats {
-  /// Lets others hear soon that there is something new: within `milliseconds`, at most four times
-  /// a round, and not while more is said than heartbeats should add to.
+  /// Schedules early heartbeats that announce an update, within `milliseconds` if given.
   ///
-  /// Where packets are lost, one time is not enough for those whom the update has not reached.
+  /// They are sent at most four times per round, and never while pushes are flooding the network.
+  /// Under packet loss they are repeated, so that they reach members that missed the update.
   mutating func hasten(
     within milliseconds: UInt64?,
     isLossy: Bool,
@@ -147,13 +153,14 @@ extension Heartbeats {
     earlyAt = min(earlyAt, node.clock.advanced(by: min(delay, node.interval)))
   }
 
-  /// Records a push that brought nothing new: its update has come along a second tree.
+  /// Records a duplicate push, which confirms that its update also arrived along a second tree.
   mutating func recordRepeatedPush() { unconfirmedCount = max(0, unconfirmedCount - 1) }
 
   /// Sends the early heartbeats.
   ///
-  /// Without a sign of loss, one to the first observer is enough: each member is the first observer
-  /// of one other. Otherwise all observers and a random member get one.
+  /// If there is no sign of loss, only the first observer gets one. That is enough, because each
+  /// member is the first observer of one other member. Otherwise all observers and a random member
+  /// get one.
   mutating func beatEarly(
     to observers: [MemberKey],
     _ outlook: Outlook,
@@ -172,11 +179,11 @@ extension Heartbeats {
     if suspectsLoss { Self.sendToRandomMember(&node) }
   }
 
-  /// Says nothing more early.
+  /// Cancels the pending early heartbeats.
   mutating func fallSilent() { earlyAt = .never }
 }
 
-// MARK: Those that may come back
+// MARK: Seeds and reconnection
 
 extension Heartbeats {
   mutating func addSeeds(_ endpoints: [Endpoint], _ node: inout LocalNode) {
@@ -184,7 +191,7 @@ extension Heartbeats {
       if seeds.count >= node.configuration.seedLimit { seeds.removeFirst() }
       seeds.append(seed)
     }
-    // Now the table is small, as a rule.
+    // Start tracking these addresses now, while the member table is usually still small.
     node.members.watch(seeds + [node.endpoint])
   }
 
@@ -192,12 +199,14 @@ extension Heartbeats {
     seeds.removeAll(where: isGone)
   }
 
-  /// Contacts, every other round, one of those that may come back: a member that is down, a seed
-  /// that is no live member's address, or one that has a tombstone.
+  /// Sends a heartbeat to one address that may come back, every other round.
+  ///
+  /// The candidates are down members, seeds that no live member has, and expired members with a
+  /// tombstone.
   mutating func contactLost(_ node: inout LocalNode) {
     guard roundCount % 2 == 0, node.phase == .active else { return }
     updateLost(&node)
-    // Every other turn is for those with a tombstone, so that neither waits for all of the others.
+    // Alternate between tombstones and the other candidates, so that neither group starves.
     if lost.isEmpty || roundCount % 4 == 0,
       let former = node.tombstones.nextContact(now: node.clock, random: &node.random)
     {
@@ -208,8 +217,8 @@ extension Heartbeats {
     }
   }
 
-  /// Works out anew who may come back, where an address or a status has changed since: an idle
-  /// cluster spends nothing on it.
+  /// Rebuilds the reconnect targets if an address or status has changed, so an idle cluster does no
+  /// work here.
   private mutating func updateLost(_ node: inout LocalNode) {
     guard lostAsOf != node.members.addressChanges else { return }
     lostAsOf = node.members.addressChanges

@@ -1,16 +1,16 @@
-/// Questions that only a member itself can answer, on their way to it.
+/// Routes lock and version requests to members: directly, through relays, or over a stream.
 ///
-/// They are whether a lock is free, or which version it holds. Who has not answered is asked by way
-/// of others, too, and this node passes on what others ask.
+/// A member that doesn't answer directly is also asked through relays. This node in turn relays
+/// requests and pings for other members.
 struct Inquiries: Sendable {
-  /// Pings and questions that were sent in another's place.
+  /// The pings and requests that this node relayed and that still await an answer.
   private(set) var relays: [Relay] = []
-  /// Questions that others may be asked to pass on.
+  /// Limits the rate of requests that this node sends through relays.
   private var relayBudget: TokenBucket
-  /// The members that have not answered a question yet, or not directly.
+  /// The routing state of members that have an unanswered request or last answered indirectly.
   private var detours: [MemberKey: Detour] = [:]
 
-  /// The most questions on one stream.
+  /// The maximum number of requests on one stream.
   static let streamQuestionLimit = 256
 
   init(_ node: LocalNode) {
@@ -23,15 +23,15 @@ struct Inquiries: Sendable {
 
   var detourCount: Int { detours.count }
 
-  /// Forgets what was found out about a former member.
+  /// Drops the route of a removed member.
   mutating func forget(_ key: MemberKey) { detours[key] = nil }
 }
 
-// MARK: Asking
+// MARK: Requests
 
 extension Inquiries {
-  /// Asks those members of a question that live; who has not answered for a while is asked by way
-  /// of others and by stream, too.
+  /// Sends a question to each of its live members, adding relays and streams for members that are
+  /// slow to answer.
   mutating func ask(_ question: Question, _ node: inout LocalNode) {
     for key in question.members {
       guard let slot = node.members.slot(of: key), node.members.isLive(slot) else { continue }
@@ -45,7 +45,7 @@ extension Inquiries {
     node.send(request, sequence, to: node.members.endpoint(inSlot: slot))
     let patience = node.questionPatience
     var detour = detours[key] ?? Detour()
-    // What was asked long ago may have needed no answer in the end.
+    // Don't count an old request as unanswered, because its answer may no longer have been needed.
     if node.clock.since(detour.lastAskedAt) >= max(8 * patience, 4 * node.interval) {
       detour.askedAt = nil
     }
@@ -69,7 +69,7 @@ extension Inquiries {
     detours[key] = detour
   }
 
-  /// The next members that may reach `target`: one after the other gets its turn.
+  /// Returns the next relays to try for `target`, round robin over the live members.
   private static func nextRelays(
     to target: MemberKey,
     for asker: MemberKey,
@@ -80,7 +80,7 @@ extension Inquiries {
     guard count > 0 else { return [] }
     var rank = last.map { node.members.liveRank(atOrAbove: $0) + 1 } ?? node.random.index(count)
     var chosen: [MemberKey] = []
-    // Three of them may be this node, the asker and the target.
+    // Allow for skipping three members: this node, the requester and the target.
     for _ in 0..<min(count, node.configuration.relayCount + 3)
     where chosen.count < node.configuration.relayCount {
       let key = node.members.key(inSlot: node.members.slot(atLiveRank: rank % count))
@@ -103,9 +103,10 @@ extension Inquiries {
     node.send(request, sequence, as: asker, to: node.members.endpoint(inSlot: slot))
   }
 
-  /// Asks by a stream of its own whether a lock is free.
+  /// Sends a request over a stream instead of a packet.
   ///
-  /// Whether a member holds a version is seen, and seen to, by comparing all with it.
+  /// Lock requests use a dedicated stream. A version request starts a full sync instead, which both
+  /// reveals the member's version and brings it up to date.
   private static func askByStream(
     _ request: Inquiry.Request,
     _ sequence: SequenceNumber,
@@ -120,7 +121,7 @@ extension Inquiries {
         && (purpose == .sync || $0.sentCount < streamQuestionLimit)
     }?.id
     if stream == nil {
-      // Half of the streams are for what a node needs itself.
+      // Reserve half of the outbound streams for the node's own protocol traffic.
       guard node.streams.outboundCount < node.configuration.reachLimit,
         purpose != .sync || node.clock >= detour.syncAllowedAt
       else { return }
@@ -136,10 +137,10 @@ extension Inquiries {
   }
 }
 
-// MARK: Answers
+// MARK: Replies
 
 extension Inquiries {
-  /// Takes a reply: passes it on if another has asked, else says that it is for this node.
+  /// Forwards a reply to a relayed request, and returns whether the reply is for this node instead.
   mutating func take(
     _ reply: Inquiry.Reply,
     _ sequence: SequenceNumber,
@@ -154,7 +155,7 @@ extension Inquiries {
     return false
   }
 
-  /// Passes on that a member has answered the ping of another.
+  /// Forwards the ack of a relayed ping to the member that requested it.
   mutating func take(_ ack: Ping, _ node: inout LocalNode) {
     guard let relay = takeRelay(ack.sequence, ack.target, &node) else { return }
     node.acknowledge(relay.askerSequence, relay.target, to: relay.asker)
@@ -171,7 +172,7 @@ extension Inquiries {
     return relays.remove(at: index)
   }
 
-  /// Notes by what way a member's answer came: the next question takes it at once.
+  /// Records the route of a member's reply, so that the next request uses that route immediately.
   private mutating func noteAnswer(
     of peer: MemberKey,
     at source: Endpoint,
@@ -184,7 +185,7 @@ extension Inquiries {
     detours[peer] = relay.map { Detour(relay: $0, hops: detour.hops, asked: detour.asked) }
   }
 
-  /// Notes that a member has answered by stream, if it was waited for longer than for a packet.
+  /// Switches a member to streams if it replied over a stream after the packet timeout had passed.
   mutating func noteStreamAnswer(of peer: MemberKey, _ node: inout LocalNode) {
     guard let detour = detours[peer], let askedAt = detour.askedAt,
       detour.isByStream || node.clock.since(askedAt) >= node.questionPatience
@@ -193,12 +194,12 @@ extension Inquiries {
   }
 }
 
-// MARK: For others
+// MARK: Relaying
 
 extension Inquiries {
-  /// Asks a member in the name of another, and keeps in mind whom to tell the answer.
+  /// Forwards a request on behalf of `peer`, and records where to send the reply.
   ///
-  /// It does so for members alone, as with pings.
+  /// As with pings, only known members can use this node as a relay.
   mutating func passOn(
     _ question: Inquiry.Request,
     _ sequence: SequenceNumber,
@@ -231,9 +232,9 @@ extension Inquiries {
     }
   }
 
-  /// Pings a member for another, and keeps in mind whom to tell of the answer.
+  /// Pings a member on behalf of `peer`, and records where to send the ack.
   ///
-  /// It does so for members alone, so that strangers can't take the places that those need.
+  /// Only known members can request this, so that unknown senders can't use up the relay capacity.
   mutating func passOn(
     _ request: PingRequest,
     from peer: MemberKey,
@@ -261,7 +262,8 @@ extension Inquiries {
     return false
   }
 
-  /// Notes whom to tell an answer; returns the sequence number by which that is known.
+  /// Records where to forward an answer, and returns the sequence number that the answer will
+  /// carry.
   private mutating func addRelay(
     to target: MemberKey,
     for asker: Endpoint,
@@ -279,7 +281,7 @@ extension Inquiries {
     return relay.sequence
   }
 
-  /// Lets go of the places for answers to others' questions that are not to come any more.
+  /// Removes relayed requests whose answer has timed out.
   mutating func forgetLateRelays(_ node: inout LocalNode) {
     guard !relays.isEmpty, !PlantedFault.keepRelays.isPlanted else { return }
     let now = node.clock
@@ -288,7 +290,7 @@ extension Inquiries {
   }
 }
 
-/// A ping or a question sent in another's place.
+/// A ping or request that this node forwarded on behalf of another member.
 struct Relay: Sendable {
   let sequence: SequenceNumber
   let target: MemberKey
@@ -297,20 +299,20 @@ struct Relay: Sendable {
   let endsAt: Instant
 }
 
-/// How a member is asked that has not answered a question by a packet of its own.
+/// The routing state for a member that has not answered a request directly.
 private struct Detour: Sendable {
-  /// When the question was asked that has waited longest for an answer; nil if none does.
+  /// When the oldest unanswered request was sent; nil if there is none.
   var askedAt: Instant?
-  /// When it was asked last.
+  /// When the latest request was sent.
   var lastAskedAt = Instant.zero
-  /// The member by way of which the last answer came.
+  /// The relay through which the last reply arrived.
   var relay: MemberKey?
-  /// How many relays a question may pass.
+  /// The maximum number of relays that a request may pass through.
   var hops: UInt8 = 1
-  /// Those that were asked last to pass a question on.
+  /// The relays that were tried most recently.
   var asked: [MemberKey] = []
-  /// Says that the last answer came by stream.
+  /// Whether the last reply arrived over a stream.
   var isByStream = false
-  /// When a stream may compare all with it again.
+  /// The earliest time for the next full sync with the member.
   var syncAllowedAt = Instant.zero
 }

@@ -1,16 +1,16 @@
-/// A question that only the members themselves can answer.
+/// A lock or version request, together with the members that must answer it.
 package struct Question: Sendable {
   let request: Inquiry.Request
-  /// What the answers are known by.
+  /// The sequence number that the replies carry.
   let sequence: SequenceNumber
-  /// Who is to be asked.
+  /// The members to ask.
   let members: [MemberKey]
 
-  /// The most members that one question goes to at a time.
+  /// The maximum number of members that are asked in one batch.
   package static let chunk = 64
-  /// The time until the next ones are asked.
+  /// The delay between batches, in nanoseconds.
   static let pause: UInt64 = 5_000_000
-  /// The shortest wait for a direct answer.
+  /// The minimum time to wait for a direct reply, in nanoseconds.
   static let patience: UInt64 = 250_000_000
 
   init(_ request: Inquiry.Request, _ sequence: SequenceNumber, _ members: [MemberKey]) {
@@ -21,10 +21,10 @@ package struct Question: Sendable {
 }
 
 extension LocalNode {
-  /// How long an answer is waited for before others are asked to get it.
+  /// How long to wait for a direct reply before using relays, in nanoseconds.
   var questionPatience: UInt64 { max(Question.patience, 2 * roundTrip) }
 
-  /// Sends a question to a member or to one that passes it on; `asker` is this node if it is nil.
+  /// Sends a request to a member or a relay, on behalf of `requester` if one is given.
   mutating func send(
     _ request: Inquiry.Request,
     _ sequence: SequenceNumber,
@@ -35,7 +35,7 @@ extension LocalNode {
     sendIfItFits(.request, to: target, as: asker) { Inquiry.write(request, sequence, to: &$0) }
   }
 
-  /// Answers a question, in the name of another member if `member` says so.
+  /// Sends a reply, on behalf of `member` if one is given.
   mutating func send(
     _ reply: Inquiry.Reply,
     _ sequence: SequenceNumber,
@@ -45,7 +45,9 @@ extension LocalNode {
     sendIfItFits(.reply, to: target, as: member) { Inquiry.write(reply, sequence, to: &$0) }
   }
 
-  /// A relayed batch may come from a member that allows larger packets than this node.
+  /// Queues a packet unless it exceeds `maximumPacketSize`.
+  ///
+  /// A relayed batch may come from a member that allows larger packets than this node does.
   private mutating func sendIfItFits(
     _ kind: PacketKind,
     to target: Endpoint,

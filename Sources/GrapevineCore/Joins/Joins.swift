@@ -1,4 +1,5 @@
-/// This node's attempts to join others, each by a stream when it has its turn, and to leave.
+/// Schedules this node's join attempts over a limited number of streams, and stores the state of a
+/// leave.
 struct Joins: Sendable {
   private(set) var pending: [PendingJoin] = []
   var leaving: Leaving?
@@ -12,7 +13,7 @@ struct Joins: Sendable {
     advance(&node)
   }
 
-  /// Ends a join, and lets others have its stream.
+  /// Finishes a join, and starts a waiting join on the freed stream.
   mutating func finish(
     _ ticket: JoinTicket,
     _ outcome: JoinOutcome,
@@ -24,26 +25,26 @@ struct Joins: Sendable {
     advance(&node)
   }
 
-  /// Ends all joins: the node takes part no more.
+  /// Fails all joins because the node has left or given up its name.
   mutating func endAll(_ failure: JoinFailure, _ node: inout LocalNode) {
     for join in pending { node.tell(.joinFinished(join.ticket, .failed(failure))) }
     pending = []
   }
 
-  /// Lets a join be tried again at a time; the next turn is as short as the first if it was
+  /// Schedules a retry, and resets the join's time slice to its initial length if the peer
   /// answered.
   mutating func retry(_ index: Int, at time: Instant, wasAnswered: Bool) {
     pending[index].dueAt = time
     if wasAnswered { pending[index].turnCount = 0 }
   }
 
-  /// Has a join wait for the node's name to be cleared.
+  /// Suspends a join until the conflict over this node's name is resolved.
   mutating func hold(_ index: Int) {
     pending[index].isHeld = true
     pending[index].dueAt = .never
   }
 
-  /// Lets the joins go on that wait for the node's name.
+  /// Resumes all suspended joins at `time`.
   mutating func resume(at time: Instant) {
     for index in pending.indices where pending[index].isHeld {
       pending[index].isHeld = false
@@ -52,10 +53,10 @@ struct Joins: Sendable {
   }
 }
 
-// MARK: Turns
+// MARK: Scheduling
 
 extension Joins {
-  /// Begins joins whose turn it is, while streams may be opened.
+  /// Fails expired joins, and starts due ones while streams are available.
   mutating func advance(_ node: inout LocalNode) {
     endTurns(&node)
     var index = 0
@@ -73,15 +74,18 @@ extension Joins {
         pending[index].turnEndsAt = node.clock.advanced(by: join.turnLength)
         let deadline = join.turnCount > 0 ? join.deadline : nil
         let stream = node.open(.sync, to: join.endpoint, for: join.owner, deadline: deadline)
-        // Members that have much to exchange do not wait for an address that is silent.
+        // Mark a retry as stalled, so that a dead address doesn't delay large syncs with members.
         if join.turnCount > 0 { node.streams.recordProgress(at: .zero, on: stream) }
       }
       index += 1
     }
   }
 
-  /// Lets joins that wait have the streams of those that were not answered in their turn, and these
-  /// another, longer one later: an address that answers must not wait for many that are silent.
+  /// Preempts joins that got no answer within their time slice, if other joins are waiting for a
+  /// stream.
+  ///
+  /// A preempted join is retried later with a longer slice. This way many dead addresses can't
+  /// delay a working one.
   private mutating func endTurns(_ node: inout LocalNode) {
     var lackingCount =
       pending.count { node.clock >= $0.dueAt } + node.streams.outboundCount
@@ -98,10 +102,10 @@ extension Joins {
     }
   }
 
-  /// When joins are to be looked at again without an input.
+  /// Returns when `advance` must run next.
   func nextDue(_ streams: Streams, streamLimit: Int) -> Instant {
     var (deadline, dueAt) = (Instant.never, Instant.never)
-    // One with a stream under way ends with that.
+    // A join with an open stream is covered by that stream's deadline.
     for join in pending where join.isHeld || join.dueAt < .never {
       deadline = min(deadline, join.deadline)
       dueAt = min(dueAt, join.dueAt)
@@ -116,30 +120,33 @@ extension Joins {
   }
 }
 
-/// A join that waits for its stream, or for its turn.
+/// A join that is running or waiting for a stream.
 struct PendingJoin: Sendable {
   let ticket: JoinTicket
   let endpoint: Endpoint
-  /// When it is given up: `streamTimeout` after its first try, however long it waited for that.
+  /// When the join times out: `streamTimeout` after its first attempt, excluding the time it was
+  /// queued.
   var deadline = Instant.never
-  /// When it may be tried; `never` while a stream is under way or the name is in doubt.
+  /// When the next attempt may start; `never` while a stream is open or the join is suspended.
   var dueAt: Instant
-  /// Says that it waits for the node's name to be cleared.
+  /// Whether the join is waiting for a conflict over this node's name to be resolved.
   var isHeld = false
-  /// How often it gave its stream to another join, since nobody had answered.
+  /// How often the join lost its stream to another join because the peer didn't answer.
   var turnCount = 0
-  /// Until when it keeps its stream if nobody answers.
+  /// When an unanswered attempt may be preempted.
   var turnEndsAt = Instant.never
 
   var owner: StreamOwner { .join(ticket) }
 
-  /// For how long it keeps a stream without an answer while others wait: 250 ms, and twice as long
-  /// each time, for peers that are far away.
+  /// How long an unanswered attempt keeps its stream while other joins wait.
+  ///
+  /// It starts at 250 ms and doubles after each preemption, to allow for distant peers.
   var turnLength: UInt64 { 250_000_000 << min(UInt64(turnCount), 16) }
 }
 
 extension GossipConfiguration {
-  /// Joins leave one stream to members that have more to exchange than packets carry.
+  /// The outbound stream limit for joins, which leaves one stream free for syncs that are too large
+  /// for packets.
   @inline(__always)
   var joinStreamLimit: Int { max(1, outboundStreamLimit - 1) }
 }

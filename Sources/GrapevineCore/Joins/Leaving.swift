@@ -1,9 +1,9 @@
-/// A leave under way: who was told of it, and who has acknowledged that.
+/// Chooses which members to notify when this node leaves, and tracks their acknowledgments.
 struct Leaving: Sendable {
-  /// A member that was told, and has not answered.
+  /// A notification that has not been acknowledged yet.
   private struct Unanswered: Sendable {
     let stream: StreamID
-    /// From then on somebody else is told in its place, though it may still answer.
+    /// When to notify another member instead, although this one may still answer.
     let overdueAt: Instant
   }
 
@@ -11,14 +11,14 @@ struct Leaving: Sendable {
   private var acknowledged: [MemberID] = []
   private var unanswered: [Unanswered] = []
 
-  /// The members that are to acknowledge it, where there are as many.
+  /// The number of acknowledgments to collect, if there are that many members.
   private static let goal = 3
-  /// The most members that are told, however few acknowledge it.
+  /// The maximum number of members to notify, however few of them acknowledge.
   static let askedLimit = 12
-  /// Of how many members that have been there for longest one is told.
+  /// The number of oldest members from which one is picked at random.
   private static let elderCount = 8
 
-  /// When somebody is told in the place of another next.
+  /// Returns when the next notification becomes overdue.
   func nextDue(after now: Instant) -> Instant {
     unanswered.reduce(.never) { $1.overdueAt > now ? min($0, $1.overdueAt) : $0 }
   }
@@ -27,15 +27,15 @@ struct Leaving: Sendable {
     if let id = asked.first(where: { MemberKey($0) == peer }) { acknowledged.append(id) }
   }
 
-  /// A stream has ended; says whether it was one by which a member was told.
+  /// Handles a closed stream, and returns whether it carried a leave notification.
   mutating func noteEnded(_ stream: StreamID) -> Bool {
     guard let index = unanswered.firstIndex(where: { $0.stream == stream }) else { return false }
     unanswered.remove(at: index)
     return true
   }
 
-  /// Tells others in place of those who have not answered in time, or were not there; says whether
-  /// there is nobody left to wait for.
+  /// Notifies more members to replace overdue or unreachable ones, and returns whether the leave is
+  /// finished.
   mutating func advance(_ node: inout LocalNode) -> Bool {
     while asked.count < Self.askedLimit {
       let awaitedCount = unanswered.count { $0.overdueAt > node.clock }
@@ -55,10 +55,10 @@ struct Leaving: Sendable {
     return true
   }
 
-  /// The next live member to be told that this node leaves; nil if all have been.
+  /// Returns the next live member to notify, or nil if all have been notified.
   ///
-  /// Who has been there for long is likely to stay, where one that came lately may have left with
-  /// many others. One in three is any member, as those of one age may be gone together.
+  /// Old members are preferred, because recent ones may be leaving along with many others. One pick
+  /// in three is random, because members of the same age may also leave together.
   private func nextToTell(_ node: inout LocalNode) -> Int? {
     let asked = asked.map { MemberKey($0) }
     guard !node.random.chance(1, outOf: 3) else {

@@ -1,8 +1,10 @@
-/// Silent connections from observers to the members that they observe.
+/// Keeps idle TCP connections to observed members, and decides whether a closed connection means
+/// that the member's process crashed.
 ///
-/// When a process ends, its kernel closes them in order. Nothing else does: a node resets the
-/// connections that it no longer wants, firewalls reset or drop them, and a connection through a
-/// proxy is not kept.
+/// When a process crashes or exits, its kernel closes these connections cleanly (FIN). Nothing else
+/// does: nodes reset the connections they no longer need, firewalls reset or drop them, and
+/// connections through a proxy are refused. So a clean close counts as a process exit, and a reset
+/// does not. ``ExitChecks`` confirms the exit before the member is declared down.
 struct Liveness: Sendable {
   /// This node's connection to a member that it observes.
   private struct Watch: Sendable {
@@ -14,24 +16,25 @@ struct Liveness: Sendable {
 
     let key: MemberKey
     var state: State
-    /// The intervals to wait after the next failure.
+    /// The number of intervals to wait after the next failure.
     var pause: UInt64 = 1
   }
 
   private var watches: [Watch] = []
-  /// The connections of this node's observers, oldest first.
+  /// The connections accepted from this node's observers, oldest first.
   private var held: [(observer: MemberKey, stream: StreamID)] = []
 
-  /// The most connections in each direction.
+  /// The maximum number of connections in each direction.
   static let limit = 32
   /// The longest back-off, in intervals.
   static let pauseLimit: UInt64 = 128
 
-  /// The open connections to observed members.
+  /// The number of open connections to observed members.
   var watchedCount: Int { watches.count { if case .open = $0.state { true } else { false } } }
   var heldCount: Int { held.count }
 
-  /// Connects to members that have been observed for a round, and drops connections of no more use.
+  /// Connects to members that have been observed for a round, and resets connections that are no
+  /// longer needed.
   mutating func runRound(observing observations: [Observation], _ node: inout LocalNode) {
     guard node.configuration.fastDetection, node.phase == .active else { return }
     for index in held.indices.reversed() where !node.members.isLive(held[index].observer) {
@@ -54,7 +57,7 @@ struct Liveness: Sendable {
     }
   }
 
-  /// Resets all connections: this instance ends, but its process does not.
+  /// Resets all connections when this instance ends but its process keeps running.
   mutating func abortAll(_ node: inout LocalNode) {
     for watch in watches { Self.abort(watch, &node) }
     for connection in held { node.streams.abort(kept: connection.stream) }
@@ -70,10 +73,10 @@ struct Liveness: Sendable {
   }
 }
 
-// MARK: The observer's end
+// MARK: Observer side
 
 extension Liveness {
-  /// Keeps a connection that `peer` has accepted, if that is the member that it was meant for.
+  /// Keeps a connection that `peer` accepted, if `peer` is the intended member.
   mutating func handleAnswer(by peer: MemberKey, on stream: StreamID, _ node: inout LocalNode) {
     guard let index = watches.firstIndex(where: { $0.state == .connecting(stream) }) else { return }
     let isMeant = watches[index].key == peer
@@ -91,13 +94,14 @@ extension Liveness {
     guard let index = watches.firstIndex(where: { $0.state == .connecting(session.id) }) else {
       return
     }
-    // An earlier release resets the connection, and counts the hello as malformed.
+    // Older releases treat this hello as malformed and reset the connection, so don't retry.
     let isDeclined = failure == .closed || (failure == .interrupted && session.phase == .greeting)
     guard isDeclined else { return backOff(index, node) }
     watches[index].state = .waiting(until: .never)
   }
 
-  /// Handles the end of a kept connection; returns the member whose process has ended, if any.
+  /// Handles the close of an established connection, and returns the member if the close means that
+  /// its process exited.
   mutating func handleEnd(
     _ closure: StreamClosure,
     of stream: StreamID,
@@ -116,7 +120,8 @@ extension Liveness {
     return nil
   }
 
-  /// Resets a kept connection on which bytes have come: it must be silent.
+  /// Resets an established connection that received data, because liveness connections must stay
+  /// idle.
   mutating func handleBytes(on stream: StreamID, _ node: inout LocalNode) {
     let before = (watchedCount, heldCount)
     _ = handleEnd(.reset, of: stream, &node)
@@ -130,12 +135,13 @@ extension Liveness {
   }
 }
 
-// MARK: The member's end
+// MARK: Member side
 
 extension Liveness {
-  /// Why an observer's connection is refused; nil if it is to be kept.
+  /// Returns the reason to refuse an observer's connection, or nil to accept it.
   ///
-  /// `port` is the one that the observer connected from. A proxy would show another.
+  /// `port` is the source port that the observer reports. If the connection has a different one, it
+  /// passed through a proxy.
   static func refusal(
     of session: StreamSession,
     by observer: MemberKey,
@@ -147,7 +153,8 @@ extension Liveness {
     return node.members.isLive(observer) ? nil : .busy
   }
 
-  /// Keeps an observer's connection, in place of its earlier one or, at the limit, of the oldest.
+  /// Keeps an observer's connection, replacing that observer's previous one or, at the limit, the
+  /// oldest one.
   mutating func hold(_ stream: StreamID, for observer: MemberKey, _ node: inout LocalNode) {
     let former = held.firstIndex { $0.observer == observer } ?? (held.count < Self.limit ? nil : 0)
     if let former { node.streams.abort(kept: held.remove(at: former).stream) }

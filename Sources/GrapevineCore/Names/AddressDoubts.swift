@@ -1,5 +1,7 @@
-/// Members whose address can't be right: what they send comes from elsewhere, and what is sent to
-/// the address that they tell is not answered; or that address is this node's own.
+/// Tracks members whose advertised address appears to be wrong.
+///
+/// Either the member sends from another address and doesn't answer at the advertised one, or it
+/// advertises this node's own address.
 package struct AddressDoubts: Sendable {
   private struct Doubt: Sendable {
     let key: MemberKey
@@ -7,7 +9,7 @@ package struct AddressDoubts: Sendable {
     var askedCount = 0
     var askAt: Instant
     var sequences: [SequenceNumber] = []
-    /// Says that nothing more is to be done: it has answered, or it was told that it does not.
+    /// Whether the check is over, because the member answered or was reported as unreachable.
     var isSettled = false
   }
 
@@ -21,19 +23,21 @@ package struct AddressDoubts: Sendable {
   private var sharing: [MemberKey] = []
   private var told: [MemberKey] = []
 
-  /// The most members that are in doubt at a time; the oldest goes first.
+  /// The maximum number of concurrent checks; the oldest is dropped first.
   package static let limit = 64
-  /// The pings without an answer after which an address counts as wrong.
+  /// The number of unanswered pings after which an address counts as wrong.
   package static let askLimit = 8
-  /// The intervals between two looks for members with this node's own address.
+  /// The number of intervals between scans for members that advertise this node's address.
   package static let sharingPause: UInt64 = 16
 
   package init() {}
 
   package var count: Int { doubts.count }
 
-  /// Says what is to be done about a member that was heard from elsewhere: a ping an interval,
-  /// until one was answered or too many were not.
+  /// Handles a packet from an unexpected source address, and returns the action to take.
+  ///
+  /// The advertised address is pinged once per interval, until it answers or `pingLimit` is
+  /// reached.
   package mutating func note(
     _ key: MemberKey,
     _ endpoint: Endpoint,
@@ -59,7 +63,7 @@ package struct AddressDoubts: Sendable {
     doubts[index].sequences.append(sequence)
   }
 
-  /// Takes an answer to a ping that was sent to the address in doubt.
+  /// Records an ack to a ping of the advertised address, which ends the check.
   package mutating func noteAnswered(_ sequence: SequenceNumber, by key: MemberKey) {
     guard !doubts.isEmpty, let index = doubts.firstIndex(where: { $0.key == key }),
       doubts[index].sequences.contains(sequence)
@@ -68,8 +72,9 @@ package struct AddressDoubts: Sendable {
     doubts[index].sequences = []
   }
 
-  /// Takes who has this node's address now; returns those that had it at the last look already and
-  /// have not been told of.
+  /// Records which members advertise this node's address, and returns the ones to report.
+  ///
+  /// A member is reported once, after it appears in two consecutive scans.
   package mutating func noteSharing(_ keys: [MemberKey]) -> [MemberKey] {
     let lasting = keys.filter { sharing.contains($0) && !told.contains($0) }
     sharing = keys

@@ -1,9 +1,9 @@
-// Addresses of members that can't be right.
+// Detects and reports members that advertise a wrong address.
 extension Names {
-  /// Looks for members that live on under this node's own address, where nobody can reach them.
+  /// Reports live members that advertise this node's address, and therefore can't be reached.
   ///
-  /// One that is found at two looks in a row is told, once: another may have had the address until
-  /// a moment ago.
+  /// A member is reported once, and only after two consecutive scans, because this node may have
+  /// just taken over its address.
   mutating func lookForSharedAddress(inRound round: UInt64, _ node: inout LocalNode) {
     guard round % AddressDoubts.sharingPause == 0 else { return }
     let own = node.endpoint
@@ -20,11 +20,12 @@ extension Names {
     }
   }
 
-  /// Notes that a member has sent from another address than the one that it tells, and finds out
-  /// whether it can be reached at that.
+  /// Handles a packet whose source differs from the sender's advertised address, by checking that
+  /// the advertised address works.
   ///
-  /// Now and then it tells the sender which address is known here: if that isn't the sender's own,
-  /// two processes share one identity, and never hear each other.
+  /// Occasionally it also sends the advertised address back to the source. If the sender doesn't
+  /// recognize that address, two processes share one identity and would otherwise never hear from
+  /// each other.
   mutating func noteHeard(
     _ key: MemberKey,
     from source: Endpoint,

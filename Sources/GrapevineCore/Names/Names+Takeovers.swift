@@ -1,41 +1,45 @@
-// A newcomer gets the name of a live member only where that does not answer any more.
+// Decides whether a new member may take over the name of a live member, which is allowed only if
+// the current holder no longer answers.
 //
-// Whoever a newcomer turns to asks the holder of the name: by packets, by a stream, and by way of
-// other members. What comes of it is passed on as any other update, so no second member has to ask.
+// The node that the new member contacts probes the holder by packet, by stream and through relays.
+// The result spreads like any other update, so no other member repeats the check.
 extension Names {
-  /// What newcomers are to be told that want a member's name.
+  /// The result of a takeover check, for the new members that are waiting for it.
   struct Answer: Sendable {
     enum Content: Sendable {
-      /// It can't be told whether the holder still answers: come back.
+      /// The holder can't be checked right now, so the new member should retry.
       case busy
-      /// The holder has answered, and keeps its name.
+      /// The holder answered, and keeps its name.
       case held
-      /// The holder does not answer any more.
+      /// The holder no longer answers.
       case vacant
     }
 
     let holder: MemberKey
     let content: Content
-    /// The newcomers' streams.
+    /// The streams of the waiting new members.
     let streams: [StreamID]
   }
 
-  // MARK: What newcomers want
+  // MARK: Requests from new members
 
-  /// Says whether the name of a live member is free for a newcomer that has sent a packet; where
-  /// that is not known, the member is asked.
+  /// Returns whether a live member's name is free for a new member that sent a packet.
+  ///
+  /// Starts a check of the holder if the answer is not known yet.
   mutating func isVacant(_ slot: Int, _ node: inout LocalNode) -> Bool {
     takeover(of: slot, &node).map { takeovers[$0].stage == .vacant } ?? false
   }
 
-  /// Answers a newcomer's stream, now or once it is known whether the holder of its name still
-  /// answers.
+  /// Handles a new member's stream that claims the name of the member in `slot`.
+  ///
+  /// Returns the result if it is known. Otherwise the stream waits for the check, and this returns
+  /// nil.
   mutating func settle(_ id: StreamID, _ slot: Int, _ node: inout LocalNode) -> Answer? {
     let key = node.members.key(inSlot: slot)
     guard node.members.isLive(slot) else {
       return Answer(holder: key, content: .vacant, streams: [id])
     }
-    // Who answered a moment ago may have crashed since, and this be its next instance.
+    // Discard an earlier answer: the holder may have crashed since, and this may be its restart.
     takeovers.removeAll { $0.holder == key && $0.stage == .held && $0.knownAt < node.clock }
     guard let index = takeover(of: slot, &node) else {
       return Answer(holder: key, content: .busy, streams: [id])
@@ -49,12 +53,13 @@ extension Names {
     }
   }
 
-  /// Where it is noted who may have a live member's name, after asking that member if need be; nil
-  /// where too many names are looked into.
+  /// Returns the index of the check for a live member's name, starting one if necessary.
+  ///
+  /// Returns nil if too many checks are running.
   private mutating func takeover(of slot: Int, _ node: inout LocalNode) -> Int? {
     let key = node.members.key(inSlot: slot)
     if let index = takeovers.firstIndex(where: { $0.holder == key }) {
-      // One that speaks after all is asked anew.
+      // Check again if the holder was heard from after its name was found vacant.
       guard takeovers[index].stage == .vacant,
         node.members.heardAt(slot) > takeovers[index].knownAt
       else { return index }
@@ -73,12 +78,12 @@ extension Names {
     return takeovers.count - 1
   }
 
-  /// A member is none any more: what was found out about its name is of no use.
+  /// Drops the finished checks of a removed member.
   mutating func forget(_ key: MemberKey) {
     takeovers.removeAll { $0.holder == key && $0.stage != .asking }
   }
 
-  // MARK: Asking
+  // MARK: Probing the holder
 
   private mutating func askHolder(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
     let (key, sequence) = (takeovers[index].holder, takeovers[index].sequence)
@@ -94,7 +99,7 @@ extension Names {
     takeovers[index].isStreamMissing = false
   }
 
-  /// Goes on with the names whose time has come; returns the next answer to newcomers.
+  /// Advances the checks that are due, and returns the next result.
   mutating func nextAnswer(_ node: inout LocalNode) -> Answer? {
     while let index = takeovers.firstIndex(where: { $0.dueAt <= node.clock }) {
       let slot = node.members.slot(of: takeovers[index].holder)
@@ -114,7 +119,7 @@ extension Names {
     return nil
   }
 
-  /// Takes an answer to a ping, if it is that of a holder, be it by way of another member.
+  /// Handles a direct or relayed ack, which proves that the holder is alive.
   mutating func take(_ ack: Ping, _ node: inout LocalNode) -> Answer? {
     let index = takeovers.firstIndex {
       $0.sequence == ack.sequence && $0.holder == ack.target && $0.stage == .asking
@@ -122,7 +127,8 @@ extension Names {
     return index.flatMap { conclude($0, .held, &node) }
   }
 
-  /// Takes what came of asking a holder by stream: who answered, or why nobody did.
+  /// Handles the result of a stream to the holder: the key of the node that answered, or the
+  /// failure.
   mutating func takeAnswer(
     by stream: StreamID,
     _ answer: Result<MemberKey, JoinFailure>,
@@ -135,7 +141,7 @@ extension Names {
     case .success(let peer):
       return conclude(index, peer == takeovers[index].holder ? .held : .vacant, &node)
     case .failure(.refused):
-      // A listener may be gone for a moment while its node goes on.
+      // A running node may be without its listener for a moment, so wait briefly for an ack.
       let grace = max(Takeover.refusalGrace, 2 * node.roundTrip)
       takeovers[index].endsAt = min(takeovers[index].endsAt, node.clock.advanced(by: grace))
       takeovers[index].askAt = min(takeovers[index].askAt, node.clock.advanced(by: grace / 2))
@@ -147,7 +153,7 @@ extension Names {
     return nil
   }
 
-  // MARK: The outcome
+  // MARK: Results
 
   private mutating func putOff(_ index: Int, _ node: inout LocalNode) -> Answer {
     let takeover = takeovers.remove(at: index)
@@ -164,7 +170,7 @@ extension Names {
     let takeover = takeovers[index]
     takeovers[index].stage = stage
     takeovers[index].knownAt = node.clock
-    // A free name stays so until the newcomer has told all that it has.
+    // A vacant name stays vacant long enough for the new member to send its whole state.
     takeovers[index].endsAt =
       stage == .vacant
       ? node.clock + node.configuration.streamTimeout

@@ -1,22 +1,23 @@
-/// Who has which name: whether another process has this node's, and whether a newcomer may have
-/// that of a member.
+/// Resolves name conflicts: decides whether this node keeps its name, and whether a new member may
+/// take over another's.
 struct Names: Sendable {
-  /// How another node has taken this one for a member.
+  /// The evidence that another node has accepted this one as a member.
   enum Acceptance: Comparable {
     case none
-    /// Packets tell no process from another with the same identity.
+    /// Weak evidence, because packets don't distinguish processes with the same identity.
     case byPacket
-    /// Who answers a stream has made sure that no other has the name.
+    /// Strong evidence, because a peer checks that the name is free before it accepts a sync
+    /// stream.
     case byStream
   }
 
-  /// A check whether another process with this node's name lives.
+  /// The running check of whether another process with this node's name is alive.
   private(set) var check: NameCheck?
   private var acceptance = Acceptance.none
-  /// How often the own generation has been raised; bounded, so that two nodes never drive each
-  /// other on.
+  /// How often this node has raised its generation, which is bounded so that two nodes can't outbid
+  /// each other forever.
   private var raiseCount = 0
-  /// Names of live members that newcomers want.
+  /// The checks of live members whose names new members want.
   var takeovers: [Takeover] = []
   var doubts = AddressDoubts()
 
@@ -30,8 +31,10 @@ struct Names: Sendable {
 
   mutating func noteAccepted(_ way: Acceptance) { acceptance = max(acceptance, way) }
 
-  /// Others hold state under this node's identity that it did not write: whom they took for a
-  /// member may have been another process.
+  /// Revokes acceptance by packet after peers turn out to have state under this identity that this
+  /// node didn't write.
+  ///
+  /// The peers may have accepted a different process.
   mutating func noteForeignState() {
     if acceptance == .byPacket { acceptance = .none }
   }
@@ -41,8 +44,8 @@ struct Names: Sendable {
     takeovers.reduce(check?.retryAt ?? .never) { min($0, $1.dueAt) }
   }
 
-  /// Says that this node is no newcomer any more: it has been a member for so long that whoever had
-  /// its name before would have been found.
+  /// Returns whether this node has been a member long enough that any previous holder of its name
+  /// would have been found.
   func isEstablished(_ node: LocalNode) -> Bool {
     isAccepted && node.clock.since(node.startedAt) >= node.namePatience
   }
@@ -51,15 +54,15 @@ struct Names: Sendable {
 // MARK: This node's own name
 
 extension Names {
-  /// What this node does about its name.
+  /// The outcome of a name check for this node.
   enum Decision: Sendable {
-    /// It goes on as a later instance of itself.
+    /// Continue as a new instance with a higher generation.
     case raise(above: UInt64)
-    /// It leaves the name to another.
+    /// Give up the name to the other process.
     case yield(to: MemberID, at: Endpoint)
   }
 
-  /// Begins to find out, by stream, whether another holder of this node's name lives.
+  /// Starts checking, over a stream, whether another process with this node's name is alive.
   mutating func begin(
     _ check: NameCheck,
     after pause: UInt64,
@@ -67,14 +70,14 @@ extension Names {
   ) -> Decision? {
     guard node.phase == .active, self.check == nil else { return nil }
     self.check = check
-    // If the address is this node's own, whoever had it is gone.
+    // If this node now has the competitor's address, the competitor is gone.
     guard check.rivalEndpoint != node.endpoint else { return finishCheck(isAlive: false, &node) }
     self.check?.retryAt = node.clock.advanced(by: pause)
     if pause == 0 { askRival(&node) }
     return nil
   }
 
-  /// Asks the other holder when that is due.
+  /// Pings the competitor if an attempt is due.
   mutating func advanceCheck(_ node: inout LocalNode) {
     if let check, node.clock >= check.retryAt { askRival(&node) }
   }
@@ -85,8 +88,9 @@ extension Names {
     self.check?.retryAt = .never
   }
 
-  /// Asks again in a moment, as the rival had no room for a stream, or this node had none; a rival
-  /// that had none for as long as it was asked is taken to live.
+  /// Schedules a retry after the competitor or this node had no capacity for a stream.
+  ///
+  /// If that lasts until the check's deadline, the competitor counts as alive.
   mutating func putOffCheck(_ node: inout LocalNode) -> Decision? {
     guard let check else { return nil }
     let retryAt = node.clock.advanced(by: node.shortPause)
@@ -95,10 +99,11 @@ extension Names {
     return nil
   }
 
-  /// The rival, which had the name a moment ago, says itself that it stops.
+  /// Ends the check because the competitor announced that it is shutting down.
   mutating func outliveRival() { check = nil }
 
-  /// The rival may have begun a later instance since, by which others tell the two apart.
+  /// Updates the competitor's identity, because it may have raised its generation since the check
+  /// began.
   mutating func noteRival(_ rival: MemberID) { check?.rival = rival }
 
   mutating func finishCheck(isAlive: Bool, _ node: inout LocalNode) -> Decision? {
@@ -109,29 +114,30 @@ extension Names {
       return done.isHeldByOthers ? .raise(above: done.rival.generation) : nil
     }
     let own = node.id
-    // Of two with the very same identity that others know already, the lower address stays.
+    // If two processes have the same identity and this one has peers, the lower address wins.
     guard node.members.count > 1, done.rival == own, node.endpoint < done.rivalEndpoint else {
       return .yield(to: done.rival, at: done.rivalEndpoint)
     }
     node.tell(
       .member(.nameConflict(own: own, rival: done.rival, address: done.rivalEndpoint))
     )
-    // A later instance tells the two apart everywhere, and lets the other one yield.
+    // A higher generation lets all members tell the two apart, and makes the competitor yield.
     return .raise(above: own.generation)
   }
 }
 
-/// A check whether another process with this node's name lives.
+/// A check of whether another process with this node's name is alive.
 struct NameCheck: Sendable {
-  /// Who has the name, or had it when the look began.
+  /// The other process that has the name, or had it when the check began.
   var rival: MemberID
   let rivalEndpoint: Endpoint
-  /// Says that others know the rival as a member, so that this node needs a later generation if the
-  /// rival is gone.
+  /// Whether peers know the competitor as a member, so that this node needs a higher generation if
+  /// the competitor is gone.
   let isHeldByOthers: Bool
-  /// Says that the rival has answered others already, so that it keeps the name in any case.
+  /// Whether the competitor has already answered a peer's check, so that it keeps the name even if
+  /// this check fails.
   let hasAnswered: Bool
-  /// A rival that was too busy to answer is asked again until then.
+  /// The time until which a busy competitor is retried.
   let until: Instant
   var retryAt: Instant = .never
 }

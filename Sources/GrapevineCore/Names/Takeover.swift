@@ -1,43 +1,45 @@
-/// A newcomer wants the name of a live member, which is asked whether it still answers.
+/// The state of one check of whether a live member still answers, started because a new member
+/// wants its name.
 package struct Takeover: Sendable {
-  /// How far it is known who may have the name.
+  /// The progress of the check.
   package enum Stage: Sendable {
-    /// The holder is being asked.
+    /// The holder is being probed.
     case asking
-    /// The holder has answered: it keeps its name.
+    /// The holder answered, and keeps its name.
     case held
-    /// The holder does not answer any more: a newcomer may have its name.
+    /// The holder no longer answers, so a new member may take its name.
     case vacant
   }
 
   /// The member that has the name.
   package let holder: MemberKey
-  /// What answers to its pings are known by.
+  /// The sequence number of the pings to the holder.
   let sequence: SequenceNumber
   package var stage = Stage.asking
   /// When the outcome became known.
   var knownAt = Instant.zero
-  /// When silence counts as an answer; once the outcome is known, until when it holds.
+  /// When the check times out or, once it is decided, when its outcome expires.
   var endsAt: Instant
-  /// When the holder is to be asked again; never, once the outcome is known.
+  /// When to ping the holder again; `never` once the outcome is known.
   var askAt: Instant
-  /// The stream by which it is asked.
+  /// The stream that probes the holder.
   var stream: StreamID?
-  /// Says that this node had no room for a stream to the holder: then silence tells nothing.
+  /// Whether this node couldn't open a stream to the holder, in which case silence proves nothing.
   var isStreamMissing = true
-  /// Says that the holder's node had no room for a stream, so that it lives.
+  /// Whether the holder refused the stream as busy, which proves that it is alive.
   var isBusy = false
-  /// Streams of newcomers that wait for the outcome.
+  /// The streams of the new members that are waiting for the outcome.
   var waiting: [StreamID] = []
 
-  /// The most names that are looked into at a time; further newcomers are told to come back.
+  /// The maximum number of concurrent checks; further new members are refused as busy.
   package static let limit = 64
-  /// The time between two pings of a holder: many fit in `nameCheckTimeout`, so that lost packets
-  /// cost it nothing.
+  /// The time between pings to the holder, in nanoseconds.
+  ///
+  /// Many pings fit into `nameCheckTimeout`, so packet loss doesn't cost the holder its name.
   static let pause: UInt64 = 100_000_000
-  /// How long a ping is still waited for where nobody listens at the holder's address any more.
+  /// How long to keep waiting for an ack after the holder's address refused a connection.
   static let refusalGrace: UInt64 = 50_000_000
-  /// How long the answer of a holder is good for further newcomers.
+  /// How long the holder's answer stays valid for further new members.
   static let answerLifetime: UInt64 = 1_000_000_000
 
   package var dueAt: Instant { min(askAt, endsAt) }

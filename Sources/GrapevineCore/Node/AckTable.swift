@@ -1,25 +1,26 @@
-/// Issues sequence numbers, and knows which part waits for the acknowledgement of each.
+/// Issues sequence numbers, and records which part of the engine is waiting for each ack.
 struct AckTable: Sendable {
   enum Owner: Sendable {
-    /// The failure detector probes a silent member.
+    /// The failure detector is probing a silent member.
     case probe
-    /// The failure detector measures a long round trip.
+    /// The failure detector is measuring a long round trip.
     case timedPing
-    /// This node asks members whether they hear it.
+    /// Flap damping is checking whether members can reach this node.
     case damping
-    /// A member is asked about a report that it is down.
+    /// A member is being pinged about a report that it is down.
     case challenge
-    /// This node pings a member for another.
+    /// This node is pinging a member on behalf of another member.
     case relay
-    /// A user asks whether a member answers.
+    /// The user requested a reachability check.
     case reach
+    /// The user requested round-trip measurements.
     case roundTrips
-    /// A newcomer wants a member's name.
+    /// A new member wants the name of the pinged member.
     case takeover
     /// A member's packets come from an unexpected address.
     case addressDoubt
 
-    /// Whether peers or users set the pace of its pings, so that it must remove its entries itself.
+    /// Whether the owner removes its own entries, because peers or users control its ping rate.
     fileprivate var removesEntries: Bool {
       switch self {
       case .challenge, .relay, .reach, .takeover: true
@@ -37,7 +38,8 @@ struct AckTable: Sendable {
   private var entries: [Entry] = []
   private var last: SequenceNumber
 
-  /// The intervals after which an entry expires, unless its owner removes it.
+  /// The number of intervals after which an entry expires, if its owner doesn't remove entries
+  /// itself.
   static let lifetime: UInt64 = 64
 
   init(after sequence: SequenceNumber) {
@@ -73,7 +75,7 @@ struct AckTable: Sendable {
 }
 
 extension LocalNode {
-  /// Returns a sequence number whose acknowledgements go to `owner`.
+  /// Returns a new sequence number whose acks are routed to `owner`.
   mutating func expectAck(for owner: AckTable.Owner) -> SequenceNumber {
     let sequence = takeSequence()
     acks.add(sequence, for: owner, now: clock)

@@ -1,8 +1,9 @@
-// Pings, and what is asked of others in their place.
+// Builds and sends pings, indirect ping requests and acks.
 extension LocalNode {
-  /// Pings a member, and tells it what is held of it if `claim` is given.
+  /// Pings a member, and includes `claim`, a status of that member, if one is given.
   ///
-  /// It goes to the member's address, or to where one came from. Returns whether there was room.
+  /// The ping goes to `source` if given, and otherwise to the member's advertised address. Returns
+  /// whether the packet was queued.
   @discardableResult
   mutating func ping(
     _ slot: Int,
@@ -18,22 +19,25 @@ extension LocalNode {
     return true
   }
 
-  /// Tells a member what is held of it; returns whether there was room.
+  /// Pings a member with the status and address that this node has for it, so that it can refute
+  /// them.
+  ///
+  /// Returns whether the packet was queued.
   @discardableResult
   mutating func confront(_ slot: Int, at source: Endpoint? = nil) -> Bool {
     ping(slot, takeSequence(), claim: members[slot].claim(now: clock), at: source)
   }
 
-  /// Tells a live member to go on as a later instance.
+  /// Forces a live member to continue as a new instance with a higher generation.
   mutating func retire(_ slot: Int) {
     let claim = Section.Claim(status: .replaced, age: 0, endpoint: members.endpoint(inSlot: slot))
     ping(slot, takeSequence(), claim: claim)
   }
 
-  /// Tells a member the highest version that this node knows of it.
+  /// Sends a member the highest version of its state that this node has heard of.
   ///
-  /// If the member never wrote that version, another process with its identity did. No exchange
-  /// can complete such a replica, so the member takes a later generation.
+  /// If the member never wrote that version, another process with the same identity did. No
+  /// exchange can complete such a replica, so the member raises its generation.
   mutating func verifyHighestVersion(_ slot: Int) {
     let ping = Ping(sequence: takeSequence(), target: members.key(inSlot: slot))
     let version = members.state(slot).highestKnown
@@ -43,10 +47,11 @@ extension LocalNode {
     if start != nil { metrics.pingsOut += 1 }
   }
 
-  /// Sends a member its tombstone, so that it refutes that if it lives.
+  /// Pings an expired member with the status from its tombstone, so that it can refute it if it is
+  /// alive.
   ///
-  /// It goes to the tombstone's address, or to `source` if the member itself sent from there. A
-  /// replaced instance can't refute it, and takes a later generation.
+  /// The ping goes to the tombstone's address, or to `source` if the member itself is the sender. A
+  /// replaced instance can't refute the status, and raises its generation instead.
   mutating func pingExpired(_ key: MemberKey, by sender: MemberKey, at source: Endpoint) {
     guard let tombstone = tombstones.find(key), tombstone.status.verdict == .down else { return }
     metrics.pingsOut += 1
@@ -61,7 +66,7 @@ extension LocalNode {
     }
   }
 
-  /// Asks a member to ping another in this node's place.
+  /// Asks a relay to ping `target` on behalf of this node.
   mutating func requestPing(of target: MemberKey, by slot: Int, _ sequence: SequenceNumber) {
     metrics.relaysOut += 1
     send(.pingRequest, to: members.endpoint(inSlot: slot)) {
@@ -69,7 +74,7 @@ extension LocalNode {
     }
   }
 
-  /// Answers a ping of `target`, and says what the node holds of itself if `claim` is given.
+  /// Sends an ack for a ping of `target`, with this node's own status if `claim` is given.
   mutating func acknowledge(
     _ sequence: SequenceNumber,
     _ target: MemberKey,
@@ -91,7 +96,7 @@ extension Ping {
     Section.end(head, in: &bytes)
   }
 
-  /// Writes a state field without entries that ends at `version`.
+  /// Writes the ping with an empty state field that ends at `version`.
   fileprivate func write(version: Version, to bytes: inout [UInt8]) {
     writeHead(to: &bytes)
     let head = Section.begin(target, in: &bytes)
@@ -109,6 +114,6 @@ extension Ping {
 }
 
 extension MemberStatus {
-  /// What no instance can refute, so that it takes a later generation.
+  /// A status that can't be refuted, so the member has to raise its generation.
   fileprivate static let replaced = MemberStatus(incarnation: .max, verdict: .down)
 }

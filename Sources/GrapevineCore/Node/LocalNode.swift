@@ -1,16 +1,15 @@
 import GrapevineHashing
 
-/// The node that an engine runs, as every part of the engine sees it: who it is, what time it is,
-/// whom it knows, and what it says.
+/// The state that all parts of the engine share: identity, clock, members, streams and outbox.
 ///
-/// Parts of the engine know this, and not each other. They get it as `inout` even to read it where
-/// the caller is changing something: by value, all of it would be copied.
+/// Parts depend on this type, not on each other. During a mutation they receive it as `inout` even
+/// if they only read it, because passing it by value would copy all of it.
 package struct LocalNode: Sendable {
-  /// Behind a reference, as it is large and the node is handed from part to part.
+  /// The configuration, boxed because it is large and the node is passed from part to part.
   private let settings: Settings
   /// The gossip interval in nanoseconds.
   let interval: UInt64
-  /// Tells this process from a twin.
+  /// A random number that distinguishes this process from another one with the same identity.
   let instance: UInt64
   let startedAt: Instant
 
@@ -18,9 +17,11 @@ package struct LocalNode: Sendable {
   var phase = Phase.active
   var clock: Instant
   var random: Xoshiro256
-  /// The time that a ping and its answer take: rises at once, falls slowly with answers and time.
+  /// The estimated round-trip time in nanoseconds.
+  ///
+  /// It rises immediately after a slow ack, and decays gradually with faster acks and over time.
   var roundTrip: UInt64 = 0
-  /// What a simulation makes the node do besides; nothing elsewhere.
+  /// The faults that a simulation injects; empty in production.
   var quirks = Quirks()
 
   var members: MemberTable
@@ -32,7 +33,7 @@ package struct LocalNode: Sendable {
   enum Phase: Sendable, Hashable {
     case active
     case left
-    /// Another live process goes on under this node's name; nothing is sent or taken any more.
+    /// Another process owns this node's name, so the node no longer sends or handles anything.
     case superseded(by: MemberID)
   }
 
@@ -52,7 +53,7 @@ package struct LocalNode: Sendable {
     acks = AckTable(after: SequenceNumber(truncatingIfNeeded: random.next()))
     tombstones = MemberTombstones(
       limit: configuration.graveLimit,
-      // Others may list a member for about as long after it has expired here.
+      // Other nodes may list an expired member for up to about `memberExpiry` longer.
       lifetime: max(configuration.graveLifetime, configuration.memberExpiry)
     )
     streams = Streams(configuration)
@@ -80,7 +81,7 @@ private final class Settings: Sendable {
   }
 }
 
-// Who it is.
+// MARK: Identity
 extension LocalNode {
   var configuration: GossipConfiguration {
     @inline(__always) _read { yield settings.configuration }
@@ -88,7 +89,7 @@ extension LocalNode {
 
   @inline(__always)
   var slot: Int {
-    // It is the first that its table knew, and keeps its place until it begins a later instance.
+    // The node is inserted first, and stays in slot 0 until it raises its generation.
     if members.key(inSlot: 0) == key { return 0 }
     guard let slot = members.slot(of: key) else {
       preconditionFailure("the node itself is not in its table")
@@ -98,48 +99,50 @@ extension LocalNode {
 
   @inline(__always)
   var id: MemberID { members.id(inSlot: slot) }
-  /// The address that others are told.
+  /// The address that this node advertises.
   @inline(__always)
   var endpoint: Endpoint { members.endpoint(inSlot: slot) }
 
-  /// Says that it gave its name up, and sends and takes nothing any more.
+  /// Whether the node has given up its name, and no longer sends or handles anything.
   @inline(__always)
   var isSilent: Bool {
     if case .superseded = phase { true } else { false }
   }
 }
 
-// How long it waits.
+// MARK: Timeouts
 extension LocalNode {
-  /// How long an answer is waited for before a member is suspected.
+  /// How long to wait for an answer before suspecting a member, in nanoseconds.
   ///
-  /// One who answers as late as it may, each time, must not make this node patient without end.
+  /// The round trip is capped, so that a peer that always answers at the last moment can't raise
+  /// the timeout indefinitely.
   @inline(__always)
   var patience: UInt64 { max(interval, 4 * min(roundTrip, Self.roundTripLimit * interval)) }
 
-  /// The longest round trip that is believed, in intervals.
+  /// The longest round trip that counts toward timeouts, in intervals.
   static var roundTripLimit: UInt64 { 8 }
 
-  /// Notes how long a ping and its answer took.
+  /// Updates the round-trip estimate with the time from a ping to its ack.
   mutating func noteRoundTrip(_ elapsed: UInt64, to peer: MemberKey) {
     roundTrip = max(elapsed, roundTrip / 8 * 7 + elapsed / 8)
     if let slot = members.slot(of: peer) { members.noteRoundTrip(slot, nanoseconds: elapsed) }
   }
 
-  /// How long one that may have a name is asked: `nameCheckTimeout`, or more where a stream and its
-  /// greetings take longer than that.
+  /// How long the holder of a name has to answer, in nanoseconds.
   ///
-  /// A raised `suspicionGrace` lets a paused holder keep its locks, so it must keep its name too.
+  /// This is the configured `nameCheckTimeout`, or longer if connecting and the handshake take more
+  /// time. A raised `suspicionGrace` lets a paused process keep its locks, so the timeout also
+  /// covers such a pause.
   var namePatience: UInt64 {
     let pause = pauseLimit > shortestPauseLimit ? pauseLimit + interval : 0
     return max(configuration.nameCheckTimeout.wholeNanoseconds, 2 * patience, pause)
   }
 
-  /// How long to wait before asking again who could not answer just now.
+  /// A random delay of 20 to 200 ms before retrying a peer that was busy.
   var shortPause: UInt64 { mutating get { random.number(in: 20_000_000...200_000_000) } }
 }
 
-// What it says.
+// MARK: Output
 extension LocalNode {
   var metrics: GossipMetrics {
     @inline(__always) _read { yield outbox.metrics }
@@ -148,8 +151,10 @@ extension LocalNode {
 
   mutating func tell(_ event: EngineEvent) { outbox.events.append(event) }
 
-  /// Queues a packet whose body `write` appends, in the name of `sender`, which is this node if it
-  /// is nil; returns where it begins, or nil where there is no room for it.
+  /// Queues a packet whose body is written by `write`.
+  ///
+  /// The header names `sender`, or this node if that is nil. Returns the packet's offset in the
+  /// queue's buffer, or nil if the packet was dropped.
   @discardableResult
   @inline(__always)
   mutating func send(
@@ -165,13 +170,13 @@ extension LocalNode {
     }
   }
 
-  /// The number of the next question, by which its answer is found.
+  /// Returns a new sequence number for matching a reply to its request.
   mutating func takeSequence() -> SequenceNumber { acks.takeSequence() }
 }
 
-// Whom it may turn to.
+// MARK: Peer selection
 extension LocalNode {
-  /// A live random member other than this node; nil if there is none.
+  /// Returns the slot of a random live peer, or nil if there is none.
   mutating func randomLiveMember() -> Int? {
     func isEligible(_ slot: Int) -> Bool {
       members.isLive(slot) && members.key(inSlot: slot) != key
@@ -184,7 +189,7 @@ extension LocalNode {
     return (start..<members.count).first(where: isEligible) ?? (0..<start).first(where: isEligible)
   }
 
-  /// Up to `count` live random members, none of them this node.
+  /// Returns the slots of up to `count` distinct random live peers.
   mutating func randomLiveMembers(_ count: Int) -> [Int] {
     var chosen: [Int] = []
     var tries = 0
@@ -206,11 +211,11 @@ extension LocalNode {
     return chosen
   }
 
-  /// Members held alive, this node not counted.
+  /// The number of live members, excluding this node.
   @inline(__always)
   var livePeerCount: Int { members.liveCount - (members.isLive(slot) ? 1 : 0) }
 
-  /// The keys of all live members but this node, in order.
+  /// The keys of all live members except this node, in sorted order.
   var livePeers: [MemberKey] {
     var keys: [MemberKey] = []
     for position in 0..<members.count where members.isLive(members.slot(at: position)) {
@@ -221,26 +226,27 @@ extension LocalNode {
   }
 }
 
-// What it may hold.
+// MARK: Limits
 extension LocalNode {
-  /// Says whether a member is known, or by its name another instance of it, or one more may be
-  /// held.
+  /// Returns whether the member table can store `id`: it is below its limit, or already has a
+  /// member with that name.
   @inline(__always)
   func hasRoom(for id: MemberID) -> Bool {
     members.count < configuration.memberLimit || members.key(named: id.name) != nil
   }
 
-  /// Bytes of memory that others' state takes.
+  /// The memory used by other members' state, in bytes.
   @inline(__always)
   var remoteStateSize: Int { members.footprint - members.state(slot).footprint }
 }
 
 extension GossipConfiguration {
-  /// What the state of any member may hold.
+  /// The limits on the state of a single member.
   @inline(__always)
   var entryLimits: EntryLimits {
     EntryLimits(
-      // An owner whose entries are at the limit may still announce that it leaves.
+      // Reserved keys don't count, so a node at its entry limit can still announce that it is
+      // leaving.
       entryCount: entryLimit + ReservedKeys.count,
       keySize: max(keySizeLimit, ReservedKeys.sizeLimit),
       valueSize: valueSizeLimit

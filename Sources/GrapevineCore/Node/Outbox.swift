@@ -1,12 +1,13 @@
-/// What an engine has to say, until its driver pulls it: packets and events, and its counters.
+/// Buffers an engine's outgoing packets and events until the driver pulls them, and keeps its
+/// counters.
 package struct Outbox: Sendable {
-  /// The hash of the cluster's label, with which each packet begins.
+  /// The hash of the cluster's label, which goes into every packet header.
   let label: UInt32
   var packets: PacketQueue
   var events = Queue<EngineEvent>()
-  /// Says whether changes of single keys are worth telling.
+  /// Whether to emit events for changes to individual keys.
   var reportsEntries = true
-  /// Says whether anyone wants to hear of a ``Detail``.
+  /// Whether to emit ``Detail`` events.
   var reportsDetails = false
   package internal(set) var metrics = GossipMetrics()
   package internal(set) var detections = DetectionCounts()
@@ -17,7 +18,7 @@ package struct Outbox: Sendable {
     packets = PacketQueue(limit: configuration.packetQueueLimit)
   }
 
-  /// The number of the next request whose outcome comes as an event.
+  /// Returns a new ticket number for a request whose outcome is delivered as an event.
   mutating func takeTicket() -> UInt64 {
     lastTicket += 1
     return lastTicket

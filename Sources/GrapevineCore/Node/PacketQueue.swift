@@ -1,14 +1,14 @@
-/// Packets that wait to be pulled, in one buffer that is used again and again.
+/// A bounded queue of outgoing packets, stored in a single reusable buffer.
 package struct PacketQueue: Sendable {
   private var bytes: [UInt8] = []
   private var items: [Item] = []
   private var head = 0
-  /// How often in a row little was queued when the queue became empty.
+  /// How many times in a row the queue drained after holding no more than `smallSize` bytes.
   private var calmCount = 0
   private let limit: Int
-  /// Packets that were not queued since the queue was full.
+  /// The number of packets dropped because the queue was full.
   package private(set) var droppedCount = 0
-  /// What one endpoint may still be sent.
+  /// The remaining number of bytes that may be queued for one restricted endpoint.
   private var ration: (endpoint: Endpoint, size: Int)?
 
   private struct Item {
@@ -24,7 +24,7 @@ package struct PacketQueue: Sendable {
   package var isEmpty: Bool { head == items.count }
   package var count: Int { items.count - head }
 
-  /// Lets no more than `size` bytes be queued for an endpoint, until the ration ends.
+  /// Limits the bytes queued for `endpoint` to `size`, until `clearQuota()` is called.
   package mutating func ration(_ endpoint: Endpoint, to size: Int) {
     ration = (endpoint, size)
   }
@@ -33,15 +33,16 @@ package struct PacketQueue: Sendable {
     ration = nil
   }
 
-  /// The most bytes that may be queued for an endpoint now.
+  /// Returns how many more bytes may be queued for `endpoint`.
   package func room(to endpoint: Endpoint) -> Int {
     guard let ration, ration.endpoint == endpoint else { return .max }
     return ration.size
   }
 
-  /// Appends the packet that `body` writes; returns where in the buffer it begins.
+  /// Appends the packet that `body` writes, and returns its offset in the buffer.
   ///
-  /// A full queue drops it and returns nil, and so does one whose ration it exceeds.
+  /// Drops the packet and returns nil if the queue is full or the packet exceeds the endpoint's
+  /// quota.
   @discardableResult
   package mutating func append(to endpoint: Endpoint, _ body: (inout [UInt8]) -> Void) -> Int? {
     let start = bytes.count
@@ -59,7 +60,7 @@ package struct PacketQueue: Sendable {
     return start
   }
 
-  /// Takes back the packet that was appended last.
+  /// Removes the most recently appended packet.
   package mutating func removeLast() {
     guard head < items.count else { return }
     let item = items.removeLast()
@@ -72,7 +73,7 @@ package struct PacketQueue: Sendable {
     bytes[offset] |= bits
   }
 
-  /// Appends the oldest packet to `buffer` and says where it goes.
+  /// Dequeues the oldest packet into `buffer`, and returns its destination.
   package mutating func next(into buffer: inout [UInt8]) -> Endpoint? {
     guard head < items.count else { return nil }
     let item = items[head]
@@ -82,7 +83,7 @@ package struct PacketQueue: Sendable {
     return item.endpoint
   }
 
-  /// Empties the buffers, and gives back what a burst made large once little is queued again.
+  /// Clears the buffers, and frees the capacity left by a burst once traffic is low again.
   private mutating func recycle() {
     calmCount = bytes.count <= Self.calmSize ? calmCount + 1 : 0
     var keeps = bytes.capacity <= 65_536
@@ -99,7 +100,7 @@ package struct PacketQueue: Sendable {
   private static let calmCountLimit = 8
 }
 
-/// A first-in first-out queue over an array.
+/// A FIFO queue backed by an array.
 package struct Queue<Element: Sendable>: Sendable {
   private var elements: [Element] = []
   private var head = 0

@@ -1,17 +1,17 @@
-/// Something that people who watch a cluster want to see, and that is no ``Event`` for programs.
+/// A diagnostic event for people who monitor a cluster, as opposed to an ``Event`` for programs.
 package enum Detail: Sendable, Hashable {
   case suspected(MemberID)
   case refuted(MemberID)
-  /// It precedes each ``Event/down(_:)``, whether details were asked for or not.
+  /// Precedes every ``Event/down(_:)``, even if details are not enabled.
   case down(MemberID, by: Detection)
-  /// The node has set or deleted a key of its own.
+  /// This node set or deleted one of its own keys.
   case changed(MemberID, Entry)
   /// Another member has a new announcement in this lock ring.
   case announced(LockScope)
 }
 
 extension LocalNode {
-  /// Tells that a suspicion has begun or was refuted.
+  /// Emits a detail if a member has just become suspected or has refuted a suspicion.
   @inline(never)
   mutating func tellSuspicion(of slot: Int, before: MemberStatus) {
     let wasSuspected = before.verdict == .alive && !before.suspectedBy.isEmpty
@@ -33,11 +33,11 @@ extension LocalNode {
   }
 }
 
-/// The start of a key's value, which costs the same however large that is.
+/// A key with a prefix of its value, so that the cost doesn't depend on the value's size.
 package struct EntryPreview: Sendable {
   package let key: String
   package let value: [UInt8]
-  /// The bytes of the whole value.
+  /// The size of the whole value, in bytes.
   package let size: Int
   package let version: Version
 
@@ -50,18 +50,20 @@ package struct EntryPreview: Sendable {
 }
 
 extension Engine {
-  /// Has ``Detail`` told from now on.
+  /// Enables ``Detail`` events.
   package mutating func reportDetails() { node.outbox.reportsDetails = true }
 
-  /// Pings some members, whose round trips then show in ``report(now:)``.
+  /// Pings some members, so that their round-trip times appear in ``report(now:)``.
   package mutating func measureRoundTrips(now: Instant) {
     tick(now)
     queries.roundTrips.measure(&node)
   }
 
-  /// How many keys a member has, and the first `limit` of them with `sizeLimit` bytes of value.
+  /// Returns a member's key count and its first `limit` entries, with values cut to `sizeLimit`
+  /// bytes.
   ///
-  /// A large state isn't counted key by key: its entries for `rings` are subtracted instead.
+  /// For a large state the count is not found by iterating. It is the live entry count minus the
+  /// reserved keys, including those of `rings`.
   package func preview(
     of member: MemberID,
     limit: Int,

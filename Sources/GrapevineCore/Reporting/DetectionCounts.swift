@@ -1,6 +1,6 @@
-/// How many members went down on a node, by the way in which it found out.
+/// How many members a node has seen go down, by detection method.
 public struct DetectionCounts: Sendable, Hashable, Codable {
-  /// Members whose process had ended, as their host's kernel showed.
+  /// Members whose process exited, as shown by closed connections.
   public internal(set) var exit = 0
   /// Members that stayed silent, and didn't refute the suspicion.
   public internal(set) var silence = 0
@@ -16,7 +16,7 @@ package enum Detection: String, Sendable {
 }
 
 extension LocalNode {
-  /// Counts and emits that a member is down.
+  /// Counts a member going down, and emits the events for it.
   mutating func emitDown(_ id: MemberID, by detection: Detection) {
     switch detection {
     case .exit: outbox.detections.exit += 1

@@ -1,4 +1,4 @@
-/// What a node knows about its connection to one other member, and how far their states differ.
+/// A node's diagnostics for one peer: connection quality and replication lag.
 public struct PeerReport: Sendable, Hashable, Codable {
   /// The member's identity.
   public let id: MemberID
@@ -19,21 +19,22 @@ public struct PeerReport: Sendable, Hashable, Codable {
   public let silence: Duration?
   /// The round-trip time of the last ping that the member answered; nil if there was none.
   ///
-  /// A node pings silent members, random ones now and then, and those whose reachability is
+  /// A node pings silent members, random members occasionally, and members whose reachability is
   /// requested.
   public let roundTrip: Duration?
-  /// The version of the member's state that this node holds.
+  /// The version of this node's replica of the member's state.
   public let version: Version
   /// How many newer versions of the member's state exist, as far as this node knows.
   public let versionLag: UInt64
   /// How many versions of this node's own state the member has not confirmed.
   ///
-  /// Only heartbeats and digests that the member sends to this node itself confirm versions. In a
-  /// large cluster those are rare, so the number stays up for a while after a change has arrived.
+  /// Only heartbeats and digests that the member sends directly to this node confirm versions.
+  /// These are rare in a large cluster, so the number stays high for a while after a change has
+  /// arrived.
   public let unconfirmedVersions: UInt64
   /// The bytes of keys and values in the unconfirmed versions.
   public let unconfirmedBytes: Int
-  /// The bytes of memory that the member's state takes here.
+  /// The memory that the member's state uses on this node, in bytes.
   public let stateSize: Int
   /// How often the member came back after it was declared down or had left.
   public let flaps: Int
@@ -43,7 +44,7 @@ public struct PeerReport: Sendable, Hashable, Codable {
 public struct MemberCounts: Sendable, Hashable, Codable {
   /// Live members, including those about to leave.
   public internal(set) var live = 0
-  /// Live members that own shard keys, without those about to leave.
+  /// Live members that own shard keys, excluding those about to leave.
   public internal(set) var participants = 0
   /// Live members that are about to leave.
   public internal(set) var leaving = 0
@@ -53,22 +54,23 @@ public struct MemberCounts: Sendable, Hashable, Codable {
   public internal(set) var down = 0
   /// Members that left and have not expired yet.
   public internal(set) var left = 0
-  /// Member tombstones: expired members, and previous instances, that outdated state must not bring
-  /// back.
+  /// Member tombstones, which keep outdated state from bringing back expired members and previous
+  /// instances.
   public internal(set) var buried = 0
 }
 
-/// The amount of state that a node holds.
+/// The amount of state that a node stores.
 public struct StateCounts: Sendable, Hashable, Codable {
-  /// The keys of all members, this node included, with a few that the library uses itself.
+  /// The number of keys of all members, including this node's and a few that the library uses
+  /// itself.
   public internal(set) var entries = 0
   /// Deleted keys that are not compacted yet.
   public internal(set) var tombstones = 0
-  /// The bytes of memory that all state takes, bookkeeping included.
+  /// The memory that all state uses, in bytes, including bookkeeping.
   public internal(set) var size = 0
 }
 
-/// All that an engine can tell of itself at one moment.
+/// A snapshot of an engine's diagnostics.
 package struct EngineReport: Sendable {
   package var id: MemberID
   package var endpoint: Endpoint

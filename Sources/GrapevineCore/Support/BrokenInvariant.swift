@@ -1,4 +1,4 @@
-/// Something stored that does not agree with itself, or exceeds its limit: a fault of this code.
+/// An error for inconsistent internal state or an exceeded limit, which always indicates a bug.
 package struct BrokenInvariant: Error, Sendable, CustomStringConvertible {
   package let description: String
 
@@ -7,14 +7,14 @@ package struct BrokenInvariant: Error, Sendable, CustomStringConvertible {
   }
 }
 
-/// A value that knows by which rules what it stores hangs together.
+/// A value that can check its own invariants.
 package protocol SelfVerifying {
-  /// Throws the first rule that is broken.
+  /// Throws an error for the first broken invariant.
   func verifyInvariants() throws(BrokenInvariant)
 }
 
 extension SelfVerifying {
-  /// Traps on the first rule that is broken.
+  /// Traps on the first broken invariant.
   package func checkInvariants() {
     do {
       try verifyInvariants()
@@ -24,7 +24,7 @@ extension SelfVerifying {
   }
 }
 
-/// Throws `rule`, which says what is wrong, unless the condition holds.
+/// Throws a ``BrokenInvariant`` with `message` unless `condition` is true.
 func require(_ holds: Bool, _ rule: @autoclosure () -> String) throws(BrokenInvariant) {
   guard holds else { throw BrokenInvariant(rule()) }
 }

@@ -1,5 +1,7 @@
 extension RandomAccessCollection where Index == Int {
-  /// The first index from which `isPast` holds for all elements, by binary search.
+  /// Returns the first index whose element satisfies `predicate`, by binary search.
+  ///
+  /// All elements that satisfy `predicate` must come after all that don't.
   package func partitionPoint(_ isPast: (Element) -> Bool) -> Int {
     var (lower, upper) = (startIndex, endIndex)
     while lower < upper {

@@ -36,7 +36,7 @@ package struct Heap<Element: Comparable & Sendable>: Sendable {
     }
   }
 
-  /// Keeps only what `isKept` says; O(n log n).
+  /// Removes all elements that don't satisfy `isIncluded`, in O(n log n).
   package mutating func filter(_ isKept: (Element) -> Bool) {
     let kept = elements.filter(isKept)
     elements = []

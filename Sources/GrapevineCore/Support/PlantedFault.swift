@@ -1,7 +1,6 @@
-/// A mistake that a build with the trait `PlantedFaults` makes on purpose, so that the tests show
-/// that they would notice it.
+/// A deliberate bug for mutation testing, used to show that the tests would catch it.
 ///
-/// Without the trait nothing of it is compiled.
+/// Mutations are compiled only with the `PlantedFaults` trait.
 package enum PlantedFault: String, CaseIterable, Sendable {
   case skipCompactionCheck = "skip-compaction-check"
   case skipSnapshotCheck = "skip-snapshot-check"
@@ -35,7 +34,7 @@ package enum PlantedFault: String, CaseIterable, Sendable {
   case messageWaitsForSlowest = "message-waits-for-slowest"
   case messageIgnoresCongestion = "message-ignores-congestion"
 
-  /// What goes wrong.
+  /// A description of the bug.
   package var reason: String {
     switch self {
     case .skipCompactionCheck: "a section is applied although it lacks deletions the replica needs"
@@ -73,11 +72,11 @@ package enum PlantedFault: String, CaseIterable, Sendable {
   }
 
   #if PlantedFaults
-    /// The fault that this process has; to be set before anything else runs.
+    /// The mutation enabled in this process, which must be set before anything else runs.
     nonisolated(unsafe) package static var current: PlantedFault?
   #endif
 
-  /// Says that this process has the fault.
+  /// Whether this mutation is enabled in this process.
   @inline(__always)
   package var isPlanted: Bool {
     #if PlantedFaults

@@ -1,47 +1,47 @@
-/// Awkward but legal behaviour of an engine, which a simulation alone switches on.
+/// Injects unusual but legal engine behavior during simulations, to exercise rare paths and repair
+/// code.
 ///
-/// Whatever a node does at one of the ``Site``s, another could see it do for reasons of its own: a
-/// slow moment, other limits, another order. Rare paths, and those that repair, are walked often
-/// that way. After FoundationDB's BUGGIFY: each run has some of the sites, and each of those acts
-/// now and then.
+/// A real node could show the behavior of every ``Site`` because of timing, different limits or a
+/// different order of events. As in FoundationDB's BUGGIFY, each run enables some of the sites, and
+/// each enabled site fires at random.
 package struct Quirks: Sendable {
   package enum Site: String, CaseIterable, Sendable {
-    /// A delta packet gives each member the least share of its room.
+    /// A delta packet gives each member only the minimum share of its space.
     case shortShares = "short-shares"
-    /// What is owed goes out in a single packet, however much it is.
+    /// A reply is limited to one packet, however much the peer lacks.
     case singlePacket = "single-packet"
-    /// A delta asks for a stream that its size does not need.
+    /// A delta requests a stream although it would fit into packets.
     case eagerStream = "eager-stream"
-    /// A stream carries a whole snapshot where the missing entries would do.
+    /// A stream sends a whole snapshot although the missing entries would be enough.
     case eagerSnapshot = "eager-snapshot"
     /// A delta lists members in random order.
     case jumpyRotation = "jumpy-rotation"
-    /// A digest has room for a few sums only.
+    /// A digest is limited to a few fingerprints.
     case coarseDigest = "coarse-digest"
-    /// A digest is left without an answer.
+    /// A digest gets no reply.
     case muteDigest = "mute-digest"
-    /// A push is not passed on to all of its branches.
+    /// A push is not forwarded to all of its branches.
     case prunedPush = "pruned-push"
-    /// A stream breaks off while there is more to say.
+    /// A stream is aborted while it still has data to send.
     case brokenStream = "broken-stream"
-    /// A stream that comes in is refused as one too many.
+    /// An inbound stream is refused as if the limit had been reached.
     case busyListener = "busy-listener"
-    /// A node raises its incarnation though nobody suspects it.
+    /// A node raises its incarnation although it is not suspected.
     case needlessRefutation = "needless-refutation"
-    /// An observer suspects a member that it has heard lately.
+    /// An observer suspects a member that it heard from recently.
     case hastyAccusation = "hasty-accusation"
-    /// A report that nobody doubts is put to the member all the same.
+    /// A credible report that a member is down is challenged anyway.
     case doubtedVerdict = "doubted-verdict"
-    /// The rings of before stay in use for another interval.
+    /// Outdated observer rings stay in use for another interval.
     case lateRings = "late-rings"
-    /// An owner drops its tombstones at once.
+    /// An owner drops its tombstones immediately.
     case hastyCompaction = "hasty-compaction"
-    /// A wait for replication asks members again that it has asked.
+    /// A wait for replication asks members that it has already asked.
     case forgetfulSpread = "forgetful-spread"
-    /// A difference of one member counts as one of many, which a stream is to fetch.
+    /// A difference of a single member triggers a catch-up stream, as a large difference would.
     case eagerCatchUp = "eager-catch-up"
 
-    /// The site acts once in so many times: the more seldom, the more comes of it.
+    /// The site fires once in this many calls on average; more disruptive sites fire less often.
     package var rarity: UInt64 {
       switch self {
       case .shortShares, .jumpyRotation, .coarseDigest, .eagerSnapshot, .forgetfulSpread,
@@ -60,7 +60,7 @@ package struct Quirks: Sendable {
   private var random = Xoshiro256(seed: 0)
   private var counts: [Int] = []
 
-  /// None: what every engine begins with.
+  /// Creates a value with no sites enabled, the default for every engine.
   package init() {}
 
   package init(sites: [Site], seed: UInt64) {
@@ -69,17 +69,17 @@ package struct Quirks: Sendable {
     counts = [Int](repeating: 0, count: Site.allCases.count)
   }
 
-  /// Lets a site act no more.
+  /// Disables a site.
   package mutating func remove(_ site: Site) {
     sites &= ~Self.bit(of: site)
   }
 
-  /// How often a site has acted.
+  /// Returns how often a site has fired.
   package func count(of site: Site) -> Int {
     counts.isEmpty ? 0 : counts[Self.index(of: site)]
   }
 
-  /// Says whether a site acts now.
+  /// Returns whether the fault at `site` fires on this call.
   @inline(__always)
   mutating func act(at site: Site) -> Bool {
     sites == 0 ? false : draw(site)
@@ -93,7 +93,7 @@ package struct Quirks: Sendable {
     return true
   }
 
-  /// A number for what a site does.
+  /// Returns a random number for a site that needs one.
   mutating func number() -> UInt64 { random.next() }
 
   private static func index(of site: Site) -> Int { Site.allCases.firstIndex(of: site) ?? 0 }

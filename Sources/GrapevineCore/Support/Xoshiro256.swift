@@ -1,7 +1,7 @@
 import GrapevineHashing
 
-/// xoshiro256** (Blackman, Vigna 2018), seeded by SplitMix64: the only source of chance in the
-/// protocol.
+/// The protocol's only source of randomness: xoshiro256** (Blackman, Vigna 2018), seeded by
+/// SplitMix64.
 package struct Xoshiro256: Sendable, Hashable {
   private var state0: UInt64
   private var state1: UInt64
@@ -29,30 +29,31 @@ package struct Xoshiro256: Sendable, Hashable {
     return result
   }
 
-  /// A number from 0 up to, not including, `bound` (Lemire 2019, with its bias of less than 2⁻⁶⁴ ×
-  /// bound).
+  /// Returns a random number in `0..<bound`.
+  ///
+  /// This uses Lemire's method (2019) without rejection, so the bias is below 2⁻⁶⁴ × `bound`.
   package mutating func below(_ bound: UInt64) -> UInt64 {
     precondition(bound > 0, "nothing lies below 0")
     return next().multipliedFullWidth(by: bound).high
   }
 
-  /// An index of a collection of `count` elements.
+  /// Returns a random index into a collection of `count` elements.
   package mutating func index(_ count: Int) -> Int {
     Int(below(UInt64(count)))
   }
 
-  /// True in `numerator` of `denominator` cases.
+  /// Returns true with probability `numerator` / `denominator`.
   package mutating func chance(_ numerator: UInt64, outOf denominator: UInt64) -> Bool {
     below(denominator) < numerator
   }
 
-  /// A number from `range`, both ends included.
+  /// Returns a random number in `range`.
   package mutating func number(in range: ClosedRange<UInt64>) -> UInt64 {
     let width = range.upperBound - range.lowerBound
     return width == .max ? next() : range.lowerBound + below(width + 1)
   }
 
-  /// Puts the elements in an order of chance (Fisher, Yates).
+  /// Shuffles the elements with the Fisher–Yates algorithm.
   package mutating func shuffle<Element>(_ elements: inout [Element]) {
     guard elements.count > 1 else { return }
     for last in stride(from: elements.count - 1, to: 0, by: -1) {
