@@ -1,35 +1,35 @@
 package import GrapevineCore
 
-/// What a simulated process is doing.
+/// The state of a simulated node's process: running, paused or dead.
 package enum NodeState: Sendable, Hashable {
   case running
-  /// Nothing is processed; what comes in waits in the system's buffers.
+  /// The process is stopped, and incoming data waits in the kernel's buffers.
   case paused
-  /// The process is gone: its host refuses connections and breaks off those it had.
+  /// The process has exited, so its host closes existing connections and refuses new ones.
   case dead
-  /// The host is gone with it: nothing answers any more.
+  /// The host has crashed too, so nothing answers.
   case hostDead
 
-  /// Says whether there is a process, be it asleep.
+  /// Whether the process exists, either running or paused.
   package var isAlive: Bool { self == .running || self == .paused }
 }
 
 /// How a process ends.
 package enum CrashKind: Sendable, Hashable {
-  /// The process dies, the host lives and says so to those who ask.
+  /// The process dies, but the host stays up and refuses connections.
   case process
-  /// The host dies: silence.
+  /// The host dies and stops responding.
   case host
 }
 
-/// Something that an engine told its driver.
+/// An event that an engine emitted, with its time and node.
 package struct ObservedEvent: Sendable, Hashable {
   package let time: Instant
   package let node: Int
   package let event: EngineEvent
 }
 
-/// A slot for one process after the other of one name, with what the network keeps for it.
+/// One node's current process and network state, reused across restarts.
 final class SimulatedNode {
   @exclusivity(unchecked) var engine: Engine
   @exclusivity(unchecked) var endpoint: Endpoint
@@ -37,20 +37,20 @@ final class SimulatedNode {
   @exclusivity(unchecked) var clock: NodeClock
   @exclusivity(unchecked) var state = NodeState.running
   @exclusivity(unchecked) var hasLeft = false
-  /// Whether connections to it pass a proxy.
+  /// Whether incoming connections go through a proxy.
   @exclusivity(unchecked) var isProxied = false
-  /// Its engine gave its name up to another process.
+  /// Whether the engine gave up its name to another process.
   @exclusivity(unchecked) var isSuperseded = false
-  /// What the engine named as its deadline after its last input.
+  /// The deadline that the engine reported after its last input.
   @exclusivity(unchecked) var plannedDeadline = Instant.never
-  /// The time of the wake-up in the heap that counts; later ones in it are void.
+  /// The time of the node's current wake-up; any other wake-ups in the heap are stale.
   @exclusivity(unchecked) var wakeTime = UInt64.max
   @exclusivity(unchecked) var streams: [StreamID: StreamHandle] = [:]
   @exclusivity(unchecked) var traffic = Traffic()
   @exclusivity(unchecked) var packetRate = PacketRate()
-  /// What the counters showed when the process of now began.
+  /// The traffic counters at the time the current process started.
   @exclusivity(unchecked) var trafficAtStart = Traffic()
-  /// Datagrams that came while the process slept.
+  /// The datagrams that arrived while the process was paused.
   @exclusivity(unchecked) var inbox: [Int] = []
   @exclusivity(unchecked) var inboxSize = 0
   @exclusivity(unchecked) var bandwidth: UInt64?
@@ -74,11 +74,11 @@ final class SimulatedNode {
   /// The engine's deadline.
   var deadline: Instant { read { $0.nextDeadline } }
 
-  /// Lets `body` read the engine in place.
+  /// Calls `body` with the engine, without copying it.
   @inline(__always)
   func read<Result>(_ body: (Engine) -> Result) -> Result { Self.lend(&engine, to: body) }
 
-  /// An engine that is passed as `inout` isn't copied.
+  /// Passes the engine as `inout` to avoid a copy.
   private static func lend<Result>(
     _ engine: inout Engine,
     to body: (Engine) -> Result

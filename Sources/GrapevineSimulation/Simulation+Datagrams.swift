@@ -1,8 +1,8 @@
 import GrapevineCore
 
-// Datagrams: from a socket through the network into another, or nowhere.
+// Simulates UDP delivery, with loss, delay, duplication, bandwidth limits and partitions.
 extension Simulation {
-  /// Sends a datagram of a node.
+  /// Sends a datagram from a node.
   func transmit(_ bytes: [UInt8], from node: Int, to target: Endpoint) {
     checks.sent(bytes, from: node, to: target)
     nodes[node].countPacketOut(at: time)
@@ -56,8 +56,9 @@ extension Simulation {
     heap.push(.arrival(packet: packet), at: departure + delay)
   }
 
-  /// When `size` bytes have passed a node's line and the link to the target; nil if they may not
-  /// wait.
+  /// Returns the time at which `size` bytes have passed the node's uplink and the link to `target`.
+  ///
+  /// Returns nil if `isBounded` is true and one of the queues is full.
   func departure(of size: Int, from node: Int, to target: Int, isBounded: Bool) -> UInt64? {
     let limit = isBounded ? conditions.lineQueueLimit : nil
     var departure = time
@@ -79,9 +80,9 @@ extension Simulation {
     return departure
   }
 
-  /// Lets a datagram pass the target's own line.
+  /// Passes a datagram through the target's downlink.
   ///
-  /// - Returns: the node whose engine was called.
+  /// - Returns: The node whose engine was called, if any.
   func packetArrived(_ packet: Int) -> Int? {
     let node = packets[packet].targetNode
     guard let rate = nodes[node].bandwidth ?? conditions.nodeBandwidth else {
@@ -101,9 +102,9 @@ extension Simulation {
     return nil
   }
 
-  /// Hands a datagram to the process at its target, if there is one and it is awake.
+  /// Delivers a datagram to the target process, or buffers it if that process is paused.
   ///
-  /// - Returns: the node whose engine was called.
+  /// - Returns: The node whose engine was called, if any.
   func deliver(_ index: Int) -> Int? {
     let node = packets[index].targetNode
     guard nodes[node].endpoint == packets[index].target, nodes[node].state.isAlive else {
@@ -130,7 +131,7 @@ extension Simulation {
     return node
   }
 
-  /// Lets a datagram wait for a process that sleeps.
+  /// Buffers a datagram for a paused process, or drops it if the receive buffer is full.
   private func keep(_ packet: Int, for node: Int) {
     let size = packets[packet].bytes.count
     guard nodes[node].inboxSize + size <= conditions.receiveBufferSize else {
@@ -155,27 +156,27 @@ extension Simulation {
   }
 }
 
-// Links and partitions.
+// MARK: Links and partitions
 extension Simulation {
-  /// Lets nothing pass between the two sets, in neither direction.
+  /// Blocks all traffic between the two sets of nodes, in both directions.
   @discardableResult
   package func partition(_ nodes: [Int], from others: [Int]) -> PartitionID {
     addPartition(nodes, others, isSymmetric: true)
   }
 
-  /// Lets nothing pass between the nodes and all others.
+  /// Blocks all traffic between `nodes` and all other nodes.
   @discardableResult
   package func isolate(_ nodes: [Int]) -> PartitionID {
     partition(nodes, from: nodeIndices.filter { !nodes.contains($0) })
   }
 
-  /// Lets nothing pass from the one set to the other; what the others send still comes.
+  /// Blocks traffic from `sources` to `targets`, but not in the opposite direction.
   @discardableResult
   package func partitionOneWay(from sources: [Int], to targets: [Int]) -> PartitionID {
     addPartition(sources, targets, isSymmetric: false)
   }
 
-  /// Ends one partition; others may still stand.
+  /// Heals one partition, leaving any others in place.
   package func heal(_ id: PartitionID) {
     trace?.fault(at: now, nil, "partition \(id.rawValue) heals")
     partitions.removeAll { $0.id == id }
@@ -183,7 +184,7 @@ extension Simulation {
     noteFaults()
   }
 
-  /// Ends all partitions.
+  /// Heals all partitions.
   package func healAll() {
     trace?.fault(at: now, nil, "all partitions heal")
     partitions.removeAll()
@@ -191,20 +192,20 @@ extension Simulation {
     noteFaults()
   }
 
-  /// Gives one direction of one link a rule of its own; nil ends it.
+  /// Sets the rule for one direction of a link; nil removes it.
   package func setLink(from source: Int, to target: Int, _ rule: LinkRule?) {
     trace?.fault(at: now, source, "link to \(Trace.name(target)): \(Trace.words(rule))")
     rules[Link(source: source, target: target)] = rule
     noteFaults()
   }
 
-  /// Gives both directions of one link a rule of their own; nil ends it.
+  /// Sets the rule for both directions of a link; nil removes it.
   package func setLink(between first: Int, and second: Int, _ rule: LinkRule?) {
     setLink(from: first, to: second, rule)
     setLink(from: second, to: first, rule)
   }
 
-  /// Gives all links of a node, in both directions, a rule of their own; nil ends it.
+  /// Sets the rule for all links to and from a node; nil removes it.
   package func setLinks(of node: Int, _ rule: LinkRule?) {
     trace?.fault(at: now, node, "all links: \(Trace.words(rule))")
     for other in nodeIndices where other != node {

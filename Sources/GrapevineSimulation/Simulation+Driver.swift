@@ -1,8 +1,8 @@
 import GrapevineCore
 
-// The ten lines around an engine, and what they verify.
+// Drives each engine: drains its outputs, schedules its wake-ups and runs the checks.
 extension Simulation {
-  /// Carries out all that a node's engine wants after an input.
+  /// Drains and handles all outputs of a node's engine after an input.
   func drive(_ node: Int, after input: Input) {
     repeat {
       while let target = nodes[node].engine.nextDatagram(into: &datagram) {
@@ -15,7 +15,7 @@ extension Simulation {
     nodes[node].read { checks.took(input, $0, at: node, in: self) }
   }
 
-  /// Wakes the engine up at its deadline, unless an earlier wake-up is planned already.
+  /// Schedules a wake-up at the engine's deadline, unless an earlier one is already scheduled.
   func scheduleWake(_ node: Int) {
     let deadline = nodes[node].deadline
     fingerprint.absorb(deadline.nanoseconds)
@@ -26,9 +26,9 @@ extension Simulation {
     heap.push(.wake(node: node), at: wakeTime)
   }
 
-  /// Lets the engine do what is due, if this wake-up still counts.
+  /// Advances the engine if this wake-up is not stale and the engine's deadline has passed.
   ///
-  /// - Returns: whether the engine was called.
+  /// - Returns: Whether the engine was called.
   func wake(_ node: Int) -> Bool {
     guard nodes[node].state == .running, nodes[node].wakeTime == time else { return false }
     nodes[node].wakeTime = .max
@@ -43,17 +43,18 @@ extension Simulation {
     return true
   }
 
+  /// Mixes the time, the node and a code for the kind of input into the run's fingerprint.
   func absorb(_ node: Int, code: UInt64) {
     fingerprint.absorb(time)
     fingerprint.absorb(UInt64(node) << 8 | code)
   }
 
-  /// Notes the first broken promise; the run ends by throwing it.
+  /// Records the first violation, which the run then throws.
   func fail(_ check: Check.Type, _ node: Int, _ detail: String) {
     if violation == nil { violation = broken(check, node, detail) }
   }
 
-  /// A promise that a node breaks now.
+  /// Creates a violation of `check` by a node at the current time.
   func broken(_ check: Check.Type, _ node: Int, _ detail: String) -> Violation {
     Violation(
       check: check.name,
@@ -71,7 +72,7 @@ extension Simulation {
     fingerprint.absorb(event)
     checks.told(event, by: node, in: self)
     switch event {
-    // The log would keep their payloads, and lose the events about members to them.
+    // Messages aren't logged: they would retain their payloads and evict member events.
     case .message:
       eventHandler?(observed)
       return

@@ -1,8 +1,8 @@
 import GrapevineCore
 
-// Which faults are in force, for the checks that ask what they explain.
+// Tracks active faults and process lifetimes, so that checks can excuse their effects.
 extension Simulation {
-  /// Looks anew at what is in the way of each node, after anything of it has changed.
+  /// Recomputes which faults affect each node, after a change to the network or a process.
   func noteFaults() {
     let running = nodes.indices.filter { nodes[$0].state == .running }
     faults.setWild(isWild(running), at: time)
@@ -11,7 +11,7 @@ extension Simulation {
     }
   }
 
-  /// Says whether the conditions that hold everywhere are worse than members can stand.
+  /// Returns whether the network-wide conditions are worse than members must tolerate.
   private func isWild(_ running: [Int]) -> Bool {
     let intervals = running.map { nodes[$0].configuration.interval.wholeNanoseconds }
     guard let shortest = intervals.min(), let longest = intervals.max() else { return false }
@@ -20,7 +20,7 @@ extension Simulation {
     if conditions.reorderingDelay.wholeNanoseconds > shortest {
       loss += conditions.reordering.share
     }
-    // A push that a node does not pass on is one that the network has lost.
+    // A push that a node doesn't forward counts as packet loss.
     if quirkSites.contains(.prunedPush) {
       loss = 1 - (1 - loss) * (1 - 1 / Double(Quirks.Site.prunedPush.rarity))
     }
@@ -31,7 +31,7 @@ extension Simulation {
       || longest / VerdictCheck.intervalRatioLimit > shortest
   }
 
-  /// Says whether a node is out of touch with so many others that they may call it down.
+  /// Returns whether a node is so poorly connected that others may declare it down.
   private func isCutOff(_ node: Int, among running: [Int]) -> Bool {
     if nodes[node].bandwidth ?? conditions.nodeBandwidth ?? .max < VerdictCheck.bandwidthMinimum {
       return true
@@ -56,12 +56,12 @@ extension Simulation {
       || rule.bandwidth ?? .max < VerdictCheck.bandwidthMinimum
   }
 
-  /// Says whether a node's process takes part: it is there, has not left, and has its name.
+  /// Returns whether a node's process is alive, has not left and has not given up its name.
   func isMember(_ node: Int) -> Bool {
     nodes[node].state.isAlive && !nodes[node].hasLeft && !nodes[node].isSuperseded
   }
 
-  /// A process has started.
+  /// Records that a process has started.
   func noteStart(_ node: Int) {
     let id = nodes[node].engine.localID
     nodes[node].isSuperseded = false
@@ -70,20 +70,20 @@ extension Simulation {
     noteFaults()
   }
 
-  /// A process is about to end, or has ceased to be a member.
+  /// Records that a process is about to end or is no longer a member.
   func noteEnd(_ node: Int) {
     faults.ended(node, heir: heir(of: node), at: time)
     noteRivals(of: node)
   }
 
-  /// A process goes by another identity.
+  /// Records that a process has changed its identity.
   func noteRename(_ node: Int, to id: MemberID) {
     noteRivals(of: node)
     faults.ended(node, heir: heir(of: node), at: time)
     faults.started(node, as: id, at: time)
   }
 
-  /// Another process that goes by the identity which a node's had until now.
+  /// Returns another member process that shares the identity that `node` had until now.
   private func heir(of node: Int) -> Int? {
     let id = faults.identity(of: node)
     return nodes.indices.first { $0 != node && isMember($0) && faults.identity(of: $0) == id }
@@ -93,7 +93,7 @@ extension Simulation {
     if hasRival(node) { faults.noteRivalry(nodes[node].engine.localID.name, at: time) }
   }
 
-  /// Says whether another process that runs goes by the node's name.
+  /// Returns whether another live process uses the node's name.
   func hasRival(_ node: Int) -> Bool {
     let namesakes = namesakes[NameKey(name: nodes[node].engine.localID.name)] ?? []
     return namesakes.contains { $0 != node && nodes[$0].state.isAlive }

@@ -1,8 +1,8 @@
 package import GrapevineCore
 
-// What happens to processes: they start, die, sleep, and are told to do things.
+// Controls simulated processes: start, crash, pause, resume and API calls.
 extension Simulation {
-  /// Starts a process; without an address it gets one of its own.
+  /// Adds a node and starts its process, at a new address unless one is given.
   @discardableResult
   package func add(
     name: String,
@@ -32,7 +32,7 @@ extension Simulation {
     return node
   }
 
-  /// Starts the next process of a node whose last one died; without an address at the same one.
+  /// Restarts a dead node's process, at the same address unless one is given.
   package func restart(_ node: Int, generation: UInt64, at endpoint: Endpoint? = nil) {
     precondition(!nodes[node].state.isAlive, "node \(node) runs")
     let endpoint = endpoint ?? nodes[node].endpoint
@@ -54,7 +54,7 @@ extension Simulation {
     start(node)
   }
 
-  /// Ends a process without a word of its own.
+  /// Kills a process without letting it send anything.
   package func crash(_ node: Int, _ kind: CrashKind = .host) {
     precondition(nodes[node].state.isAlive, "node \(node) is dead already")
     nodes[node].state = kind == .process ? .dead : .hostDead
@@ -68,7 +68,7 @@ extension Simulation {
     dropStreams(of: node, kind)
   }
 
-  /// Puts a process to sleep: it hears nothing and does nothing until ``resume(_:)``.
+  /// Pauses a process, so that it handles no input or timers until ``resume(_:)``.
   package func pause(_ node: Int) {
     precondition(nodes[node].state == .running, "node \(node) does not run")
     nodes[node].state = .paused
@@ -78,7 +78,7 @@ extension Simulation {
     noteFaults()
   }
 
-  /// Wakes a process up: first come either its timers or what waited in its sockets, by chance.
+  /// Resumes a paused process, choosing at random whether timers or buffered input come first.
   package func resume(_ node: Int) {
     precondition(nodes[node].state == .paused, "node \(node) is not paused")
     nodes[node].state = .running
@@ -95,7 +95,7 @@ extension Simulation {
     scheduleWake(node)
   }
 
-  /// Lets a node's clock run fast by parts of a million, or slow by negative ones, from now on.
+  /// Sets a node's clock drift in parts per million: positive runs fast, negative runs slow.
   package func setDrift(_ node: Int, partsPerMillion: Int64) {
     nodes[node].clock.setDrift(partsPerMillion, at: time)
     trace?.fault(at: now, node, "clock drifts by \(partsPerMillion) parts per million")
@@ -104,15 +104,16 @@ extension Simulation {
     if nodes[node].state == .running { scheduleWake(node) }
   }
 
-  /// Limits what a node's line takes, out and in apart; nil for the network's own limit.
+  /// Limits a node's bandwidth in each direction; nil restores the network-wide limit.
   package func setBandwidth(_ node: Int, bytesPerSecond: UInt64?) {
     nodes[node].bandwidth = bytesPerSecond
     noteFaults()
   }
 
-  /// Lets `body` call a running node's engine, and carries out what comes of it.
+  /// Calls `body` with a running node's engine, then handles the engine's outputs.
   ///
-  /// `body` must not ask the simulation for that node: it has the engine in its hands.
+  /// `body` has exclusive access to the engine, so it must not query the simulation about that
+  /// node.
   @discardableResult
   package func mutate<Result, Failure>(
     _ node: Int,
@@ -142,7 +143,7 @@ extension Simulation {
     }
   }
 
-  /// A node has refused changes to its own state, of which it had a version before.
+  /// Checks that a rejected update left the node's own version unchanged.
   func noteRefusal(_ node: Int, after former: Version) {
     let version = nodes[node].read { $0.ownVersion }
     guard version != former else { return }
@@ -159,20 +160,20 @@ extension Simulation {
     try update(node, [.delete(key: key)])
   }
 
-  /// Lets a node join by the address of another.
+  /// Makes a node join the cluster through another node's address.
   @discardableResult
   package func join(_ node: Int, to other: Int) -> JoinTicket {
     let endpoint = nodes[other].endpoint
     return mutate(node) { engine, now in engine.join(endpoint, now: now) }
   }
 
-  /// Lets a node contact others now and then for ever.
+  /// Adds other nodes' addresses as seeds, which the node contacts periodically.
   package func addSeeds(_ node: Int, _ others: [Int]) {
     let endpoints = others.map { nodes[$0].endpoint }
     mutate(node) { engine, now in engine.addSeeds(endpoints, now: now) }
   }
 
-  /// Lets a node leave; its process goes on until it is stopped.
+  /// Makes a node leave the cluster; its process keeps running until it is stopped.
   package func leave(_ node: Int) {
     nodes[node].hasLeft = true
     trace?.process(at: now, node, "is told to leave")
@@ -180,7 +181,7 @@ extension Simulation {
     mutate(node) { engine, now in engine.leave(now: now) }
   }
 
-  /// Calls `body` at a time to come; for a node, that counts as a step of that node.
+  /// Schedules `body` to run at `time`, as a step of `node` if one is given.
   package func plan(at time: Instant, for node: Int? = nil, _ body: @escaping (Simulation) -> Void)
   {
     precondition(time >= now, "\(time) is over")
@@ -191,7 +192,7 @@ extension Simulation {
     }
   }
 
-  /// An address that no node has had.
+  /// Returns an address that no node has used yet.
   package func freshEndpoint() -> Endpoint {
     addressCount += 1
     return Endpoint(ipv4: 10 << 24 + addressCount, port: 7_000)

@@ -1,14 +1,16 @@
 package import GrapevineCore
 
-// What no engine does, so that tests show that a check finds it.
+// Fakes engine misbehavior, so that tests can show that the checks detect it.
 extension Simulation {
-  /// Takes an event for one that a node's engine told.
+  /// Handles an event as if the node's engine had emitted it.
   package func pretend(_ event: EngineEvent, at node: Int) {
     observe(event, at: node)
   }
 
-  /// Takes packets for what a node's engine sent: when its user called, or as an answer to a packet
-  /// of `size` bytes from where they go.
+  /// Sends packets as if the node's engine had sent them.
+  ///
+  /// They count as the answer to a packet of `kind` and `size` bytes from `target`. If `kind` is
+  /// nil, they count as the result of an API call.
   package func pretend(
     sending packets: [[UInt8]],
     to target: Endpoint,
@@ -23,29 +25,29 @@ extension Simulation {
     )
   }
 
-  /// Takes changes that a node's engine makes for such that it has refused.
+  /// Applies changes to a node's engine, but reports them to the checks as rejected.
   package func pretend(refusing changes: [Change], at node: Int) throws(StateError) {
     let former = nodes[node].read { $0.ownVersion }
     _ = try nodes[node].engine.update(changes, now: clockReading(of: node))
     noteRefusal(node, after: former)
   }
 
-  /// Takes `size` bytes for what waits in a stream of a node.
+  /// Reports to the checks that `size` bytes are queued on one of the node's streams.
   package func pretend(queueing size: Int, at node: Int) {
     checks.queued(size, by: node)
   }
 
-  /// Takes a deadline for the one that a node's engine named after its last.
+  /// Reports `deadline` to the checks as the engine's next deadline after a wake-up.
   package func pretend(nextDeadline deadline: Instant, at node: Int) {
     drive(node, after: .deadline(next: deadline))
   }
 
-  /// Lets a node's engine, which keeps to its own, be held to another configuration.
+  /// Checks a node against `configuration`, while its engine keeps using its own.
   package func pretend(_ configuration: GossipConfiguration, at node: Int) {
     nodes[node].configuration = configuration
   }
 
-  /// Lets a packet that nobody sent come to a node's line.
+  /// Delivers a forged packet to a node.
   package func inject(_ packet: [UInt8], from source: Endpoint, to node: Int) {
     let index = packets.add(packet, from: source, to: nodes[node].endpoint, node: node)
     heap.push(.arrival(packet: index), at: time)

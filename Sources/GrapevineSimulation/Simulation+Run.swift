@@ -1,13 +1,13 @@
 package import GrapevineCore
 
-// The clock: one occurrence after the other.
+// The main loop: advances the clock, processes scheduled events and waits for convergence.
 extension Simulation {
-  /// The time between two whole comparisons, each of the next node in turn.
+  /// The interval between full inspections, which visit the nodes round robin.
   private static var wholeCheckInterval: UInt64 { 1_000_000_000 }
 
-  /// Carries out the next occurrence, whenever it is due.
+  /// Advances the clock to the next scheduled event and processes it.
   ///
-  /// - Returns: the node whose engine was called; nil if none was.
+  /// - Returns: The node whose engine was called, if any.
   @discardableResult
   package func step() throws(Violation) -> Int? {
     guard let (dueTime, occurrence) = heap.popFirst() else { return nil }
@@ -19,7 +19,7 @@ extension Simulation {
     return node
   }
 
-  /// Runs until the clock shows `end`.
+  /// Runs until the simulation time reaches `end`.
   package func run(until end: Instant) throws(Violation) {
     while let next = heap.nextTime, next <= end.nanoseconds { try step() }
     time = max(time, end.nanoseconds)
@@ -29,9 +29,9 @@ extension Simulation {
     try run(until: now + duration)
   }
 
-  /// Runs while `condition` holds, which is asked after each call of an engine with its number.
+  /// Runs while `condition` is true, evaluating it with the node's index after each engine call.
   ///
-  /// - Returns: when it ceased to hold; nil if it still did at `deadline`.
+  /// - Returns: The time at which it became false, or nil if it was still true at `deadline`.
   package func run(
     deadline: Instant,
     while condition: (Simulation, Int) -> Bool
@@ -43,9 +43,9 @@ extension Simulation {
     return nil
   }
 
-  /// Runs until all live nodes, or those given, hold the same.
+  /// Runs until the nodes in `group`, or all live nodes, have converged.
   ///
-  /// - Returns: when they did; nil if they still differed at `deadline`.
+  /// - Returns: The time of convergence, or nil if they still differed at `deadline`.
   package func runUntilConverged(
     deadline: Instant,
     among group: [Int]? = nil
@@ -56,9 +56,9 @@ extension Simulation {
     }
   }
 
-  /// Runs until all live nodes, or those given, hold the same, and verifies each of them wholly.
+  /// Runs until the nodes in `group`, or all live nodes, have converged, then inspects them fully.
   ///
-  /// - Throws: a ``Violation`` that says how they differ if they still do at `deadline`.
+  /// - Throws: A ``Violation`` that describes the difference if they don't converge in time.
   @discardableResult
   package func requireConvergence(
     within duration: Duration,
@@ -71,9 +71,10 @@ extension Simulation {
     return time
   }
 
-  /// Says whether all live nodes, or those given, have the same fingerprint and member count.
+  /// Returns whether the nodes in `group`, or all live nodes, have the same fingerprint and member
+  /// count.
   ///
-  /// - Complexity: O(1) while two nodes that differed still do, else O(nodes).
+  /// - Complexity: O(1) while the last divergent pair still differs, otherwise O(nodes).
   package func isConverged(among group: [Int]? = nil) -> Bool {
     if group == nil, isLive(dissent.0), isLive(dissent.1), differ(dissent.0, dissent.1) {
       return false
@@ -87,7 +88,7 @@ extension Simulation {
     return true
   }
 
-  /// Says in words how two live nodes differ.
+  /// Describes how the two nodes in `divergentPair` differ.
   package func describeDissent() -> String {
     let (first, second) = dissent
     guard second < nodes.count else { return "fewer than two nodes" }
@@ -121,7 +122,7 @@ extension Simulation {
       + "\(status.suspectedBy.count))"
   }
 
-  /// Compares every running node wholly with all that was written and told.
+  /// Checks the full state of every running node against the ledger.
   ///
   /// - Throws: the first ``Violation``.
   package func verify(among group: [Int]? = nil) throws(Violation) {

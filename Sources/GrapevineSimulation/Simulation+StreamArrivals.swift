@@ -1,10 +1,10 @@
 import GrapevineCore
 
-// Streams: what comes out of the network, and what breaks them.
+// The receiving side of simulated TCP streams: delivery, timeouts, stalls and resets.
 extension Simulation {
-  /// Hands the first piece of a direction to its receiver.
+  /// Delivers the first in-flight chunk of one direction to its receiver.
   ///
-  /// - Returns: the node whose engine was called.
+  /// - Returns: The node whose engine was called, if any.
   func pieceArrived(_ handle: StreamHandle) -> Int? {
     guard connections.isCurrent(handle), let connection = connections[handle.connection],
       connection[handle.isForward].scheduledAt == time
@@ -28,7 +28,7 @@ extension Simulation {
     return called
   }
 
-  /// Takes the first piece out and plans for the next.
+  /// Removes the first in-flight chunk and schedules the next one.
   private func discardPiece(_ handle: StreamHandle) -> Int? {
     _ = connections[handle.connection]?[handle.isForward].flight.popFirst()
     if let next = connections[handle.connection]?[handle.isForward].flight.first {
@@ -39,9 +39,9 @@ extension Simulation {
     return nil
   }
 
-  /// Calls the receiver's engine with a piece.
+  /// Passes a chunk to the receiver's engine.
   ///
-  /// - Returns: the receiver if its engine was called.
+  /// - Returns: The receiver, if its engine was called.
   private func hand(
     _ piece: Connection.Piece,
     of connection: Connection,
@@ -82,7 +82,7 @@ extension Simulation {
     return receiver
   }
 
-  /// A request to connect has come to the node that has, or had, the address.
+  /// Handles a connection request at the node that has, or last had, the target address.
   private func connect(
     _ connection: Connection,
     _ handle: StreamHandle,
@@ -90,7 +90,7 @@ extension Simulation {
     isAnswered: Bool
   ) -> Int? {
     guard nodes[acceptor].state == .running, nodes[acceptor].endpoint == connection.target else {
-      // A proxy accepts the connection, and ends it when it finds no process.
+      // A proxy accepts the connection, then closes it because no process is listening.
       let closure: StreamClosure = connection.isProxied ? .ended : .refused
       if nodes[acceptor].state != .hostDead { sendClosure(closure, handle.reversed) }
       return nil
@@ -113,7 +113,7 @@ extension Simulation {
     launch(.accepted, handle.reversed, after: delay)
   }
 
-  /// The system of a process that sleeps takes connections for it, and nothing else.
+  /// Completes the TCP handshake for a paused process, as its kernel would.
   private func answerAsleep(_ piece: Connection.Piece, _ handle: StreamHandle) {
     guard case .connect = piece.content, !piece.isAnswered,
       let connection = connections[handle.connection]
@@ -133,9 +133,9 @@ extension Simulation {
     )
   }
 
-  /// Lets the sender's window grow again.
+  /// Handles an acknowledgement by reopening the sender's window.
   ///
-  /// - Returns: the node whose engine was called.
+  /// - Returns: The node whose engine was called, if any.
   func acknowledgementArrived(_ handle: StreamHandle, _ count: Int) -> Int? {
     guard connections.isCurrent(handle) else { return nil }
     connections[handle.connection]?[handle.isForward].unacknowledged -= count
@@ -146,7 +146,7 @@ extension Simulation {
     return sender
   }
 
-  /// Breaks a connection off that did not come about, or that nothing has passed, for too long.
+  /// Closes a connection that has been connecting or stalled for too long.
   func streamTimedOut(_ handle: StreamHandle) {
     guard connections.isCurrent(handle), let connection = connections[handle.connection] else {
       return
@@ -160,9 +160,9 @@ extension Simulation {
   }
 }
 
-// Streams: partitions, pauses and deaths.
+// MARK: Partitions, pauses and crashes
 extension Simulation {
-  /// Stalls the connections that lead across a partition, and lets others go on.
+  /// Stalls the connections that cross a partition, and resumes the others.
   func updateStalls() {
     for index in connections.indices where connections[index] != nil { updateStall(index) }
   }
@@ -185,7 +185,7 @@ extension Simulation {
     }
   }
 
-  /// Lets a woken process read what has come, and write what it had queued.
+  /// Lets a resumed process read its buffered input and write its queued output.
   func resumeStreams(of node: Int) {
     for outward in directions(from: node) {
       reschedule(outward.reversed, 0)
@@ -193,7 +193,7 @@ extension Simulation {
     }
   }
 
-  /// Ends the connections of a process that died.
+  /// Closes the connections of a process that died.
   func dropStreams(of node: Int, _ kind: CrashKind) {
     nodes[node].streams.removeAll()
     for outward in directions(from: node) {
@@ -205,7 +205,7 @@ extension Simulation {
       if kind == .host {
         updateStall(outward.connection)
       } else if hadStream {
-        // The kernel ends a connection in order, unless the process has left bytes unread.
+        // The kernel closes a connection gracefully, unless the process left bytes unread.
         let isRead = connections[outward.connection]?[!outward.isForward].flight.isEmpty == true
         sendClosure(isRead ? .ended : .reset, outward)
       }
@@ -215,7 +215,7 @@ extension Simulation {
 
   /// Puts a proxy in front of a node's port for all later connections, or restarts that proxy.
   ///
-  /// A proxy that stops ends its connections in order.
+  /// A restart closes the proxy's existing connections gracefully.
   package func restartProxy(of node: Int) {
     trace?.fault(at: now, node, "its proxy starts")
     nodes[node].isProxied = true
@@ -230,7 +230,7 @@ extension Simulation {
     for outward in directions(from: node) { breakOff(outward, .reset) }
   }
 
-  /// Tells both ends, or what is left of them, that a connection is over.
+  /// Tears down a connection and notifies each end that still exists.
   func breakOff(_ handle: StreamHandle, _ closure: StreamClosure) {
     connections[handle.connection]?.stalledSince = nil
     for direction in [handle, handle.reversed] {
@@ -239,7 +239,7 @@ extension Simulation {
     }
   }
 
-  /// The directions of all connections in which the node sends.
+  /// Returns the outgoing direction of each of the node's connections.
   private func directions(from node: Int) -> [StreamHandle] {
     var found: [StreamHandle] = []
     for index in connections.indices {

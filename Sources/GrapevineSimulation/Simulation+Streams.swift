@@ -1,15 +1,15 @@
 import GrapevineCore
 
-// Streams: what engines ask for, and the bytes on their way out.
+// The sending side of simulated TCP streams: stream actions, flow control and delays.
 extension Simulation {
-  /// The most bytes that travel as one piece; each is drawn shorter, so that frames come cut.
+  /// The maximum size of a chunk; each chunk gets a random size, so that frames arrive split.
   private static var pieceSizeLimit: Int { 16_384 }
-  /// The bytes of a stream in one packet.
+  /// The payload size of one TCP segment, in bytes.
   private static var segmentSize: Int { 1_448 }
 
-  /// Carries out what an engine wants of its streams.
+  /// Performs an engine's pending stream actions.
   ///
-  /// - Returns: whether the engine was told something, and so may want more.
+  /// - Returns: Whether the engine was notified of a write, and so may have more output.
   func performStreamActions(_ node: Int) -> Bool {
     var toldEngine = false
     while let action = nodes[node].engine.nextStreamAction() {
@@ -55,7 +55,7 @@ extension Simulation {
     launch(.connect, handle, after: travelTime(from: node, to: acceptor, size: 0))
   }
 
-  /// Queues bytes, and reports those that the socket took at once.
+  /// Queues bytes and returns whether the engine was notified that some were written immediately.
   private func send(_ bytes: [UInt8], on id: StreamID, of node: Int) -> Bool {
     guard let handle = nodes[node].streams[id] else { return false }
     connections[handle.connection]?[handle.isForward].pending.append(contentsOf: bytes)
@@ -85,7 +85,7 @@ extension Simulation {
     sweep(handle)
   }
 
-  /// Tells the peer that the sender's end is gone, after all that is under way to it.
+  /// Sends a close notification to the peer, behind any data in flight.
   func sendClosure(_ closure: StreamClosure, _ handle: StreamHandle) {
     guard let connection = connections[handle.connection],
       let sender = connection.sender(handle.isForward),
@@ -94,9 +94,9 @@ extension Simulation {
     launch(.closed(closure), handle, after: travelTime(from: sender, to: receiver, size: 0))
   }
 
-  /// Moves what the peer's window allows from a process's queue into the network.
+  /// Moves as many queued bytes into the network as the peer's window allows.
   ///
-  /// - Returns: whether the sender's engine was told of it.
+  /// - Returns: Whether the sender's engine was notified of the write.
   func pump(_ handle: StreamHandle) -> Bool {
     guard let connection = connections[handle.connection],
       connection.senderIsConnected(handle.isForward),
@@ -135,7 +135,7 @@ extension Simulation {
     return connections[handle.connection]?[handle.isForward].pending.popFirst(size)
   }
 
-  /// Puts a piece on its way, behind those before it.
+  /// Puts a chunk in flight, behind all earlier chunks.
   func launch(
     _ content: Connection.Content,
     _ handle: StreamHandle,
@@ -152,7 +152,7 @@ extension Simulation {
     }
   }
 
-  /// How long a piece takes: its way, its bytes, and what is sent again because it was lost.
+  /// Returns a chunk's transit time, including latency, bandwidth delay and retransmissions.
   func travelTime(from sender: Int, to receiver: Int, size: Int) -> UInt64 {
     let rule = rules[Link(source: sender, target: receiver)]
     let loss = rule?.loss ?? conditions.loss
@@ -177,7 +177,7 @@ extension Simulation {
     return delay
   }
 
-  /// Tells what the sender of a direction does, or what comes of it.
+  /// Traces a stream event from the sender's point of view.
   func traceStream(_ handle: StreamHandle, _ what: String, size: Int? = nil) {
     guard let trace, let connection = connections[handle.connection],
       let node = connection.sender(handle.isForward)
@@ -191,7 +191,7 @@ extension Simulation {
     heap.push(.streamPiece(handle), at: time)
   }
 
-  /// Forgets a connection of which neither process nor network has anything left.
+  /// Removes a connection once both ends have closed it and nothing is in flight.
   func sweep(_ handle: StreamHandle) {
     guard let connection = connections[handle.connection],
       connection.openerStream == nil, connection.acceptorStream == nil,

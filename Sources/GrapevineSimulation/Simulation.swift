@@ -1,40 +1,41 @@
 package import GrapevineCore
 
-/// A virtual clock and a network around many engines: one seed gives one run, bit for bit.
+/// A deterministic simulator that runs many engines on a virtual clock and network.
 ///
-/// Nodes are numbered from 0 in the order of ``add(name:generation:configuration:at:)``. Times are
-/// true time since the run's start; an engine sees its own clock, which began elsewhere and may
-/// drift. The network and what goes wrong in it are ``conditions`` and may change at any moment. A
-/// broken promise of an engine is noted where it shows and thrown by the method that runs the
-/// clock.
+/// The same seed gives the same run, bit for bit. Nodes are numbered from 0 in the order of
+/// ``add(name:generation:configuration:at:)``. Times are simulation time, measured from the start
+/// of the run. Each engine sees its own clock, which has an offset and may drift.
+///
+/// ``conditions`` describes the network and its faults, and may change at any time. When a check
+/// fails, the violation is recorded, and the method that advances the clock throws it.
 package final class Simulation {
   package let seed: UInt64
-  /// What is verified on the way.
+  /// Which checks are enabled.
   package let checking: Checking
-  /// Where events are told one by one; nil for nowhere.
+  /// The trace that logs each event, or nil if tracing is off.
   package let trace: Trace?
-  /// Says whether a verdict on a live member that no fault explains ends the run.
+  /// Whether the run fails if a live member is reported as down and no fault explains it.
   ///
-  /// ``VerdictCheck`` has the limits; runs that are to pass them by turn it off.
+  /// ``FalsePositiveCheck`` defines the limits. Runs that exceed them on purpose turn this off.
   package var judgesVerdicts: Bool
-  /// Nodes of which nothing excuses any more that one calls another down that runs.
+  /// The nodes in the fault-free phase, where earlier faults no longer excuse a false positive.
   package var peaceful: Set<Int> = []
-  /// Says whether a lock with two holders ends the run.
+  /// Whether the run fails if a lock has two holders.
   package var judgesLocks = true
-  /// Grants of a lock that another running node held.
+  /// How many times a lock was granted while another running node held it.
   package var sharedGrantCount = 0
-  /// Where the engines of processes that start from now on behave awkwardly, if legally.
+  /// The fault injection sites to enable in engines that start from now on.
   package var quirkSites: [Quirks.Site] = []
-  /// Called with each event as it leaves an engine.
+  /// Called with each event that an engine emits.
   package var eventHandler: ((ObservedEvent) -> Void)?
-  /// The most events that are kept for each node; older ones are forgotten and counted.
+  /// The maximum number of events logged per node; older events are dropped and counted.
   package var eventLogLimit = 4_096
 
-  /// The nodes that go by a name.
+  /// The indices of the nodes that use each name.
   var namesakes: [NameKey: [Int]] = [:]
-  /// What processes had counted that were followed by others.
+  /// The final metrics of processes that were replaced by a restart.
   var formerMetrics: [GossipMetrics] = []
-  /// How processes had behaved that were followed by others.
+  /// The injected fault counts of processes that were replaced by a restart.
   var formerQuirks: [Quirks] = []
   var faults = FaultLog()
   var partitionCount = 0
@@ -43,55 +44,55 @@ package final class Simulation {
   var ephemeralPortCount: UInt16 = 0
   var addressCount: UInt32 = 0
   let checks = Checks()
-  /// What is true of the run.
+  /// The ground truth that checks compare engines against.
   let ledger: Ledger
-  /// The first broken promise, which the next step throws.
+  /// The first violation, which the next step throws.
   package var violation: Violation?
-  /// The two nodes that were last seen to differ: they are asked first whether they still do.
+  /// The last two nodes found to differ, which the next convergence test compares first.
   var dissent = (0, 1)
   var nextWholeCheckTime: UInt64 = 0
   var wholeCheckCount = 0
 
-  // Each packet touches the properties below, those of nodes and those of the ledger. They are
-  // unchecked, as the runtime's exclusivity checks took a third of the time.
+  // Every packet accesses the properties below, and the properties of the nodes and the ledger.
+  // They opt out of runtime exclusivity checks, which took a third of the run time.
 
   @exclusivity(unchecked) var nodes: [SimulatedNode] = []
-  /// What the network is like from now on.
+  /// The current network conditions.
   @exclusivity(unchecked) package var conditions: NetworkConditions {
     didSet {
       trace?.fault(at: now, nil, "everywhere: \(Trace.words(conditions))")
       noteFaults()
     }
   }
-  /// What the network dropped and doubled.
+  /// Counts of the datagrams that the network dropped, duplicated or reordered.
   @exclusivity(unchecked) package var networkCounters = NetworkCounters()
-  /// The hash over all that was delivered so far.
+  /// A hash of everything delivered so far.
   @exclusivity(unchecked) package var fingerprint = RunFingerprint()
-  /// How many occurrences have been carried out.
+  /// The number of scheduled events processed so far.
   @exclusivity(unchecked) package var stepCount = 0
-  /// True time since the run's start.
+  /// The simulation time in nanoseconds since the start of the run.
   @exclusivity(unchecked) var time: UInt64 = 0
-  /// What the network and the starting of processes draw from.
+  /// The source of randomness for the network and for starting processes.
   @exclusivity(unchecked) var random: Xoshiro256
   @exclusivity(unchecked) var heap = EventHeap()
   @exclusivity(unchecked) var packets = PacketPool()
   @exclusivity(unchecked) var connections = ConnectionTable()
   @exclusivity(unchecked) var partitions: [Partition] = []
   @exclusivity(unchecked) var rules: [Link: LinkRule] = [:]
-  /// The node that had an address last.
+  /// The node that most recently used each address.
   @exclusivity(unchecked) var slots: [Endpoint: Int] = [:]
-  /// The datagram on its way out of an engine.
+  /// A reusable buffer for the datagram that an engine is sending.
   @exclusivity(unchecked) var datagram: [UInt8] = []
 
-  /// What is verified on the way.
+  /// Which checks a run enables.
   package enum Checking: Sendable, Hashable {
-    /// Only limits of packets, streams and deadlines, and verdicts: for measuring.
+    /// Only the cheap checks, such as limits, deadlines and false positives, for measurement runs.
     case limits
-    /// All that ``allChecks`` lists.
+    /// Every check in ``allChecks``.
     case everything
   }
 
-  /// One direction between two nodes.
+  /// One direction of the link between two nodes.
   struct Link: Hashable {
     let source: Int
     let target: Int
@@ -115,22 +116,22 @@ package final class Simulation {
 }
 
 extension Simulation {
-  /// True time since the run's start.
+  /// The simulation time, measured from the start of the run.
   package var now: Instant { Instant(nanoseconds: time) }
 
-  /// The nodes' numbers.
+  /// The indices of all nodes.
   package var nodeIndices: Range<Int> { nodes.indices }
 
-  /// The engine of a node's process, or of its last one.
+  /// Returns the engine of a node's current or most recent process.
   package func engine(at node: Int) -> Engine { nodes[node].engine }
 
-  /// Lets `body` read a node's engine in place, with the time that the node's clock shows.
+  /// Calls `body` with a node's engine and local time, without copying the engine.
   package func read<Result>(_ node: Int, _ body: (Engine, Instant) -> Result) -> Result {
     let now = clockReading(of: node)
     return nodes[node].read { body($0, now) }
   }
 
-  /// The hash over the run so far, with the counters of all processes that ever ran.
+  /// Returns the hash of the run so far, including the metrics of all past and current processes.
   func completeFingerprint() -> UInt64 {
     var complete = fingerprint
     for counters in formerMetrics { complete.absorb(counters) }
@@ -138,19 +139,19 @@ extension Simulation {
     return complete.value
   }
 
-  /// The sum of one counter over all processes that ever ran.
+  /// Returns the sum of one metric over all past and current processes.
   package func sum(_ count: (GossipMetrics) -> Int) -> Int {
     let former = formerMetrics.reduce(0) { $0 + count($1) }
     return nodes.indices.reduce(former) { $0 + count(nodes[$1].engine.node.outbox.metrics) }
   }
 
-  /// Lets the engines behave awkwardly at `site` no more.
+  /// Disables fault injection at `site` in all current and future engines.
   package func endQuirk(at site: Quirks.Site) {
     quirkSites.removeAll { $0 == site }
     for node in nodes.indices { nodes[node].engine.quirks.remove(site) }
   }
 
-  /// How often the engines of all processes that ever ran acted at a site.
+  /// Returns how often the fault at `site` fired, over all past and current processes.
   package func quirkCount(at site: Quirks.Site) -> Int {
     let former = formerQuirks.reduce(0) { $0 + $1.count(of: site) }
     return nodes.indices.reduce(former) { $0 + nodes[$1].engine.quirks.count(of: site) }
@@ -158,7 +159,7 @@ extension Simulation {
 
   package func state(of node: Int) -> NodeState { nodes[node].state }
 
-  /// Says whether the node's process was told to leave.
+  /// Returns whether the node's process was asked to leave.
   package func hasLeft(_ node: Int) -> Bool { nodes[node].hasLeft }
 
   package func endpoint(of node: Int) -> Endpoint { nodes[node].endpoint }
@@ -167,7 +168,7 @@ extension Simulation {
 
   package func traffic(of node: Int) -> Traffic { nodes[node].traffic }
 
-  /// Lets every node's peaks begin anew.
+  /// Resets the peak packet rate of every node.
   package func resetPeaks() {
     for node in nodes.indices {
       nodes[node].packetRate = PacketRate()
@@ -175,13 +176,13 @@ extension Simulation {
     }
   }
 
-  /// What the node's clock shows.
+  /// Returns the current time on the node's local clock.
   package func clockReading(of node: Int) -> Instant { nodes[node].clock.reading(at: time) }
 
-  /// The latest events of a node, at most ``eventLogLimit``, the oldest first.
+  /// Returns a node's most recent events, oldest first, up to ``eventLogLimit``.
   package func events(of node: Int) -> [ObservedEvent] { Array(nodes[node].events.all) }
 
-  /// The events of a node that its log could not hold.
+  /// Returns how many events were dropped from a node's event log.
   package func missedEventCount(of node: Int) -> Int { nodes[node].missedEventCount }
 
   /// All members as a node sees them, sorted by name.
@@ -194,7 +195,7 @@ extension Simulation {
     nodes[node].engine.member(named: name, now: clockReading(of: node))
   }
 
-  /// The nodes that take part: their processes run, and have not left.
+  /// The nodes whose processes are running and have not left.
   package var liveNodes: [Int] {
     nodes.indices.filter { nodes[$0].state == .running && !nodes[$0].hasLeft }
   }

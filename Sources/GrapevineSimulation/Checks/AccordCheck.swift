@@ -1,9 +1,10 @@
 import GrapevineCore
 
-/// Asked by scenarios and by the swarm; see ``Simulation/requireAccord(among:)``.
+/// Checks that after the faults, every node lists exactly the live nodes.
 ///
-/// It trusts an engine's fingerprint and, where nodes have no room for all state, that the engine
-/// has refused nothing.
+/// Scenarios and the swarm run it through ``Simulation/requireExactMembership(among:)``. It trusts
+/// an engine's fingerprint and, if nodes lack the capacity for all state, its count of refused
+/// state.
 package final class AccordCheck: Check {
   package override class var name: String { "accord" }
   package override class var reason: String {
@@ -13,9 +14,9 @@ package final class AccordCheck: Check {
 }
 
 extension Simulation {
-  /// Demands that nodes list each other as live, and nobody else.
+  /// Requires that the nodes list each other as live, and list no other members.
   ///
-  /// - Throws: a ``Violation`` of ``AccordCheck`` for the first that does not.
+  /// - Throws: A ``Violation`` of ``MembershipCheck`` for the first node that doesn't.
   package func requireAccord(among group: [Int]) throws(Violation) {
     try requireAllHeldLive(among: group)
     let ids = Set(group.map { nodes[$0].engine.localID })
@@ -27,9 +28,9 @@ extension Simulation {
     }
   }
 
-  /// Demands that nodes list each other as live, whoever else they list.
+  /// Requires that the nodes list each other as live, ignoring any other members.
   ///
-  /// - Throws: a ``Violation`` of ``AccordCheck`` for the first that does not.
+  /// - Throws: A ``Violation`` of ``MembershipCheck`` for the first node that doesn't.
   package func requireAllHeldLive(among group: [Int]) throws(Violation) {
     let ids = group.map { nodes[$0].engine.localID }
     for node in group {
@@ -41,9 +42,9 @@ extension Simulation {
     }
   }
 
-  /// Demands that each node that has refused nothing holds all that the others have written.
+  /// Requires that each node that has refused no state has the latest version of every other node.
   ///
-  /// - Throws: a ``Violation`` of ``AccordCheck`` for the first that does not.
+  /// - Throws: A ``Violation`` of ``MembershipCheck`` for the first node that doesn't.
   package func requireKnowledge(among group: [Int]) throws(Violation) {
     for node in group where nodes[node].engine.node.outbox.metrics.stateRefused == 0 {
       for owner in group where owner != node {
@@ -60,9 +61,9 @@ extension Simulation {
     }
   }
 
-  /// Demands that nodes hold the same.
+  /// Requires that the nodes have converged.
   ///
-  /// - Throws: a ``Violation`` of ``AccordCheck`` that says how two of them differ.
+  /// - Throws: A ``Violation`` of ``MembershipCheck`` that describes how two of them differ.
   package func requireSameness(among group: [Int]) throws(Violation) {
     guard !isConverged(among: group) else { return }
     throw discord(dissent.0, describeDissent())

@@ -1,10 +1,10 @@
 import GrapevineCore
 
-/// Counts the pings that leave a node, and holds its accusations against them.
+/// Checks that a node pings a member often and long enough before it suspects that member.
 ///
-/// A ping in another's place counts, too, as it looks the same.
+/// A ping sent as a relay for an indirect probe counts too, because it looks the same.
 ///
-/// It trusts the engine on whom it accuses, and on when it heard of a member.
+/// It trusts the engine's list of suspected members and the time it last heard from each member.
 package final class AccusationCheck: Check {
   package override class var name: String { "accusations" }
   package override class var reason: String {
@@ -13,7 +13,7 @@ package final class AccusationCheck: Check {
   }
 
   private struct Question {
-    /// When the first ping since the member was heard of left, on the node's clock.
+    /// The local time of the first ping since the node last heard from the member.
     var firstAt: Instant
     var count: Int
   }
@@ -21,11 +21,11 @@ package final class AccusationCheck: Check {
   private struct State {
     var questions: [MemberKey: Question] = [:]
     var accusationCount = 0
-    /// Whom it accuses already, and in which incarnation.
+    /// The members that the node already suspects, with their incarnations.
     var accused: [MemberKey: UInt64] = [:]
   }
 
-  /// Who was pinged since the last input, of all nodes: engines are pulled dry one by one.
+  /// The members pinged since the last input; shared by all nodes, which are drained one at a time.
   private var pinged: [MemberKey] = []
   private var states = PerNode<State>()
 
@@ -63,11 +63,11 @@ package final class AccusationCheck: Check {
     for suspicion in engine.openSuspicions {
       let key = suspicion.key
       guard states[node].accused[key] != suspicion.incarnation,
-        // Another process may accuse in this one's name, if they are two by one identity.
+        // A duplicate process with the same identity may have raised this suspicion.
         engine.suspects(key)
       else { continue }
       states[node].accused[key] = suspicion.incarnation
-      // Some runs let engines accuse on a whim.
+      // This injected fault makes engines suspect members without cause.
       guard !simulation.quirkSites.contains(.hastyAccusation) else { continue }
       let member = simulation.ledger.history.id(of: key)
       if case .stream = input, member.map(simulation.faults.hasEnded) == true { continue }

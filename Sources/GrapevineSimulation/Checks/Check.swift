@@ -1,78 +1,78 @@
 import GrapevineCore
 
-/// A promise of the engine that a run verifies.
+/// The base class of checks, each of which verifies one guarantee of the engine during a run.
 ///
-/// To add one, write a final subclass in a file of its own and add it to ``allChecks``. Give it a
-/// name and a reason, and override the methods of those moments that it wants to see, without a
-/// call of `super`. It keeps what it must remember itself; what is true (who wrote what, what a
-/// node told, who said what of whom) is in the simulation's ``Ledger``, and what was done to nodes
-/// in its ``FaultLog``. It says what it finds by ``fail(_:_:)``.
+/// To add a check, write a final subclass in its own file and add it to ``allChecks``. Give it a
+/// name and a reason, and override the callbacks that it needs, without calling `super`. Report
+/// violations with ``fail(_:_:)``. A check keeps its own state. The simulation's ``Ledger`` has the
+/// ground truth (writes, emitted events and status changes), and its ``FaultLog`` has the faults.
 ///
-/// Some facts only the engine itself knows. The comment of a check says which of them it trusts: a
-/// mistake that an engine reports consistently isn't found there. Trust as little as you can.
+/// Some facts are known only to the engine. Each check's comment lists the facts that it trusts,
+/// because the check can't find a bug that the engine reports consistently. Trust as little as you
+/// can.
 ///
-/// What it does after each input must be cheap, a hundred instructions or so: what costs more is
-/// done to a sample, or when a node is inspected as a whole, which happens once a second to one
-/// node in turn, and to all of them whenever a scenario verifies.
+/// Work after each input must be cheap, about a hundred instructions. Do more expensive work on a
+/// sample or in a full inspection. One node is inspected each second, round robin, and all nodes
+/// are inspected whenever a scenario calls `verify`.
 package class Check {
-  /// What it is called in a failure.
+  /// The name shown in a failure.
   package class var name: String { preconditionFailure("\(self) has no name") }
-  /// The promise, as a sentence.
+  /// The guarantee, as a sentence.
   package class var reason: String { preconditionFailure("\(self) has no reason") }
-  /// Says whether runs that only measure verify it, too; it must not need the ledger then.
+  /// Whether the check also runs at the `limits` level; if so, it must not need the ledger.
   package class var isForMeasuring: Bool { false }
 
-  /// The run, which owns its checks.
+  /// The simulation that owns this check.
   unowned(unsafe) final let simulation: Simulation
 
   package required init(_ simulation: Simulation) {
     self.simulation = simulation
   }
 
-  /// Notes that a node has broken the promise.
+  /// Records that a node has violated the guarantee.
   final func fail(_ node: Int, _ detail: String) {
     simulation.fail(Self.self, node, detail)
   }
 
-  /// Takes the check off the list of those that see a frequent moment.
+  /// Unsubscribes the check from a frequent callback.
   private func leave(_ list: ReferenceWritableKeyPath<Checks, [Check]>) {
     simulation.checks[keyPath: list].removeAll { $0 === self }
   }
 
-  // MARK: Moments
+  // MARK: Callbacks
 
-  /// A process starts: what a check keeps of its node is about an earlier one.
+  /// Called when a process starts, so that the check can reset its state for that node.
   func started(_ node: Int) {}
 
-  /// An engine sends.
+  /// Called when an engine sends a packet.
   func sent(_ packet: [UInt8], from node: Int, to target: Endpoint) {
     leave(\.packetChecks)
   }
 
-  /// An engine has queued bytes on a stream, of which `size` wait now.
+  /// Called when an engine queues bytes on a stream, with the new size of the queue.
   func queued(_ size: Int, by node: Int) {}
 
-  /// An engine tells something; the ledger takes it after the checks have seen it.
+  /// Called when an engine emits an event, before the ledger records it.
   func told(_ event: EngineEvent, by node: Int) { leave(\.eventChecks) }
 
-  /// An engine has had an input, and all that it wanted was pulled.
+  /// Called after an engine has handled an input and its outputs have been drained.
   func took(_ input: Input, _ engine: Engine, at node: Int) {
     leave(\.inputChecks)
   }
 
-  /// After an input one member, and if it has keys one of them, is read by chance.
+  /// Called after an input with a random member and, if it has keys, a random key.
   func read(_ reading: Reading, at node: Int) { leave(\.readingChecks) }
 
-  /// A node is looked at as a whole, which runs that only measure leave out.
+  /// Inspects a node's full state, except at the `limits` level.
   ///
-  /// All that it shows is in `members`.
+  /// `members` contains every member that the node lists.
   func inspect(_ members: [Member], _ engine: Engine, of node: Int) {}
 
-  /// The nodes of a group, in peace, say that they hold the same.
+  /// Called when all nodes in a group report the same fingerprint in a fault-free phase.
   func agreed(_ group: [Int]) {}
 }
 
-/// All checks, in the order in which they see a moment.
+/// All checks, in the order in which they receive callbacks.
 package var allChecks: [Check.Type] {
   [
     LimitCheck.self, DeadlineCheck.self, MemoryCheck.self, InvariantCheck.self, ExchangeCheck.self,
@@ -84,36 +84,36 @@ package var allChecks: [Check.Type] {
   ]
 }
 
-/// What an engine was given.
+/// The kind of input that an engine handled.
 enum Input {
   /// The process has started.
   case start
-  /// Its user called.
+  /// The application called the engine.
   case call
-  /// Its user changed the own state.
+  /// The application changed the node's own state.
   case update
-  /// Its deadline had come; then it named the next.
+  /// The engine's deadline passed, and it reported the next one.
   case deadline(next: Instant)
-  /// Something happened on a stream.
+  /// A stream event occurred.
   case stream
   case datagram(PacketKind?, size: Int, source: Endpoint)
 }
 
-/// What was read of a member that a node shows.
+/// A sampled read of one member that a node lists.
 struct Reading {
-  /// Its index in the history.
+  /// The member's index in `History.identities`.
   let identity: Int
-  /// How much of it the node holds; nil if it is unknown.
+  /// The progress of the node's replica, or nil if the node doesn't know the member.
   let progress: Progress?
-  /// The key of it that was read; nil for none.
+  /// The sampled key, or nil if no key was read.
   let key: Key?
 
   struct Key {
     let index: Int
     let name: String
-    /// The version that the node told of last.
+    /// The version in the node's latest event for this key.
     let told: Version
-    /// What the node shows; nil for nothing.
+    /// The entry that the node returned, if any.
     let entry: Entry?
   }
 }

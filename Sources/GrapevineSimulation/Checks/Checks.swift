@@ -1,16 +1,16 @@
 import GrapevineCore
 
-/// One of each check that a run verifies.
+/// Owns a run's checks and dispatches callbacks to them.
 final class Checks {
   private var all: [Check] = []
-  // Those that see what happens often: calling all of them took a fifth of a run's time. Whoever
-  // does not override the method leaves the list with the first call.
+  // The subscribers of the frequent callbacks, since calling every check took a fifth of the run
+  // time. A check that doesn't override a callback is unsubscribed on the first call.
   @exclusivity(unchecked) var packetChecks: [Check] = []
   @exclusivity(unchecked) var eventChecks: [Check] = []
   @exclusivity(unchecked) var inputChecks: [Check] = []
   @exclusivity(unchecked) var readingChecks: [Check] = []
 
-  /// Creates the checks, which need the simulation that has them.
+  /// Creates the checks, which need a reference to the fully initialized simulation.
   func begin(in simulation: Simulation) {
     all = allChecks.filter { simulation.checking == .everything || $0.isForMeasuring }
       .map { $0.init(simulation) }
@@ -57,11 +57,11 @@ final class Checks {
   }
 }
 
-/// What is kept of each node's process of now.
+/// State kept for each node's current process.
 struct PerNode<State> {
   private var states: [State] = []
 
-  /// A process has started at the node, be it the first one or a later one.
+  /// Sets the initial state for a node's first or restarted process.
   mutating func begin(_ node: Int, _ state: State) {
     if node == states.count {
       states.append(state)

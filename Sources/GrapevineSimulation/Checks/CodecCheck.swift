@@ -1,9 +1,8 @@
 package import GrapevineCore
 
-/// Takes a sample of packets apart and puts them together again, and damages some to see them
-/// refused.
+/// Checks that sampled packets survive a codec round trip, and that corrupted ones are rejected.
 ///
-/// It trusts the engines' counters of packets and drops, and compares them with the network's.
+/// It trusts the engines' drop counters, and compares their packet counters with the network's.
 package final class CodecCheck: Check {
   package override class var name: String { "codec" }
   package override class var reason: String {
@@ -12,9 +11,9 @@ package final class CodecCheck: Check {
       + "packets correctly"
   }
 
-  /// One packet in so many is read and written again.
+  /// One in this many packets is decoded and encoded again.
   private static let sample = 64
-  /// One packet in so many reaches a copy of its receiver damaged.
+  /// One in this many packets is corrupted and delivered to a copy of its receiver.
   private static let damageSample = 1_024
 
   private static let refusals: [GossipMetrics.DropReason] = [
@@ -59,7 +58,7 @@ package final class CodecCheck: Check {
     }
   }
 
-  /// Cuts a packet short, or changes a byte of it, and lets a copy of its receiver take it.
+  /// Truncates a packet or flips one bit, and delivers the result to a copy of its receiver.
   private func damage(_ packet: [UInt8], from sender: Int, to target: Endpoint) {
     guard let node = simulation.slots[target], simulation.nodes[node].state == .running,
       packet.count > PacketHeader.size
@@ -74,7 +73,7 @@ package final class CodecCheck: Check {
     let label = PacketHeader.hash(label: simulation.nodes[node].configuration.label)
     let isMalformed = (try? rewritten(damaged, label: label)) == nil
     var engine = simulation.nodes[node].engine
-    // By its own identity another speaks, whom it asks who it is, whatever follows.
+    // A packet with the receiver's own key triggers a name conflict check, even if it is malformed.
     let header = try? PacketHeader.read(damaged.span, label: label)
     guard header?.sender != engine.ownKey else { return }
     let source = simulation.nodes[sender].endpoint
@@ -92,10 +91,10 @@ package final class CodecCheck: Check {
     }
   }
 
-  /// Lets an engine notice what time it is, by an empty packet, and drops what comes out.
+  /// Updates an engine's clock by delivering an empty packet, and discards its outputs.
   ///
-  /// One that did not run for a while moves the times at which it heard of others. That is due to
-  /// the clock, not to the packet that happens to come first.
+  /// An engine that detects a pause shifts the times at which it last heard from members. That
+  /// change must not be blamed on the next packet.
   package static func bring(_ engine: inout Engine, to now: Instant, from source: Endpoint) {
     let empty: [UInt8] = []
     engine.receive(empty.span, from: source, now: now)
@@ -105,7 +104,7 @@ package final class CodecCheck: Check {
     while engine.nextEvent() != nil {}
   }
 
-  /// What a malformed packet has changed besides counters; nil for nothing.
+  /// Describes a malformed packet's effect on an engine, or returns nil if it was only counted.
   package static func difference(_ before: Engine, _ after: inout Engine) -> String? {
     if after.isSuperseded { return nil }
     if after.metrics.drops.total != before.metrics.drops.total + 1 { return "did not count it" }

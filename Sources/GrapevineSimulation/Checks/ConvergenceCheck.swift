@@ -1,6 +1,8 @@
 import GrapevineCore
 
-/// It trusts that an engine has refused nothing, where nodes have no room for all state.
+/// Checks that all live nodes converge to the same state once the faults end.
+///
+/// If nodes lack the capacity for all state, it trusts an engine's count of refused state.
 package final class ConvergenceCheck: Check {
   package override class var name: String { "convergence" }
   package override class var reason: String {
@@ -8,7 +10,7 @@ package final class ConvergenceCheck: Check {
   }
   package override class var isForMeasuring: Bool { true }
 
-  /// Equal fingerprints are the engines' own word for it: this asks their tables.
+  /// Compares versions and keys directly, rather than trusting the engines' equal fingerprints.
   override func agreed(_ group: [Int]) {
     for owner in group {
       let id = simulation.nodes[owner].engine.localID
@@ -23,7 +25,7 @@ package final class ConvergenceCheck: Check {
     }
   }
 
-  /// Compares what a node told of a live owner's keys with what the owner wrote.
+  /// Compares the keys that a node reported for a live owner with the keys that the owner wrote.
   private func compare(_ node: Int, with owner: Int, _ id: MemberID) {
     guard let identity = simulation.ledger.history.judgeable(id) else { return }
     let life = simulation.ledger.life(at: owner)

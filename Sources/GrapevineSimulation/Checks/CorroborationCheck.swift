@@ -1,10 +1,10 @@
 import GrapevineCore
 
-/// Watches by itself since when a node has known how many accusers of whom, and holds the verdicts
-/// that the node reaches against that.
+/// Checks that a node declares a member down only after enough suspicions have lasted long enough.
 ///
-/// It trusts the engine that it reached a verdict, on when it heard of a member and slept, and on
-/// whether another could judge.
+/// The check tracks by itself when each node learned of the first and second suspecting observer.
+/// It trusts the engine's count of down declarations and pauses, the time it last heard from a
+/// member, and whether another member could have confirmed a suspicion.
 package final class CorroborationCheck: Check {
   package override class var name: String { "corroboration" }
   package override class var reason: String {
@@ -16,12 +16,14 @@ package final class CorroborationCheck: Check {
   private struct Watch {
     let key: MemberKey
     let incarnation: UInt64
-    /// When the node was seen to know of an accuser, on its clock.
+    /// The local time at which the check first saw that the node knew of a suspecting observer.
     let firstAt: Instant
-    /// When it was seen to know of a second one.
+    /// The local time at which the check first saw that the node knew of a second one.
     var secondAt: Instant?
-    /// When it takes itself to have known of them: later if it slept, was called down, or heard of
-    /// the member since.
+    /// The engine's own time for the first suspicion.
+    ///
+    /// The engine's times are later if the node has since paused, been declared down or heard from
+    /// the member.
     var ownFirstAt: Instant
     var ownSecondAt: Instant?
   }
@@ -48,7 +50,7 @@ package final class CorroborationCheck: Check {
     states[node].pauseCount = engine.node.outbox.metrics.pauses
   }
 
-  /// Demands that as many of those called down as the node says to have judged could be.
+  /// Requires that at least `downCount` of the members reported as down were corroborated.
   private func judge(_ input: Input, _ engine: Engine, at node: Int, verdictCount: Int) {
     guard case .deadline = input else {
       return fail(node, "declared a member down before any deadline")
@@ -70,7 +72,7 @@ package final class CorroborationCheck: Check {
     let interval = configuration.interval.wholeNanoseconds
     let reading = simulation.clockReading(of: node)
     let grace = interval * UInt64(configuration.suspicionGrace)
-    // A pause moves what was heard and when; who judges just then is not held to it.
+    // A pause shifts the engine's timestamps, so skip this test right after a pause.
     let hasPaused = engine.node.outbox.metrics.pauses != states[node].pauseCount
     guard hasPaused || engine.heardAt(key) <= watch.ownSecondAt ?? watch.ownFirstAt else {
       return false
@@ -86,7 +88,7 @@ package final class CorroborationCheck: Check {
     return !engine.hasOtherJudge(than: key, heardSince: shortlyBefore)
   }
 
-  /// Notes who is accused by how many now.
+  /// Updates the tracked suspicions from the node's open suspicions.
   private func watch(_ engine: Engine, at node: Int) {
     let reading = simulation.clockReading(of: node)
     var former = states[node].watches[...]

@@ -1,6 +1,8 @@
 import GrapevineCore
 
-/// It trusts the engine on when the things that it has to do are due.
+/// Checks that an engine's deadlines are neither missed nor so frequent that it spins.
+///
+/// It trusts the due times of the engine's individual timers.
 package final class DeadlineCheck: Check {
   package override class var name: String { "deadline" }
   package override class var reason: String {
@@ -10,24 +12,23 @@ package final class DeadlineCheck: Check {
   }
   package override class var isForMeasuring: Bool { true }
 
-  /// The most wake-ups of one engine in one second, whatever it has to do.
+  /// The maximum number of wake-ups per engine and second, regardless of load.
   package static let wakeLimit = 20_000
-  /// Wake-ups in a second that need no work, such as those for streams and waits that end.
+  /// The wake-ups per second allowed without any work, such as for stream and wait timeouts.
   ///
-  /// What is allowed in all is more than twice what drawn runs ever showed.
+  /// The total allowance is more than twice the highest count seen in random runs.
   static let idleWakeLimit = 200
-  /// Wake-ups from one round to the next, besides those that work and members bring.
+  /// The wake-ups allowed per round, in addition to those allowed for work and members.
   static let roundWakeLimit = 30
-  /// The most calls of one engine at one moment: what a process that slept may find waiting.
+  /// The maximum number of engine calls at one instant, which must cover the backlog after a pause.
   package static let callLimit = 1_000_000
 
   private struct State {
     /// The longest time from one round to the next.
     let roundSpan: UInt64
-    /// Wake-ups in a second that neither work nor members bring.
+    /// The wake-ups per second allowed in addition to those for work and members.
     let idleWakeLimit: Int
-    /// Inputs but wake-ups, and packets sent for messages: in this second, and in the one before
-    /// it.
+    /// The number of message packets sent and inputs other than wake-ups in the current second.
     var workCount = 0
     var formerWorkCount = 0
     var callCount = 0
@@ -41,7 +42,7 @@ package final class DeadlineCheck: Check {
       idleWakeLimit = DeadlineCheck.idleWakeLimit + DeadlineCheck.roundWakeLimit * roundCount
     }
 
-    /// Counts a call of an engine that knows so many members; says what is wrong with it.
+    /// Counts an engine call, and returns a description of the violation if there is one.
     mutating func call(
       _ input: Input,
       _ memberCount: Int,
@@ -84,7 +85,7 @@ package final class DeadlineCheck: Check {
     states.begin(node, State(interval: interval))
   }
 
-  /// Each channel polls at times of its own.
+  /// Counts message packets as work, because each channel has its own polling timer.
   override func sent(_ packet: [UInt8], from node: Int, to target: Endpoint) {
     if packet.isOfChannel { states[node].workCount += 1 }
   }
@@ -104,7 +105,7 @@ package final class DeadlineCheck: Check {
         )
       }
     }
-    // A round is due within an interval and its jitter, whatever else is.
+    // The next round is always due within one interval plus jitter.
     let next = simulation.nodes[node].plannedDeadline
     if next > reading.advanced(by: states[node].roundSpan), !engine.isSuperseded {
       fail(

@@ -1,5 +1,6 @@
 import GrapevineCore
 
+/// Checks that a replica's keys only move to later versions, so that deleted keys never return.
 package final class DeletionCheck: Check {
   package override class var name: String { "deletions" }
   package override class var reason: String {

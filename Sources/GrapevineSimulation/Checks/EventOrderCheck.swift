@@ -1,7 +1,9 @@
 import GrapevineCore
 
-/// It trusts the engine on the incarnations in which it declares a member down and takes it back;
-/// the member must have taken the latter.
+/// Checks that each member's lifecycle events arrive in a valid order.
+///
+/// It trusts the incarnations at which the engine declares a member down and readmits it, but
+/// verifies that the member really reached the second one.
 package final class EventOrderCheck: Check {
   package override class var name: String { "event order" }
   package override class var reason: String {
@@ -18,7 +20,7 @@ package final class EventOrderCheck: Check {
 
   override func told(_ event: EngineEvent, by node: Int) {
     guard case .member(let event) = event else {
-      // The life that a node gives up gets a grave of its own.
+      // The node's previous identity gets a member tombstone too.
       if case .generationRaised = event { graves[node].count += 1 }
       return
     }
@@ -29,7 +31,7 @@ package final class EventOrderCheck: Check {
       expect([.live], of: id, before: event, at: node)
       noteVerdict(id, at: node)
     case .up(let id):
-      // Of two processes that take the same identity one may leave, and the other go on.
+      // If two processes share an identity, one may leave while the other keeps running.
       let history = simulation.ledger.history
       let isShared = history.identityIndex(of: id).map { history.identities[$0].isAmbiguous }
       let phases: [MemberView.Phase] = isShared == true ? [.down, .left] : [.down]
@@ -79,8 +81,9 @@ package final class EventOrderCheck: Check {
     }
   }
 
-  /// Demands that a member comes back in an incarnation above that in which it was called down, and
-  /// that it has taken such a one itself.
+  /// Requires that a member rejoins with a higher incarnation than it was declared down with.
+  ///
+  /// The member itself must also have reached such an incarnation.
   private func verifyReturn(of identity: History.Identity, from buried: UInt64, at node: Int) {
     let taken = simulation.ledger.testimony.incarnation(of: identity.key)
     let held = simulation.nodes[node].read { $0.status(of: identity.key)?.incarnation } ?? taken
@@ -92,7 +95,7 @@ package final class EventOrderCheck: Check {
     )
   }
 
-  /// Notes the incarnation in which a node calls a member down, as its table has it at that moment.
+  /// Records the incarnation that the node's member table has when it reports a member as down.
   private func noteVerdict(_ id: MemberID, at node: Int) {
     guard let index = simulation.ledger.history.identityIndex(of: id) else { return }
     let status = simulation.nodes[node].read { $0.status(of: MemberKey(id)) }
@@ -134,19 +137,19 @@ package final class EventOrderCheck: Check {
   }
 }
 
-/// Whom a process has buried, and since when.
+/// A model of one process's member tombstones.
 private struct Graves {
-  /// All burials so far.
+  /// The number of tombstones created so far.
   var count = 0
   private var burials: [Int: (count: Int, time: Instant)] = [:]
-  /// The incarnations in which members were called down last.
+  /// For each member, the incarnation at which it was last declared down.
   private var incarnations: [Int: UInt64] = [:]
 
   mutating func note(_ identity: Int, _ incarnation: UInt64?) {
     incarnations[identity] = incarnation
   }
 
-  /// The incarnation in which a member was called down last; nil if it never was.
+  /// Returns the incarnation at which a member was last declared down, or nil if it never was.
   func incarnation(of identity: Int) -> UInt64? { incarnations[identity] }
 
   mutating func bury(_ identity: Int, now: Instant) {
@@ -154,8 +157,7 @@ private struct Graves {
     burials[identity] = (count, now)
   }
 
-  /// Says whether the grave must still be there: neither are there so many later ones that it was
-  /// pushed out, nor is its time over.
+  /// Returns whether the tombstone must still exist, because it was neither evicted nor expired.
   func keeps(_ identity: Int, _ configuration: GossipConfiguration, now: Instant) -> Bool {
     guard let burial = burials[identity] else { return false }
     return count - burial.count < configuration.graveLimit

@@ -1,10 +1,9 @@
 import GrapevineCore
 
-/// Counts what an engine sends for each input, kind by kind, and holds it against the most that the
-/// protocol has use for.
+/// Checks that one input causes no more packets of each kind than the protocol needs.
 ///
-/// It trusts the engine on how many pushes it began, whom it observes, accuses, asks for a spread
-/// and claims locks with, when its interval began, and whether an address is a member's.
+/// It trusts the engine's counts of pushes, observed and suspected members, replication waits and
+/// lock packets. It also trusts the round number and whether an address belongs to a member.
 package final class ExchangeCheck: Check {
   package override class var name: String { "exchanges" }
   package override class var reason: String {
@@ -12,24 +11,24 @@ package final class ExchangeCheck: Check {
       + "answered with at most eight times its bytes, or with one packet"
   }
 
-  /// What went out since the last input, of all nodes: engines are pulled dry one by one.
+  /// Packets per kind since the last input; shared by all nodes, which are drained one at a time.
   private var counts = [Int](repeating: 0, count: PacketKind.allCases.count + 1)
   private var packets: [(target: Endpoint, size: Int)] = []
-  /// Who became a member by the last input.
+  /// The members that joined during the last input.
   private var newcomers: [MemberKey] = []
   private var states = PerNode<State>()
 
   private struct State {
     let bound: Bound
     var pushCount = 0
-    /// Pushes that had begun when the interval did.
+    /// The value of `pushCount` at the start of the current round.
     var pushCountAtRound = 0
     var round: UInt64 = 0
     var observedCount = 0
     var takeoverCount = 0
 
-    /// Notes what an engine is busy with now; returns the pushes of the interval if they are too
-    /// many.
+    /// Records the engine's current load, and returns this round's push count if it exceeds the
+    /// limit.
     mutating func note(_ engine: Engine, _ begunCount: Int) -> Int? {
       pushCount += begunCount
       observedCount = engine.observedCount
@@ -43,16 +42,16 @@ package final class ExchangeCheck: Check {
     }
   }
 
-  /// What an engine was busy with.
+  /// The work that an engine had in progress during an input.
   private struct Load {
-    /// Pushes that it began with this input.
+    /// The number of pushes that the engine started for this input.
     var begunCount: Int
     var observedCount: Int
-    /// Suspected members that it may have asked, in turn or to check an exit.
+    /// The number of suspects that it may have pinged, round robin or to check for an exit.
     var suspectedCount: Int
     var spreadCount: Int
     var lockPacketLimit: Int
-    /// Names whose holders are asked whether they live.
+    /// The number of contested names whose current holders are being probed.
     var takeoverCount: Int
   }
 
@@ -116,7 +115,7 @@ package final class ExchangeCheck: Check {
     }
   }
 
-  /// Demands that little goes to an address of which nothing is known but that a packet names it.
+  /// Checks the amplification limit for replies to an unverified source address.
   private func verifyAnswer(to source: Endpoint, _ size: Int, _ engine: Engine, at node: Int) {
     var sum = 0
     for packet in packets where packet.target == source { sum += packet.size }
@@ -131,21 +130,23 @@ package final class ExchangeCheck: Check {
 }
 
 extension ExchangeCheck {
-  /// The most packets that one input has a use for.
+  /// The maximum number of packets that one input can justify.
   private struct Bound {
     let burst: Int
     let pushLimit: Int
     let fanout: Int
-    /// Packets of one push: it takes a tree more than usual where packets are seen to be lost.
+    /// The packets of one push, including the extra tree that is used under packet loss.
     let push: Int
-    /// Verdicts that came from elsewhere, each put to the member that it is about.
+    /// The pings that verify other nodes' reports that a member is down.
     let challenges: Int
-    /// Requests to ping those that are looked into at a time.
+    /// The indirect probe requests for all members that can be probed at one time.
     let relays: Int
-    /// Members that pass a question on.
+    /// The number of relays for one request.
     let relayCount: Int
-    /// Scheduled and early ones to the observers, one each to a member of chance; one to a
-    /// survivor, and one to a member that was lost.
+    /// The heartbeats per round.
+    ///
+    /// Each observer and one random member may get a scheduled and an early heartbeat. One more
+    /// goes to a member heard from since a mass failure, and one to an unreachable member or seed.
     let heartbeats: Int
 
     init(_ configuration: GossipConfiguration) {
@@ -159,7 +160,7 @@ extension ExchangeCheck {
       heartbeats = 2 * configuration.observerCount + 4
     }
 
-    /// The most of all kinds together; no bound of its own where the sum of the kinds is one.
+    /// Returns the limit for all kinds together, or `.max` if only the per-kind limits apply.
     func limit(after input: Input) -> Int {
       switch input {
       case .datagram(.digest, _, _): burst
@@ -172,7 +173,7 @@ extension ExchangeCheck {
       let pushes = load.begunCount * push
       switch input {
       case .start: return 0
-      // News of one's own goes out at once.
+      // Local changes are pushed immediately.
       case .call, .update: return kind == .push ? pushes : 0
       case .stream:
         return switch kind {
@@ -191,41 +192,43 @@ extension ExchangeCheck {
       switch kind {
       case .heartbeat: heartbeats
       case .push: load.begunCount * push
-      // The silent ones, those to be told what is held against them, those whose names are wanted,
-      // and some that are asked whether they hear the node, or it them.
+      // Pings go to silent members, suspects that must be notified, holders of contested names, and
+      // a few members whose reachability is being tested.
       case .ping: load.observedCount + load.suspectedCount + load.takeoverCount + 2 * challenges + 2
       case .pingRequest: relays + load.takeoverCount * relayCount
-      // Each question may also go by way of others.
+      // Each request may also be sent through relays.
       case .request: (load.spreadCount * Question.chunk + load.lockPacketLimit) * (1 + relayCount)
-      // Releases of locks.
+      // Lock releases.
       case .reply: load.lockPacketLimit
       case .digest, .delta, .ack: 0
       }
     }
 
-    /// Any news may be of this node itself, which it refutes at once, or a verdict, which it puts
-    /// to the member.
+    /// Returns the limit for packets of `kind` in response to a packet of kind `cause`.
+    ///
+    /// Any update may trigger an immediate refutation, or a ping to a member that is reported as
+    /// down.
     private func limit(of kind: PacketKind, afterA cause: PacketKind, _ pushes: Int) -> Int {
       switch (cause, kind) {
-      // A peer that lacks many members is told by a heartbeat.
+      // A peer that lacks many members gets a heartbeat in reply.
       case (.heartbeat, .digest), (.heartbeat, .heartbeat): 1
       case (.digest, .delta), (.digest, .digest), (.digest, .ping): burst
       case (.delta, .push), (.ping, .push), (.ack, .push): pushes
       case (.delta, .delta), (.delta, .digest): 1
       case (.delta, .ping): burst + challenges + 1
-      // A newcomer speaks for itself: others are asked whether the one that has its name lives.
+      // A new member claims a name in use, so relays probe the current holder.
       case (.delta, .pingRequest), (.push, .pingRequest): relayCount
       case (.push, .push): fanout + pushes
       case (.push, .digest): 1
       case (.push, .ping): challenges + 1
       case (.ping, .ack), (.request, .reply): 1
-      // One that is for another is passed on, and its answer back.
+      // A request for another member is forwarded, and so is its reply.
       case (.request, .request): 1 + relayCount
       case (.reply, .reply): 1
       case (.pingRequest, .ping), (.pingRequest, .ack): 1
-      // Who sends from elsewhere than its member's address is told that one, and asked there.
+      // If a member sends from an unexpected address, both that and its known address are pinged.
       case (.heartbeat, .ping): 2
-      // One that answers for another is passed on; one that refuted its grave is asked for.
+      // A relayed ack is forwarded. A member that refuted its tombstone is asked for its state.
       case (.ack, .ack), (.ack, .digest), (.ack, .ping): 1
       default: 0
       }

@@ -1,8 +1,8 @@
 import GrapevineCore
 
-/// Holds what nodes say about ended processes against what happened to those.
+/// Checks that a node reports a process exit only if that process has really ended.
 ///
-/// No fault excuses a mistake: not a firewall, a proxy, a pause or a partition.
+/// No fault excuses a false report: not a firewall, a proxy, a pause or a partition.
 package final class ExitCheck: Check {
   package override class var name: String { "exits" }
   package override class var reason: String {

@@ -1,21 +1,22 @@
 import GrapevineCore
 
-/// Who lives, and what was done to whom: what verdicts are held against.
+/// Records process lifetimes and faults, which checks use to evaluate reports that a member is
+/// down.
 ///
-/// All times are true time.
+/// All times are simulation time.
 struct FaultLog {
-  /// The process that goes, or went, by an identity.
+  /// The process that uses, or last used, an identity.
   struct Life {
     let node: Int
     let began: UInt64
-    /// When it died, left, or took another identity; nil if it goes on.
+    /// When the process died, left or changed its identity, or nil if it is still a member.
     var ended: UInt64?
-    /// Says whether another process had the identity before: what is said of the one meets both.
+    /// Whether another process used the identity before, so that its status affects this one too.
     let isReused: Bool
   }
 
   private struct Trouble {
-    /// Other members may not reach the node, or hear it.
+    /// Whether other members may be unable to reach the node or hear from it.
     var isCutOff = false
     var cutOffEnd: UInt64?
     var pausedSince: UInt64?
@@ -24,20 +25,20 @@ struct FaultLog {
   }
 
   private var lives: [MemberID: Life] = [:]
-  /// By node what its process of now, or its last one, goes by.
+  /// For each node, the identity of its current or most recent process.
   private var identities: [MemberID] = []
   private var troubles: [Trouble] = []
   private var isWild = false
   private var wildEnd: UInt64?
-  /// When two processes of one name ran last.
+  /// For each name, the last time that two processes used it simultaneously.
   private var rivalries: [NameKey: UInt64] = [:]
 
   func life(of id: MemberID) -> Life? { lives[id] }
 
-  /// Whether a process with this identity has ended; another may have it now.
+  /// Returns whether a process with this identity has ended, even if another now uses it.
   func hasEnded(_ id: MemberID) -> Bool { lives[id].map { $0.ended != nil || $0.isReused } ?? true }
 
-  /// What the node's process of now, or its last one, goes by.
+  /// Returns the identity of the node's current or most recent process.
   func identity(of node: Int) -> MemberID { identities[node] }
 
   mutating func started(_ node: Int, as id: MemberID, at time: UInt64) {
@@ -46,14 +47,15 @@ struct FaultLog {
       troubles.append(Trouble())
     } else {
       identities[node] = id
-      // What was done to the process before is nothing to this one, but for what still is.
+      // Past faults don't affect the new process, but an ongoing cut-off does.
       troubles[node] = Trouble(isCutOff: troubles[node].isCutOff)
     }
     lives[id] = Life(node: node, began: time, ended: nil, isReused: lives[id] != nil)
   }
 
-  /// A node's process is no member any more, or not by that identity; if it has an heir, that one
-  /// goes on by it.
+  /// Records that a node's process is no longer a member under its identity.
+  ///
+  /// If there is a successor, the identity stays alive and passes to that node.
   mutating func ended(_ node: Int, heir: Int?, at time: UInt64) {
     let id = identities[node]
     guard let life = lives[id], life.node == node, life.ended == nil else { return }
@@ -71,7 +73,7 @@ struct FaultLog {
   func lastRivalry(_ name: String) -> UInt64? { rivalries[NameKey(name: name)] }
 }
 
-// What was done to nodes.
+// MARK: Faults
 extension FaultLog {
   mutating func setCutOff(_ node: Int, _ isCutOff: Bool, at time: UInt64) {
     if troubles[node].isCutOff { troubles[node].cutOffEnd = time }
@@ -87,7 +89,7 @@ extension FaultLog {
     troubles[node].pausedSince = time
   }
 
-  /// A pause that was shorter than `limit` explains nothing and is forgotten.
+  /// Records the end of a pause, unless it lasted at most `limit` and so excuses nothing.
   mutating func resumed(_ node: Int, at time: UInt64, limit: UInt64) {
     if let since = troubles[node].pausedSince, time - since > limit {
       troubles[node].pauseEnd = time
@@ -96,7 +98,7 @@ extension FaultLog {
     troubles[node].pausedSince = nil
   }
 
-  /// When the node was last cut off: now, if it is; nil if it never was.
+  /// Returns when the node was last cut off: `time` if it still is, or nil if it never was.
   func lastCutOff(_ node: Int, at time: UInt64) -> UInt64? {
     troubles[node].isCutOff ? time : troubles[node].cutOffEnd
   }
@@ -104,12 +106,12 @@ extension FaultLog {
   /// When the node's last long pause ended; nil if it had none.
   func lastPause(_ node: Int) -> UInt64? { troubles[node].pauseEnd }
 
-  /// How long the node slept, if it woke at `moment` or later; else zero.
+  /// Returns the length of the node's last long pause if it ended at or after `moment`, else zero.
   func lengthOfPause(_ node: Int, endedSince moment: UInt64) -> UInt64 {
     guard let end = troubles[node].pauseEnd, end >= moment else { return 0 }
     return troubles[node].pauseLength
   }
 
-  /// When the whole network was last worse than members can stand.
+  /// Returns when the network-wide conditions were last worse than members must tolerate.
   func lastWild(at time: UInt64) -> UInt64? { isWild ? time : wildEnd }
 }

@@ -1,6 +1,8 @@
 import GrapevineCore
 
-/// Asked by scenarios; see ``Simulation/requireNoGhosts(detection:oblivion:)``.
+/// Checks that dead members are reported as down and then forgotten in time.
+///
+/// Scenarios run it through ``Simulation/requireNoStaleMembers(detection:removal:)``.
 package final class GhostCheck: Check {
   package override class var name: String { "ghosts" }
   package override class var reason: String {
@@ -8,23 +10,23 @@ package final class GhostCheck: Check {
   }
   package override class var isForMeasuring: Bool { true }
 
-  /// The time in which every node must have seen that a member is dead.
+  /// The time within which every node must detect that a member is dead.
   package static let detection = VerdictCheck.window
-  /// The time in which, with `memberExpiry` on top, every node must have forgotten it.
+  /// The time, in addition to `memberExpiry`, within which every node must forget a dead member.
   package static let oblivion = Duration.seconds(65)
 }
 
 extension Simulation {
-  /// Demands that no live node holds a dead member for live, or holds one for too long at all.
+  /// Requires that no live node lists a dead member as live, or lists it at all, for too long.
   ///
-  /// A member is dead when its process died, left, gave way to another of its name or took another
-  /// identity. The time counts from then, or from the end of the last fault that was in the
-  /// holder's way.
+  /// A member is dead once its process has died, left, given up its name or changed its identity.
+  /// The time counts from then or from the end of the last fault that affected the listing node,
+  /// whichever is later.
   ///
   /// - Parameters:
-  ///   - detection: the time after which no node may hold a dead member for live.
-  ///   - oblivion: the time after which, with the holder's `memberExpiry`, none may list it.
-  /// - Throws: a ``Violation`` of ``GhostCheck`` for the first ghost.
+  ///   - detection: The time after which no node may list a dead member as live.
+  ///   - removal: The time, in addition to a node's `memberExpiry`, after which it may not list it.
+  /// - Throws: A ``Violation`` of ``StaleMemberCheck`` for the first stale member.
   package func requireNoGhosts(
     detection: Duration = GhostCheck.detection,
     oblivion: Duration = GhostCheck.oblivion

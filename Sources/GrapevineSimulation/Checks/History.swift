@@ -1,27 +1,27 @@
 import GrapevineCore
 
-/// What every life of every member wrote: the truth that replicas are held against.
+/// Records every write of every instance, as the ground truth that replicas are compared with.
 struct History {
   private(set) var lives: [Life] = []
-  /// The identities that lives have gone by, in the order in which they became known.
+  /// All identities that instances have used, in order of first use.
   private(set) var identities: [Identity] = []
   private var identityIndices: [MemberID: Int] = [:]
   private var keyIndices: [MemberKey: Int] = [:]
   private var nameIndices: [NameKey: Int] = [:]
-  /// By name the highest generation of it that ever was.
+  /// For each name, the highest generation ever used.
   private var generations: [UInt64] = []
 
   struct Identity {
     let id: MemberID
     let key: MemberKey
     let life: Int
-    /// Stands for the name.
+    /// The index of the member's name, shared by all identities with that name.
     let nameIndex: Int
-    /// Two processes began with this very identity: nobody can say whose state is meant.
+    /// Whether two processes have used this identity, so that its state could belong to either.
     var isAmbiguous = false
   }
 
-  /// Adds the life that a process begins as `id`.
+  /// Adds an instance for a process that starts as `id`, and returns its index.
   mutating func add(_ id: MemberID) -> Int {
     lives.append(Life())
     let life = lives.count - 1
@@ -33,7 +33,7 @@ struct History {
     return life
   }
 
-  /// Notes that a life goes by another identity from now on.
+  /// Records that an instance has changed its identity.
   mutating func rename(_ life: Int, to id: MemberID) {
     if let known = identityIndices[id] {
       if identities[known].life != life { identities[known].isAmbiguous = true }
@@ -44,22 +44,22 @@ struct History {
 
   func identityIndex(of id: MemberID) -> Int? { identityIndices[id] }
 
-  /// The index of an identity that stands for one process alone, so that its keys can be judged.
+  /// Returns the index of an identity if only one process has used it, so its keys can be checked.
   func judgeable(_ id: MemberID) -> Int? {
     guard let index = identityIndices[id], !identities[index].isAmbiguous else { return nil }
     return index
   }
 
-  /// Whom a life's key stands for; nil for nobody that ever was.
+  /// Returns the ID for a member key, or nil if no such member ever existed.
   func id(of key: MemberKey) -> MemberID? { keyIndices[key].map { identities[$0].id } }
 
-  /// Says whether a life of the same name and a higher generation has begun.
+  /// Returns whether an instance with the same name and a higher generation has started.
   func isOvertaken(_ key: MemberKey) -> Bool {
     guard let index = keyIndices[key] else { return false }
     return generations[identities[index].nameIndex] > identities[index].id.generation
   }
 
-  /// The key that an entry's version wrote, with just its value; nil if it did not.
+  /// Returns the index of the entry's key if the owner wrote exactly this entry, otherwise nil.
   func keyIndex(thatWrote entry: Entry, of identity: Int) -> Int? {
     lives[identities[identity].life].keyIndex(thatWrote: entry)
   }
@@ -69,7 +69,7 @@ struct History {
     lives[identities[identity].life].keyRecords[key].name
   }
 
-  /// Says whether an entry's version wrote just its value to a key that is known by its index.
+  /// Returns whether the owner wrote the entry's value to the given key at the entry's version.
   func didWrite(_ entry: Entry, _ key: Int, _ identity: Int) -> Bool {
     lives[identities[identity].life].didWrite(entry, key)
   }
@@ -95,21 +95,21 @@ struct History {
   }
 }
 
-/// All that one life wrote, by version and by key.
+/// The writes of one instance, indexed by version and by key.
 struct Life {
-  /// At index *v* − 1 what version *v* wrote; nil for what readers never see.
+  /// The write of version *v* at index *v* − 1, or nil if readers never see that write.
   private var writes: [Write?] = []
   private(set) var keyRecords: [Key] = []
   private var keyIndices: [NameKey: Int] = [:]
   private(set) var liveCount = 0
-  /// No key's time is up before.
+  /// A lower bound for the earliest expiry of any key.
   private var earliestDue = Instant.never
 
   struct Write {
     let keyIndex: Int
     /// The value; nil for a deletion.
     let value: [UInt8]?
-    /// The version that wrote the key before; zero for none.
+    /// The previous version that wrote the key, or zero if there is none.
     var former: Version = 0
   }
 
@@ -120,9 +120,9 @@ struct Life {
     var isLive = false
     /// The versions that deleted it, ascending.
     var deletions: [Version] = []
-    /// When its time is up, on its owner's clock; nil for never.
+    /// When the key expires, on its owner's clock, or nil if it never does.
     var dueAt: Instant?
-    /// Says that it was deleted once at a version that only its owner knows.
+    /// Whether the key was ever deleted at a version that only its owner knows.
     var hasVagueDeletion = false
   }
 
@@ -134,7 +134,7 @@ struct Life {
 
   func keyIndex(of name: String) -> Int? { keyIndices[NameKey(name: name)] }
 
-  /// The key that an entry's version wrote, with just its value; nil if it did not.
+  /// Returns the index of the entry's key if the owner wrote exactly this entry, otherwise nil.
   func keyIndex(thatWrote entry: Entry) -> Int? {
     guard let index = write(at: entry.version)?.keyIndex, didWrite(entry, index),
       keyRecords[index].name.hasSameBytes(as: entry.key)
@@ -142,14 +142,13 @@ struct Life {
     return index
   }
 
-  /// Says whether an entry's version wrote just its value to a key that is known by its index.
+  /// Returns whether the owner wrote the entry's value to the given key at the entry's version.
   func didWrite(_ entry: Entry, _ keyIndex: Int) -> Bool {
     guard let write = write(at: entry.version), let value = write.value else { return false }
     return write.keyIndex == keyIndex && value.hasSameBytes(as: entry.value)
   }
 
-  /// Says whether a later version wrote the same value once more, of which a snapshot need not
-  /// tell.
+  /// Returns whether `version` wrote the same value again, which a snapshot need not report.
   func isRewrite(_ version: Version, of told: Version, _ keyIndex: Int) -> Bool {
     guard version > told, let former = write(at: told), let latter = write(at: version)
     else { return false }
@@ -157,8 +156,8 @@ struct Life {
       && former.value == latter.value
   }
 
-  /// Notes a change that a caller made, by the rules of the state, when the owner's clock showed
-  /// `now`.
+  /// Records an application's change by the engine's versioning rules, at `now` on the owner's
+  /// clock.
   mutating func apply(_ change: Change, now: Instant) {
     switch change {
     case .set(let name, let value, let timeToLive):
@@ -176,10 +175,11 @@ struct Life {
     }
   }
 
-  /// Takes over what the owner wrote by itself until its clock showed `now`: deletions of keys
-  /// whose time was up, and, where a caller may have asked for them, internal entries.
+  /// Imports the writes that the owner made on its own up to `now`.
   ///
-  /// - Returns: what nobody asked it to do; nil for nothing.
+  /// These are deletions of expired keys and, if `mayHoldInternal` is true, internal entries.
+  ///
+  /// - Returns: A description of an unexpected change, or nil if there was none.
   mutating func synchronize(
     with member: Member,
     now: Instant,
@@ -204,7 +204,7 @@ struct Life {
     }
     padTo(member.version)
     for index in isListed.indices where !isListed[index] && keyRecords[index].isLive {
-      // It was deleted and compacted away in one step; no later version can be its deletion's.
+      // The key was deleted and compacted in one step, at the current version or an earlier one.
       if !isDue(index, now: now) { unasked = "lost the unexpired key “\(keyRecords[index].name)”" }
       deletionCount += 1
       keyRecords[index].hasVagueDeletion = true
@@ -217,7 +217,7 @@ struct Life {
     return unasked
   }
 
-  /// The key whose time is up first, if that is before `time`.
+  /// Returns the key that expires first, if it expires before `time`.
   mutating func firstKey(dueBefore time: Instant) -> Key? {
     guard earliestDue < time else { return nil }
     let first = keyRecords.filter { $0.dueAt != nil }.min { due($0) < due($1) }
@@ -229,13 +229,14 @@ struct Life {
 
   private func isDue(_ keyIndex: Int, now: Instant) -> Bool { due(keyRecords[keyIndex]) <= now }
 
-  /// Says whether the key was deleted by a version above `version`.
+  /// Returns whether the key was deleted after `version`.
   func wasDeleted(_ keyIndex: Int, after version: Version) -> Bool {
     (keyRecords[keyIndex].deletions.last ?? 0) > version
   }
 
-  /// The version at which a key was live as of `version`; zero where it was not, and nil where only
-  /// its owner could tell.
+  /// Returns the version of the key's value as of `version`.
+  ///
+  /// Returns zero if the key wasn't live then, and nil if only its owner could know.
   func liveVersion(of keyIndex: Int, asOf version: Version) -> Version? {
     let key = keyRecords[keyIndex]
     if key.version <= version { return key.isLive ? key.version : 0 }
@@ -276,7 +277,7 @@ struct Life {
 }
 
 extension [UInt8] {
-  /// Says whether both have the same bytes, eight of which are compared at a time.
+  /// Returns whether both arrays are equal, comparing eight bytes at a time.
   func hasSameBytes(as other: [UInt8]) -> Bool {
     guard count == other.count else { return false }
     return withUnsafeBytes { mine in

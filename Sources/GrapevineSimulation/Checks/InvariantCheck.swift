@@ -1,13 +1,13 @@
 import GrapevineCore
 
-/// It compares what an engine stores with itself alone.
+/// Checks that an engine's internal state is self-consistent, without consulting the ledger.
 package final class InvariantCheck: Check {
   package override class var name: String { "invariants" }
   package override class var reason: String {
     "the state that an engine stores is consistent: sums, orders, counts, windows and indexes"
   }
 
-  /// One input in so many is followed by a look at all that the engine holds.
+  /// One in this many inputs is followed by a check of the engine's entire state.
   private static let sample = 512
 
   private var inputCount = 0

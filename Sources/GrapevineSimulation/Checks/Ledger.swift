@@ -1,22 +1,22 @@
 import GrapevineCore
 
-/// What is true of a run: who wrote what, what each node told, and who said what of whom.
+/// The ground truth of a run: all writes, each node's events, and all member status changes.
 ///
-/// Checks hold engines against it. That an engine accused, judged, refuted or left, and which
-/// internal entries it wrote, is taken from that engine's own counters and state at that moment.
+/// Checks compare engines against the ledger. Some facts come from an engine's own counters and
+/// state at the time: its suspicions, down declarations, refutations, leave and internal entries.
 final class Ledger {
   @exclusivity(unchecked) var history = History()
-  /// By node what its process has told.
+  /// For each node, the view built from its process's events.
   @exclusivity(unchecked) var views = PerNode<ObserverView>()
   @exclusivity(unchecked) var testimony = Testimony()
-  /// By node the life that its process lives.
+  /// For each node, the index of its current instance in `history`.
   @exclusivity(unchecked) private var lives = PerNode<Int>()
-  /// By node whom it called down since its last input.
+  /// For each node, the members that it has reported as down since its last input.
   @exclusivity(unchecked) private var downs = PerNode<[MemberID]>()
   @exclusivity(unchecked) private var counts = PerNode<WordCount>()
   @exclusivity(unchecked) private var random: Xoshiro256
 
-  /// What an engine had counted of its own words when it was asked last.
+  /// An engine's status counters as of its previous input.
   private struct WordCount {
     var accusations = 0
     var verdicts = 0
@@ -30,18 +30,18 @@ final class Ledger {
     random = Xoshiro256(seed: ~seed)
   }
 
-  /// The life that the node's process lives.
+  /// Returns the write history of the node's current process.
   func life(at node: Int) -> Life { history[lives[node]] }
 
   /// The highest version that the node's process has written.
   func version(at node: Int) -> Version { history[lives[node]].version }
 
-  /// Whom the node has called down since its last input.
+  /// Returns the members that the node has reported as down since its last input.
   func downs(at node: Int) -> [MemberID] { downs[node] }
 
   func view(_ identity: Int, at node: Int) -> MemberView { views[node][identity] }
 
-  /// A process has started.
+  /// Records that a process has started.
   func started(_ node: Int, _ engine: Engine) {
     lives.begin(node, history.add(engine.localID))
     views.begin(node, ObserverView())
@@ -49,14 +49,14 @@ final class Ledger {
     counts.begin(node, WordCount(key: engine.ownKey))
   }
 
-  /// A caller has changed a node's own state, without error.
+  /// Records a successful update of a node's own state.
   func wrote(_ node: Int, _ changes: [Change], reading: Instant) {
     for change in changes { history[lives[node]].apply(change, now: reading) }
   }
 
-  /// Takes over what a node wrote by itself: keys whose time was up, and internal entries.
+  /// Imports the writes that a node made on its own: expired keys and internal entries.
   ///
-  /// - Returns: what nobody asked it to do; nil for nothing.
+  /// - Returns: A description of an unexpected change, or nil if there was none.
   func synchronize(
     _ node: Int,
     _ engine: Engine,
@@ -71,17 +71,17 @@ final class Ledger {
       )
   }
 
-  /// The key of the node's own whose time is up first, if that is before `time`.
+  /// Returns the node's own key that expires first, if it expires before `time`.
   func firstKey(of node: Int, dueBefore time: Instant) -> Life.Key? {
     history[lives[node]].firstKey(dueBefore: time)
   }
 
-  /// Notes what an engine said of itself and of others since it was asked last.
+  /// Records an engine's suspicions, down declarations, refutations and leave since the last call.
   func noteWords(of node: Int, _ engine: Engine) {
     if engine.node.outbox.metrics.accusationsOut != counts[node].accusations {
       var unseen = engine.node.outbox.metrics.accusationsOut - counts[node].accusations
       counts[node].accusations = engine.node.outbox.metrics.accusationsOut
-      // One that was judged at the same moment is no open accusation any more.
+      // A suspicion that was resolved in the same step no longer appears in any status.
       let own = engine.ownKey
       engine.forEachStatus { key, status in
         guard status.suspectedBy.contains(own) else { return }
@@ -105,7 +105,7 @@ final class Ledger {
 
   private func noteIncarnation(of node: Int, _ engine: Engine) {
     if engine.ownKey != counts[node].key {
-      // What made it begin another life may have made it refute as the former one before.
+      // The input that changed its identity may first have made it refute under the previous one.
       let former = counts[node].key
       if engine.node.outbox.metrics.refutations != counts[node].refutations {
         testimony.raised(former, to: testimony.incarnation(of: former) + 1)
@@ -120,12 +120,12 @@ final class Ledger {
     testimony.raised(engine.ownKey, to: incarnation)
   }
 
-  /// All that was to be said of the node's last input is said.
+  /// Clears the node's down reports once its last input has been checked.
   func forgetDowns(at node: Int) {
     if !downs[node].isEmpty { downs[node] = [] }
   }
 
-  /// Reads one member, and one key of it, as a user might at any moment.
+  /// Reads a random member and one of its keys, as an application might at any time.
   func draw(at node: Int, _ engine: Engine) -> Reading? {
     let known = views[node].known
     guard !known.isEmpty else { return nil }
@@ -155,7 +155,7 @@ final class Ledger {
   }
 }
 
-// What nodes tell.
+// MARK: Engine events
 extension Ledger {
   func take(_ event: EngineEvent, by node: Int) {
     switch event {

@@ -1,5 +1,6 @@
 import GrapevineCore
 
+/// Checks that packet sizes, packet counts and stream queues stay within their limits.
 package final class LimitCheck: Check {
   package override class var name: String { "limits" }
   package override class var reason: String {
@@ -10,7 +11,7 @@ package final class LimitCheck: Check {
 
   package static let heartbeatSizeLimit = 32
 
-  /// What went out since the last input, of all nodes: engines are pulled dry one by one.
+  /// The packets sent since the last input; shared by all nodes, which are drained one at a time.
   private var packetCount = 0
 
   override func sent(_ packet: [UInt8], from node: Int, to target: Endpoint) {
@@ -39,10 +40,10 @@ package final class LimitCheck: Check {
 }
 
 extension [UInt8] {
-  /// What a packet says that it is; nil for a number that no kind has.
+  /// The kind in the packet's header, or nil if the header is truncated or the kind is unknown.
   var kind: PacketKind? { count >= PacketHeader.size ? PacketKind(rawValue: self[3]) : nil }
 
-  /// Says whether a packet belongs to messages.
+  /// Whether the packet belongs to a message channel.
   var isOfChannel: Bool {
     let start = PacketHeader.size + PushHead.size
     return kind == .push && count > start && ChannelSection.isNext(span, WireReader(start..<count))

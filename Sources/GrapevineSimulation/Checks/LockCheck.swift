@@ -1,9 +1,9 @@
 package import GrapevineCore
 
-/// Two may hold a lock where a split keeps them apart: then they are counted, see
-/// ``Simulation/judgesLocks``.
+/// Checks that a lock has at most one holder and that its epochs increase.
 ///
-/// It trusts an engine that it still holds a lock.
+/// During a partition two nodes may hold a lock. Runs that turn off ``Simulation/checksLocks`` only
+/// count such grants. The check trusts an engine to report whether it still holds a lock.
 package final class LockCheck: Check {
   package override class var name: String { "locks" }
   package override class var reason: String {
@@ -11,7 +11,7 @@ package final class LockCheck: Check {
   }
   package override class var isForMeasuring: Bool { true }
 
-  /// By lock the epoch of its last grant.
+  /// For each lock, the highest epoch granted so far.
   private var epochs: [LockID: LockEpoch] = [:]
 
   override func told(_ event: EngineEvent, by node: Int) {
@@ -33,7 +33,7 @@ package final class LockCheck: Check {
 }
 
 extension Simulation {
-  /// The nodes that hold a lock, and the paused ones that would think so if they resumed now.
+  /// Returns the nodes that hold a lock, including paused nodes that would hold it if resumed now.
   package func holders(of id: LockID) -> [Int] {
     nodes.indices.filter { node in
       guard nodes[node].state.isAlive, let epoch = nodes[node].engine.lockEpoch(of: id) else {

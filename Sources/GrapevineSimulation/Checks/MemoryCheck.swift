@@ -1,7 +1,8 @@
 import GrapevineCore
 
-/// It compares what an engine stores with its limits alone, and trusts it that a question of
-/// another came to its end.
+/// Checks that an engine's tables and queues stay within their configured limits.
+///
+/// It trusts the engine to report whether an indirect probe for another node has timed out.
 package final class MemoryCheck: Check {
   package override class var name: String { "memory" }
   package override class var reason: String {
@@ -9,7 +10,7 @@ package final class MemoryCheck: Check {
       + "within their limits, and indirect probes for others are dropped in time"
   }
 
-  /// By node how many questions of others it has taken.
+  /// For each node, how many relay requests it has accepted.
   private var relayCounts = PerNode<Int>()
 
   override func started(_ node: Int) {

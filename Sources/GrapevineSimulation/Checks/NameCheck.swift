@@ -1,5 +1,6 @@
 import GrapevineCore
 
+/// Checks that no node lists a name twice, and that name conflicts are resolved after the faults.
 package final class NameCheck: Check {
   package override class var name: String { "names" }
   package override class var reason: String {

@@ -1,13 +1,13 @@
 import GrapevineCore
 
-/// What one process has been told of all members, event by event.
+/// One process's view of all members, reconstructed from the events that it emitted.
 struct ObserverView {
   private var members: [MemberView] = []
-  /// The identities of which an event told, in that order.
+  /// The identities that have appeared in events, in order of first appearance.
   private(set) var known: [Int] = []
-  /// By name the identity that is shown; nil for none.
+  /// For each name, the identity that is currently listed, if any.
   private var shown: [Int?] = []
-  /// By name the highest generation that was shown.
+  /// For each name, the highest generation ever listed plus one, or zero if there was none.
   private var generations: [UInt64] = []
 
   subscript(identity: Int) -> MemberView {
@@ -23,7 +23,7 @@ struct ObserverView {
 
   func shown(_ nameIndex: Int) -> Int? { nameIndex < shown.count ? shown[nameIndex] : nil }
 
-  /// The highest generation shown under the name; nil if none was.
+  /// Returns the highest generation listed under the name, or nil if there was none.
   func generation(_ nameIndex: Int) -> UInt64? {
     nameIndex < generations.count && generations[nameIndex] > 0
       ? generations[nameIndex] - 1 : nil
@@ -33,18 +33,19 @@ struct ObserverView {
     while shown.count <= nameIndex { shown.append(nil) }
     while generations.count <= nameIndex { generations.append(0) }
     if self[identity].phase == .unknown { known.append(identity) }
-    // Its grave is gone, so it is learned from the beginning.
+    // Its member tombstone is gone, so the node learns its state from scratch.
     if self[identity].phase == .replaced { self[identity].forgetState() }
     shown[nameIndex] = identity
     generations[nameIndex] = max(generations[nameIndex], generation &+ 1)
     self[identity].phase = .live
-    // As its grave is gone, it is not known any more that it left.
+    // Without a member tombstone, the node no longer knows that the member left.
     self[identity].hasLeft = false
   }
 
   mutating func hide(_ identity: Int, _ nameIndex: Int, _ phase: MemberView.Phase) {
     if self.shown(nameIndex) == identity { shown[nameIndex] = nil }
-    // Once a name is forgotten, a clock that stepped back may begin it anew.
+    // Once a name has expired, a process whose clock stepped back may reuse it with a lower
+    // generation.
     if phase == .expired { generations[nameIndex] = 0 }
     self[identity].phase = phase
     if phase == .expired {
@@ -55,7 +56,7 @@ struct ObserverView {
   }
 }
 
-/// What one process has been told of one identity.
+/// One process's view of one identity, reconstructed from its events.
 struct MemberView {
   enum Phase {
     case unknown
@@ -65,15 +66,16 @@ struct MemberView {
     case expired
     case replaced
 
-    /// The member is listed.
+    /// Whether the node lists the member.
     var isShown: Bool { self == .live || self == .down || self == .left }
   }
 
   var phase = Phase.unknown
-  /// Says whether it was seen to leave; it must not come back then, while its grave is kept.
+  /// Whether the member has left, in which case it must not return while its tombstone exists.
   var hasLeft = false
   private(set) var liveCount = 0
-  /// By the key's index: the version last told of, and in the lowest bit whether it is live.
+  /// For each key index, the last reported version, shifted left, with a live flag in the lowest
+  /// bit.
   private var keys: [UInt64] = []
 
   var keyCount: Int { keys.count }
@@ -88,13 +90,13 @@ struct MemberView {
     keys[key] = version << 1 | (isLive ? 1 : 0)
   }
 
-  /// Keeps the versions, so that what was deleted can't come back by a detour.
+  /// Marks all keys as not live but keeps their versions, so that stale entries are still detected.
   mutating func forgetLiveKeys() {
     for key in keys.indices { keys[key] &= ~1 }
     liveCount = 0
   }
 
-  /// Forgets all: a member that expired and joins anew is learned from the beginning.
+  /// Clears all keys, because a member that rejoins after expiry is learned from scratch.
   mutating func forgetState() {
     keys = []
     liveCount = 0

@@ -1,6 +1,8 @@
 import GrapevineCore
 
-/// It trusts the engine that it takes a replica for whole.
+/// Checks that a replica has the keys that its owner had at the replica's version.
+///
+/// It trusts the engine to report whether a replica is complete.
 package final class OverwriteCheck: Check {
   package override class var name: String { "overwrites" }
   package override class var reason: String {
@@ -8,16 +10,16 @@ package final class OverwriteCheck: Check {
       + "complete replica holds exactly what its owner held at that version"
   }
 
-  /// By the key's index the version that is shown, zero for none.
+  /// For each key index, the version in the replica, or zero if the key is absent.
   private var shown: [Version] = []
-  /// By node how many snapshots it has taken.
+  /// For each node, how many snapshots it has applied.
   private var snapshotCounts = PerNode<Int>()
 
   override func started(_ node: Int) {
     snapshotCounts.begin(node, 0)
   }
 
-  /// What a snapshot has brought is looked at before anything repairs it.
+  /// Inspects a node right after it applies a snapshot, before a later update can hide an error.
   override func took(_ input: Input, _ engine: Engine, at node: Int) {
     guard engine.node.outbox.metrics.snapshotsIn != snapshotCounts[node] else { return }
     snapshotCounts[node] = engine.node.outbox.metrics.snapshotsIn
@@ -32,7 +34,7 @@ package final class OverwriteCheck: Check {
       shown.removeAll(keepingCapacity: true)
       shown.append(contentsOf: repeatElement(0, count: life.keyRecords.count))
       for entry in member.allEntries where !entry.isDeleted {
-        // What nobody wrote is another check's to find.
+        // `ValueCheck` reports entries that were never written.
         guard let key = life.write(at: entry.version)?.keyIndex else { continue }
         shown[key] = entry.version
       }

@@ -1,5 +1,6 @@
 import GrapevineCore
 
+/// Checks that a node's own keys change only on request or on expiry, one version per change.
 package final class OwnerCheck: Check {
   package override class var name: String { "owner" }
   package override class var reason: String {
@@ -19,9 +20,9 @@ package final class OwnerCheck: Check {
     verifyDeadline(at: node)
   }
 
-  /// Takes over what the node did by itself.
+  /// Imports the node's own writes into the ledger, and fails if any of them is unexpected.
   private func verifyUnasked(after input: Input, _ engine: Engine, at node: Int) {
-    // Callers ask for internal entries; nothing else brings any.
+    // Only API calls can create internal entries.
     var mayHoldInternal = false
     if case .call = input { mayHoldInternal = true }
     let unasked = simulation.ledger
@@ -34,9 +35,9 @@ package final class OwnerCheck: Check {
     if let unasked { fail(node, "\(unasked) without being asked, after \(input)") }
   }
 
-  /// Demands that the node wakes up when a key's time is up, so that none outlives it.
+  /// Requires that the node's next wake-up is no later than the expiry of any of its keys.
   private func verifyDeadline(at node: Int) {
-    // Who has left or gave its name up changes nothing any more.
+    // A node that has left or given up its name no longer changes its state.
     guard !simulation.nodes[node].hasLeft, !simulation.nodes[node].isSuperseded else { return }
     let deadline = simulation.nodes[node].plannedDeadline
     guard let key = simulation.ledger.firstKey(of: node, dueBefore: deadline) else { return }

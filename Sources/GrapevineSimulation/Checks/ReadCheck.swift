@@ -1,5 +1,6 @@
 import GrapevineCore
 
+/// Checks that reads agree with events, and that a key stays readable until its owner deletes it.
 package final class ReadCheck: Check {
   package override class var name: String { "reads" }
   package override class var reason: String {
@@ -67,7 +68,7 @@ package final class ReadCheck: Check {
     }
   }
 
-  /// Compares the keys that a member shows with the `count` that were told of, each at a version.
+  /// Compares a member's live keys with the expected count and versions.
   private func compare(
     _ member: Member,
     _ life: Life,

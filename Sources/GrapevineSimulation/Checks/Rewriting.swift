@@ -1,8 +1,8 @@
 import GrapevineCore
 
-/// Reads a packet whole and writes anew what was read.
+/// Decodes a packet completely and encodes it again, for the codec's round-trip check.
 ///
-/// Fields of an unknown tag are lost, as no version sends them yet.
+/// Fields with unknown tags are dropped, since no version sends any yet.
 func rewritten(_ packet: [UInt8], label: UInt32) throws(MalformedDatagram) -> [UInt8] {
   let bytes = packet.span
   let header = try PacketHeader.read(bytes, label: label)

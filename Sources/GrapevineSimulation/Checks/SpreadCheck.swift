@@ -1,6 +1,9 @@
 import GrapevineCore
 
-/// It trusts an engine on which version it waits for, and on whether it holds the asker for live.
+/// Checks that every live member has the version when a wait for replication succeeds.
+///
+/// It trusts the waiting engine to report the version it waits for and the members it considers
+/// live.
 package final class SpreadCheck: Check {
   package override class var name: String { "spread" }
   package override class var reason: String {
@@ -10,7 +13,7 @@ package final class SpreadCheck: Check {
   private struct Wait {
     let ticket: SpreadTicket
     let version: Version
-    /// The life that asked.
+    /// The instance that started the wait.
     let asker: MemberKey
     let begunAt: UInt64
   }
@@ -18,7 +21,7 @@ package final class SpreadCheck: Check {
   private struct State {
     var waits: [Wait] = []
     var lastTicket: SpreadTicket?
-    /// When the process began, or forgot a member, last.
+    /// When the process last forgot a member, or else when it started.
     var forgotAt: UInt64
   }
 
@@ -46,7 +49,7 @@ package final class SpreadCheck: Check {
       let index = states[node].waits.firstIndex { $0.ticket == ticket }
       let wait = index.map { states[node].waits.remove(at: $0) }
       guard missing.isEmpty else { return }
-      // One that ended with its call had nobody to ask.
+      // A wait that finished within the call that started it had no members to ask.
       let engine = simulation.nodes[node].engine
       let version = engine.version(of: engine.ownKey) ?? 0
       verify(
@@ -60,14 +63,14 @@ package final class SpreadCheck: Check {
 
   private func verify(_ wait: Wait, at node: Int) {
     let asker = simulation.nodes[node].engine
-    // A node that has begun another life meanwhile is not the one that they were asked about.
+    // The node has changed its identity since, so the wait was about its previous one.
     guard asker.ownKey == wait.asker else { return }
     for other in simulation.nodes.indices where other != node && simulation.isMember(other) {
-      // Who has forgotten a member since learns it from the beginning; of two that go by one name
-      // the asker knows one.
+      // Skip a node that has forgotten a member since, because it may be relearning the state. Also
+      // skip a node with a name conflict, because the requester knows only one of the two.
       guard states[other].forgotAt < wait.begunAt, !simulation.hasRival(other) else { continue }
       let engine = simulation.nodes[other].engine
-      // The one that answered by its very identity may be gone since.
+      // If the identity was reused, the process that acknowledged the version may be gone.
       guard simulation.faults.life(of: engine.localID)?.isReused == false else { continue }
       guard asker.status(of: engine.ownKey)?.verdict == .alive else { continue }
       let version = engine.version(of: wait.asker) ?? 0

@@ -1,6 +1,6 @@
 package import GrapevineCore
 
-/// Holds standings against those who are quoted in them, and against each other.
+/// Checks that member statuses reflect only real events, and that they merge in any order.
 package final class StandingCheck: Check {
   package override class var name: String { "standings" }
   package override class var reason: String {
@@ -9,7 +9,7 @@ package final class StandingCheck: Check {
       + "matter"
   }
 
-  /// Where the last comparison of two nodes' standings stopped.
+  /// A round-robin counter that selects the member and the nodes for the next merge test.
   private var turn = 0
 
   override func took(_ input: Input, _ engine: Engine, at node: Int) {
@@ -38,7 +38,7 @@ package final class StandingCheck: Check {
     }
   }
 
-  /// Merges standings in all orders, and each with itself; says what came out different.
+  /// Describes how `merge` depends on order or isn't idempotent, or returns nil if it is correct.
   package static func disagreement(
     of standings: [MemberStatus],
     merging merge: (inout MemberStatus, MemberStatus) -> Void
@@ -76,7 +76,7 @@ package final class StandingCheck: Check {
     switch status.verdict {
     case .alive: break
     case .down:
-      // A later life of its name is proof enough.
+      // A later instance with the same name also justifies a down status.
       if !testimony.isJudged(key, status.incarnation),
         !simulation.ledger.history.isOvertaken(key)
       {

@@ -1,11 +1,11 @@
 import GrapevineCore
 
-/// Who said what of whom, by each life's key: what standings may hold.
+/// Records every suspicion, down declaration, refutation and leave, to validate member statuses.
 ///
-/// It only ever grows: a process that died is quoted for as long as anyone remembers.
+/// Nothing is ever removed, because a status can mention a process long after it has died.
 struct Testimony {
   private var accusations: Set<Suspected> = []
-  /// By accuser how many of its accusations were overtaken before anyone could see them.
+  /// For each observer, how many of its suspicions were superseded before they could be recorded.
   private var unseen: [MemberKey: Int] = [:]
   private var verdicts: Set<Judged> = []
   private var incarnations: [MemberKey: UInt64] = [:]
@@ -22,20 +22,22 @@ struct Testimony {
     let incarnation: UInt64
   }
 
-  /// An engine has accused a member of silence; says whether it had not done so before.
+  /// Records that an observer suspected a member, and returns whether the suspicion is new.
   @discardableResult
   mutating func accused(_ member: MemberKey, _ incarnation: UInt64, by accuser: MemberKey) -> Bool {
     let accusation = Suspected(member: member, incarnation: incarnation, accuser: accuser)
     return accusations.insert(accusation).inserted
   }
 
-  /// An engine has accused more members than it holds for accused: of some it heard in the same
-  /// moment what is newer, and its packets may tell of the accusation.
+  /// Records suspicions that an engine counted but that no longer appear in its member statuses.
+  ///
+  /// A newer status superseded them in the same step, but the engine's packets may still carry
+  /// them.
   mutating func accusedUnseen(_ count: Int, by accuser: MemberKey) {
     unseen[accuser, default: 0] += count
   }
 
-  /// Says whether an accusation was made, or is one of those that nobody saw.
+  /// Returns whether a suspicion was recorded, or else can be matched to an unobserved one.
   mutating func admits(_ accuser: MemberKey, _ member: MemberKey, _ incarnation: UInt64) -> Bool {
     if hasAccused(accuser, member, incarnation) { return true }
     guard let count = unseen[accuser], count > 0 else { return false }
@@ -43,17 +45,16 @@ struct Testimony {
     return accused(member, incarnation, by: accuser)
   }
 
-  /// An engine has concluded that a member is down.
+  /// Records that an engine declared a member down.
   mutating func judged(_ member: MemberKey, _ incarnation: UInt64) {
     verdicts.insert(Judged(member: member, incarnation: incarnation))
   }
 
-  /// A member has raised its own incarnation.
+  /// Records that a member raised its own incarnation.
   mutating func raised(_ member: MemberKey, to incarnation: UInt64) {
     incarnations[member] = max(incarnations[member] ?? 0, incarnation)
   }
 
-  /// A member has left.
   mutating func left(_ member: MemberKey) {
     departed.insert(member)
   }
@@ -69,7 +70,7 @@ struct Testimony {
     verdicts.contains(Judged(member: member, incarnation: incarnation))
   }
 
-  /// The highest incarnation that the member took itself.
+  /// Returns the highest incarnation that the member itself has used.
   func incarnation(of member: MemberKey) -> UInt64 { incarnations[member] ?? 0 }
 
   func hasLeft(_ member: MemberKey) -> Bool { departed.contains(member) }

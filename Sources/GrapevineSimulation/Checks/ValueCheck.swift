@@ -1,5 +1,6 @@
 import GrapevineCore
 
+/// Checks that every value on a replica was written by its owner, to that key, at that version.
 package final class ValueCheck: Check {
   package override class var name: String { "values" }
   package override class var reason: String {

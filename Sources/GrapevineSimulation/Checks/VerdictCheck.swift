@@ -1,17 +1,17 @@
 import GrapevineCore
 
-/// Holds each verdict that is told on a member that lives against what was done to it.
+/// Checks that no live member is reported as down unless a recent fault explains it.
 ///
-/// Only these faults explain it, and only for ``window``:
+/// Only these faults explain such a report, and only for ``window``:
 ///
-/// - conditions in the whole network that are worse than members must tolerate;
+/// - network-wide conditions that are worse than members must tolerate;
 /// - a pause of the member;
-/// - a cut between a quarter of the nodes and the member, or the node that reports it;
+/// - a partition that cuts off the member, or the reporting node, from a quarter of the nodes;
 /// - a second process with the member's name, or an earlier one with its identity.
 ///
-/// Faults of the suspecting observers explain nothing: each node must ask the member itself. A
-/// newcomer may adopt a status from the member that it joins, which was checked when it reported
-/// it. In the fault-free phase only a latency above the limit explains it.
+/// Faults of the suspecting observers explain nothing, because each node must probe the member
+/// itself. A new member may adopt a status from the member that it joins, whose own report was
+/// already checked. In the fault-free phase, only a latency above the limit explains a report.
 package final class VerdictCheck: Check {
   package override class var name: String { "verdicts" }
   package override class var reason: String {
@@ -19,31 +19,36 @@ package final class VerdictCheck: Check {
   }
   package override class var isForMeasuring: Bool { true }
 
-  /// How long after a fault it still explains a verdict: twice the time in which the slowest way
-  /// to a verdict ends (a silence that counts for at most 20 intervals, and 20 more until a single
-  /// accuser's word is enough), and what it takes a verdict to spread and be refuted.
+  /// How long after a fault it can still explain a report that a member is down.
+  ///
+  /// This covers twice the slowest detection path, plus the time to disseminate and refute the
+  /// report. That path takes up to 20 intervals of silence, and 20 more until a single suspicion is
+  /// enough.
   package static let window = Duration.seconds(30)
-  /// The least of ``window``, in intervals of the member.
+  /// The minimum length of the window, in the member's intervals.
   static let windowIntervals: UInt64 = 60
-  /// Pauses of up to so many of its intervals explain nothing: it takes 2.4 of silence to be
-  /// suspected, and three more until a verdict.
+  /// The longest pause that explains nothing, in intervals.
+  ///
+  /// A member is suspected after 2.4 intervals of silence, and declared down three intervals later.
   static let pauseIntervals: UInt64 = 2
-  /// Within so many intervals a node that wakes reads what waited for it.
+  /// The number of intervals within which a resumed node reads its backlog.
   static let backlogIntervals: UInt64 = 2
-  /// The share of lost packets that members must tolerate.
+  /// The packet loss rate that members must tolerate.
   static let lossLimit = 0.25
-  /// Latencies up to this part of an interval are within the deviation that members allow for.
+  /// Members must tolerate a latency of up to one interval divided by this number.
   static let latencyDivisor: UInt64 = 4
-  /// Paths that take less carry no verdicts and refutations with certainty.
+  /// Paths with a lower size limit can't reliably carry down reports and refutations.
   static let datagramSizeMinimum = 512
-  /// On slower lines a heartbeat waits long behind a stream.
+  /// Below this bandwidth, in bytes per second, stream data can delay a heartbeat for too long.
   static let bandwidthMinimum: UInt64 = 2_000_000
-  /// Clocks may be off by as much as the intervals jitter, in parts of a million.
+  /// The clock drift that members must tolerate, in parts per million, equal to the interval
+  /// jitter.
   static let driftLimit: Int64 = 100_000
-  /// One interval may be so many times another.
+  /// The maximum ratio between the intervals of any two nodes.
   static let intervalRatioLimit: UInt64 = 2
-  /// A member that can't be reached from a part of the others of one in so many may be called
-  /// down; if it is from fewer, relays must save it.
+  /// A member may be declared down if it is cut off from at least one in this many other nodes.
+  ///
+  /// If it is cut off from fewer, indirect probes must keep it alive.
   static let cutDivisor = 4
 
   override func told(_ event: EngineEvent, by observer: Int) {
@@ -74,7 +79,7 @@ package final class VerdictCheck: Check {
     _ memory: UInt64
   ) -> Bool {
     let (faults, time) = (simulation.faults, simulation.time)
-    // Who wakes reads first what was sent to it while it slept, or before.
+    // A resumed node first reads packets that were sent before or during its pause.
     let interval = simulation.nodes[observer].configuration.interval.wholeNanoseconds
     let wokeSince = time - min(time, Self.backlogIntervals * interval)
     let memory = memory + faults.lengthOfPause(observer, endedSince: wokeSince)
@@ -89,10 +94,11 @@ package final class VerdictCheck: Check {
       || isHearsay(id, observer, isRecent)
   }
 
-  /// Says whether a newcomer tells a verdict with its first word of the member.
+  /// Returns whether a new member reports a member as down at the moment it first learns of it.
   ///
-  /// It takes over what the one by whom it joined holds, which may reach others by streams alone,
-  /// or be cut off from all but newcomers. That one was held to account when it told the verdict.
+  /// A new member adopts the statuses of the node that it joined through. That node may reach
+  /// others only by stream, or be cut off from all but new members. Its own report was already
+  /// checked.
   private func isHearsay(_ id: MemberID, _ observer: Int, _ isRecent: (UInt64?) -> Bool) -> Bool {
     let faults = simulation.faults
     guard isRecent(faults.life(of: faults.identity(of: observer))?.began) else { return false }
@@ -101,13 +107,13 @@ package final class VerdictCheck: Check {
     }
   }
 
-  /// How long after a fault its consequences may show.
+  /// Returns how long after a fault its effects on the node may show, in nanoseconds.
   private func memory(of node: Int) -> UInt64 {
     let interval = simulation.nodes[node].configuration.interval.wholeNanoseconds
     return max(Self.window.wholeNanoseconds, Self.windowIntervals * interval)
   }
 
-  /// The longest pause of a node that explains no verdict.
+  /// Returns the longest pause that doesn't explain a report that the node is down.
   static func pauseLimit(interval: Duration) -> UInt64 {
     pauseIntervals * interval.wholeNanoseconds
   }

@@ -1,5 +1,6 @@
 import GrapevineCore
 
+/// Checks that a replica's version and compacted version never decrease.
 package final class VersionCheck: Check {
   package override class var name: String { "versions" }
   package override class var reason: String {
@@ -7,7 +8,7 @@ package final class VersionCheck: Check {
       + "the member's state is compacted"
   }
 
-  /// By node and identity the most that was seen.
+  /// For each node and identity, the highest progress seen so far.
   private var progresses = PerNode<[Progress]>()
 
   override func started(_ node: Int) {
@@ -15,7 +16,7 @@ package final class VersionCheck: Check {
   }
 
   override func told(_ event: EngineEvent, by node: Int) {
-    // One that is forgotten and joins anew is learned from the beginning.
+    // A member that is forgotten and then rejoins is learned from scratch.
     guard let id = Self.forgotten(event),
       let identity = simulation.ledger.history.identityIndex(of: id),
       identity < progresses[node].count

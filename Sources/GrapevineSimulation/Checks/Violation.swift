@@ -1,10 +1,10 @@
 package import GrapevineCore
 
-/// A promise of the engine that a run saw broken.
+/// The error that reports a failed check, with the seed, time and node needed to reproduce it.
 package struct Violation: Error, Sendable, CustomStringConvertible {
   /// The name of the ``Check`` that failed.
   package let check: String
-  /// The promise that was broken.
+  /// The guarantee that was violated.
   package let reason: String
   package let seed: UInt64
   package let time: Instant

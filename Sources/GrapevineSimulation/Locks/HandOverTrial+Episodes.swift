@@ -1,6 +1,6 @@
 import GrapevineCore
 
-// The kinds of trouble that a ring goes through.
+// The episodes of a hand-over trial: harmless faults, planned changes, crashes and partitions.
 extension HandOverTrial {
   func runEpisode() throws(Violation) {
     switch random.index(8) {
@@ -44,10 +44,10 @@ extension HandOverTrial {
   }
 }
 
-// MARK: Faults that must cost no lock
+// MARK: Faults that must not move any lock
 
 extension HandOverTrial {
-  /// Troubles outsiders, and pauses workers for less than all members allow.
+  /// Disrupts nodes outside the ring, and pauses workers for less than every member's grace.
   private func runHarmlessFaults() throws(Violation) {
     for _ in 0...random.index(3) {
       if let node = draw(from: outsiders.filter(isRunning)), random.chance(2, outOf: 3) {
@@ -62,7 +62,7 @@ extension HandOverTrial {
   }
 
   private func trouble(outsider node: Int) throws(Violation) {
-    // Some absences outlast the outsider's expiry.
+    // Some outages last long enough for the node to expire.
     let time = random.chance(1, outOf: 12) ? .seconds(75) : drawTime(200...9_000)
     switch random.index(4) {
     case 0:
@@ -83,7 +83,7 @@ extension HandOverTrial {
 // MARK: Planned changes
 
 extension HandOverTrial {
-  /// A join, a leave or a rolling update.
+  /// Runs a join, a leave or a rolling update.
   private func runPlannedChange() throws(Violation) {
     let (count, kind) = (workers.count, random.index(4))
     let leavers = kind >= 2 ? workers : kind == 1 && count > 2 ? [workers[random.index(count)]] : []
@@ -111,7 +111,7 @@ extension HandOverTrial {
 // MARK: Faults that move keys
 
 extension HandOverTrial {
-  /// Several faults at random times, which overlap.
+  /// Injects several overlapping faults at random times.
   private func runFaults(hasSplit: Bool) throws(Violation) {
     checks.expect(hasSplit ? .split : .faults)
     hasStuckWork = random.chance(1, outOf: 2)
@@ -126,7 +126,7 @@ extension HandOverTrial {
     if workers.count < 2 || random.chance(2, outOf: 3) { for node in crashed { restart(node) } }
     try waitForCalm()
 
-    // Every key must be served even beside stuck work, and beside members that serve nothing.
+    // Every key must be served, even with stuck work or members that serve no keys.
     hasStuckWork = false
     for worker in workers where !worker.isGone && simulation.isMember(worker.node) {
       worker.freeWork()
@@ -156,7 +156,7 @@ extension HandOverTrial {
     case 4 where workers.count < 2 * Self.workerLimit: addWorker()
     case 5 where candidates.count > 1: worker.changeRole { try $0.beginLeaving(now: $1) }
     case 6:
-      // Its work throws, and it stays in the ring without serving.
+      // Simulate work that throws: the worker stays in the ring but stops serving.
       worker.stopServing {}
     case 7:
       let (absence, serves) = (drawTime(0...3_000), random.chance(1, outOf: 2))
@@ -171,7 +171,7 @@ extension HandOverTrial {
   }
 
   private func waitForCalm() throws(Violation) {
-    // By then every pause and absence is over.
+    // All pauses and absences end within eight seconds.
     try run(for: .seconds(8))
     let deadline = simulation.now + RingChecks.settlingLimit
     while !checks.isSettled {

@@ -2,10 +2,10 @@ import GrapevineCore
 import GrapevineHandOver
 import GrapevineSharding
 
-/// Workers that serve the keys of a lock ring through a few episodes of trouble.
+/// A seeded simulation of workers that serve a lock ring's keys through several fault episodes.
 ///
 /// The seed determines the cluster, the network, the work and the episodes. After each episode the
-/// ring gets time to settle. ``RingChecks`` watches all of it.
+/// ring gets time to settle. ``RingChecks`` verifies the guarantees throughout.
 package final class HandOverTrial {
   package struct Report: Sendable, Hashable {
     package var episodes = 0
@@ -19,24 +19,24 @@ package final class HandOverTrial {
     package var fingerprint: UInt64 = 0
   }
 
-  /// The most workers at the start.
+  /// The maximum number of workers at the start.
   package static let workerLimit = 6
   static let scope = LockScope(prefix: "trial")
 
   let simulation: Simulation
   let ringKeys: [RingKey]
   let rules: RingRules
-  /// Nil for a ring without a placement.
+  /// The drain period, or nil for a ring without a placement.
   let drain: Duration?
   let sharesEvenly: Bool
   var random: Xoshiro256
   var report = Report()
   /// The processes that serve keys, or will once they know the cluster.
   private(set) var workers: [SimulatedWorker] = []
-  /// The nodes that are in no ring.
+  /// The nodes that are not in the ring.
   private(set) var outsiders: [Int] = []
   private(set) lazy var checks = RingChecks(self)
-  /// Whether cancelled work may get stuck now.
+  /// Whether canceled work may get stuck in the current episode.
   var hasStuckWork = false
 
   private let episodeCount: Int
@@ -44,13 +44,13 @@ package final class HandOverTrial {
   private let hasSlowWork: Bool
   private var newcomers: [SimulatedWorker] = []
 
-  /// The time between two looks of the checks.
+  /// The interval between periodic checks.
   static let tick = Duration.milliseconds(100)
 
   package init(seed: UInt64, episodeCount: Int = 5, trace: Trace? = nil) throws {
     var random = Xoshiro256(seed: seed ^ 0x4861_6E64_4F76_6572)
     let conditions = NetworkConditions(latencyLimit: 10_000, lossOdds: (1, 2), &random)
-    // Most of all checks cost more than they find out about locks.
+    // The full set of checks is slow and finds few lock bugs, so most trials skip it.
     let checking: Simulation.Checking = random.chance(1, outOf: 16) ? .everything : .limits
     simulation = Simulation(seed: seed, conditions: conditions, checking: checking, trace: trace)
     (simulation.judgesVerdicts, simulation.judgesLocks) = (false, false)
@@ -78,13 +78,13 @@ package final class HandOverTrial {
 
   /// Runs the trial.
   ///
-  /// - Throws: The first broken promise.
+  /// - Throws: The first violation.
   package func run() throws(Violation) -> Report {
     simulation.eventHandler = { [unowned self] observed in
       checks.handle(observed.event, at: observed.node)
       worker(at: observed.node)?.handle(observed.event)
     }
-    // Planned steps and the workers refer to each other.
+    // Break the reference cycle between scheduled actions and workers.
     defer { simulation.plans = [] }
     for _ in 0..<random.index(3) { outsiders.append(addNode()) }
     for _ in 0..<2 + random.index(Self.workerLimit - 1) { addWorker() }
@@ -179,7 +179,9 @@ extension HandOverTrial {
     return worker
   }
 
-  /// Two clusters that haven't met are a split, which only an episode may cause.
+  /// Returns whether a node knows enough of the cluster to enter the ring.
+  ///
+  /// Two clusters that haven't met yet are a partition, which only an episode may cause.
   private func knowsCluster(_ node: Int) -> Bool {
     let knownCount = members.count { member in
       let key = simulation.read(member) { engine, _ in engine.ownKey }
@@ -206,7 +208,7 @@ extension HandOverTrial {
 extension HandOverTrial {
   func drawStepTime() -> Duration { .microseconds(20 + random.below(2_000)) }
 
-  /// How long cancelled work takes to end; nil if it is stuck.
+  /// Returns how long canceled work takes to stop, or nil if it gets stuck.
   func drawStopTime() -> Duration? {
     // Without a drain period, a node that stops serving waits for its work without limit.
     if hasStuckWork, drain != nil, random.chance(1, outOf: 3) { return nil }

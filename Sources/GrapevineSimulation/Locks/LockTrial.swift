@@ -1,17 +1,17 @@
 import GrapevineCore
 
-/// Nodes that come and go, each of which wants the locks that are its own to hold.
+/// A seeded simulation of nodes that claim and release locks under crashes, pauses and partitions.
 ///
-/// Who owns which lock each node reckons from the members that it holds for live: the one whose
-/// hash with the lock is lowest. It claims what it owns, and lets go of the rest. What is done to
-/// the nodes is drawn from the seed.
+/// Each node computes a lock's owner by rendezvous hashing over the members that it considers live:
+/// the lowest hash wins. It claims the locks that it owns and releases the rest.
 package struct LockTrial {
-  /// What a trial is about.
+  /// The parameters of a trial.
   package struct Options: Sendable {
     package var seed: UInt64
-    /// Splits, too: then two nodes may hold a lock, which is counted and no failure.
+    /// Whether partitions occur, in which case two holders of a lock are counted but are no
+    /// failure.
     package var hasSplits: Bool
-    /// All nodes want all locks at times, whoever owns them.
+    /// Whether all nodes claim locks at random, regardless of ownership.
     package var isContended: Bool
     package var duration: Duration
 
@@ -28,13 +28,13 @@ package struct LockTrial {
     }
   }
 
-  /// What came of it.
+  /// The results of a trial.
   package struct Report: Sendable, Hashable {
     package var grants = 0
     package var contested = 0
     package var crashes = 0
     package var splits = 0
-    /// Grants of a lock that another running node held.
+    /// How many times a lock was granted while another running node held it.
     package var sharedGrants = 0
     /// How long after the faults ended each lock had exactly one holder.
     package var settledAfter = Duration.zero
@@ -46,23 +46,24 @@ package struct LockTrial {
   private var random: Xoshiro256
   private let locks: [LockID]
   private var report = Report()
-  /// By node whether its process has seen most of the others.
+  /// For each node, whether its process has seen a majority of the nodes.
   private var hasMetMost: [Bool] = []
   private var split: PartitionID?
 
-  /// The time between two looks of a node at what it owns.
+  /// The interval at which nodes recompute which locks they own.
   private static let lookPause = Duration.milliseconds(100)
-  /// The most nodes of a trial.
+  /// The maximum number of nodes in a trial.
   package static let nodeLimit = 8
-  /// The longest time from the end of all faults until each lock has one holder: a crash is found,
-  /// a newcomer has waited, and a few rounds of claims.
+  /// The time allowed from the end of all faults until each lock has one holder.
+  ///
+  /// It covers crash detection, a new member's initial wait and a few rounds of claims.
   package static let settlingLimit = Duration.seconds(12)
 
   package init(_ options: Options) {
     self.options = options
     random = Xoshiro256(seed: options.seed ^ 0x4C6F_636B_7300_0000)
     let conditions = NetworkConditions(latencyLimit: 20_000, lossOdds: (2, 3), &random)
-    // Most of all checks cost more than they find out about locks.
+    // The full set of checks is slow and finds few lock bugs, so most trials skip it.
     let checking: Simulation.Checking = random.chance(1, outOf: 4) ? .everything : .limits
     simulation = Simulation(seed: options.seed, conditions: conditions, checking: checking)
     simulation.judgesVerdicts = false
@@ -70,9 +71,9 @@ package struct LockTrial {
     locks = (0..<1 + random.index(12)).map { LockID(prefix: "trial", key: "key-\($0)") }
   }
 
-  /// Runs it.
+  /// Runs the trial.
   ///
-  /// - Throws: the first broken promise, or that the locks did not come to one holder each.
+  /// - Throws: The first violation, including a lock that doesn't settle on exactly one holder.
   package mutating func run() throws(Violation) -> Report {
     let count = 2 + random.index(Self.nodeLimit - 1)
     hasMetMost = [Bool](repeating: false, count: count)
@@ -94,7 +95,7 @@ package struct LockTrial {
     return report
   }
 
-  // MARK: What is done to the nodes
+  // MARK: Faults
 
   private mutating func draw() {
     if random.chance(1, outOf: 60) { crashOne() }
@@ -128,7 +129,7 @@ package struct LockTrial {
     )
   }
 
-  /// Pauses a node for up to four seconds: unnoticed, until it is passed over, or until it is down.
+  /// Pauses a node for up to four seconds, which may be long enough to be skipped or declared down.
   private mutating func pauseOne() {
     let node = random.index(simulation.nodeIndices.count)
     guard simulation.nodeIndices.allSatisfy({ simulation.state(of: $0) == .running }) else {
@@ -150,7 +151,7 @@ package struct LockTrial {
     simulation.addSeeds(node, seeds)
   }
 
-  /// Lets nodes let go of what they own, as a user may at any time.
+  /// Releases random locks, as an application may at any time.
   private mutating func releaseSome() {
     for id in locks where random.chance(1, outOf: 4) {
       for node in simulation.holders(of: id) where simulation.state(of: node) == .running {
@@ -159,14 +160,14 @@ package struct LockTrial {
     }
   }
 
-  // MARK: What nodes do
+  // MARK: Workload
 
   private mutating func look() {
     for node in simulation.nodeIndices where simulation.state(of: node) == .running {
       let names = simulation.read(node) { engine, now in
         engine.memberSummaries(now: now).filter(\.isLive).map(\.name)
       }
-      // A cluster that has not come together is as good as split.
+      // A cluster that hasn't formed yet is effectively partitioned.
       if 2 * names.count > simulation.nodeIndices.count { hasMetMost[node] = true }
       guard hasMetMost[node] else { continue }
       guard !options.isContended else {
@@ -201,9 +202,9 @@ package struct LockTrial {
     LockID(prefix: name, key: "\(id.rawValue)").rawValue
   }
 
-  // MARK: The end
+  // MARK: Settling
 
-  /// Ends all faults and waits until each lock has one holder, for good.
+  /// Ends all faults, waits until each lock has one holder, and checks that it never gets a second.
   private mutating func settle() throws(Violation) {
     simulation.healAll()
     for node in simulation.nodeIndices where simulation.state(of: node) == .paused {
@@ -230,7 +231,7 @@ package struct LockTrial {
       try simulation.run(for: Self.lookPause)
     }
     report.settledAfter = .nanoseconds(Int64(simulation.now.since(begin)))
-    // From here on nothing is shared any more, splits or not.
+    // From here on, two holders are a violation even in trials with partitions.
     simulation.judgesLocks = true
     for _ in 0..<30 {
       look()

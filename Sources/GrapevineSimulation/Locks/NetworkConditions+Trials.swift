@@ -1,12 +1,12 @@
 import GrapevineCore
 
 extension NetworkConditions {
-  /// A random network for a trial of locks, with up to 20 % loss, duplication and reordering.
+  /// Creates a random network for a lock trial, with up to 20% loss, duplication and reordering.
   ///
   /// - Parameters:
-  ///   - latencyLimit: About the highest mean latency, in microseconds.
-  ///   - lossOdds: How many of how many networks lose packets.
-  ///   - random: Draws the values.
+  ///   - latencyLimit: The approximate upper limit of the mean latency, in microseconds.
+  ///   - lossOdds: The probability that the network loses packets, as numerator and denominator.
+  ///   - random: The source of randomness.
   init(latencyLimit: UInt64, lossOdds: (UInt64, UInt64), _ random: inout Xoshiro256) {
     self.init()
     latency = .exponential(

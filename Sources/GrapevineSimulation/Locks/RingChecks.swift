@@ -1,15 +1,15 @@
 import GrapevineCore
 import GrapevineHandOver
 
-/// The five promises of a lock ring, checked from what its workers and engines do.
+/// Checks a lock ring's five guarantees: exclusion, fencing, stability, progress and economy.
 ///
-/// It trusts an engine to say which locks it holds and which members it takes for live.
+/// It trusts an engine to report which locks it holds and which members it considers live.
 final class RingChecks {
-  /// The trouble that the ring is going through, which decides what it may do.
+  /// The kind of disruption in progress, which determines the allowed behavior.
   enum Expectation: Equatable {
     /// Every holder runs and reaches its ring, and no key has a reason to move.
     case nothing
-    /// Members join and leave in good order, one after the other.
+    /// Members join and leave gracefully, one at a time.
     case plan(members: Int, joins: Int, leaves: Int)
     /// Any fault but a split.
     case faults
@@ -18,28 +18,28 @@ final class RingChecks {
 
   private struct Grant {
     let epoch: LockEpoch
-    /// The processes that know of it: the holder, and the members that agreed.
+    /// The processes that know of the grant: the holder, and the members that agreed to it.
     var witnesses: [Int]
   }
 
   /// The longest time that a key lacks a holder while all nodes agree on the members.
   static let gapLimit = Duration.seconds(3)
-  /// The same if a member is in its grace period, or is in the ring and never asks for keys.
+  /// The same limit while a member is in its grace period, or is in the ring but requests no keys.
   static let longGapLimit = Duration.seconds(10)
-  /// How long after that agreement a holder may still have an outdated epoch.
+  /// How long a holder may keep an outdated epoch after all nodes agree on the members.
   static let fencingLimit = Duration.seconds(2)
-  /// The longest time from the end of all faults until no key moves any more.
+  /// The time allowed from the end of all faults until keys stop moving.
   static let settlingLimit = Duration.seconds(90)
-  /// A ring without a change for this long has no timer left.
+  /// A ring that hasn't changed for this long has no pending timers.
   private static let quietTime = Duration.seconds(8)
 
   private unowned let trial: HandOverTrial
   private var expectation = Expectation.faults
   private var grants: [LockID: [Grant]] = [:]
   private var gapBeganAt: [LockID: Instant] = [:]
-  /// The nodes that were paused for longer than all members allow.
+  /// The nodes that were paused for longer than some member's grace allows.
   private var overpaused: Set<Int> = []
-  /// Since when no fault is in force, and all nodes agree on the members; nil otherwise.
+  /// Since when no fault has been active and all nodes have agreed on the members, or nil.
   private var calmSince: Instant?
   private var allowsLongGapsUntil = Instant.zero
   private var changedAt = Instant.zero
@@ -76,7 +76,7 @@ final class RingChecks {
   func recordChange() { changedAt = simulation.now }
 
   func paused(_ node: Int, for time: Duration) {
-    // Members that have just joined, or will, may not have told their setting.
+    // New or future members may not have announced their `suspicionGrace` yet.
     let limit = expectation == .nothing ? harmlessPause : GossipConfiguration().interval * 2
     if time >= limit + .milliseconds(1) { overpaused.insert(node) }
   }
@@ -137,7 +137,7 @@ extension RingChecks {
     guard trial.sharesEvenly else { return }
     func share(among count: Int) -> Int { (trial.ringKeys.count + count - 1) / count }
     let moveLimit = joins * share(among: members + 1) + leaves * share(among: members)
-    // A change that overlaps the last one's drains can alter the plan while keys are on their way.
+    // A change that overlaps the previous change's drains can alter the plan while keys are moving.
     let shareLimit = share(among: min(members, members + joins - leaves)) * 11 / 10 + 1
     if moveCount > moveLimit {
       fail(.economy, worker.node, "\(moveCount) keys moved, where \(moveLimit) are enough")
@@ -213,7 +213,9 @@ extension RingChecks {
     if gap > limit { fail(.progress, 0, "\(key.name) has had no holder for \(limit)") }
   }
 
-  /// An epoch counts while a process that knows of it runs: otherwise nobody could tell the holder.
+  /// Checks that a holder's epoch is the highest that any live process knows of.
+  ///
+  /// A higher epoch without a live witness doesn't count, because the holder could not learn of it.
   private func checkEpoch(_ epoch: LockEpoch, of lock: LockID, _ node: Int) {
     guard simulation.read(node, { engine, _ in engine.lockEpoch(of: lock) }) == epoch,
       let higher = grants[lock]?.last(where: { $0.epoch > epoch && !$0.witnesses.isEmpty })

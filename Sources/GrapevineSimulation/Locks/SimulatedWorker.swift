@@ -1,17 +1,18 @@
 import GrapevineCore
 import GrapevineHandOver
 
-/// A process that serves the keys of a lock ring: a `HandOver`, its engine as the store, and work.
+/// A simulated process that serves a lock ring's keys, using a `HandOver` with its engine as the
+/// store.
 ///
-/// It stands in for the tasks of a real ring, so every step takes a random, short time.
+/// It replaces the tasks of a real ring, so every step takes a short, random time.
 final class SimulatedWorker {
-  /// The work of one lock.
+  /// The work that runs under one lock.
   struct Work {
     let ticket: LockTicket
     let epoch: LockEpoch
     var hasLock = true
     var cancelledAt: Instant?
-    /// Whether it ignores its cancellation until it is freed.
+    /// Whether the work ignores cancellation until `finishStuckWork()` is called.
     var isStuck = false
     var isReported = false
   }
@@ -22,9 +23,9 @@ final class SimulatedWorker {
   private var acquisitions: [LockID: LockTicket] = [:]
   private(set) var work: [Work] = []
   private(set) var isServing = false
-  /// Whether it is in the ring, and has never asked for a key.
+  /// Whether the worker is in the ring but has never requested a key.
   private(set) var isIdle = false
-  /// How often it has entered the ring.
+  /// How many times the worker has entered the ring.
   private var entryCount = 0
   /// Called when the worker has stopped serving and its work has ended.
   private var afterServing: (() -> Void)?
@@ -33,7 +34,7 @@ final class SimulatedWorker {
   private var inbox: [() -> Void] = []
   private var wakesAt = Instant.never
   private var hasNewPeers = false
-  /// Whether its process has ended.
+  /// Whether the worker's process has ended.
   var isGone = false
 
   init(node: Int, in trial: HandOverTrial) {
@@ -49,7 +50,7 @@ final class SimulatedWorker {
   var lockCount: Int { work.count(where: \.hasLock) }
 }
 
-// MARK: What its user does
+// MARK: Application calls
 
 extension SimulatedWorker {
   func enterRing(serves: Bool = true) {
@@ -102,7 +103,7 @@ extension SimulatedWorker {
     flush()
   }
 
-  /// Lets all stuck work end.
+  /// Finishes all stuck work.
   func freeWork() {
     for item in work where item.isStuck { finish(item.ticket) }
     flush()
@@ -112,7 +113,7 @@ extension SimulatedWorker {
 // MARK: Steps
 
 extension SimulatedWorker {
-  /// Runs `step` after `delay`, or once the process runs again.
+  /// Runs `step` after `delay`, or later if the process is paused at that time.
   func later(_ delay: Duration, _ step: @escaping () -> Void) {
     simulation.plan(at: simulation.now + delay) { [self] _ in
       inbox.append(step)
@@ -127,7 +128,7 @@ extension SimulatedWorker {
     }
   }
 
-  /// Handles an event of the engine, which can't be called at this moment.
+  /// Queues the handling of an engine event, because the engine can't be re-entered here.
   func handle(_ event: EngineEvent) {
     guard isInRing else { return }
     switch event {
@@ -230,7 +231,7 @@ extension SimulatedWorker {
     work[index].cancelledAt = simulation.now
     trial.checks.workCancelled(on: ticket.lock, by: self)
     guard let time = trial.drawStopTime() else { return work[index].isStuck = true }
-    // The tickets of a later membership begin anew.
+    // Ticket numbers restart when the worker re-enters the ring, so ignore a stale ticket.
     later(time) { [self, entryCount] in if self.entryCount == entryCount { finish(ticket) } }
   }
 

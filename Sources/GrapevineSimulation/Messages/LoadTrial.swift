@@ -1,8 +1,8 @@
 import GrapevineCore
 
-/// Broadcasts under load, with slow members or a thin link, all by the seed.
+/// A seeded simulation of broadcasts under load, with slow members or a low-bandwidth link.
 package final class LoadTrial {
-  /// What came of it.
+  /// The results of a trial.
   package struct Report: Sendable, Hashable {
     package var broadcasts = 0
     /// The longest time that a healthy member waited for a broadcast.
@@ -24,7 +24,7 @@ package final class LoadTrial {
   private var random: Xoshiro256
   private var report = Report()
   private var sentAt: [Instant] = []
-  /// By node the broadcasts that it has got, and its longest wait for one.
+  /// For each node, the number of broadcasts received and the longest delivery delay.
   private var progress: [(count: Int, longestDelay: UInt64)]
 
   private static let stepTime = Duration.milliseconds(10)
@@ -46,9 +46,9 @@ package final class LoadTrial {
     }
   }
 
-  /// Runs it.
+  /// Runs the trial.
   ///
-  /// - Throws: the first broken promise.
+  /// - Throws: The first violation.
   package func run() throws(Violation) -> Report {
     simulation.eventHandler = { [unowned self] in
       guard case .message(.broadcast) = $0.event else { return }
@@ -60,7 +60,7 @@ package final class LoadTrial {
     return report
   }
 
-  /// Up to a third of the members get a part of a processor, or a link that is too thin.
+  /// Broadcasts while up to a third of the members pause periodically or have too little bandwidth.
   private func outrunSlowMembers() throws(Violation) {
     let healthyCount = size - 1 - random.index(max(1, (size - 1) / 3))
     let payloadSize = 3_000 + random.index(12_000)
@@ -91,7 +91,7 @@ package final class LoadTrial {
     }
   }
 
-  /// The sender's own link has a queue of 50 to 200 ms, and five seconds' worth of broadcasts.
+  /// Sends five seconds' worth of broadcasts over a slow uplink with a queue of 50 to 200 ms.
   private func floodThinLink() throws(Violation) {
     let rate = 250_000 + random.index(1_000_000)
     simulation.setBandwidth(0, bytesPerSecond: UInt64(rate))

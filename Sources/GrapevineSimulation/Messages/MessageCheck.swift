@@ -1,9 +1,9 @@
 package import GrapevineCore
 
-/// Holds the messages that nodes report against those that a ``MessageTrial`` sent.
+/// Checks the messages that nodes receive against the messages that a ``MessageTrial`` sent.
 ///
-/// It knows messages by the payloads that it makes, so it isn't among ``allChecks``. It trusts the
-/// engines only on when they first knew of another member.
+/// It identifies messages by payloads that it generates itself, so it isn't in ``allChecks``. It
+/// trusts an engine only for the time at which it first learned of another member.
 package final class MessageCheck: Check {
   package override class var name: String { "messages" }
   package override class var reason: String {
@@ -11,10 +11,10 @@ package final class MessageCheck: Check {
       + "counted, and each recipient of a call has one outcome"
   }
 
-  /// One run of a node.
+  /// One instance of a node.
   private final class Process {
     var joinedAt = Instant.never
-    /// By topic when each broadcast was sent, and what it was.
+    /// For each topic, the send time and payload of each broadcast.
     var broadcasts = [[(time: Instant, payload: [UInt8])]](repeating: [], count: topics.count)
     var cursors: [Source: Cursor] = [:]
     var takenCalls: Set<CallID> = []
@@ -26,14 +26,14 @@ package final class MessageCheck: Check {
   }
 
   private struct Cursor {
-    /// The number after that of the last message; nil before the first.
+    /// The next expected message number, or nil before the first message.
     var next: Int?
-    /// Counted as missed since then.
+    /// The number of messages reported as missed since the last received one.
     var missed = 0
   }
 
   package static let topics = ["a", "cache", String(repeating: "é", count: 50)]
-  /// Says that no fault explains a missed broadcast of a sender that runs.
+  /// Whether missing a broadcast from a live sender is a violation.
   package var forbidsMisses = false
 
   private var processes: [Process] = []
@@ -47,7 +47,7 @@ package final class MessageCheck: Check {
     processes.append(Process())
   }
 
-  /// A node's next broadcast on a topic: its number, and `size` bytes that depend on their place.
+  /// Returns the payload for a node's next broadcast: its number, then `size` patterned bytes.
   package func payload(of node: Int, topic: Int, size: Int) -> [UInt8] {
     let number = processes[current[node]].broadcasts[topic].count
     var bytes: [UInt8] = []
@@ -59,7 +59,7 @@ package final class MessageCheck: Check {
     processes[current[node]].broadcasts[topic].append((simulation.now, payload))
   }
 
-  /// Notes a call, which members answer with its own payload.
+  /// Records a call, which each recipient answers by echoing its payload.
   package func noteCall(_ id: CallID, _ payload: [UInt8], to members: [MemberID]) {
     calls[id] = (payload, members)
   }
@@ -87,7 +87,8 @@ package final class MessageCheck: Check {
     }
   }
 
-  /// A live node that has neither got nor counted a broadcast which some live node has got.
+  /// Finds a live node that neither received nor reported missing a broadcast that another
+  /// received.
   package func firstShortfall() -> (node: Int, detail: String)? {
     for process in processes.indices {
       for topic in Self.topics.indices {
@@ -112,7 +113,7 @@ package final class MessageCheck: Check {
     }
     let cursor = processes[current[node]].cursors[source] ?? Cursor()
     let expected = (cursor.next ?? firstOwed(source, to: node)) + cursor.missed
-    // A newcomer may begin with earlier ones.
+    // A new member may also receive broadcasts from before it joined.
     if cursor.next == nil ? number > expected : number != expected {
       fail(node, "got broadcast \(number) in place of \(expected): \(message)")
     }
@@ -134,7 +135,7 @@ package final class MessageCheck: Check {
     return Source(process: process, topic: topic)
   }
 
-  /// The number of the first broadcast that was sent after a node had joined.
+  /// Returns the number of the first broadcast that was sent after the node joined.
   private func firstOwed(_ source: Source, to node: Int) -> Int {
     let joinedAt = processes[current[node]].joinedAt
     return processes[source.process].broadcasts[source.topic].count { $0.time < joinedAt }

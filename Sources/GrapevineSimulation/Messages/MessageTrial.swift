@@ -1,17 +1,17 @@
 import GrapevineCore
 
-/// Nodes that broadcast and ask while they crash, restart, pause and are cut off, all by the seed.
+/// A seeded simulation of broadcasts and calls under crashes, restarts, pauses and partitions.
 ///
-/// In half of the trials all faults end within the retention, and nothing may be missed. The others
-/// have long cuts and tight limits.
+/// In half of the trials, all faults end within the retention period, and no broadcast may be
+/// missed. The other half have long partitions and tight limits.
 package final class MessageTrial {
-  /// What came of it.
+  /// The results of a trial.
   package struct Report: Sendable, Hashable {
     package var broadcasts = 0
-    /// Broadcasts received, and those counted as missed, over all nodes.
+    /// The number of broadcasts received, summed over all nodes.
     package var deliveries = 0
     package var missed = 0
-    /// Messages for which their sender had no room.
+    /// The number of messages refused because the sender was at capacity.
     package var refusals = 0
     package var answers = 0
     package var unanswered = 0
@@ -27,7 +27,7 @@ package final class MessageTrial {
   private let sizeLimit: Int
   private var random: Xoshiro256
   private var report = Report()
-  /// By node the calls of its process.
+  /// For each node, the calls that its current process has made.
   private var calls = PerNode<[CallID]>()
 
   private static let stepTime = Duration.milliseconds(100)
@@ -50,9 +50,9 @@ package final class MessageTrial {
     check.forbidsMisses = !isHarsh
   }
 
-  /// Runs it.
+  /// Runs the trial.
   ///
-  /// - Throws: the first broken promise.
+  /// - Throws: The first violation.
   package func run() throws(Violation) -> Report {
     simulation.eventHandler = { [unowned self] in take($0.event, at: $0.node) }
     let expiry = Duration.seconds(isHarsh ? 5 + random.index(60) : 60)
@@ -64,7 +64,7 @@ package final class MessageTrial {
       for node in simulation.liveNodes where random.chance(1, outOf: UInt64(2 * nodeCount)) {
         random.chance(1, outOf: 4) ? ask(by: node) : broadcast(by: node)
       }
-      // Faults strike while messages are on their way.
+      // Inject faults while messages are in flight.
       try simulation.run(for: .microseconds(random.below(10_000)))
       strike()
       try simulation.run(for: Self.stepTime)
@@ -92,7 +92,7 @@ package final class MessageTrial {
   }
 }
 
-// MARK: What nodes do
+// MARK: Workload
 
 extension MessageTrial {
   private func drawSize() -> Int {
@@ -146,7 +146,7 @@ extension MessageTrial {
   }
 }
 
-// MARK: What is done to them
+// MARK: Faults
 
 extension MessageTrial {
   private func strike() {
@@ -194,7 +194,10 @@ extension MessageTrial {
     simulation.addSeeds(node, others)
   }
 
-  /// Ends the faults but loss; then all must come to have or count everything, and answer all.
+  /// Ends all faults except loss, and requires that every broadcast is received or counted as
+  /// missed.
+  ///
+  /// Then it ends the loss too, and requires that every member answers a final call.
   private func settle() throws(Violation) {
     simulation.healAll()
     for node in simulation.nodeIndices {

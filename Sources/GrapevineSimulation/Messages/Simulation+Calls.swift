@@ -1,7 +1,8 @@
 package import GrapevineCore
 
+/// Lets simulated applications respond to incoming calls.
 extension Simulation {
-  /// Has a node respond to a call in the next step, as its program would; for event handlers.
+  /// Schedules a node's response to a call for the next step, so that event handlers can use it.
   package func respond(
     to call: IncomingCall,
     at node: Int,
@@ -10,7 +11,7 @@ extension Simulation {
     plan(at: now, for: node) { simulation in
       guard simulation.state(of: node) == .running else { return }
       let response = makeResponse()
-      // The program may have ended its own process.
+      // `makeResponse` may have crashed the node's own process.
       guard simulation.state(of: node) == .running else { return }
       simulation.mutate(node) { engine, now in try? engine.respond(response, to: call, now: now) }
     }

@@ -1,11 +1,11 @@
 import GrapevineCore
 
-/// One direction of one connection, as occurrences name it.
+/// Identifies one direction of a simulated TCP connection.
 package struct StreamHandle: Hashable, Sendable {
   let connection: Int
-  /// Tells a connection from an earlier one that had the same slot.
+  /// Distinguishes the connection from earlier ones in the same slot.
   let serial: Int
-  /// Says whether the direction leads from the opener to the acceptor.
+  /// Whether the direction leads from the opener to the acceptor.
   let isForward: Bool
 
   var reversed: StreamHandle {
@@ -17,32 +17,33 @@ package struct StreamHandle: Hashable, Sendable {
 struct Connection {
   let serial: Int
   let opener: Int
-  /// The address that the opener dialled.
+  /// The address that the opener dialed.
   let target: Endpoint
-  /// The opener's address, with a port of the moment.
+  /// The opener's address, with an ephemeral port.
   let source: Endpoint
   let openedAt: UInt64
-  /// The node that had the address when it was dialled; nil if none had.
+  /// The node that had the address when it was dialed, or nil if there was none.
   let acceptor: Int?
-  /// Whether it passes a proxy in front of the acceptor.
+  /// Whether the connection goes through a proxy in front of the acceptor.
   let isProxied: Bool
   var openerStream: StreamID?
   var acceptorStream: StreamID?
-  /// The ends that may write: the opener once it is answered, the acceptor once it is asked.
+  /// Whether the opener may write, which it may once the handshake has completed.
   var openerIsConnected = false
+  /// Whether the acceptor may write, which it may once it has received the connection request.
   var acceptorIsConnected = false
-  /// Since when nothing passes: a partition, or a dead host at one end.
+  /// When a partition or a dead host began to block the connection.
   var stalledSince: UInt64?
   var forward = Direction()
   var backward = Direction()
 
-  /// The part of a stream that travels at once.
+  /// A part of a stream that is delivered as one unit.
   struct Piece {
     let content: Content
     let arrival: UInt64
-    /// The end's own system says it: no network is in between.
+    /// Whether the receiver's own kernel generated the chunk, so that it bypasses the network.
     var isLocal = false
-    /// The target's system has answered the connection request, its process has not.
+    /// Whether the target's kernel has accepted the connection request while its process is paused.
     var isAnswered = false
   }
 
@@ -54,15 +55,15 @@ struct Connection {
   }
 
   struct Direction {
-    /// What the process has queued and its socket has not taken.
+    /// The bytes that the process has queued but not yet written to its socket.
     var pending = PeekableQueue<UInt8>()
-    /// The process ends the connection once `pending` is sent.
+    /// Whether the connection closes once `pending` has been sent.
     var isFinishing = false
     var flight = PeekableQueue<Piece>()
-    /// Bytes that the peer has not read, or not known here to have.
+    /// The number of bytes sent that the peer has not yet acknowledged.
     var unacknowledged = 0
     var lastArrival: UInt64 = 0
-    /// When the occurrence for the first piece of `flight` is due; nil if there is none.
+    /// The scheduled delivery time of the first chunk in `inFlight`, or nil if none is scheduled.
     var scheduledAt: UInt64?
   }
 
@@ -71,13 +72,13 @@ struct Connection {
     _modify { if isForward { yield &forward } else { yield &backward } }
   }
 
-  /// The address that the acceptor sees: a proxy connects from a port of its own.
+  /// The source address that the acceptor sees, which has a different port behind a proxy.
   var seenSource: Endpoint { isProxied ? source.with(port: source.port - 20_000) : source }
 
-  /// The node that sends in a direction; nil for an address without node.
+  /// Returns the node that sends in a direction, or nil if no node had the dialed address.
   func sender(_ isForward: Bool) -> Int? { isForward ? opener : acceptor }
   func receiver(_ isForward: Bool) -> Int? { isForward ? acceptor : opener }
-  /// The sender's name for the stream; nil once that process is done with it.
+  /// Returns the sender's stream ID, or nil once the sender has closed the stream.
   func senderStream(_ isForward: Bool) -> StreamID? { isForward ? openerStream : acceptorStream }
   func receiverStream(_ isForward: Bool) -> StreamID? { isForward ? acceptorStream : openerStream }
 
@@ -90,7 +91,7 @@ struct Connection {
   }
 }
 
-/// The connections that are not over, in slots that are used again.
+/// The open connections, stored in reusable slots.
 struct ConnectionTable {
   private var slots: [Connection?] = []
   private var free: [Int] = []
@@ -103,7 +104,7 @@ struct ConnectionTable {
     _modify { yield &slots[index] }
   }
 
-  /// Puts a connection that `make` creates with its serial number in a slot.
+  /// Creates a connection by calling `make` with the next serial number, and stores it in a slot.
   mutating func add(_ make: (_ serial: Int) -> Connection) -> StreamHandle {
     madeCount += 1
     let connection = make(madeCount)
@@ -118,7 +119,7 @@ struct ConnectionTable {
     return StreamHandle(connection: index, serial: madeCount, isForward: true)
   }
 
-  /// Says whether the handle's connection is still there.
+  /// Returns whether the handle's connection still exists.
   func isCurrent(_ handle: StreamHandle) -> Bool {
     slots[handle.connection]?.serial == handle.serial
   }

@@ -1,6 +1,6 @@
 package import GrapevineCore
 
-/// How long a packet travels one way: a distribution to draw from.
+/// A probability distribution of one-way packet latency.
 package struct Latency: Sendable, Hashable {
   private let floor: UInt64
   private let shape: Shape
@@ -11,12 +11,12 @@ package struct Latency: Sendable, Hashable {
     case exponential(mean: UInt64)
   }
 
-  /// The same time for each packet.
+  /// A constant latency.
   package static func fixed(_ time: Duration) -> Latency {
     Latency(floor: time.wholeNanoseconds, shape: .fixed)
   }
 
-  /// Any time of the range, each as likely as the other.
+  /// A latency that is uniformly distributed over `range`.
   package static func uniform(_ range: ClosedRange<Duration>) -> Latency {
     let floor = range.lowerBound.wholeNanoseconds
     return Latency(
@@ -25,7 +25,7 @@ package struct Latency: Sendable, Hashable {
     )
   }
 
-  /// A time of at least `floor`, and above it exponential with the mean `mean`.
+  /// A latency of `floor` plus an exponentially distributed delay with the given mean.
   package static func exponential(floor: Duration, mean: Duration) -> Latency {
     Latency(
       floor: floor.wholeNanoseconds,
@@ -42,7 +42,7 @@ package struct Latency: Sendable, Hashable {
     }
   }
 
-  /// The next packet's time in nanoseconds.
+  /// Returns a random latency in nanoseconds.
   package func draw(_ random: inout Xoshiro256) -> UInt64 {
     switch shape {
     case .fixed: floor
@@ -51,10 +51,10 @@ package struct Latency: Sendable, Hashable {
     }
   }
 
-  /// A draw of the exponential distribution with the mean 1.
+  /// Samples the exponential distribution with mean 1.
   ///
-  /// It is −ln of a uniform draw, by a series of `+ × ÷` alone: the same on every machine, which
-  /// a mathematical library's logarithm need not be.
+  /// This computes −ln of a uniform sample with a series that uses only basic arithmetic. Unlike a
+  /// math library's logarithm, it gives the same result on every machine.
   private static func unitExponential(_ random: inout Xoshiro256) -> Double {
     let bits = random.next() | 1
     let halvings = bits.leadingZeroBitCount

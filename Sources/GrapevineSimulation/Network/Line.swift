@@ -1,11 +1,11 @@
-/// A line of limited bandwidth: one packet after the other, with a queue before it.
+/// The transmit queue of a link with limited bandwidth, which sends one packet at a time.
 package struct Line {
-  /// When the last byte of all that was queued will have left.
+  /// The time at which the last queued byte will have been sent.
   private var freeAt: UInt64 = 0
 
   package init() {}
 
-  /// The time when `size` bytes that come at `time` have left; nil if the queue is full.
+  /// Queues `size` bytes at `time` and returns their departure time, or nil if the queue is full.
   package mutating func send(_ size: Int, at time: UInt64, rate: UInt64, queueLimit: UInt64?)
     -> UInt64?
   {

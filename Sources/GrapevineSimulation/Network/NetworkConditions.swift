@@ -1,43 +1,42 @@
 import GrapevineCore
 
-/// What the simulated network is like, wherever no rule for a link says otherwise.
+/// The simulated network's latency, loss and limits, unless a ``LinkRule`` overrides them.
 package struct NetworkConditions: Sendable, Hashable {
-  /// The time that a packet travels one way.
+  /// The one-way latency of a packet.
   package var latency = Latency.fixed(.milliseconds(1))
-  /// The share of packets that are lost; on streams a loss costs time.
+  /// The fraction of packets that are lost; on streams, a loss causes a retransmission delay.
   package var loss = Ratio.never
-  /// The share of datagrams that come twice.
+  /// The fraction of datagrams that are delivered twice.
   package var duplication = Ratio.never
-  /// The share of datagrams that are held up, so that later ones overtake them.
+  /// The fraction of datagrams that are delayed, so that later ones overtake them.
   package var reordering = Ratio.never
-  /// The longest time that a held-up datagram comes late.
+  /// The maximum extra delay of a reordered datagram.
   package var reorderingDelay = Duration.milliseconds(20)
-  /// The largest datagram's payload that passes; larger ones vanish.
+  /// The maximum datagram payload in bytes; larger datagrams are silently dropped.
   package var datagramSizeLimit = 65_507
-  /// Bytes a second of each link between two nodes; nil for no limit.
+  /// The bandwidth of each link between two nodes in bytes per second, or nil for no limit.
   package var linkBandwidth: UInt64?
-  /// Bytes a second of each node, out and in apart; nil for no limit.
+  /// The bandwidth of each node in bytes per second and direction, or nil for no limit.
   package var nodeBandwidth: UInt64?
-  /// The bytes that wait for a slow line before further datagrams are dropped.
+  /// How many bytes can queue for a slow link before further datagrams are dropped.
   package var lineQueueLimit: UInt64 = 262_144
-  /// The bytes of datagrams that wait for a paused process before further ones are dropped.
+  /// How many bytes are buffered for a paused process before further datagrams are dropped.
   package var receiveBufferSize = 212_992
-  /// The bytes of a stream that are under way or unread by the peer, each way.
+  /// The maximum number of unacknowledged bytes in each direction of a stream.
   package var streamWindow = 131_072
-  /// The time after which a stream that nothing passes is broken off.
+  /// How long a stream may stall before it is closed.
   package var streamTimeout = Duration.seconds(5)
-  /// The time after which a lost part of a stream is sent again.
+  /// The initial retransmission timeout for lost stream data.
   package var retransmissionDelay = Duration.milliseconds(200)
 
   package init() {}
 }
 
-/// What one direction of one link has otherwise than the ``NetworkConditions``; nil changes
-/// nothing.
+/// Overrides of the ``NetworkConditions`` for one direction of a link; nil keeps the default.
 package struct LinkRule: Sendable, Hashable {
   package var latency: Latency?
   package var loss: Ratio?
-  /// The largest datagram's payload that passes: a black hole for larger ones.
+  /// The maximum datagram payload in bytes; larger datagrams are silently dropped.
   package var datagramSizeLimit: Int?
   package var bandwidth: UInt64?
   /// Whether a REJECT rule refuses new connections.
@@ -58,24 +57,24 @@ package struct LinkRule: Sendable, Hashable {
   }
 }
 
-/// Datagrams that the network did not deliver, by reason, and those that it multiplied.
+/// Counts of the datagrams that the network dropped (by reason), duplicated or reordered.
 package struct NetworkCounters: Sendable, Hashable {
   package var lost = 0
   package var duplicated = 0
   package var reordered = 0
   /// Sent across a partition.
   package var cut = 0
-  /// Larger than the path takes.
+  /// Larger than the path allows.
   package var tooLarge = 0
-  /// Sent on a line whose queue was full.
+  /// Sent on a link whose queue was full.
   package var queueFull = 0
-  /// Sent to a process that slept with a full buffer.
+  /// Sent to a paused process whose receive buffer was full.
   package var bufferFull = 0
   /// Sent to an address where no process runs.
   package var nobodyThere = 0
 }
 
-/// What one process sent and received since its slot was made.
+/// The traffic that one node has sent and received, across all of its restarts.
 package struct Traffic: Sendable, Hashable {
   package var packetsOut = 0
   package var packetsIn = 0
@@ -89,7 +88,7 @@ package struct Traffic: Sendable, Hashable {
   package var streamsIn = 0
   package var streamBytesOut = 0
   package var streamBytesIn = 0
-  /// The most bytes that ever waited in one stream for its socket.
+  /// The largest number of bytes ever queued on one stream.
   package var streamQueuePeak = 0
 
   /// The bytes of a datagram's IPv4 and UDP headers.

@@ -1,6 +1,6 @@
 import GrapevineCore
 
-/// A datagram under way.
+/// A datagram in flight.
 struct Packet {
   var bytes: [UInt8] = []
   var source = Endpoint(ipv4: 0, port: 0)
@@ -9,7 +9,7 @@ struct Packet {
   var targetNode = 0
 }
 
-/// The datagrams under way; their buffers are used again and again.
+/// Stores the datagrams in flight and reuses their buffers.
 struct PacketPool {
   private var packets: [Packet] = []
   private var free: [Int] = []
@@ -36,7 +36,7 @@ struct PacketPool {
 
   subscript(index: Int) -> Packet { packets[index] }
 
-  /// Takes the bytes out for the delivery; `remove(_:returning:)` brings their buffer back.
+  /// Moves the packet's bytes out for delivery; `remove(_:returning:)` returns the buffer.
   mutating func takeBytes(_ index: Int) -> [UInt8] {
     var bytes: [UInt8] = []
     swap(&bytes, &packets[index].bytes)

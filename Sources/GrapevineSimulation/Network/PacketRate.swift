@@ -1,9 +1,9 @@
-/// How many packets a node sends, over the last second.
+/// Counts the packets that a node sent in the last second.
 ///
-/// The second moves on by tenths: a burst is never cut in two by where seconds begin.
+/// The window slides in steps of 100 ms, so a burst that crosses a second boundary counts as one.
 package struct PacketRate: Sendable {
   private var counts: [10 of UInt32] = .init(repeating: 0)
-  /// The tenth of a second, since the run's start, that is being counted.
+  /// The index of the current 100 ms bucket, counted from the start of the run.
   private var tenth: UInt64 = 0
   private var total: UInt32 = 0
 
@@ -13,7 +13,7 @@ package struct PacketRate: Sendable {
 
   /// Counts a packet.
   ///
-  /// - Returns: the packets of the last second, this one included.
+  /// - Returns: The number of packets in the last second, including this one.
   package mutating func count(at time: UInt64) -> Int {
     let now = time / Self.tenthSize
     if now != tenth { moveOn(to: now) }

@@ -1,9 +1,9 @@
-/// The number of one partition, by which it is healed.
+/// Identifies a network partition, so that it can be healed later.
 package struct PartitionID: Hashable, Sendable {
   let rawValue: Int
 }
 
-/// A cut through the network: nothing passes from the one set of nodes to the other.
+/// A network partition that blocks traffic from one set of nodes to another.
 struct Partition {
   let id: PartitionID
   private let sources: NodeSet
@@ -23,7 +23,7 @@ struct Partition {
   }
 }
 
-/// A set of node numbers that is asked for every packet.
+/// A set of node indices with fast lookup, since it is queried for every packet.
 private struct NodeSet {
   private var isMember: [Bool]
 

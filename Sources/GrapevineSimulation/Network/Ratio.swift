@@ -1,6 +1,6 @@
 package import GrapevineCore
 
-/// A share as a fraction of whole numbers, so that no rounding decides a run.
+/// A probability stored as a fraction of integers, so that rounding can't affect a run.
 package struct Ratio: Sendable, Hashable {
   package let numerator: UInt64
   package let denominator: UInt64
@@ -14,13 +14,13 @@ package struct Ratio: Sendable, Hashable {
     self.denominator = denominator
   }
 
-  /// The share nearest to `share` in billionths.
+  /// Creates the ratio nearest to `fraction`, in billionths.
   package init(_ share: Double) {
     precondition((0...1).contains(share), "\(share) is no share of a whole")
     self.init(UInt64(share * 1e9 + 0.5), outOf: 1_000_000_000)
   }
 
-  /// The share as a number, for comparing.
+  /// The ratio as a floating-point number, for comparisons.
   var share: Double { Double(numerator) / Double(denominator) }
 
   package static let never = Ratio(0, outOf: 1)
@@ -28,14 +28,14 @@ package struct Ratio: Sendable, Hashable {
 
   package static func percent(_ count: UInt64) -> Ratio { Ratio(count, outOf: 100) }
 
-  /// Draws whether the chance came true; a chance of zero draws nothing.
+  /// Returns true with this probability; a probability of zero consumes no random number.
   package func isHit(_ random: inout Xoshiro256) -> Bool {
     numerator > 0 && random.chance(numerator, outOf: denominator)
   }
 }
 
 extension Ratio: CustomStringConvertible {
-  /// The share in percent, such as `12.5 %`.
+  /// The ratio as a percentage, such as `12.5 %`.
   package var description: String {
     guard numerator > 0 else { return "never" }
     let tenths = (1_000 * numerator + denominator / 2) / denominator

@@ -1,24 +1,24 @@
-/// What is due at one moment of a run; plain numbers, so that moving it about costs nothing.
+/// An event in the simulator's time-ordered queue, stored as plain integers so it is cheap to copy.
 package enum Occurrence: Sendable {
-  /// The engine of a node may have something to do.
+  /// A node's engine may have reached its deadline.
   case wake(node: Int)
-  /// A datagram comes to its target's line.
+  /// A datagram reaches its target's downlink.
   case arrival(packet: Int)
-  /// A datagram has passed its target's line.
+  /// A datagram has passed its target's downlink.
   case delivery(packet: Int)
-  /// The next part of a stream has come.
+  /// The next chunk of a stream arrives.
   case streamPiece(StreamHandle)
   /// The sender of a stream learns that `count` bytes were read.
   case streamAcknowledgement(StreamHandle, count: Int)
-  /// A stream that is not connected, or that nothing passes, may have to be broken off.
+  /// A connection that is still connecting or stalled may have timed out.
   case streamTimeout(StreamHandle)
-  /// Something that the scenario planned.
+  /// An action that the scenario scheduled, as an index into `scheduledActions`.
   case plan(Int)
 }
 
-/// What is due, the earliest first; at one time in the order of insertion.
+/// A min-heap of scheduled events, ordered by time and then by insertion order.
 ///
-/// It has four children a node and no type parameter: half of a run's work passes through it.
+/// The heap is 4-ary and not generic, for speed: half of a run's work passes through it.
 package struct EventHeap {
   private var slots: [Slot] = []
   private var insertionCount: UInt64 = 0
@@ -38,7 +38,7 @@ package struct EventHeap {
 
   package var nextTime: UInt64? { slots.first?.time }
 
-  /// - Complexity: O(log of what is planned).
+  /// - Complexity: O(log n), where n is the number of scheduled events.
   package mutating func push(_ occurrence: Occurrence, at time: UInt64) {
     let slot = Slot(time: time, order: insertionCount, occurrence: occurrence)
     insertionCount += 1
@@ -55,14 +55,14 @@ package struct EventHeap {
     }
   }
 
-  /// - Complexity: O(log of what is planned).
+  /// - Complexity: O(log n), where n is the number of scheduled events.
   package mutating func popFirst() -> (time: UInt64, occurrence: Occurrence)? {
     guard let first = slots.first, let last = slots.popLast() else { return nil }
     if !slots.isEmpty { slots.withUnsafeMutableBufferPointer { Self.sink(last, in: $0) } }
     return (first.time, first.occurrence)
   }
 
-  /// Lets a slot find its place from the top, which is free, down.
+  /// Sifts `slot` down from the vacant root to its place in the heap.
   private static func sink(_ slot: Slot, in slots: UnsafeMutableBufferPointer<Slot>) {
     var hole = 0
     while 4 * hole + 1 < slots.count {

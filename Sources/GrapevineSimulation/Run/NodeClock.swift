@@ -1,8 +1,8 @@
 package import GrapevineCore
 
-/// A process's monotonic clock: it began somewhere, and runs faster or slower than true time.
+/// A process's monotonic clock, which has an offset from simulation time and may drift.
 package struct NodeClock {
-  /// Parts of a million by which the clock runs fast; negative for slow.
+  /// The drift in parts per million: positive runs fast, negative runs slow.
   package private(set) var drift: Int64 = 0
   private var anchorTime: UInt64
   private var anchorReading: UInt64
@@ -16,7 +16,7 @@ package struct NodeClock {
 
   private var rate: UInt64 { UInt64(Int64(Self.million) + drift) }
 
-  /// What the clock shows at the true time.
+  /// Returns the clock's reading at the given simulation time.
   package func reading(at time: UInt64) -> Instant {
     let elapsed = time - anchorTime
     guard drift != 0 else { return Instant(nanoseconds: anchorReading + elapsed) }
@@ -24,7 +24,7 @@ package struct NodeClock {
     return Instant(nanoseconds: anchorReading + scaled)
   }
 
-  /// The first true time at which the clock shows `reading` or more; `UInt64.max` for never.
+  /// Returns the simulation time at which the clock reaches `reading`, or `UInt64.max` for never.
   package func time(of reading: Instant) -> UInt64 {
     guard reading != .never else { return .max }
     let span = reading.since(Instant(nanoseconds: anchorReading))
@@ -36,7 +36,7 @@ package struct NodeClock {
       .advanced(by: quotient + (remainder > 0 ? 1 : 0)).nanoseconds
   }
 
-  /// Lets the clock run at another rate from `time` on.
+  /// Changes the clock's rate from `time` on.
   package mutating func setDrift(_ partsPerMillion: Int64, at time: UInt64) {
     precondition(
       abs(partsPerMillion) < 500_000,

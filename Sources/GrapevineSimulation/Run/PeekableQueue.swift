@@ -1,4 +1,4 @@
-/// First in, first out, with a first element that can be looked at and changed in place.
+/// A FIFO queue whose first element can be read and modified in place.
 package struct PeekableQueue<Element> {
   private var elements: [Element] = []
   private var head = 0
@@ -16,7 +16,7 @@ package struct PeekableQueue<Element> {
     }
   }
 
-  /// The elements, the first of them first.
+  /// The elements in queue order.
   package var all: ArraySlice<Element> { elements[head...] }
 
   package mutating func append(_ element: Element) {
@@ -27,18 +27,18 @@ package struct PeekableQueue<Element> {
     elements.append(contentsOf: added)
   }
 
-  /// Takes the first element out.
+  /// Removes and returns the first element.
   ///
-  /// - Complexity: O(1) amortised.
+  /// - Complexity: O(1) amortized.
   package mutating func popFirst() -> Element? {
     guard let first else { return nil }
     drop(1)
     return first
   }
 
-  /// Takes the first `count` elements out.
+  /// Removes and returns the first `count` elements.
   ///
-  /// - Complexity: O(`count`) amortised.
+  /// - Complexity: O(`count`) amortized.
   package mutating func popFirst(_ count: Int) -> [Element] {
     precondition(count <= self.count, "\(count) elements asked of \(self.count)")
     let taken = Array(elements[head..<head + count])

@@ -1,14 +1,14 @@
 import GrapevineCore
 
-// What comes out of an engine besides packets and streams.
+// Hashes an engine's events and metrics into the run's fingerprint.
 extension RunFingerprint {
   mutating func absorb(_ event: EngineEvent) {
     if case .member(.keySet(let id, let entry)) = event {
-      // Most events are of this kind, and values can be long.
+      // Most events are of this kind, and values can be long, so skip the full description.
       absorb(MemberKey(id).rawValue)
       absorb(entry.version)
     } else if case .member(.joined(let id)) = event {
-      // There is one for each pair of nodes.
+      // This event occurs once per pair of nodes, so keep it cheap too.
       absorb(MemberKey(id).rawValue)
     } else if case .message(.broadcast(let message)) = event {
       absorb(message.payload)

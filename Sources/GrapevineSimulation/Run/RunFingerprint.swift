@@ -1,7 +1,6 @@
-/// A hash over all that was delivered in a run, and all that engines said: equal for equal runs, in
-/// any process.
+/// A hash of all deliveries and engine outputs in a run, used to verify determinism.
 ///
-/// It tells runs apart by accident, not against an adversary.
+/// Identical runs give the same hash in any process. The hash is not cryptographic.
 package struct RunFingerprint: Sendable, Hashable {
   package private(set) var value: UInt64 = 0x9E37_79B9_7F4A_7C15
 

@@ -1,13 +1,13 @@
 import GrapevineCore
 
-/// A rare path that some run of a campaign must take.
+/// Counts a rare code path that at least one run in a batch of seeds must take.
 ///
-/// A campaign in which one is never taken proves nothing about it, and so fails.
+/// A batch that never takes the path proves nothing about it, and therefore fails.
 package struct Sometimes: Sendable {
   package let name: String
-  /// When it counts, as a sentence without its end.
+  /// The counted condition, as a sentence without a final period.
   package let meaning: String
-  /// How often it came to pass in a run.
+  /// Returns how often the path was taken in a run.
   let count: @Sendable (Simulation, Swarm.Coverage) -> Int
 
   private init(
@@ -20,7 +20,7 @@ package struct Sometimes: Sendable {
     self.count = count
   }
 
-  /// Counted by the scenario, or by the events that engines told.
+  /// Creates a counter that reads the coverage recorded from actions and engine events.
   private static func seen(
     _ name: String,
     _ meaning: String,
@@ -29,7 +29,7 @@ package struct Sometimes: Sendable {
     Sometimes(name, meaning) { count($1) }
   }
 
-  /// Counted by the engines themselves.
+  /// Creates a counter that sums an engine metric.
   private static func metric(
     _ name: String,
     _ meaning: String,
@@ -38,7 +38,7 @@ package struct Sometimes: Sendable {
     Sometimes(name, meaning) { simulation, _ in simulation.sum(count) }
   }
 
-  /// Counted by the network.
+  /// Creates a counter that reads the network's counters.
   private static func network(
     _ name: String,
     _ meaning: String,
@@ -49,7 +49,7 @@ package struct Sometimes: Sendable {
 }
 
 extension Sometimes {
-  /// Every one that is declared, in the order of the table.
+  /// All counters, in the order in which they are printed.
   package static let all =
     processes + splits + packets + states + streams + failures + names + users + quirks
 

@@ -1,8 +1,9 @@
 import GrapevineCore
 
-// What a seed draws before its run begins.
+// Generates a run's random options from its seed: cluster size, network, workload, faults and
+// limits.
 extension Swarm {
-  /// Draws everything from `seed`.
+  /// Generates all options from `seed`.
   package static func drawOptions(_ seed: UInt64) -> Options {
     var random = Xoshiro256(seed: seed ^ 0x5377_6172_6D00_0000)
     var options = Options()
@@ -11,7 +12,7 @@ extension Swarm {
     options.configuration = drawConfiguration(&random)
     options.work = drawWork(&random)
     if random.chance(1, outOf: 2) {
-      // As long as may be, or longer by one byte.
+      // Exactly at the key size limit, or one byte over it.
       options.work.longKeySize = options.configuration.keySizeLimit + random.index(2)
     }
     options.faults = drawFaults(&random)
@@ -36,12 +37,13 @@ extension Swarm {
     options.core = [.everyone, .everyone, .living, .part][random.index(4)]
     if random.chance(1, outOf: 3) { options.lastDeathCount = 1 + random.index(options.nodeCount) }
     setNameLimit(&options, more: random.index(3 + options.nodeCount / 2))
-    // As in FoundationDB: what is on in each run would hide what it hides for ever.
-    // Both leave replicas cut off midway, which pass on what they have.
+    // As in FoundationDB, each fault site is enabled in only some runs, because a fault that is
+    // always on could hide a bug forever. Both settings below produce partial replicas, which then
+    // pass on their incomplete state.
     let isCutOff = options.profile == .hectic || options.configuration.compactThreshold == 10_000
     options.quirkSites = drawQuirkSites(isCutOff, &random)
     if options.quirkSites.contains(.hastyAccusation) {
-      // With less time than by default a refutation may come too late for what is wrong on purpose.
+      // With a shorter grace than the default, injected suspicions might be refuted too late.
       let usual = GossipConfiguration()
       options.configuration.suspicionGrace = usual.suspicionGrace
       options.configuration.loneAccuserGrace = usual.loneAccuserGrace
@@ -49,9 +51,9 @@ extension Swarm {
     return options
   }
 
-  /// What the seed draws, with another number of nodes or length.
+  /// Generates the seed's options, overriding the node count or the length of the fault phase.
   ///
-  /// All else stays as drawn, so that a failure can be looked for among fewer nodes.
+  /// The other options stay the same, so that a failure can be reproduced with fewer nodes.
   package static func drawOptions(
     _ seed: UInt64,
     nodeCount: Int?,
@@ -68,8 +70,9 @@ extension Swarm {
     return options
   }
 
-  /// Each with a chance of 1 in 4; and often those that bring snapshots where replicas are cut off
-  /// midway.
+  /// Enables each fault injection site with a probability of 1 in 4.
+  ///
+  /// In runs with partial replicas, it usually also enables the sites that cause snapshots.
   private static func drawQuirkSites(
     _ isCutOff: Bool,
     _ random: inout Xoshiro256
@@ -81,7 +84,7 @@ extension Swarm {
     }
   }
 
-  /// All names fit at every node, and often not one more.
+  /// Sets the name limit and, if the member limit was lowered, makes that exactly large enough.
   private static func setNameLimit(_ options: inout Options, more: Int) {
     options.nameLimit = options.nodeCount + more
     if options.configuration.memberLimit < 100_000 {
@@ -89,8 +92,9 @@ extension Swarm {
     }
   }
 
-  /// Few most often: what goes wrong among many mostly goes wrong among few, a hundred times as
-  /// fast.
+  /// Returns a random cluster size, usually a small one.
+  ///
+  /// Most bugs in large clusters also show in small ones, which run a hundred times faster.
   private static func drawNodeCount(_ random: inout Xoshiro256) -> Int {
     switch random.below(100) {
     case 0: 1
@@ -101,9 +105,9 @@ extension Swarm {
     }
   }
 
-  // MARK: The network
+  // MARK: Network
 
-  /// The most seconds that a packet waits for a line.
+  /// The longest time that a packet waits in a link's queue, in seconds.
   static let lineDelayLimit: UInt64 = 4
 
   static func drawConditions(_ random: inout Xoshiro256) -> NetworkConditions {
@@ -121,7 +125,7 @@ extension Swarm {
     if random.chance(1, outOf: 4) {
       conditions.datagramSizeLimit = 150 + random.index(1_000)
     }
-    // Short queues lose, long ones delay, by a bounded time.
+    // Short queues drop packets. Long queues delay them, by at most `queueDelayLimit`.
     conditions.lineQueueLimit = random.magnitude(in: 2_000...262_144)
     let leastRate = conditions.lineQueueLimit / lineDelayLimit
     if random.chance(1, outOf: 4) {
@@ -143,7 +147,7 @@ extension Swarm {
     return conditions
   }
 
-  // MARK: The work
+  // MARK: Workload
 
   private static func drawWork(_ random: inout Xoshiro256) -> Work {
     var work = Work()
@@ -160,18 +164,18 @@ extension Swarm {
     return work
   }
 
-  // MARK: The faults
+  // MARK: Faults
 
   private static func drawFaults(_ random: inout Xoshiro256) -> Faults {
     var faults = Faults()
-    // Each kind of fault is off in some runs: what one hides, another shows.
+    // Each kind of fault is off in some runs, because one fault can hide another's effects.
     func perMille(_ range: ClosedRange<UInt64>, _ share: UInt64 = 50) -> Ratio {
       random.chance(share, outOf: 100) ? Ratio(random.magnitude(in: range), outOf: 1_000) : .never
     }
     faults.crash = perMille(1...60)
     faults.restart = perMille(5...100, 90)
     faults.pause = perMille(1...80)
-    // Some sleep for longer than it takes to be called down.
+    // Some pauses last long enough for the node to be declared down.
     faults.resume = perMille(5...100, 90)
     faults.join = perMille(2...50)
     faults.leave = perMille(1...30, 40)
@@ -186,7 +190,7 @@ extension Swarm {
   }
 }
 
-// Limits of the nodes.
+// MARK: Node configuration
 extension Swarm {
   private static func drawConfiguration(_ random: inout Xoshiro256) -> GossipConfiguration {
     var configuration = GossipConfiguration()
@@ -214,7 +218,7 @@ extension Swarm {
     if random.chance(1, outOf: 2) {
       configuration.arrivalWindow = Int(random.magnitude(in: 4...128))
       configuration.silenceLimit = 5 + random.index(16)
-      // With less time a quarter of loss may keep an accused member from refuting.
+      // With a shorter grace, 25% loss could keep a suspect from refuting in time.
       configuration.loneAccuserGrace = 10 + random.index(11)
       configuration.suspicionGrace = 1 + random.index(4)
       configuration.cautionSpan = random.index(200)
@@ -245,7 +249,7 @@ extension Swarm {
       configuration.outboundStreamLimit = 1 + random.index(8)
       configuration.joinLimit = Int(random.magnitude(in: 1...64))
       configuration.spreadLimit = Int(random.magnitude(in: 1...64))
-      // Those whom the harness tells all of, and some that joins leave behind.
+      // Enough for the seeds that the harness adds, plus some that joins add.
       configuration.seedLimit = 4 + random.index(20)
       configuration.nameCheckTimeout = .milliseconds(Int64(200 + random.below(3_000)))
     }
@@ -260,11 +264,12 @@ extension Swarm {
     if random.chance(1, outOf: 8) {
       configuration.graveLifetime = .milliseconds(Int64(random.magnitude(in: 1...60_000)))
     }
-    // No shorter than what tells twins apart.
+    // Long enough for the key that distinguishes duplicate processes.
     if random.chance(1, outOf: 3) {
       configuration.keySizeLimit = Int(random.magnitude(in: 5...4_000))
     }
-    // Who has no room never agrees: it is given to every second node, and less is demanded.
+    // A node at capacity never converges, so only every second node gets this limit, and the
+    // convergence checks are relaxed.
     if random.chance(1, outOf: 3) {
       configuration.remoteStateLimit = Int(random.magnitude(in: 1...20_000))
     }
@@ -272,12 +277,12 @@ extension Swarm {
   }
 }
 
-// The profiles that are not any mix.
+// MARK: Special profiles
 extension Swarm {
-  /// What is written goes to all: so that many nodes do not take the time of many runs, they write
-  /// less.
+  /// Reduces the workload of large clusters, where replicating every write would make the run slow.
   private static func makeThrifty(_ options: inout Options) {
-    // Who has no room is offered it again with each exchange, among many for most of the time.
+    // A node at capacity is offered the same state in every exchange, which would dominate the run
+    // time.
     options.configuration.remoteStateLimit = GossipConfiguration().remoteStateLimit
     options.work.keyCount = min(options.work.keyCount, 30)
     options.work.batchSize = min(options.work.batchSize, 4)
@@ -285,14 +290,14 @@ extension Swarm {
     options.work.longKeySize = min(options.work.longKeySize, 600)
   }
 
-  /// Much is owed at once, all of it may go in packets, and few packets may wait.
+  /// Creates large backlogs that are sent entirely as datagrams, through a short packet queue.
   private static func makeDeluge(_ options: inout Options, _ random: inout Xoshiro256) {
     options.configuration.burst = 64
     options.configuration.packetQueueLimit = 64
     options.configuration.maximumPacketSize = 512
     options.configuration.streamThreshold = 1_000_000
     options.configuration.entryLimit = 1_000_000
-    // No snapshot, which takes a stream.
+    // Avoid snapshots, which need a stream.
     options.configuration.compactThreshold = 10_000
     options.work.bigValue = .never
     options.work.longKeySize = 0
@@ -303,7 +308,7 @@ extension Swarm {
     options.work.writeChance = .percent(50)
   }
 
-  /// A packet takes as long as it does over land and sea, up to half an interval.
+  /// Sets a WAN latency, with a mean of up to half an interval.
   private static func putFarApart(_ options: inout Options, _ random: inout Xoshiro256) {
     let most = options.configuration.interval.wholeNanoseconds / 2_000_000
     let mean = Duration.milliseconds(Int64(random.magnitude(in: 20...max(20, most))))
@@ -330,8 +335,7 @@ extension Swarm {
     options.faults.restart = .percent(1 + random.below(10))
   }
 
-  /// What a usual cluster meets: a good network, the defaults of failure detection, and one fault
-  /// at a time.
+  /// Models a typical cluster: a good network, default failure detection and one fault at a time.
   private static func makeCalm(_ options: inout Options, _ random: inout Xoshiro256) {
     let usual = GossipConfiguration()
     options.profile = .calm
@@ -366,8 +370,7 @@ extension Swarm {
 }
 
 extension Xoshiro256 {
-  /// A number from `range` of which the size is drawn evenly, so that small ones are as common as
-  /// large ones.
+  /// Returns a number from `range` with a uniformly random bit length, so small values are common.
   mutating func magnitude(in range: ClosedRange<UInt64>) -> UInt64 {
     precondition(range.lowerBound > 0, "the size of 0 is none")
     func width(_ number: UInt64) -> UInt64 { UInt64(64 - number.leadingZeroBitCount) }

@@ -1,64 +1,65 @@
 package import GrapevineCore
 
+/// The options of a randomized run: its profile, workload and fault probabilities.
 extension Swarm {
-  /// What kinds of trouble a run is made of.
+  /// The mix of faults in a run.
   package enum Profile: Sendable, Hashable, CaseIterable {
-    /// Any mix of faults; what they explain is not held against anyone.
+    /// Any mix of faults; false positives that the faults explain are tolerated.
     case usual
-    /// Owners compact at once while old packets are about and newcomers begin from nothing.
+    /// Owners compact immediately, while stale packets circulate and restarted nodes begin empty.
     case hectic
-    /// One fault after the other on a good network, so that every verdict is judged.
+    /// One fault at a time on a good network, so that false positives can be checked strictly.
     case calm
   }
 
-  /// Who is healed when the faults end, and so must agree.
+  /// The nodes that are healed when the faults end, and so must converge.
   package enum Core: Sendable, Hashable, CaseIterable {
-    /// All: who is dead starts again.
+    /// All nodes; dead ones are restarted.
     case everyone
-    /// All that have a process; who is dead stays so.
+    /// All nodes with a live process; dead ones stay dead.
     case living
-    /// Some of those; the others stay asleep, die, or stay cut off from the core.
+    /// A subset of the live nodes; the others stay paused, crash or stay cut off from the core.
     case part
   }
 
-  /// What one seed draws before the run begins.
+  /// The parameters of a run, generated from its seed.
   package struct Options: Sendable, Hashable {
     package var profile = Profile.usual
     package var nodeCount = 5
-    /// How many names there may be in all, those that come while it runs included.
+    /// The maximum number of distinct node names, including nodes that join during the run.
     package var nameLimit = 5
     package var configuration = GossipConfiguration()
     package var conditions = NetworkConditions()
-    /// Parts of a million by which a clock may be off, either way.
+    /// The maximum clock drift in either direction, in parts per million.
     package var drift: UInt64 = 0
-    /// How long faults go on.
+    /// How long the fault phase lasts.
     package var safetyDuration = Duration.seconds(60)
-    /// How long the core may then take to agree, once every verdict has had its time.
+    /// How long the core may then take to converge, in addition to the time for failure detection.
     package var healDuration = Duration.seconds(60)
     package var core = Core.everyone
-    /// How many of the core die together once there is accord.
+    /// How many core nodes crash together after convergence.
     package var lastDeathCount = 0
     package var work = Work()
     package var faults = Faults()
-    /// Where engines behave awkwardly, if legally.
+    /// The enabled fault injection sites, where engines make unusual but legal choices.
     package var quirkSites: [Quirks.Site] = []
 
     package init() {}
 
-    /// Says that every second node may run out of room for what others write, so that it never
-    /// holds all of it.
+    /// Whether every second node has a low `remoteStateLimit`, so that it may never store all
+    /// state.
     package var isStarved: Bool {
       configuration.remoteStateLimit < GossipConfiguration().remoteStateLimit
     }
   }
 
-  /// What the nodes' users do.
+  /// The workload that applications put on the nodes.
   package struct Work: Sendable, Hashable {
     /// How many different keys each node writes.
     package var keyCount: UInt64 = 12
-    /// The most changes that are made at once.
+    /// The maximum number of changes in one update.
     package var batchSize: UInt64 = 4
-    /// The chance of a batch in each tenth of a second.
+    /// The probability of an update in each 100 ms step.
     package var writeChance = Ratio.percent(50)
     package var deletion = Ratio.percent(30)
     package var timeToLive = Ratio.percent(12)
@@ -67,44 +68,45 @@ extension Swarm {
     package var valueSizeLimit = 120
     package var bigValue = Ratio.percent(5)
     package var bigValueSizeLimit = 8_000
-    /// The bytes to which every fourth key is filled up; 0 for none.
+    /// The size in bytes to which every fourth key is padded, or 0 for no padding.
     package var longKeySize = 0
-    /// The chance in each tenth of a second that a node asks who holds its state.
+    /// The probability in each 100 ms step that a node waits for replication.
     package var spreadChance = Ratio.never
   }
 
-  /// What goes wrong: chances in each tenth of a second.
+  /// The probability of each fault in each 100 ms step.
   package struct Faults: Sendable, Hashable {
     package var crash = Ratio.never
     package var restart = Ratio.never
     package var pause = Ratio.never
     package var resume = Ratio.never
-    /// A node of a new name comes.
+    /// A node with a new name joins.
     package var join = Ratio.never
     package var leave = Ratio.never
-    /// A process starts under the name of another that runs.
+    /// A process starts with the name of another live process.
     package var twin = Ratio.never
     package var partition = Ratio.never
-    /// A partition stands so long at least, and so long nothing is cut after it has healed.
+    /// The minimum duration of a partition, and the minimum delay after healing before the next
+    /// one.
     package var partitionStability = Duration.seconds(1)
     package var oneWay = Ratio.percent(33)
-    /// A random set of nodes is cut off one by one, and comes back in a random order.
+    /// A random set of nodes is cut off one by one, and reconnected in random order.
     package var swizzle = Ratio.never
-    /// One direction of one link is cut, or gets a rule of its own; or all datagrams of a node
-    /// vanish while its streams go on.
+    /// One direction of a link is cut or degraded, or a node loses all datagrams but keeps its
+    /// streams.
     package var link = Ratio.never
     /// A firewall or a proxy interferes with the connections of a node.
     package var middlebox = Ratio.never
-    /// What holds everywhere changes.
+    /// The network-wide conditions change.
     package var weather = Ratio.never
-    /// A fault of the calm profile begins while no other is in force.
+    /// In the calm profile, a new fault starts if no other is active.
     package var episode = Ratio.never
   }
 }
 
 extension Swarm.Options {
-  /// What was drawn, by name, in a fixed order; limits of nodes that have their defaults are left
-  /// out.
+  /// The options as name-value pairs in a fixed order, omitting node settings that have their
+  /// default.
   package var lines: [(name: String, value: String)] {
     var lines: [(name: String, value: String)] = []
     Self.list(self, "", &lines)

@@ -1,44 +1,44 @@
 import GrapevineCore
 import GrapevineHashing
 
-/// A run in which everything, the faults included, is drawn from one seed; then peace must bring
-/// accord.
+/// A randomized simulation run, in which one seed determines the cluster, workload and faults.
 ///
-/// First comes safety: nodes write, come, crash, return, sleep, leave and are cut off from each
-/// other, on a network that loses, doubles and delays. Then comes liveness: all faults end in a
-/// core of the nodes, and within a bounded time all of it must hold the same, list each other as
-/// live, and forget who is gone. Last, some of them may die together, which the others must find
-/// out.
+/// The safety phase comes first. Nodes write, join, crash, restart, pause, leave and get
+/// partitioned, on a network that loses, duplicates and delays packets.
+///
+/// The liveness phase follows. All faults end for a core set of nodes. Within a bounded time, these
+/// nodes must converge, list each other as live and forget dead members. Finally, some of them may
+/// crash together, and the others must detect it.
 package struct Swarm: Sendable {
   package let seed: UInt64
   package let options: Options
-  /// Where events are told one by one; nil for nowhere.
+  /// The trace that logs each event, or nil if tracing is off.
   package var trace: Trace?
 
-  /// What came of a run.
+  /// The results of a successful run.
   package struct Report: Sendable, Hashable {
-    /// Over all that was delivered; equal for equal seeds.
+    /// A hash of everything delivered, which is the same for the same seed.
     package let fingerprint: UInt64
     /// Virtual time from the start to the end.
     package let duration: Duration
-    /// From the end of the faults until the core agreed.
+    /// The time from the end of the faults until the core converged.
     package let healing: Duration
-    /// The processes that ever ran.
+    /// The number of processes started, including restarts.
     package let processCount: Int
     package let stepCount: Int
-    /// Datagrams that were sent.
+    /// The number of datagrams sent.
     package let packetCount: Int
     package let streamCount: Int
     package let writeCount: Int
-    /// Beside each of ``Sometimes/all`` how often it came to pass.
+    /// How often each path in ``CoverageCounter/all`` was taken, in the same order.
     package let counts: [Int]
   }
 
-  /// What went wrong.
+  /// The reason why a run failed.
   package struct Failure: Error, Sendable, CustomStringConvertible {
     package let kind: Kind
     package let violation: Violation
-    /// What the nodes still lacked, in sentences, where they did not converge.
+    /// Descriptions of the remaining differences, if the nodes did not converge.
     package let pending: [String]
 
     package init(kind: Kind, violation: Violation, pending: [String]) {
@@ -48,9 +48,9 @@ package struct Swarm: Sendable {
     }
 
     package enum Kind: Sendable, Hashable {
-      /// A promise that holds at any time was broken.
+      /// A safety guarantee was violated.
       case brokenInvariant
-      /// Peace did not bring accord in time.
+      /// The nodes did not converge in time after the faults ended.
       case noConvergence
     }
 
@@ -68,7 +68,7 @@ package struct Swarm: Sendable {
     self.options = options
   }
 
-  /// The seed for a commit's name of 40 hexadecimal digits; nil if it is none.
+  /// Derives a seed from a commit hash, or returns nil unless it is 40 lowercase hex digits.
   package static func seed(ofCommit name: String) -> UInt64? {
     let isDigit = { (byte: UInt8) in
       (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
@@ -78,11 +78,11 @@ package struct Swarm: Sendable {
     return XXH64.hash(name.utf8)
   }
 
-  /// Runs it to its end.
+  /// Runs the simulation to completion.
   ///
-  /// - Parameter inspect: called with the simulation as it is where a promise was seen broken.
-  /// - Returns: what came of it.
-  /// - Throws: the first ``Failure``.
+  /// - Parameter inspect: Called on failure, with the simulation in its failing state.
+  /// - Returns: The results of the run.
+  /// - Throws: The first ``Failure``.
   package func run(
     orInspect inspect: (Simulation) -> Void = { _ in }
   ) throws(Failure) -> Report {

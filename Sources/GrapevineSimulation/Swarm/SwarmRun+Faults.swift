@@ -1,8 +1,8 @@
 import GrapevineCore
 
-// What goes on, and what goes wrong.
+// The fault phase: generates the random workload and process faults for each step.
 extension SwarmRun {
-  /// Does what chance wants in one slice of time.
+  /// Performs the random writes and faults of one step.
   mutating func cause() {
     let work = options.work
     let faults = options.faults
@@ -44,7 +44,7 @@ extension SwarmRun {
       try simulation.update(node, changes)
       witness.coverage.writes += 1
     } catch .nameTaken {
-      // A node that has found its name taken refuses all writes, which is right.
+      // A node that lost its name correctly rejects all writes.
     } catch {
       if case .keyTooLong = error { witness.coverage.refusedKeys += 1 }
       witness.coverage.refusedWrites += 1
@@ -76,7 +76,7 @@ extension SwarmRun {
   private mutating func spread() {
     guard let node = pickActive() else { return }
     let duration = Duration.milliseconds(Int64(100 + random.below(5_000)))
-    // Now and then many wait at a time, all of whose questions go out at once.
+    // Sometimes start many waits together, so that all of their requests go out in one burst.
     let count = random.chance(1, outOf: 4) ? 1 + random.index(64) : 1
     simulation.mutate(node) { engine, now in
       let version = engine.version(of: engine.localID.name) ?? 0
@@ -90,7 +90,7 @@ extension SwarmRun {
   }
 }
 
-// Processes.
+// MARK: Processes
 extension SwarmRun {
   private mutating func crash() {
     guard simulation.liveNodes.count > 2, let node = pick(where: { $0.state(of: $1).isAlive })
@@ -127,9 +127,9 @@ extension SwarmRun {
     connect(addNode())
   }
 
-  /// Starts a second process under the name of one that is there, as a user does by mistake.
+  /// Starts a second process with a live node's name, as a misconfiguration would.
   private mutating func startTwin() {
-    // A few: each may cost the name its holder, and then the run one of its nodes.
+    // Allow only a few, since each one may force a node to give up its name.
     guard twins.count < 3, let node = pick(where: { $0.state(of: $1).isAlive }) else { return }
     let id = simulation.engine(at: node).localID
     let generation =
@@ -147,18 +147,18 @@ extension SwarmRun {
   private mutating func leave() {
     guard simulation.liveNodes.count > 2, let node = pickActive() else { return }
     if random.chance(1, outOf: 2) {
-      // First it says so; it leaves another time, or not at all.
+      // Only announce the leave; the node may actually leave later, or never.
       _ = try? simulation.mutate(node) { engine, now in try engine.beginLeaving(now: now) }
       return
     }
-    // Some leave where nobody hears them.
+    // Some nodes leave while isolated, so that no member hears it.
     if random.chance(1, outOf: 4) { linkFaults.append(.cut(simulation.isolate([node]))) }
     witness.coverage.leaves += 1
     simulation.leave(node)
   }
 }
 
-// One fault at a time.
+// MARK: One fault at a time
 extension SwarmRun {
   private mutating func causeEpisode() {
     if let (time, end) = repair {
@@ -172,7 +172,7 @@ extension SwarmRun {
       let end = begin(node)
       var length = interval * Int(1 + random.below(60))
       if case .resume = end, random.chance(1, outOf: 2) {
-        // So short that it explains nothing.
+        // A pause this short doesn't excuse a false positive.
         length = interval * Int(VerdictCheck.pauseIntervals) - .milliseconds(100)
       }
       repair = (simulation.now + length, end)

@@ -1,7 +1,8 @@
 import GrapevineCore
 
-// Partitions, which stand for a while at least, as does the time between them.
+// Injects random network faults: partitions, degraded links, firewalls and proxies.
 extension SwarmRun {
+  /// Starts and heals partitions, keeping a minimum duration for each and a delay between them.
   mutating func causePartitions() {
     let faults = options.faults
     advanceSwizzle()
@@ -20,7 +21,7 @@ extension SwarmRun {
     if faults.swizzle.isHit(&random), swizzle == nil { beginSwizzle() }
   }
 
-  /// Cuts the nodes in two, at a place of chance or as one against all; or one direction of that.
+  /// Splits the nodes at a random point or isolates one node, in one or both directions.
   mutating func drawPartition() -> PartitionID {
     var nodes = Array(simulation.nodeIndices)
     random.shuffle(&nodes)
@@ -48,8 +49,7 @@ extension SwarmRun {
     )
   }
 
-  /// Cuts the next one off, or brings one back; in an order of chance, so that who was cut off
-  /// first is not the first to return.
+  /// Cuts off the next node or, once all are cut off, reconnects one in random order.
   private mutating func advanceSwizzle() {
     guard var current = swizzle, simulation.now >= current.dueAt else { return }
     current.dueAt = simulation.now + current.pause
@@ -64,7 +64,7 @@ extension SwarmRun {
   }
 }
 
-// Links.
+// MARK: Links
 extension SwarmRun {
   mutating func harmLink() -> LinkFault? {
     let source = random.index(simulation.nodeIndices.count)
@@ -114,7 +114,7 @@ extension SwarmRun {
   }
 }
 
-// Firewalls and proxies, which make a running process look as if it had ended.
+// Firewalls and proxies, which can make a running process appear to have exited.
 extension SwarmRun {
   mutating func interfere() {
     guard rejected == nil else { return endRejection() }

@@ -1,41 +1,41 @@
 import GrapevineCore
 
-// After the faults.
+// The fault-free phase: ends all faults and requires the core nodes to converge.
 extension SwarmRun {
-  /// The time in which members that died must be called so, however many died at once.
+  /// The time within which dead members must be declared down, however many died together.
   ///
-  /// A silence counts for a bounded time, and a single accuser's word for enough after another;
-  /// where few are looked into at a time, the others wait for their turn.
+  /// It covers the silence limit, the grace for a single suspicion, and the wait for a probe slot
+  /// when only a few members are probed at a time.
   var patience: Duration {
     let configuration = options.configuration
     let turns = simulation.nodeIndices.count * 4 / configuration.verificationLimit
     let grace = configuration.silenceLimit + configuration.loneAccuserGrace
     let rounds = configuration.interval * (grace + 20 + turns)
-    // After slow moments answers are waited for longer, for a while.
+    // Response timeouts stay raised for a while after a period of high latency.
     return options.profile == .calm ? rounds : rounds + .seconds(6)
   }
 
-  /// The longest that a datagram is on its way: it waits for three lines, and is held up.
+  /// The longest time that a datagram can be in flight: three link queues plus a reordering delay.
   private static let drainTime = Duration.seconds(3 * Int64(Swarm.lineDelayLimit) + 2)
 
-  /// The nodes of the core that take part.
+  /// The core nodes that are running and are still members.
   var members: [Int] {
     core.filter { simulation.state(of: $0) == .running && simulation.isMember($0) }
   }
 
-  /// Ends all faults and demands that the core's nodes agree on each other, and forget who is gone.
+  /// Ends all faults, and requires that the core nodes converge and forget dead members.
   ///
-  /// - Returns: the time until they agreed.
+  /// - Returns: The time that they took to converge.
   mutating func bringPeace() throws(Swarm.Failure) -> Duration {
     endFaults()
     let begin = simulation.now
-    // What a dead owner told only in part, no survivor can tell another whole: then they agree
-    // once it is forgotten.
+    // If an owner died with its state partly replicated, the survivors can't complete it. They
+    // converge only once that member expires.
     var limit = options.healDuration
     if options.core != .everyone { limit += options.configuration.memberExpiry + patience }
     let end = try converge(within: limit)
     try advance(options.configuration.interval * 4)
-    // What was sent before the faults ended may still bring news of those who are gone.
+    // Packets sent before the faults ended may still carry updates about dead members.
     let drainedAt = begin + Self.drainTime
     if simulation.now < drainedAt {
       try advance(.nanoseconds(Int64(drainedAt.since(simulation.now))))
@@ -54,22 +54,23 @@ extension SwarmRun {
     var calm = NetworkConditions()
     calm.latency = options.conditions.latency
     simulation.conditions = calm
-    // Without end to it, what many hold of each other never is the same at one moment.
+    // If these faults continued, a large cluster's statuses would never all match at one time.
     simulation.endQuirk(at: .needlessRefutation)
     simulation.endQuirk(at: .hastyAccusation)
     chooseCore()
     for node in core {
       if simulation.state(of: node) == .paused { simulation.resume(node) }
       simulation.setDrift(node, partsPerMillion: 0)
-      // Of twins one is enough: the other would have to yield at once.
+      // Don't restart a node whose name is in use: it would have to give up the name immediately.
       if !simulation.state(of: node).isAlive, !simulation.hasRival(node) { restart(node) }
     }
     tellTwinsApart()
     tellSeeds()
   }
 
-  /// Those who have all moved, or given their names up, meanwhile are found by names, which are
-  /// resolved again.
+  /// Gives each member the current addresses of the first three members as seeds.
+  ///
+  /// This models resolving seed host names again, after the old seeds moved or gave up their names.
   private func tellSeeds() {
     let first = Array(members.prefix(3))
     for node in members {
@@ -91,9 +92,9 @@ extension SwarmRun {
     simulation.partition(core, from: others)
   }
 
-  /// Lets one of two processes that go by one identity write, unless they differ already.
+  /// Makes one of two processes with the same identity write a key, unless their versions differ.
   ///
-  /// With equal versions they notice each other by their addresses alone, which takes longer.
+  /// With equal versions they can detect each other only by address, which takes longer.
   private mutating func tellTwinsApart() {
     for twin in twins where members.contains(twin) {
       let name = simulation.engine(at: twin).localID.name
@@ -107,7 +108,7 @@ extension SwarmRun {
     }
   }
 
-  /// Lets some of the core die together, and demands that the others notice.
+  /// Crashes some core nodes together, and requires that the others detect it.
   mutating func bringDeath() throws(Swarm.Failure) {
     var victims = members
     guard options.lastDeathCount > 0, victims.count > 1 else { return }
@@ -122,20 +123,21 @@ extension SwarmRun {
   }
 }
 
-// What is demanded.
+// MARK: Requirements
 extension SwarmRun {
-  /// Demands that all of the core come to hold the same.
+  /// Requires that all core nodes converge within `duration`.
   private mutating func converge(within duration: Duration) throws(Swarm.Failure) -> Instant {
     guard !options.isStarved else { return try settle(within: duration) }
     let deadline = simulation.now + duration
     while true {
       let group = members
-      // A process that gives its name up meanwhile is no member any more.
+      // A process that gives up its name during the wait is no longer a member.
       let count = witness.coverage.supersessions
       if simulation.now < deadline, !twins.isEmpty, simulation.isConverged(among: group),
         Set(group.map { simulation.engine(at: $0).localID }).count < group.count
       {
-        // They hold the same, as of two that go by one identity: both took the same generation.
+        // The fingerprints match, but two processes chose the same generation and share an
+        // identity.
         tellTwinsApart()
         try advance(options.configuration.interval)
         continue
@@ -159,8 +161,10 @@ extension SwarmRun {
     throw missed(ConvergenceCheck.self, simulation.dissent.0, simulation.describeDissent())
   }
 
-  /// Demands what is promised where some have no room: all list each other as live, who has refused
-  /// nothing holds all that the others have written, and those with room hold the same.
+  /// Requires the weaker convergence that is guaranteed when some nodes have limited capacity.
+  ///
+  /// All nodes must list each other as live, and nodes that refused nothing must have all writes.
+  /// Nodes with the default capacity must have the same state.
   private mutating func settle(within duration: Duration) throws(Swarm.Failure) -> Instant {
     let deadline = simulation.now + duration
     while true {
@@ -186,16 +190,16 @@ extension SwarmRun {
     }
   }
 
-  /// Says whether a node takes all that others say.
+  /// Returns whether a node has the default `remoteStateLimit`, and so stores all state.
   private func hasRoom(_ node: Int) -> Bool {
     simulation.configuration(of: node).remoteStateLimit == GossipConfiguration().remoteStateLimit
   }
 
-  /// Demands that all come to list each other as live, and nobody else.
+  /// Requires that the core nodes eventually list each other as live, and list no other members.
   private mutating func requireAccord() throws(Swarm.Failure) {
     let group = members
     try demand { () throws(Violation) in try simulation.requireAllHeldLive(among: group) }
-    // Where all are damped, each suspects one of the dead at a time.
+    // If all nodes are damped, each suspects only one dead member at a time.
     for _ in simulation.nodeIndices
     where !members.isEmpty && members.allSatisfy({ simulation.engine(at: $0).isDamped }) {
       try advance(options.configuration.interval * FlapDamping.suspicionPause)
@@ -208,19 +212,19 @@ extension SwarmRun {
     try requireQuiet()
   }
 
-  /// Demands that nodes that hold the same, and go on to, send no digests, deltas and entries.
+  /// Requires that converged, idle nodes send no digests, deltas or entries.
   private mutating func requireQuiet() throws(Swarm.Failure) {
     guard !options.isStarved else { return }
     let group = members
     let engines = { [simulation] in group.map { simulation.engine(at: $0) } }
     let fingerprints = engines().map(\.fingerprint)
     guard Set(fingerprints).count == 1 else { return }
-    // A heartbeat of before may be on its way, and begin an exchange of several packets in a row.
+    // An earlier heartbeat may still be in flight and start an exchange of several packets.
     let exchange = Duration.nanoseconds(20 * options.conditions.latency.mean)
     try advance(options.configuration.interval * 2 + exchange)
     let before = engines().map(\.metrics)
     try advance(options.configuration.interval * 4)
-    // Keys whose time is up, and tombstones that are dropped, are news.
+    // Expired keys and compacted tombstones cause legitimate updates.
     guard engines().map(\.fingerprint) == fingerprints, members == group else { return }
     witness.coverage.quietSpans += 1
     for (node, (former, latter)) in zip(group, zip(before, engines().map(\.metrics))) {
@@ -251,7 +255,7 @@ extension SwarmRun {
     do throws(Violation) {
       try simulation.requireNoGhosts(detection: patience, oblivion: patience)
     } catch {
-      // It may also be a promise that was seen broken on the way.
+      // The error may also be a violation of another check.
       let isGhost = error.check == GhostCheck.name
       throw Swarm.Failure(
         kind: isGhost ? .noConvergence : .brokenInvariant,

@@ -1,8 +1,8 @@
 import GrapevineCore
 
-// Why there is no accord yet, in words.
+// Describes why the nodes have not converged, for the failure report.
 extension SwarmRun {
-  /// What each node of the core still lacks, holds too much, or waits for.
+  /// Describes each core node's missing state, extra members, suspicions and open streams.
   func pending() -> [String] {
     let members = members
     var lines = Self.abridge(members.flatMap { lacks(of: $0, among: members) })
@@ -19,7 +19,7 @@ extension SwarmRun {
     return lines.prefix(lineLimit) + ["and \(lines.count - lineLimit) more like these"]
   }
 
-  /// What a node does not hold of those that take part as they are.
+  /// Describes where a node's view of the other members is missing or outdated.
   private func lacks(of node: Int, among members: [Int]) -> [String] {
     members.compactMap { owner in
       guard owner != node else { return nil }
@@ -43,7 +43,7 @@ extension SwarmRun {
     }
   }
 
-  /// Who a node lists besides those that take part.
+  /// Describes the members that a node lists but that are not in `members`.
   private func excess(of node: Int, among members: [Int]) -> [String] {
     let names = members.map { simulation.engine(at: $0).localID.name }
     return simulation.members(of: node).compactMap { member in
@@ -69,7 +69,7 @@ extension SwarmRun {
 }
 
 extension Simulation {
-  /// The connections that are not over, in words.
+  /// Describes the open connections that nodes in `group` initiated.
   func openStreams(among group: [Int]) -> [String] {
     connections.indices.compactMap { index in
       guard let connection = connections[index], group.contains(connection.opener),

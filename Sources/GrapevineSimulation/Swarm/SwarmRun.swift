@@ -1,47 +1,47 @@
 import GrapevineCore
 
-/// The working state of a ``Swarm``.
+/// Executes a ``Swarm``: starts the nodes, then runs the fault phase and the fault-free phase.
 struct SwarmRun {
   let options: Swarm.Options
   let simulation: Simulation
-  /// What the scenario draws; the network draws its own.
+  /// The scenario's source of randomness, separate from the network's.
   var random: Xoshiro256
   let witness: SwarmWitness
   var generations: [UInt64] = []
-  /// The names that were given out.
+  /// The number of node names assigned so far.
   var nameCount = 0
-  /// The nodes that began under the name of another.
+  /// The nodes that started with another node's name.
   var twins: [Int] = []
   var partitions: [(id: PartitionID, healableAt: Instant)] = []
-  /// Until when nothing is cut, as something has just healed.
+  /// The earliest time for a new partition, after the last one healed.
   var wholeUntil = Instant.zero
   var swizzle: Swizzle?
   var linkFaults: [LinkFault] = []
   /// The node that is behind a REJECT rule.
   var rejected: Int?
-  /// The end of the fault in force in a calm run.
+  /// In a calm run, when and how the active fault ends.
   var repair: (at: Instant, Repair)?
-  /// Who must agree once the faults have ended, be it alive or not.
+  /// The nodes that must converge after the faults, including any that are currently dead.
   var core: [Int] = []
 
-  /// A fault of links that is to end.
+  /// An active link fault, with the details needed to undo it.
   enum LinkFault {
     case cut(PartitionID)
     case rule(source: Int, target: Int)
-    /// All datagrams of the node vanish; streams go on.
+    /// The node loses all datagrams, but its streams keep working.
     case blackHole(Int)
   }
 
-  /// Nodes that are cut off one after the other, and come back in another order.
+  /// A fault that cuts nodes off one by one, then reconnects them in a different order.
   struct Swizzle {
-    /// Who is still to be cut off, the next one last.
+    /// The nodes still to be cut off, with the next one last.
     var waiting: [Int]
     var clogged: [PartitionID] = []
     let pause: Duration
     var dueAt: Instant
   }
 
-  /// What ends a fault of a calm run.
+  /// The action that ends a fault in a calm run.
   enum Repair {
     case restart(Int)
     case resume(Int)
@@ -91,7 +91,7 @@ struct SwarmRun {
     )
   }
 
-  /// Lets time pass; whatever is thrown meanwhile is a promise that holds at any time.
+  /// Advances the simulation, and reports any violation as a broken invariant.
   func advance(_ duration: Duration) throws(Swarm.Failure) {
     do throws(Violation) {
       try simulation.run(for: duration)
@@ -101,17 +101,17 @@ struct SwarmRun {
   }
 }
 
-// Nodes.
+// MARK: Nodes
 extension SwarmRun {
-  /// Starts a process of a new name.
+  /// Starts a process with a new name.
   @discardableResult
   mutating func addNode() -> Int {
     nameCount += 1
-    // A leap of the generation, so that a clock that steps back has somewhere to go.
+    // Start with a high generation, so that a restart can simulate a clock that stepped back.
     return start("node-\(nameCount - 1)", generation: 1_000 + random.below(1_000))
   }
 
-  /// Starts a process beside those that there are.
+  /// Adds a node with the given name and starts its process.
   mutating func start(_ name: String, generation: UInt64) -> Int {
     generations.append(generation)
     var configuration = options.configuration
@@ -124,7 +124,7 @@ extension SwarmRun {
     return node
   }
 
-  /// Tells a process whom to contact: another by name now, the first three for ever.
+  /// Gives a node the first three nodes as seeds, and makes it join a random node.
   mutating func connect(_ node: Int) {
     addSeeds(node)
     let other = random.index(simulation.nodeIndices.count)
@@ -136,7 +136,7 @@ extension SwarmRun {
   }
 
   mutating func restart(_ node: Int) {
-    // Now and then the clock has stepped back meanwhile.
+    // Sometimes simulate a clock that stepped back while the process was down.
     if random.chance(1, outOf: 3) {
       witness.coverage.setBacks += 1
       generations[node] -= min(generations[node], random.below(500))
@@ -167,12 +167,12 @@ extension SwarmRun {
     return fit.isEmpty ? nil : fit[random.index(fit.count)]
   }
 
-  /// A node whose process runs and has not left.
+  /// Picks a random node that is running and has not left.
   mutating func pickActive() -> Int? {
     pick { $0.state(of: $1) == .running && !$0.hasLeft($1) }
   }
 
-  /// Another node than this one; nil if there is none.
+  /// Picks a random node other than `node`, or returns nil if there is none.
   mutating func pickOther(than node: Int) -> Int? {
     let count = simulation.nodeIndices.count
     return count < 2 ? nil : (node + 1 + random.index(count - 1)) % count

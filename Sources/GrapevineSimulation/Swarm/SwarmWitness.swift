@@ -1,9 +1,9 @@
 import GrapevineCore
 
 extension Swarm {
-  /// How often something was done to the nodes, or told by them.
+  /// Counts of a randomized run's actions, faults and engine events, used to measure coverage.
   struct Coverage: Sendable, Hashable {
-    // What was done.
+    // MARK: Actions and faults
     var starts = 0
     var restarts = 0
     var writes = 0
@@ -28,9 +28,9 @@ extension Swarm {
     var rejections = 0
     var weatherChanges = 0
     var lastDeaths = 0
-    /// Spans of peace in which nothing was told.
+    /// Fault-free periods in which no node's state changed.
     var quietSpans = 0
-    // What the engines told.
+    // MARK: Engine events
     var raisedGenerations = 0
     var nameConflicts = 0
     var supersessions = 0
@@ -51,12 +51,12 @@ extension Swarm {
   }
 }
 
-/// Counts what happens in a ``Swarm``.
+/// Updates a ``Swarm``'s coverage counts from engine events.
 final class SwarmWitness {
   var coverage = Swarm.Coverage()
-  /// By node the members that it has forgotten.
+  /// For each node, the members that it has forgotten.
   private var forgotten: [[MemberID]] = []
-  /// By node those of them that it has a grave of, the oldest first.
+  /// For each node, the forgotten members that still have a member tombstone, oldest first.
   private var buried: [[MemberID]] = []
   private let graveLimit: Int
   private let countsGraves: Bool
@@ -66,7 +66,7 @@ final class SwarmWitness {
     countsGraves = configuration.graveLifetime == GossipConfiguration().graveLifetime
   }
 
-  /// A node's next process has started: it knows nothing, and nothing waits for it.
+  /// Counts a process start and resets the node's state.
   func noteStart(_ node: Int) {
     coverage.starts += 1
     while forgotten.count <= node {
@@ -81,7 +81,7 @@ final class SwarmWitness {
     forgotten[node].append(id)
     buried[node].removeAll { $0 == id }
     buried[node].append(id)
-    // Where graves run out soon, which of them the limit drove out can't be told.
+    // With a short tombstone lifetime, an eviction can't be distinguished from an expiry.
     guard countsGraves, buried[node].count > graveLimit else { return }
     buried[node].removeFirst()
     coverage.lostGraves += 1

@@ -1,29 +1,30 @@
 import GrapevineCore
 
-/// Tells what happens in a run, one aligned line per event.
+/// Logs the events of a run, one aligned line per event.
 ///
-/// A line has the virtual time in seconds, the node, the kind of event, and what it was. Of a
-/// datagram there is one line, when its fate is known. `CONTRIBUTING.md` explains how to read it.
+/// A line shows the virtual time in seconds, the node, the kind of event and its details. Each
+/// datagram gets one line, once its outcome is known. `CONTRIBUTING.md` explains how to read a
+/// trace.
 package struct Trace: Sendable {
   private let write: @Sendable (String) -> Void
 
-  /// Creates a trace whose lines, without their ends, go to `write`.
+  /// Creates a trace that passes each line, without a newline, to `write`.
   package init(write: @escaping @Sendable (String) -> Void) {
     self.write = write
   }
 }
 
 extension Trace {
-  /// What became of a datagram.
+  /// Whether a datagram was delivered, or why it was dropped.
   enum Fate: String {
     case delivered
     case lost
     case cut
-    /// Larger than the path takes.
+    /// The datagram was larger than the path allows.
     case tooLarge = "too large"
-    /// The queue of a slow line was full.
+    /// The queue of a slow link was full.
     case lineFull = "line full"
-    /// The buffer of a sleeping process was full.
+    /// The receive buffer of a paused process was full.
     case bufferFull = "buffer full"
     case nobodyThere = "nobody there"
   }
@@ -39,17 +40,17 @@ extension Trace {
     line(time, source, "packet", cells)
   }
 
-  /// What happens to a stream, seen from the node that does it.
+  /// Logs a stream event from the point of view of the node that causes it.
   func stream(at time: Instant, _ node: Int, to target: String, size: Int?, _ what: String) {
     line(time, Self.name(node), "stream", [what, "→ \(target)", size.map { self.size($0) } ?? ""])
   }
 
-  /// What happens to a process.
+  /// Logs a process event.
   func process(at time: Instant, _ node: Int, _ what: String) {
     line(time, Self.name(node), "process", [what])
   }
 
-  /// What begins or ends to be wrong with the network.
+  /// Logs the start or end of a fault.
   func fault(at time: Instant, _ node: Int?, _ what: String) {
     line(time, node.map(Self.name) ?? "", "fault", [what])
   }
@@ -59,7 +60,7 @@ extension Trace {
     line(observed.time, Self.name(observed.node), kind, [text])
   }
 
-  /// What the scenario turns to.
+  /// Logs the start of a scenario phase.
   func scenario(at time: Instant, _ what: String) {
     line(time, "", "scenario", [what])
   }
@@ -127,7 +128,7 @@ extension Trace {
   }
 }
 
-// Faults in words.
+// MARK: Fault descriptions
 extension Trace {
   static func words(_ rule: LinkRule?) -> String {
     guard let rule else { return "default conditions" }
