@@ -3,9 +3,9 @@ import Grapevine
 import Pacing
 import Testing
 
-/// Nodes on sockets that someone else has bound.
+/// Tests nodes that run on sockets that the caller or systemd has already bound.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct BoundSocketsTests {
-  /// What tells the socket behind a descriptor from any that gets the number later.
+  /// Returns the inode, which identifies a socket even after its descriptor number is reused.
   private func node(_ raw: Int32) -> UInt64 {
     var status = stat()
     return fstat(raw, &status) == 0 ? UInt64(status.st_ino) : 0
@@ -18,7 +18,7 @@ import Testing
     let sockets = BoundSockets(datagrams: datagrams, listener: listener)
     let node = try makeNode("given") {
       $0.sockets = sockets
-      // Nobody here has that address.
+      // This machine doesn't have that address.
       $0.bind = "192.0.2.1:7000"
     }
     #expect(fcntl(datagrams, F_GETFD) == FD_CLOEXEC)
@@ -69,7 +69,7 @@ import Testing
     let swapped = try bindSocketPair()
     let wrong = BoundSockets(datagrams: swapped.listener, listener: swapped.datagrams)
     fails(wrong, "use descriptor \(swapped.listener): Protocol wrong type for socket")
-    // What is not of the type that was told is not the node's to close.
+    // The node doesn't close a socket of the wrong type.
     #expect(node(swapped.datagrams) != 0 && node(swapped.listener) != 0)
     close(swapped.datagrams)
     close(swapped.listener)
@@ -85,7 +85,7 @@ import Testing
     let alone = BoundSockets(listener: listener)
     let error = #expect(throws: NodeError.self) { try makeNode { $0.sockets = alone } }
     #expect(error?.code == .invalidConfiguration && error?.value == "descriptor \(listener)")
-    // Where both are given the one that is of no use is closed.
+    // If both sockets are given, the node closes the unused UDP socket.
     let both = try makeNode("both") {
       $0.sockets = BoundSockets(datagrams: datagrams, listener: listener)
       $0.transport = .streams
@@ -102,7 +102,7 @@ import Testing
     try await eventually("the value came") { single.text(of: "key", member: "both") == "value" }
   }
 
-  /// What systemd would pass; the listeners listen.
+  /// Wraps sockets as systemd would pass them; the TCP sockets must already be listening.
   private func passed(_ sockets: (raw: Int32, name: String)...) -> [PassedSocket] {
     sockets.map { PassedSocket(descriptor: $0.raw, name: $0.name) }
   }
@@ -117,7 +117,7 @@ import Testing
     #expect(found.datagrams == own.datagrams && found.listener == own.listener)
     let alone = try BoundSockets.choose(among: Array(all[1...1]), named: nil)
     #expect(alone.datagrams == nil && alone.listener == own.listener)
-    // No program inherits those that were not taken either.
+    // Child processes don't inherit the sockets that weren't chosen either.
     #expect(fcntl(other, F_GETFD) == FD_CLOEXEC)
     #expect(try BoundSockets.fromSystemd() == nil)
     #expect(try BoundSockets.fromSystemd(named: "any") == nil)
@@ -128,7 +128,7 @@ import Testing
     let local = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0)
     defer { for raw in [listener, local] { close(raw) } }
     try #require(listen(listener, 5) == 0)
-    // Without a unit's name it is the same.
+    // The same applies to a socket without a unit name.
     let alone = try BoundSockets.choose(among: passed((listener, "unknown")), named: nil)
     #expect(alone.datagrams == nil && alone.listener == listener)
     let both = passed((local, "x.socket"), (listener, "x.socket"))
@@ -137,7 +137,7 @@ import Testing
     #expect(try BoundSockets.choose(among: named, named: nil).listener == listener)
   }
 
-  /// Such as a web server's, which takes HTTP by TCP and by UDP.
+  /// An example is a web server that accepts HTTP over both TCP and UDP.
   @Test func `sockets of another name are another service's`() throws {
     let web = try bindSocketPair()
     defer { for raw in [web.datagrams, web.listener] { close(raw) } }

@@ -7,7 +7,7 @@ import Testing
     var next = 0
     for element in 0..<3_000 {
       queue.append(element)
-      // Two thirds are taken at once, so the ring turns while it grows.
+      // Pop two thirds immediately, so that the ring buffer wraps around while it grows.
       guard element % 3 != 0 else { continue }
       #expect(queue.popFirst() == next)
       next += 1

@@ -3,7 +3,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Nodes that end without a word, as their watchers and logs tell it.
+/// Tests the events that watchers receive when nodes crash or restart.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct CrashTests {
   @Test func `Others say that a node that ends without a word is down`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
@@ -56,9 +56,9 @@ import Testing
     isDownFirst: Bool,
     hasSameAddress: Bool
   ) async throws {
-    // A port that the system gives to nobody, so that no other test takes it while it is free.
+    // The port is outside the ephemeral range, so no other test gets it while it is free.
     let host = "127.0.0.\(10 + (isDownFirst ? 1 : 0) + (hasSameAddress ? 2 : 0))"
-    // Where the restart is to come first, nobody may be called down for as long as that may take.
+    // If the restart must come first, the interval is too long for the node to be declared down.
     let interval = Duration.milliseconds(isDownFirst ? 30 : 2_000)
     var nodes = try await makeCluster("a", "b") { $0.gossip.interval = interval }
     nodes.append(
@@ -110,7 +110,7 @@ import Testing
     let recorder = Recorder()
     a.watch(recorder)
     var lives: [MemberID] = []
-    // A port that the system gives to nobody, so that no other test takes it while it is free.
+    // The port is outside the ephemeral range, so no other test gets it while it is free.
     for count in 1...100 {
       let node = try bindingAgain { try makeNode("b") { $0.bind = "127.0.0.9:20109" } }
       try await node.join([a.address.description])

@@ -14,7 +14,7 @@ struct DeliveryThreadTests {
         return count == 1
       }
       guard isFirst else { return try DeliveryThread.startNative(body) }
-      // Somebody else asks before it is known that there is no thread.
+      // A second delivery wakes the thread before the failure to start it is known.
       other.withLock { $0 }?.wake()
       throw SystemError(code: EAGAIN, operation: "pthread_create")
     }

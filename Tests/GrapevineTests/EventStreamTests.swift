@@ -117,7 +117,7 @@ import Testing
     #expect(await other.next() == nil)
     try await eventually("it is gone") { runtime == nil }
     withExtendedLifetime((held, token)) {}
-    // One that goes on still tells.
+    // The stream of a running node still delivers events.
     try nodes[1].set("key", "value")
     #expect(await stream.next() != nil)
   }

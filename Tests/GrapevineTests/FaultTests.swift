@@ -3,7 +3,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Faults that evaluations make on purpose, since the loopback has none of its own.
+/// Tests the faults that evaluations inject, because loopback has none of its own.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct FaultTests {
   private func failure(of node: Node, joining other: Node) async -> AddressFailure? {
     do {
@@ -21,7 +21,7 @@ import Testing
     #expect(await failure(of: other, joining: silent)?.reason == .notJoined(.timedOut))
     #expect(other.memberCount == 1)
     silent.close()
-    // A process that another test is about to start has the socket until it is its own program.
+    // A child process that another test is spawning holds a copy of the socket until it calls exec.
     var reason = await failure(of: other, joining: silent)?.reason
     for _ in 0..<20 where reason != .notJoined(.refused) {
       reason = await failure(of: other, joining: silent)?.reason

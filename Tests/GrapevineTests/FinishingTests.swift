@@ -5,7 +5,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Streams that the engine has finished, whose rest nobody reads.
+/// Tests streams that the engine has finished but whose remaining bytes the peer never reads.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct FinishingTests {
   /// The driver's limit.
   private static let limit = 64
@@ -14,7 +14,7 @@ import Testing
     async throws
   {
     let node = try makeNode("node") { $0.gossip.streamTimeout = .seconds(600) }
-    // The queue of a stream takes all of it, the kernel does not.
+    // The value fits in a stream's queue, but not in the kernel's buffer.
     try node.set("filling", [UInt8](repeating: 1, count: 240_000))
     let listener = DeafListener()
     let answer =
@@ -31,12 +31,12 @@ import Testing
       streams.count { !$0.isEnded } <= Self.limit
     }
     #expect(streams.count { !$0.isEnded } == Self.limit)
-    // Who has taken nothing for the longest goes first.
+    // The stream that has been stalled longest is closed first.
     #expect(streams.suffix(Self.limit / 2).allSatisfy { !$0.isEnded })
   }
 }
 
-/// A listener whose connections take few bytes that nobody reads.
+/// A listener whose connections have small receive buffers and are never read.
 private final class DeafListener: Sendable {
   let endpoint: Endpoint
   private let descriptor: CInt
@@ -44,7 +44,7 @@ private final class DeafListener: Sendable {
   init() {
     descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     precondition(descriptor >= 0, "no socket to listen: errno \(errno)")
-    // Small segments make the sender's kernel hold little.
+    // Small segments keep the sender's kernel buffer small.
     var (buffer, segment): (CInt, CInt) = (4_096, 536)
     setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &buffer, 4)
     setsockopt(descriptor, CInt(IPPROTO_TCP), TCP_MAXSEG, &segment, 4)

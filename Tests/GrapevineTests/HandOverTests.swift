@@ -4,7 +4,7 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct HandOverTests {
-  /// Longer than any test takes: only what ends it lets the test go on.
+  /// A duration longer than any test, so a wait never ends by timing out.
   private let endless = Duration.seconds(3_600)
 
   @Test func `Others see who is about to leave, and it goes on`() async throws {
@@ -25,7 +25,7 @@ import Testing
     for node in nodes {
       let member = try #require(node.member(named: "c"))
       #expect(member.isLive && !member.hasLeft && member.expiry == nil)
-      // The announcement is no entry of the user's.
+      // The announcement doesn't appear among the user's entries.
       #expect(member.entries.map(\.key) == ["key"])
       #expect(node.liveMemberCount == 3)
     }

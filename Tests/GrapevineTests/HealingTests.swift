@@ -3,11 +3,11 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Names and seeds that are asked again and again, so that who lost each other finds each other.
+/// Tests that periodic lookups of names and seeds reconnect nodes that lost each other.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct HealingTests {
   private let names = NameServer()
 
-  /// Starts a node that asks the test's names, all of them every 100 ms.
+  /// Starts a node that resolves its names at the test's name server every 100 ms.
   private func makeAsker(
     _ name: String,
     _ adjust: (inout Node.Configuration) -> Void = { _ in }
@@ -25,7 +25,7 @@ import Testing
     let asker = try makeAsker("asker")
     names.set("cluster.test", islands[0])
     #expect(try await asker.join(["cluster.test:7000"]) == ["a"])
-    // Not alone, and still the name is asked for again.
+    // The node keeps resolving the name although it has a peer.
     try await eventually("it asks again") { names.questionCount("cluster.test") > 3 }
     #expect(asker.liveMemberCount == 2)
     names.set("cluster.test", islands[0], islands[1])
@@ -67,11 +67,11 @@ import Testing
     names.set("cluster.test", peers[0])
     let asker = try makeAsker("asker") {
       $0.seeds = { ["cluster.test"] }
-      // Only the loss of the peer lets it ask within the test's time.
+      // With this interval, only losing the peer can trigger a lookup during the test.
       $0.seedInterval = .seconds(3_600)
     }
     try await eventually("it finds a") { asker.liveMemberCount == 2 }
-    // One more question was due while it was alone.
+    // Wait for one more lookup that was scheduled while the node was alone.
     try await Task.sleep(for: .milliseconds(300))
     names.set("cluster.test", peers[1])
     peers[0].close()
@@ -88,7 +88,7 @@ import Testing
     let old = first.id
     first.close()
     try await eventually("it is down") { asker.member(named: "web")?.isDown == true }
-    // It knows nobody itself.
+    // The new instance has no seeds of its own.
     let second = try makeNode("web")
     names.set("web.test", second)
     try await eventually("they find each other") {
@@ -104,7 +104,7 @@ import Testing
     let asker = try makeAsker("asker") { $0.seeds = { ["cluster.test"] } }
     try await eventually("it finds a") { asker.liveMemberCount == 2 }
     try await asker.leave()
-    // One question may be under way.
+    // One lookup may be in flight.
     let count = names.questionCount("cluster.test")
     try await Task.sleep(for: .milliseconds(500))
     #expect(names.questionCount("cluster.test") <= count + 1)

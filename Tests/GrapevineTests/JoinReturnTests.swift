@@ -3,9 +3,9 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// When `join` returns, and what it does after that.
+/// Tests when `join` returns, and what continues in the background afterward.
 ///
-/// Silent peers are so for ten minutes.
+/// Connections to silent peers time out only after ten minutes.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct JoinReturnTests {
   private func makePatientNode(
     _ name: String,
@@ -28,7 +28,7 @@ import Testing
     let new = try makePatientNode("new") { $0.loop = loop }
     let start = ContinuousClock.now
     let addresses = [nodes[1].address.description, silent.address, "pods.test:7000"]
-    // All that it joins in that moment are told, in the order of the addresses.
+    // The result lists all members joined during the grace period, in the order of the addresses.
     #expect(try await new.join(addresses) == ["b", "a"])
     #expect(start.duration(to: .now) >= Node.joinGracePeriod)
   }
@@ -96,7 +96,7 @@ import Testing
   }
 }
 
-/// How the first node of a cluster starts from the addresses that all nodes are given.
+/// Tests how a cluster's first node starts from the same address list as all other nodes.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct FirstNodeTests {
   @Test func `It starts alone from the same addresses, and is found by the next`() async throws {
     let sink = RecordingSink()
@@ -112,7 +112,7 @@ import Testing
     let text = try #require(record.fields.first).value
     #expect(text.contains("127.0.0.42:7000: nothing listens there; no-such-host.invalid: "))
     #expect(sink.records("could not join").isEmpty)
-    // One that starts at the same time finds nobody either, and no further call is needed.
+    // The second node never calls `join`; the first node's retries find it.
     let second = try makeNode("second") { $0.bind = addresses[1] }
     try await eventually("they find each other") {
       first.liveMemberCount == 2 && second.liveMemberCount == 2

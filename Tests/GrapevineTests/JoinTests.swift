@@ -9,7 +9,7 @@ import Testing
     try a.set("before", "1")
     try b.set("before", "2")
     #expect(try await b.join([a.address.description]) == ["a"])
-    // Joining exchanges everything, so what was there before is there when it returns.
+    // A join exchanges all state, so existing keys are available when it returns.
     #expect(b.text(of: "before", member: "a") == "1")
     try await eventually("a has b's key") { a.text(of: "before", member: "b") == "2" }
     try a.set("after", "3")
@@ -84,7 +84,7 @@ import Testing
     #expect(try await node.join([]) == [])
     #expect(try await node.join([node.address.description]) == [])
     #expect(try await node.join(["127.0.0.1:\(port)", "127.0.0.1"]) == [])
-    // Without a port it is the node's own.
+    // The port defaults to the node's own.
     #expect(try await node.join(["localhost"]) == [])
     #expect(node.memberCount == 1)
   }
@@ -167,7 +167,7 @@ import Testing
       #expect(error?.code == .joinFailed)
       #expect(error?.failures.map(\.address) == [other.address.description])
     }
-    // The addresses are remembered as seeds, so packets go on to cross, and to be dropped.
+    // The addresses are kept as seeds, so both nodes keep sending packets that the other drops.
     try await eventually("packets are dropped") {
       a.metrics.drops[.wrongLabel] > 0 && b.metrics.drops[.wrongLabel] > 0
     }

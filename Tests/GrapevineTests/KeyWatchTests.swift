@@ -3,7 +3,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Hearing of some keys only, and waiting for them.
+/// Tests watching a subset of keys, and waiting for keys.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct KeyWatchTests {
   @Test func `keys with a prefix are told, set and deleted, and no others`() async throws {
     let nodes = try await makeCluster("a", "b")
@@ -22,7 +22,7 @@ import Testing
     let told = changes.withLock { $0 }
     #expect(told.allSatisfy { $0.member == nodes[1].id })
     #expect(told.contains { $0.key == "web/" && $0.text == "z" })
-    // The first value may have been overwritten before it was told.
+    // The first value may have been overwritten before it was delivered.
     #expect(told.last { $0.key == "web/1" }.map { $0.value == nil } ?? true)
     #expect(Set(told.map(\.key)).isSubset(of: ["web/1", "web/", "web/end"]))
   }
@@ -40,7 +40,7 @@ import Testing
     try b.set("role", "web")
     let member = try await ready
     #expect(member.id == b.id && member["role"] == Array("web".utf8))
-    // What is so already is not waited for, also of the node itself.
+    // The call returns immediately if the keys already exist, even for the local node.
     #expect(try await b.waitForKeys(["role"], of: "b", timeout: .zero).isSelf)
   }
 

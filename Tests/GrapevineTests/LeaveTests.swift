@@ -120,7 +120,7 @@ import Testing
     #expect(throws: NodeError.self) { try makeNode { $0.bind = address } }
     node = nil
     #expect(watched == nil)
-    // The port is free again, though somebody still holds the stream.
+    // The port is free again, although the event stream is still referenced.
     _ = try makeNode { $0.bind = address }
     var iterator = try #require(stream).makeAsyncIterator()
     #expect(await iterator.next() == nil)

@@ -3,9 +3,9 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Very many of what a node usually has a few of.
+/// Tests a node with many watchers and waits, and at its member limit.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LoadTests {
-  /// Where each cancellation looked at all that are left, this would take longer than a test may.
+  /// Would exceed the time limit if each cancellation scanned all remaining entries.
   @Test(.slow) func `Fifty thousand watchers and observers are cancelled, the oldest first`()
     async throws
   {

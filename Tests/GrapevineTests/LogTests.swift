@@ -5,7 +5,7 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LogTests {
-  /// A sink that keeps what it is handed.
+  /// A sink that stores the records it receives.
   private final class Sink: LogSink {
     let minimumLevel: LogLevel
     private let kept = Locked<[LogRecord]>([])
@@ -35,7 +35,7 @@ import Testing
     let sink = Sink()
     let a = try makeNode("a") {
       $0.logSink = sink
-      // On a busy machine a short interval makes it say that it ran late.
+      // With a short interval, a busy machine would add warnings about running late.
       $0.gossip.interval = .seconds(2)
     }
     let b = try makeNode("b")
@@ -73,7 +73,7 @@ import Testing
     try await eventually("the announcement is told") {
       sink.has(.info, "member is leaving", others[0].id)
     }
-    // Streams get through, and no packet does.
+    // This node's streams get through, but all its packets are lost.
     let mute = try makeNode("mute") { $0.sendLoss = SendLoss(rate: 1, seed: 1) }
     try await mute.join([a.address.description])
     try await eventually("the lost packets are told") {
@@ -90,7 +90,7 @@ import Testing
       $0.sealer = try? TestKeyring(.random())
     }
     let seed = sealed.address.description
-    // It speaks to its seed again and again.
+    // The plaintext node keeps contacting its seed.
     let plain = try makeNode("b") { $0.seeds = { [seed] } }
     try await eventually("some are refused") {
       try #require(sealed.sealingMetrics).refusedPackets[.plain] >= 8
@@ -120,7 +120,7 @@ import Testing
     #expect(failures().map(\.level) == [.warning, .warning])
     #expect(failures().allSatisfy { $0.fields.map(\.name) == ["address", "reason"] })
     #expect(failures().map { $0.fields[0].value } == [address, "nonsense:x"])
-    // Of a seed, which is tried again and again, it is for those who look for a fault.
+    // Seeds are retried repeatedly, so their failures are logged at debug level.
     let seedSink = Sink()
     let b = try makeNode("b") {
       $0.logSink = seedSink
@@ -129,7 +129,7 @@ import Testing
     try await eventually("the seed's is told") {
       seedSink.records.contains { $0.message == "could not join" }
     }
-    // That none answers is for all.
+    // A warning says that no seed answers.
     try await eventually("it says that it is alone") {
       seedSink.records.contains { $0.message.hasPrefix("no other node answers") }
     }

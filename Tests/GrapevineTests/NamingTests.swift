@@ -17,7 +17,7 @@ import Testing
   }
 }
 
-/// Its requirement isn't deprecated, so calling a program by it gives no warning.
+/// Calls deprecated code without a warning, because this requirement isn't deprecated.
 private protocol FormerProgram {
   func run(_ node: Node) async throws
 }

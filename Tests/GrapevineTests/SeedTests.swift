@@ -19,7 +19,7 @@ import Testing
     let addresses = nodes.map(\.address.description)
     let c = try makeNode("c") { $0.seedAddresses = [addresses[0]] }
     try await eventually("it finds the listed one") { c.liveMemberCount == 2 }
-    // Nobody else has told them of one another.
+    // The two seeds don't know each other yet.
     let d = try makeNode("d") {
       $0.seedAddresses = [addresses[0]]
       $0.seeds = { [addresses[1]] }
@@ -83,7 +83,7 @@ import Testing
     addresses.withLock { $0 = [a.address.description] }
     try await first.leave()
     first.close()
-    // Well before the 30 s after which a node that is not alone asks.
+    // Well before the regular 30 s seed interval.
     try await eventually("it finds the other", within: .seconds(15)) {
       node.member(named: "a")?.isLive == true
     }
@@ -92,7 +92,7 @@ import Testing
   @Test func `An address that the seeds lead to no more is forgotten, but for a given one`()
     async throws
   {
-    // Nobody reads there; what comes waits, and is counted.
+    // These peers accept connections but never read from them.
     let (left, given, stays) = (StrangePeer(.silent), StrangePeer(.silent), StrangePeer(.silent))
     let addresses = Locked([left.address, given.address, stays.address])
     let askedInVain = Locked(0)
@@ -111,7 +111,7 @@ import Testing
     }
     try await eventually("it knows all") { seeds().count == 3 }
     addresses.withLock { $0 = [] }
-    // The second time, what came of the first has been seen to.
+    // By the second call, the first empty result has been processed.
     try await eventually("they are asked in vain") { askedInVain.withLock { $0 } >= 2 }
     #expect(seeds().count == 3)
     addresses.withLock { $0 = [stays.address] }
@@ -124,7 +124,7 @@ import Testing
   ) async throws {
     let names = NameServer()
     let loop = try names.makeLoop()
-    // The one never resolves; without it the seeds never have anything to tell.
+    // This name never resolves; without it, the seed closure always returns an empty list.
     let told = hasOtherName ? ["nowhere.test"] : []
     let node = try makeNode {
       $0.loop = loop
@@ -155,7 +155,7 @@ import Testing
       $0.seeds = { addresses.withLock { $0 } }
       $0.seedInterval = .milliseconds(50)
     }
-    // Behind an address that is shared, such as this one, another may answer the next time.
+    // Behind a shared address such as this one, another node may answer next time.
     addresses.withLock { $0 = ["127.0.0.2:\(node.address.port)"] }
     try await eventually("it reaches itself, again and again") { node.metrics.streamsOut >= 3 }
     #expect(node.memberCount == 1)
@@ -209,7 +209,7 @@ import Testing
     }
     try await eventually("it was asked") { askedCount.withLock { $0 } >= 1 }
     node.close()
-    // One may be under way.
+    // One call may be in flight.
     let count = askedCount.withLock { $0 }
     try await Task.sleep(for: .milliseconds(300))
     #expect(askedCount.withLock { $0 } <= count + 1)

@@ -30,7 +30,7 @@ import Testing
     let misses = recorder.notices.compactMap { notice -> (Int, [Member])? in
       if case .missed(let count, let members) = notice { (count, members) } else { nil }
     }
-    // One event was being told and `limit` waited; all others are counted, and none twice.
+    // One event was being delivered and `limit` were queued; each of the rest is counted once.
     #expect(misses.map(\.0) == [100 - limit])
     #expect(misses.first?.1.first { $0.name == "b" }?.version == 101)
     #expect(recorder.events.count == 1 + limit + 2)
@@ -51,7 +51,7 @@ import Testing
     try nodes[1].set("0", "value")
     try await eventually("the closure sleeps") { gate.hasVisitor }
     for index in 1..<10 { try nodes[1].set("\(index)", "value") }
-    // Of another kind, so it takes no room.
+    // The closure doesn't watch deletions, so this event isn't queued.
     try nodes[1].delete("0")
     try await eventually("gossip goes on") { nodes[0].stateVersion(ofMember: "b") == 11 }
     gate.open()
@@ -60,7 +60,7 @@ import Testing
     #expect(keys.withLock { $0 } == ["0", "1", "2"])
   }
 
-  /// Each event has a key of one byte and a value of 99: the third would be one byte too many.
+  /// Each event has a 1-byte key and a 99-byte value, so a limit of 299 is one byte short of three.
   @Test func `What waits for a watcher is bounded in bytes, to the byte`() async throws {
     for (limit, waiting) in [(200, 2), (299, 2), (300, 3)] {
       let nodes = try await makeCluster("a", "b") { $0.watcherQueueByteLimit = limit }
@@ -78,7 +78,7 @@ import Testing
       }
       gate.open()
       try await eventually("the watcher is told of the gap") { recorder.hasMissed }
-      // The room is there again for what follows.
+      // The queue has capacity again for later events.
       for index in 6..<10 { try nodes[1].set("\(index)", value) }
       try await eventually("what follows arrives") { recorder.events.count >= 1 + waiting + 1 }
       let missed = recorder.notices.compactMap { notice in

@@ -3,9 +3,9 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Clusters whose network falls apart and comes together again.
+/// Tests clusters whose network is partitioned and then heals.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct SplitTests {
-  /// Lets nothing pass between the two sides.
+  /// Blocks all traffic between the two sides.
   private func split(_ first: some Sequence<Node>, _ second: some Sequence<Node>) {
     for node in first { node.setUnreachable(Set(second.map(\.address))) }
     for node in second { node.setUnreachable(Set(first.map(\.address))) }
@@ -15,8 +15,9 @@ import Testing
     for node in nodes { node.setUnreachable([]) }
   }
 
-  /// Splits `nodes` in the middle until each side has given up the other, and expects that none
-  /// gives up one of its own.
+  /// Partitions `nodes` into halves and waits until each half has declared the other down.
+  ///
+  /// Expects that no node is declared down by its own half.
   private func splitUntilDown(_ nodes: [Node]) async throws {
     let middle = nodes.count / 2
     split(nodes[..<middle], nodes[middle...])
@@ -55,13 +56,13 @@ import Testing
       try await eventually("the watcher is told") {
         others.allSatisfy { recorder.events.contains(.up($0.id)) }
       }
-      // Of its own side nobody was called down.
+      // No member on the same side was declared down.
       let down = recorder.events.compactMap { if case .down(let id) = $0 { id } else { nil } }
       #expect(down.sorted() == others.map(\.id))
     }
   }
 
-  /// Without seeds it is the addresses they joined once, and the graves, that are tried again.
+  /// Without seeds, nodes retry the addresses they once joined and those in member tombstones.
   @Test(arguments: [true, false])
   func `Halves that have forgotten each other find each other`(hasSeeds: Bool) async throws {
     let names = NameServer()
@@ -89,7 +90,7 @@ import Testing
       return recorder
     }
     split([nodes[0]], [nodes[1]])
-    // Long enough to look into the silence, and to find the way by way of another.
+    // Wait until both have probed each other and received answers through a relay.
     try await eventually("each looks into the other's silence") {
       nodes[..<2].allSatisfy { $0.metrics.relayAnswers >= 3 }
     }

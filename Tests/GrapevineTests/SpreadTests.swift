@@ -4,7 +4,7 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct SpreadTests {
-  /// Longer than any test takes: only what ends it lets the test go on.
+  /// A duration longer than any test, so a wait never ends by timing out.
   private let endless = Duration.seconds(3_600)
 
   @Test func `Alone it returns at once`() async throws {
@@ -24,7 +24,7 @@ import Testing
 
   @Test func `Without a version it is all that was set before`() async throws {
     let nodes = try await makeCluster("a", "b")
-    // More than packets carry: what is waited for comes by stream.
+    // The value is too large for packets, so it is sent over TCP.
     let value = [UInt8](repeating: 7, count: 400_000)
     let version = try nodes[1].set("large", value)
     #expect(try await nodes[1].waitForReplication(timeout: endless) == version)
@@ -131,7 +131,7 @@ import Testing
     nodes[1].close()
     let error = await #expect(throws: NodeError.self) { try await waiting.value }
     #expect(error?.code == .closed)
-    // Nobody is left to take note of it.
+    // No member remains to acknowledge the leave.
     _ = try? await nodes[2].leave()
     let refusal = await #expect(throws: NodeError.self) { try await nodes[2].waitForReplication() }
     #expect(refusal?.code == .left)

@@ -31,7 +31,7 @@ private final class LogPipe {
     return String(decoding: buffer.prefix(max(0, count)), as: UTF8.self)
   }
 
-  /// Writes until there is no room left.
+  /// Writes until the pipe is full.
   func fill() {
     let bytes = [UInt8](repeating: 0, count: 4_096)
     _ = fcntl(writing, F_SETFL, O_NONBLOCK)
@@ -41,7 +41,7 @@ private final class LogPipe {
 }
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct StandardErrorSinkTests {
-  /// What is written a little after the beginning of 29 February 2020.
+  /// Returns the sink's output for records logged just after midnight on February 29, 2020.
   private func written(_ records: LogRecord...) -> String {
     let pipe = LogPipe()
     let sink = StandardErrorSink(minimumLevel: .info, descriptor: pipe.writing)

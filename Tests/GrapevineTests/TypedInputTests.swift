@@ -2,8 +2,8 @@ import Grapevine
 import Pacing
 import Testing
 
-/// What people type and save: names and labels from files, lists that were split at commas, ports
-/// with a digit too many.
+/// Tests sloppy human input: names and labels read from files, comma-separated lists, and ports
+/// with an extra digit.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct TypedInputTests {
   @Test func `A name and a label from a file are the same words without its line end`()
     async throws
@@ -17,12 +17,12 @@ import Testing
     #expect(b.id.name == "b")
     #expect(try await b.join([a.address.description]) == ["a"])
     try b.set("role", "web")
-    // Whoever looks for it by what the file has finds it, too.
+    // Lookups with the untrimmed name find the member too.
     try await a.waitForKeys(["role"], of: "b\n")
     #expect(a.text(of: "role", member: "b\n") == "web")
     #expect(a.stateVersion(ofMember: "b\n") == 1 && a.member(named: "b\n")?.id == b.id)
     #expect(try await a.reachability(of: "b\n").id == b.id)
-    // Nodes of earlier versions keep the line end, so it is said.
+    // Earlier versions keep the line break, so the trimming is logged.
     try await eventually("it is told") { sink.records("ignored white space").count == 2 }
     #expect(
       sink.records("ignored white space").map { $0.fields.map(\.value) }
@@ -31,7 +31,7 @@ import Testing
   }
 
   @Test func `A name or label that lost its bytes is refused`() {
-    // With “è” in Latin-1 it would be the same.
+    // A Latin-1 “è” would decode to the same string as this “é”.
     let text = String(decoding: [0x63, 0xE9] as [UInt8], as: UTF8.self)
     let settings: [(inout Node.Configuration) -> Void] = [
       { $0.name = text }, { $0.gossip.label = text },

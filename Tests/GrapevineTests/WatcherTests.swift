@@ -70,7 +70,7 @@ import Testing
     try await eventually("a has the deletion") { a.stateVersion(ofMember: "b") == 2 }
     try await b.leave()
     try await eventually("all are told") { heard.withLock { $0.count } == 4 }
-    // Each closure has a queue of its own, so the order among them is open.
+    // Each closure has its own queue, so the order across closures is unspecified.
     #expect(heard.withLock { $0.sorted() } == ["b -key@2", "b joined", "b key=value", "b left"])
   }
 
@@ -93,7 +93,7 @@ import Testing
     token.withLock { $0 = given }
     try nodes[1].set("key", "one")
     try await eventually("b hears the echo") { nodes[1].text(of: "echo", member: "a") == "one" }
-    // Others may have the echo before the inner watcher watches.
+    // The echo may replicate before the inner watcher is registered.
     try await eventually("the callback has ended") { isDone.withLock { $0 } }
     try nodes[1].set("key", "two")
     try await eventually("the inner watcher is told") { inner.events.count == 1 }

@@ -2,10 +2,11 @@ import Grapevine
 import Pacing
 import Testing
 
-/// Every call that can fail, made of a node that can't do it, or with a value that can't be used:
-/// each answer says which value it is about, and in a sentence what is wrong or would be right.
+/// Tests every throwing call on a node in the wrong state or with an invalid value.
+///
+/// Each error must name the offending value and explain the problem in a sentence.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct WrongUseTests {
-  /// A call of a node.
+  /// A call to a node, with the error code that it should throw.
   struct Call: Sendable, CustomTestStringConvertible {
     let testDescription: String
     let code: NodeError.Code?
@@ -22,7 +23,7 @@ import Testing
     }
   }
 
-  /// The calls that take part in the cluster.
+  /// The calls that require an active node.
   private static let all = [
     Call("set") { try $0.set("key", "value") },
     Call("set bytes with a time to live") { try $0.set("key", [1], timeToLive: .seconds(1)) },
@@ -38,7 +39,7 @@ import Testing
     Call("withLocks") { try await $0.withLocks(prefix: "p") { _ in } },
   ]
 
-  /// Those that make sense once a node has left.
+  /// The calls that fail after close, including those that still work after leaving.
   private static let onceClosed =
     all + [
       Call("leave") { try await $0.leave() },
@@ -46,7 +47,7 @@ import Testing
       Call("waitForSize") { try await $0.waitForSize(2) },
     ]
 
-  /// Values that can't be used, of a node that is alone and well.
+  /// Calls with invalid values, for a healthy node without peers.
   private static let wrongValues = [
     Call("an empty key", .invalidChange) { try $0.set("", "value") },
     Call("a long key", .invalidChange) { try $0.set(String(repeating: "k", count: 1025), "v") },

@@ -1,8 +1,8 @@
 import Pacing
 import Testing
 
-/// What the seal of a node keeps others from, on real sockets.
+/// Tests on real sockets what encryption protects a node from.
 ///
-/// With the trait `Encryption` the keys are those of `Keyring`; without it, of a toy that hides and
-/// authenticates well enough to show that the node around it does its part.
+/// With the `Encryption` trait the tests use `Keyring`. Without it they use a toy cipher, which
+/// encrypts and authenticates just well enough to test the node's part.
 @Suite(.slow, .serialized, .amongFew, .nodesStay, .timeLimit(.minutes(5))) enum EncryptionTests {}

@@ -6,7 +6,7 @@
   import Testing
 
   extension EncryptionTests {
-    /// Masses of what has no right tag, on a node in a process of its own.
+    /// Floods a node in a child process with unauthenticated traffic.
     @Suite(.nodesStay) struct Floods {
       private struct Field {
         let arena: Arena

@@ -6,7 +6,7 @@
   import Testing
 
   extension EncryptionTests {
-    /// The keys of the trait `Encryption`.
+    /// Tests the keys and keyrings of the `Encryption` trait.
     @Suite struct Keyrings {
       private static let bytes = (0..<32).map { UInt8($0 * 7 + 1) }
 
@@ -76,7 +76,7 @@
         #expect(SealingKey.random().id != SealingKey.random().id)
       }
 
-      /// Changes of these would keep nodes of two builds apart.
+      /// If these values changed, nodes of different builds couldn't communicate.
       @Test func `What is derived and sealed is the same in each build`() throws {
         let expected: [SealingKey.Algorithm: (id: String, sealed: [UInt8])] = [
           .aes256GCM: (
@@ -162,7 +162,7 @@
           dump(error, to: &text)
         }
         #expect(text.contains(key.id.description))
-        // Three bytes of the key in a row, as digits or as numbers, would be no accident.
+        // Three consecutive key bytes, in hexadecimal or decimal, wouldn't be a coincidence.
         for start in 0..<30 {
           let piece = Self.bytes[start..<(start + 3)]
           let digits = piece.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()

@@ -6,7 +6,7 @@ import GrapevineTransport
 import Testing
 
 extension EncryptionTests {
-  /// Questions that another member passes on, in the name of the one who asks.
+  /// Tests encrypted requests that a relay forwards on the requester's behalf.
   @Suite(.nodesStay) struct Relays {
     @Test(arguments: [false, true])
     func `A version and a lock go round a broken link under a seal`(isOneWay: Bool) async throws {

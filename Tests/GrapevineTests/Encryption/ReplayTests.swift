@@ -5,7 +5,7 @@ import GrapevineTransport
 import Testing
 
 extension EncryptionTests {
-  /// What can be done with what was heard.
+  /// Tests replays of captured traffic.
   @Suite(.nodesStay) struct Replay {
     @Test(.hearsAll) func `What was heard is refused when it comes again, and counted`()
       async throws
@@ -33,8 +33,8 @@ extension EncryptionTests {
       #expect(pair.allSatisfy { $0.liveMemberCount == 2 })
     }
 
-    /// What docs/security.md says of a receiver that has forgotten: a greeting is heard once more,
-    /// and nothing that came after it.
+    /// Checks what docs/security.md says about a receiver without replay state: it accepts a
+    /// replayed handshake once, but nothing after it.
     @Test(.hearsAll)
     func `A stream that is brought to a node that starts anew ends after its greeting`()
       async throws
@@ -56,10 +56,10 @@ extension EncryptionTests {
       let carol = try makeNode("carol") { $0.sealer = witness }
       let greeting = RawStream(to: carol.address)
       greeting.sendAll(Array(whole.prefix(greetingSize(whole))))
-      // It answers, and waits for more until it gives up.
+      // The node answers, then waits for more data until it times out.
       let answer = try #require(greeting.readToEnd())
       #expect(answer.count > SealHead.size)
-      // What it answered was sealed with a key that nobody had used for the first answer.
+      // The answer was sealed with a different key than the original answer.
       #expect(witness.repeated == [] && witness.count > 0)
       let again = RawStream(to: carol.address)
       again.sendAll(whole)
@@ -86,7 +86,7 @@ extension EncryptionTests {
         for name in names {
           let node = try makeNode(name) { configuration in
             configuration.sealer = witness
-            // The same life again: nothing but the session tells it from the one before.
+            // Reuse the generation, so that only the session distinguishes it from the last run.
             configuration.generation = 1
           }
           if let first = nodes.first { try await node.join([first.address.description]) }

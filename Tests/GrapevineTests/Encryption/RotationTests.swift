@@ -4,9 +4,9 @@ import GrapevineTransport
 import Testing
 
 extension EncryptionTests {
-  /// Keys that change while the cluster is at work.
+  /// Tests key rotation in a running cluster.
   @Suite(.nodesStay) struct Rotation {
-    /// A cluster in which each node has a ring of its own, as in processes of their own.
+    /// A cluster in which each node has its own keyring, as separate processes would.
     private struct Team {
       let nodes: [Node]
       let rings: [TestKeyring]
@@ -35,7 +35,7 @@ extension EncryptionTests {
         try await eventually("all know all") { all.allSatisfy { $0.liveMemberCount == count } }
       }
 
-      /// Has each node change something, and waits until all hold all of it.
+      /// Sets a key on every node and waits until all changes have replicated.
       func update() async throws {
         let round = rounds.withLock { rounds in
           rounds += 1
@@ -50,7 +50,7 @@ extension EncryptionTests {
         }
       }
 
-      /// Waits until all nodes know of all members that `condition` holds of what they publish.
+      /// Waits until `condition` holds for every member, as seen by every node.
       func agree(_ what: Comment, _ condition: (Member) -> Bool) async throws {
         let nodes = nodes
         try await eventually(what) {
@@ -95,7 +95,7 @@ extension EncryptionTests {
     @Test func `A live plain cluster comes to require keys step by step`() async throws {
       let key = TestKey.random()
       let team = try await Team(5, .accept) { try TestKeyring(key) }
-      // One that knows of no keys yet is in it, as long as nobody seals.
+      // A node without keys can be a member as long as no node encrypts.
       let late = try makeNode("late") { $0.gossip.interval = .milliseconds(100) }
       try await late.join([team.nodes[0].address.description])
       try await eventually("all know it") { team.nodes.allSatisfy { $0.liveMemberCount == 6 } }

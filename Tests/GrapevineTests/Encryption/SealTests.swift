@@ -5,9 +5,9 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// The parts of the seal, without sockets.
+/// Tests the building blocks of encryption, without sockets.
 @Suite struct SealTests {
-  /// The rule in its plainest form: everything is remembered.
+  /// A reference model of the replay window that stores every number.
   private struct Model {
     var come: Set<UInt64> = []
     var latest: UInt64 = 0
@@ -77,7 +77,7 @@ import Testing
       sessions.note(kept, name(0))
     }
     #expect(sessions.find(name(1)) == nil)
-    // Who is asked for, and says nothing, is forgotten.
+    // A lookup alone doesn't protect a session from eviction.
     for number in 1...UInt64(PeerSessions.limit) {
       sessions.note(PeerSessions.Session(), name(.max - number))
       _ = sessions.find(name(0))
@@ -137,7 +137,7 @@ import Testing
   }
 }
 
-/// Both ends of a stream, with the bytes between them in a test's hands.
+/// Both ends of a sealed stream; the test carries the bytes between them.
 private struct Line {
   let ring: TestKeyring
   let sealing: NodeSealing
@@ -165,7 +165,7 @@ private struct Line {
     try answerers.send(frame, as: Self.answerer, other).flatMap { $0 }
   }
 
-  /// What the answerer is told by these bytes, and what it can send now.
+  /// Feeds bytes to the accepting end and returns the plaintext and any bytes it can now send.
   mutating func hear(_ bytes: ArraySlice<UInt8>) throws -> (plain: [UInt8], answers: [UInt8]) {
     var plain: [UInt8] = []
     var answers: [[UInt8]] = []
@@ -240,7 +240,7 @@ private struct Line {
       var heard: [UInt8] = []
       let fault = #expect(throws: SealFault.self, "\(index)") {
         heard = try fresh.hear(changed[...]).plain
-        // A length that was changed to a larger one asks for more.
+        // If the change increased a length, the reader waits for more bytes.
         heard += try fresh.hear([UInt8](repeating: 0, count: 2_000)[...]).plain
       }
       #expect(heard.isEmpty && fault != .replayed, "\(index)")
@@ -268,7 +268,7 @@ private struct Line {
       var fresh = line
       #expect(throws: SealFault.badTag) { try fresh.hear(wrong[...]) }
     }
-    // What one side said is no word of the other.
+    // A record can't be reflected back to its sender.
     #expect(throws: SealFault.badTag) { try line.hearAnswer(first[...]) }
   }
 
@@ -280,7 +280,7 @@ private struct Line {
     let rest = try line.open([1, 2, 3])
     line.answerers = SealedStream(isOpener: false)
     #expect(throws: SealFault.replayed) { try line.hear(opening[...]) }
-    // One that knows nothing of it hears the opening, and has other keys for what follows.
+    // A receiver without replay state accepts the opening, but derives different keys for the rest.
     line.answerers = SealedStream(isOpener: false)
     line.answerersSessions = PacketOpener()
     #expect(try line.hear(opening[...]).plain == Line.hello)
@@ -300,7 +300,7 @@ private struct Line {
 
   @Test func `A greeting in another's name is refused`() throws {
     var line = try Line()
-    // Only who has the key can try: it seals as one member and greets as another.
+    // Only a key holder can try this: it seals as one member and identifies itself as another.
     let frame = Forger.frame(.refusal, [1])
     let opening = try line.open(frame)
     #expect(throws: SealFault.senderMismatch) { try line.hear(opening[...]) }
@@ -348,7 +348,7 @@ private struct Line {
 }
 
 extension [UInt8] {
-  /// The bytes cut in pieces of a size, the last as long as is left.
+  /// Splits the bytes into chunks of `size`; the last chunk may be shorter.
   fileprivate func pieces(of size: Int) -> [ArraySlice<UInt8>] {
     stride(from: 0, to: count, by: size).map { self[$0..<Swift.min($0 + size, count)] }
   }

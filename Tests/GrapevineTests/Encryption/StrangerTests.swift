@@ -5,7 +5,7 @@ import GrapevineTransport
 import Testing
 
 extension EncryptionTests {
-  /// What is left to who has no key, or another one.
+  /// Tests what a sender can do without the cluster's key.
   @Suite(.nodesStay) struct Strangers {
     private func makePair(_ ring: TestKeyring) async throws -> [Node] {
       try await makeCluster("alice", "bob") { configuration in
@@ -27,7 +27,7 @@ extension EncryptionTests {
       }
       #expect(stranger.memberCount == 1 && pair.allSatisfy { $0.memberCount == 2 })
       #expect(try refusals(pair[0]).refusedStreams[.unknownKey] > 0)
-      // It goes on to speak to the address by packet, as nodes do to their seeds.
+      // It keeps sending packets to the address, as nodes do to their seeds.
       try await eventually("its packets are refused") {
         try refusals(pair[0]).refusedPackets[.unknownKey] > 0
       }
@@ -69,7 +69,7 @@ extension EncryptionTests {
       #expect(plain.memberCount == 1 && pair.allSatisfy { $0.memberCount == 2 })
     }
 
-    /// All that docs/security.md says of an attacker in a plain cluster is tried here.
+    /// Tries the attacks that docs/security.md lists for a plaintext cluster.
     @Test func `Who has no key can neither read nor forge nor take a name over`() async throws {
       let pair = try await makePair(try TestKeyring(.random()))
       let target = pair[0].address
@@ -92,7 +92,7 @@ extension EncryptionTests {
         at: pair[1].address
       )
       socket.send(Forger("liar").push(lie), to: target)
-      // A later life of the node's own name, and a reader.
+      // One handshake claims a newer instance of the node's name; the other only tries to read.
       let later = MemberID(name: "alice", generation: ids[0].generation + 1)
       let greetings = [Forger(later).hello(), Forger("reader").hello()]
       for greeting in greetings {
@@ -127,7 +127,8 @@ extension EncryptionTests {
       for index in packet.indices {
         var changed = packet
         changed[index] ^= 1
-        // A change of the magic makes it plain, and one of the key's number an unknown key.
+        // Changing the magic byte makes the packet plaintext; changing the key ID makes the key
+        // unknown.
         switch index {
         case 1..<4: malformed += 1
         case 8...: badTags += 1
@@ -144,14 +145,14 @@ extension EncryptionTests {
       }
       let found = try refusals(pair[1])
       #expect(found.refusedPackets[.malformed] == malformed)
-      // One that is cut has a number that has come.
+      // A truncated packet has a number that was already received, so it counts as a replay.
       let cut = found.refusedPackets[.replayed]
       #expect(found.refusedPackets[.badTag] + cut == badTags && cut > 0)
       #expect(found.sessions <= 2)
       #expect(pair.allSatisfy { $0.liveMemberCount == 2 })
     }
 
-    /// Packets of somebody with the key, made by hand as docs/wire-format.md says.
+    /// Builds a key holder's packets by hand, following docs/wire-format.md.
     @Test func `Who has the key can't seal in one name and speak in another, nor count anew`()
       async throws
     {
@@ -217,7 +218,7 @@ extension EncryptionTests {
         head.write(to: &packet)
         packet += [UInt8](repeating: UInt8(index % 251), count: 40 + index % 100)
         socket.send(packet, to: pair[0].address)
-        // The kernel's queue is bounded, and what it loses would not be counted.
+        // The kernel's queue is bounded, and packets that it drops wouldn't be counted.
         guard index % 64 == 63 else { continue }
         try await eventually("they are taken") {
           try refusals(pair[0]).refusedPackets[.badTag] >= index / 2
@@ -271,7 +272,7 @@ extension EncryptionTests {
         head + [17, 0] + [UInt8](repeating: 7, count: 17),
         [UInt8](repeating: SealHead.magic, count: 100_000),
       ]
-      // More than may be open at a time, so that some are turned away.
+      // Exceed the limit on open streams, so that some are refused.
       let streams = (0..<15).flatMap { _ in
         openings.map { opening -> RawStream in
           let stream = RawStream(to: pair[0].address)

@@ -5,12 +5,12 @@ import GrapevineTransport
 import Testing
 
 extension EncryptionTests {
-  /// What can be read on the path.
+  /// Tests what an eavesdropper can read.
   @Suite(.nodesStay) struct Wire {
     private static let keyText = "password-of-the-vault"
     private static let valueText = "swordfish-swordfish"
 
-    /// Has a secret pass between two nodes by packet and by stream; returns what was heard of it.
+    /// Replicates a secret between two nodes over UDP and TCP, and returns the captured traffic.
     private func passSecret(
       _ adjust: (inout Node.Configuration) -> Void
     ) async throws -> (pieces: [WireTap.Piece], nodes: [Node]) {
@@ -26,7 +26,7 @@ extension EncryptionTests {
         nodes[1].text(of: Self.keyText, member: "alice") == Self.valueText
           && nodes[0].value(of: "large", member: "bob") == large
       }
-      // They go on for some rounds, so that every kind of packet that an idle pair sends is there.
+      // Run some more rounds, so that the capture includes every kind of idle packet.
       let rounds = nodes[0].metrics.heartbeatsOut + 10
       try await eventually("ten rounds") { nodes[0].metrics.heartbeatsOut >= rounds }
       return (tap.pieces(nodes[0].address.port, nodes[1].address.port), nodes)
@@ -55,7 +55,7 @@ extension EncryptionTests {
       }
     }
 
-    /// Shows that the test above would see it.
+    /// Shows that the test above would detect plaintext.
     @Test(.hearsAll) func `Without a seal all that is told can be read`() async throws {
       let (pieces, _) = try await passSecret { _ in }
       for isDatagram in [true, false] {
@@ -86,7 +86,7 @@ extension EncryptionTests {
       let sizes = tap.pieces(ports[0], ports[1]).filter(\.isDatagram).map(\.bytes.count)
       let largest = try #require(sizes.max())
       #expect(largest <= 700 && largest > 600)
-      // A heartbeat of few members is the smallest: 26 bytes, and 48 of the seal.
+      // The smallest packet is a small cluster's heartbeat: 26 bytes, plus 48 for encryption.
       #expect(sizes.min() == 26 + 48)
     }
 

@@ -4,7 +4,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Hosts that get other addresses, and ports that are used again.
+/// Tests hosts whose addresses change, and ports that are reused.
 @Suite(
   .inTurn,
   .serialized,
@@ -28,7 +28,7 @@ struct AddressChangeTests {
     }
   }
 
-  /// The former life goes on behind a cable that is cut, and comes back to find its name taken.
+  /// The previous instance keeps running while unplugged, and finds its name taken when it returns.
   @Test func `A process whose name was taken while it was cut off gives way`() async throws {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await start(in: lab)
@@ -63,7 +63,7 @@ struct AddressChangeTests {
     for node in nodes[..<2] { _ = try await node.event("up c#", after: found) }
     try await agree(nodes)
     for node in nodes[..<2] { #expect(node.story(of: "c") == ["joined", "down", "up"]) }
-    // A socket that is bound to an address of no interface can't send.
+    // A socket can't send while no interface has its bound address.
     #expect(try await nodes[2].count("unreachable", of: "transport") > 0)
   }
 
@@ -97,7 +97,7 @@ struct AddressChangeTests {
     var nodes = try await start(in: lab)
     let bind = "\(NetworkLab.address(of: 3)):7000"
     for life in 1...4 {
-      // Streams in all states are left behind: large state is on its way each way.
+      // Large transfers are in flight in both directions, so streams in all states are left behind.
       for node in nodes { try await node.ask("fill life-\(life) 300 2000", answer: "version") }
       try await eventually("streams are at work") {
         try lab.run("ss --tcp --no-header state connected", on: 3).isEmpty == false

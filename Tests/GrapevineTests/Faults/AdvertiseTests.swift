@@ -4,7 +4,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// What a node that is bound to all addresses tells others, on hosts of all kinds.
+/// Tests which address a node advertises when it is bound to a wildcard address.
 @Suite(
   .inTurn,
   .serialized,
@@ -34,7 +34,7 @@ struct AdvertiseTests {
     try await expectCluster(in: lab) { "10.77.0.\($0):7000" }
   }
 
-  /// Such as containers are given, and which are not among the private ones.
+  /// Containers often get these ranges, which aren't among the private ones.
   @Test(arguments: ["100.64.7", "198.18.7", "203.0.113"])
   func `Any range of addresses will do`(_ network: String) async throws {
     let lab = try NetworkLab(hosts: 3)
@@ -48,7 +48,7 @@ struct AdvertiseTests {
   @Test func `Of several interfaces the one that is named counts`() async throws {
     let lab = try NetworkLab(hosts: 3)
     for host in 1...3 {
-      // Nobody else is there.
+      // No other host is on the new interface's network.
       try lab.run(
         """
         ip -n host\(host) link set eth0 down && ip -n host\(host) link set eth0 name net9 &&
@@ -67,7 +67,7 @@ struct AdvertiseTests {
     }
   }
 
-  /// The first interface is a bridge, as between containers, that is older than the network card.
+  /// The first interface stands for a container bridge that is older than the network card.
   @Test func `The address of a bridge that leads nowhere gives way`() async throws {
     let lab = try NetworkLab(hosts: 3)
     for host in 1...3 {
@@ -84,13 +84,13 @@ struct AdvertiseTests {
       )
     }
     try await expectCluster(in: lab) { "\(NetworkLab.address(of: $0)):7000" }
-    // Unless the user has named the interfaces: then their order counts.
+    // If the user lists the interfaces, their order decides instead.
     let options = ["interface=eth0", "interface=ens3"]
     let named = try lab.start("x", on: 1, bind: ":7001", interval: interval, options: options)
     #expect(try await named.address() == "172.17.0.1:7001")
   }
 
-  /// Among IPv6 addresses that of the last interface would else be the first choice.
+  /// For IPv6, the last interface's address would otherwise be the first choice.
   @Test func `So does that of a younger bridge with IPv6`() async throws {
     let lab = try NetworkLab(hosts: 3, family: .ipv6)
     for host in 1...3 {
@@ -106,7 +106,7 @@ struct AdvertiseTests {
     try await expectCluster(in: lab) { "[\(NetworkLab.longAddress(of: $0))]:7000" }
   }
 
-  /// The system makes such an address beside a lasting one, and connects from it.
+  /// The kernel creates a temporary address next to the stable one and uses it as the source.
   @Test func `A temporary address is told to nobody`() async throws {
     let lab = try NetworkLab(hosts: 2, family: .ipv6)
     let address = NetworkLab.longAddress(of: 2)
@@ -142,7 +142,7 @@ struct AdvertiseTests {
     try await expectCluster(in: lab) { "[\(NetworkLab.longAddress(of: $0))]:7000" }
   }
 
-  /// Starts a node on each host, bound to all addresses, and lets them join by what they tell.
+  /// Starts a node on each host's wildcard address and joins them by their advertised addresses.
   private func expectCluster(
     in lab: NetworkLab,
     options: [String] = [],

@@ -3,14 +3,14 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Members that can't exchange packets, or anything, while others reach both.
+/// Tests two members that can't reach each other, over UDP or at all, while others reach both.
 @Suite(
   .amongFew,
   .timeLimit(.minutes(3)),
   .slow
 )
 struct BrokenLinkTests {
-  /// What no longer goes from the first host to the last one, or back.
+  /// The traffic that is dropped between the first and the last host.
   enum Cut: CaseIterable {
     case bothWays, there, back, datagrams
 
@@ -38,7 +38,7 @@ struct BrokenLinkTests {
   ) async throws {
     let lab = try NetworkLab(hosts: hosts)
     let nodes = try await lab.startAll(interval: .milliseconds(500))
-    // Who has just joined takes no lock.
+    // A node that has just joined can't acquire locks yet, so wait until both can.
     try await nodes[0].ask("lock key", answer: "locked")
     try await nodes[hosts - 1].ask("lock key", answer: "locked")
     try cut.make(between: 1, and: hosts, in: lab)

@@ -4,10 +4,10 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Clocks that step, and clocks of machines that started years apart.
+/// Tests wall-clock steps, and machines whose uptimes differ by years.
 ///
-/// The processes have a wall clock of their own: in them the C library's functions that read it are
-/// replaced, and nothing of the library is.
+/// Each process has its own wall clock: the C library's clock functions are replaced in it, while
+/// Grapevine itself is unchanged.
 @Suite(.slow, .inTurn, .serialized, .timeLimit(.minutes(3))) struct ClockTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)
   private static let year = 365 * 86_400 * 1_000
@@ -35,7 +35,7 @@ import Testing
     #expect(end.time.since(start) >= 3_000_000_000)
     try await agree(nodes)
     for node in nodes {
-      // A machine that is busy may hold a process up for a moment, and no more.
+      // A busy machine may pause a process briefly, but never for as long as a clock step.
       let pauses = node.lines.compactMap { $0.text.split(separator: "duration=").dropFirst().first }
       let seconds = pauses.compactMap { $0.split(separator: " ").first.flatMap { Double($0) } }
       #expect(seconds.allSatisfy { $0 < 60 } && seconds.count == pauses.count, "\(pauses)")
@@ -43,7 +43,7 @@ import Testing
     }
   }
 
-  /// A life's number is the time of its start, so clocks that step bring numbers out of order.
+  /// A generation is the start time, so clock steps produce generations that are out of order.
   @Test func `Each life of a name replaces the one before, whatever the clock says`() async throws {
     var nodes = try await makeChildren(3, interval: interval)
     let first = try await nodes[0].address()
@@ -65,8 +65,10 @@ import Testing
     }
   }
 
-  /// No machine may compare its clock with another's: one has run for ten years, and one has just
-  /// started, with less time behind it than the verdict that it is told is old.
+  /// Checks that machines never compare their monotonic clocks.
+  ///
+  /// One machine has run for ten years. Another has just booted, so its uptime is shorter than the
+  /// age of the down status that it receives.
   @Test func `Machines that started years apart agree when a member is forgotten`() async throws {
     let expiry = Duration.seconds(8)
     let old = Duration.seconds(10 * 365 * 86_400)
@@ -89,7 +91,7 @@ import Testing
     try await agree([a, b, d])
   }
 
-  /// Starts a node in a process for which the machine started so much earlier, or later.
+  /// Starts a node in a process whose uptime is shifted by `uptimeOffset`.
   private func start(
     _ name: String,
     uptimeOffset: Duration,

@@ -4,7 +4,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// What the system gives, and then does not give any more.
+/// Tests nodes that run out of socket buffer space or file descriptors.
 @Suite(
   .inTurn,
   .serialized,
@@ -14,8 +14,8 @@ import Testing
 struct ExhaustionTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)
 
-  /// A slow line behind a small buffer: a datagram finds no room, or where it is sent in fragments
-  /// no memory for the rest of them.
+  /// Uses a slow link and a small send buffer, so that a datagram finds the buffer full or no
+  /// memory for its remaining fragments.
   @Test(arguments: [1_400, 16_000])
   func `A node whose socket has no room counts that and goes on`(packetSize: Int) async throws {
     let lab = try NetworkLab(hosts: 3)
@@ -34,7 +34,7 @@ struct ExhaustionTests {
         try await Task.sleep(for: interval / 2)
       }
     }
-    // It is alive, and says so as far as the line lets it.
+    // The node is alive and keeps sending heartbeats as far as the link allows.
     let heartbeats = try await nodes[2].metric("heartbeats")
     try await Task.sleep(for: interval * 10)
     #expect(try await nodes[2].metric("heartbeats") > heartbeats)
@@ -50,11 +50,11 @@ struct ExhaustionTests {
     let start = MonotonicClock.now()
     let starved = nodes[2]
     try await starved.ask("descriptors 0", answer: "descriptors")
-    // Changes by datagram come and go.
+    // Changes still replicate over UDP in both directions.
     try await nodes[0].ask("set key near", answer: "version")
     try await starved.ask("set key far", answer: "version")
     try await agree(nodes)
-    // What takes a stream waits: those that others open as well as those that it opens itself.
+    // Transfers that need a stream wait, both inbound and outbound.
     try await nodes[0].ask("fill large 1 200000", answer: "version")
     try await starved.ask("fill large 1 200000", answer: "version")
     try await starved.ask("join \(NetworkLab.address(of: 2)):7000", answer: "failed")
@@ -64,7 +64,7 @@ struct ExhaustionTests {
     let refusals = try await starved.count("acceptsExhausted", of: "transport")
     report("without descriptors: \(used) of 3 s computed, \(refusals) times asked for one")
     #expect(used < .seconds(1))
-    // Ten times a second, however long all this took.
+    // The node retries at most ten times a second.
     let limit = Int(MonotonicClock.now().since(start) / 100_000_000) + 1
     #expect((1...limit).contains(refusals))
     #expect(try await starved.ask("size a large-0", answer: "size").text == "size none")

@@ -4,7 +4,8 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// What firewalls, proxies and pauses do to the connections of a running process is no exit.
+/// Tests that connections broken by firewalls, proxies or pauses aren't mistaken for a process
+/// exit.
 @Suite(.amongFew, .timeLimit(.minutes(3)), .slow)
 struct FirewallTests {
   private static let interval = Duration.milliseconds(500)
@@ -62,7 +63,7 @@ struct FirewallTests {
     case .rejectIn, .rejectOut:
       let chain = fault == .rejectIn ? "input" : "output"
       try Self.reject("meta l4proto tcp reject with tcp reset", in: chain, lab)
-      // A silent connection would never meet the rule.
+      // An idle connection would never trigger the rule.
       try lab.run(destroy, on: 2)
     case .destroyedSockets: try lab.run(destroy, on: 1)
     case .flushedConntrack: try lab.run("conntrack -F", on: 1)

@@ -4,17 +4,18 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Nodes that are not told their address, where the machine's own idea of it is wrong at first.
+/// Tests nodes that must discover their own address when their first guess is wrong.
 @Suite(
   .inTurn,
   .timeLimit(.minutes(3)),
   .slow
 )
 struct FoundAddressTests {
-  /// The default one: the times below are what people wait with it.
+  /// The default interval, so that the limits below are the delays that users see.
   private let interval = Duration.milliseconds(500)
 
-  /// Virtual machines have such an interface for the way out, with the same address on each.
+  /// Virtual machines have such a NAT interface for outbound traffic, with the same address on
+  /// each.
   @Test func `Six hosts that share an address on one network find each other on another`()
     async throws
   {
@@ -79,7 +80,7 @@ struct FoundAddressTests {
     try await agree([first, late])
   }
 
-  /// Its address of IPv4 is the machine's first choice, and of no use to the others.
+  /// The IPv4 address is the host's first choice, but the others can't reach it.
   @Test func `Among hosts with IPv6 alone one with both tells that`() async throws {
     let lab = try NetworkLab(hosts: 3, family: .ipv6)
     try lab.run("ip -n host3 address add 10.77.0.3/24 dev eth0")
@@ -96,7 +97,7 @@ struct FoundAddressTests {
     try await agree(nodes)
   }
 
-  /// All hosts have the bridge, so the way to the address ends at each of them.
+  /// Every host has the bridge, so the route to its address is local on each of them.
   @Test func `A member that tells the address of a bridge leads no other to do so`() async throws {
     let lab = try makeLabWithBridges()
     let right = try lab.start("a", on: 1, bind: ":7000", interval: interval)
@@ -105,7 +106,7 @@ struct FoundAddressTests {
     let address = "\(NetworkLab.address(of: 1)):7000"
     _ = try await right.address()
     try await wrong.ask("join \(address)", answer: "joined a")
-    // It looks at its address every second.
+    // The node checks its address every second.
     try await Task.sleep(for: .seconds(3))
     #expect(try await ownAddress(of: right) == address)
   }
@@ -113,13 +114,13 @@ struct FoundAddressTests {
   @Test func `A route that is lost for a moment changes no address`() async throws {
     let lab = try makeLabWithBridges()
     let nodes = try zip(["a", "b"], 1...2).map { name, host in
-      // The other must not be down yet, even if a busy machine lets this test sleep far too long.
+      // The peer must not be declared down, even if this test oversleeps on a busy machine.
       try lab.start(name, on: host, bind: ":7000", interval: .seconds(10))
     }
     try await gather(nodes, interval: interval)
     let address = "\(NetworkLab.address(of: 1)):7000"
     try lab.run("ip -n host1 link set eth0 down")
-    // Long enough for a look at the address, and too short for the other to be down.
+    // Long enough for an address check, but too short for the peer to be declared down.
     try await Task.sleep(for: .milliseconds(1_500))
     #expect(try await ownAddress(of: nodes[0]) == address)
     try lab.run("ip -n host1 link set eth0 up")
@@ -146,7 +147,7 @@ struct FoundAddressTests {
     try await expect(nodes[1], toKnow: "a", at: "10.88.0.1:7000", within: .seconds(1))
   }
 
-  /// Two hosts that have a bridge between containers too, with the same address on each.
+  /// Creates two hosts that also have a container bridge, with the same address on each.
   private func makeLabWithBridges() throws -> NetworkLab {
     let lab = try NetworkLab(hosts: 2)
     for host in 1...2 {
@@ -181,7 +182,8 @@ struct FoundAddressTests {
       )
     }
     for node in nodes { _ = try await node.address() }
-    // Who tells the address of another takes that for itself.
+    // A node that advertises another's address mistakes it for its own, so it needs a different
+    // seed.
     for (node, seed) in zip(nodes[1...], [0, 1, 0]) {
       try await node.ask("join \(own[seed])", answer: "joined \(nodes[seed].name)")
     }

@@ -4,7 +4,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// What service managers keep from a process, and what they give it.
+/// Tests nodes under a service manager's restrictions and socket activation.
 @Suite(
   .inTurn,
   .serialized,
@@ -14,7 +14,7 @@ import Testing
 struct HardenedServiceTests {
   private let interval = Duration.milliseconds(100)
 
-  /// Leaves a process of `/proc` what systemd's `ProcSubset=pid` does; it takes root to do so.
+  /// A launcher that restricts `/proc` like systemd's `ProcSubset=pid`, which requires root.
   private let hidingSystem =
     getuid() == 0
     ? [

@@ -2,17 +2,17 @@ import Glibc
 import Grapevine
 import GrapevineTransport
 
-/// A shell that runs commands as root of namespaces of its own: network, mounts, processes and,
-/// where this process is not root, users.
+/// A shell that runs commands as root in its own network, mount and PID namespaces.
 ///
-/// All that its commands make is in these namespaces, so it is gone when the shell is, which ends
-/// with its input: also if this process is killed. So are daemons that they start.
+/// If this process isn't root, the shell also gets a user namespace. Everything that the commands
+/// create, including daemons, disappears with the shell. The shell exits when its input closes,
+/// even if this process is killed.
 final class LabShell: Sendable {
   private let process: ChildProcess
   private let state = Locked((count: 0, output: [UInt8]()))
   private let isRoot = getuid() == 0
 
-  /// How long a command may take; each is a matter of milliseconds.
+  /// The timeout for a command in milliseconds; commands normally take only a few.
   private static let patience: CInt = 20_000
 
   init() throws(NoLab) {
@@ -25,7 +25,7 @@ final class LabShell: Sendable {
     }
     // Debian keeps tc and dnsmasq outside of an ordinary user's PATH.
     try run("PATH=$PATH:/usr/sbin:/sbin")
-    // What others keep under this folder is hidden, so that no name collides and none is left.
+    // Mount an empty `/run`, so that no name collides with the host's and none is left behind.
     try run("mount -t tmpfs lab /run && mkdir /run/netns && ip link set lo up")
   }
 
@@ -34,7 +34,7 @@ final class LabShell: Sendable {
   }
 }
 
-/// Why no laboratory can be made here.
+/// The reason why the network lab can't run on this machine.
 struct NoLab: Error, CustomStringConvertible {
   let reason: String
 
@@ -49,7 +49,7 @@ struct NoLab: Error, CustomStringConvertible {
 }
 
 extension LabShell {
-  /// Runs a command to its end and returns what it printed.
+  /// Runs a command to completion and returns its output.
   @discardableResult
   func run(_ command: String) throws(NoLab) -> String {
     let result = state.withLock { state -> Result<String, NoLab> in
@@ -67,8 +67,9 @@ extension LabShell {
     return try result.get()
   }
 
-  /// The command that runs the command behind it in the namespaces of `host`, in its own process:
-  /// in that of its network and, if wanted, in the one of mounts that all hosts share.
+  /// Returns a command prefix that runs a program in the network namespace of `host`.
+  ///
+  /// With `sharesMounts`, the program also enters the mount namespace that all hosts share.
   func launcher(in host: String, sharesMounts: Bool = false) -> [String] {
     let folder = "/proc/\(process.id)"
     let users = isRoot ? [] : ["--user=\(folder)/ns/user", "--preserve-credentials"]

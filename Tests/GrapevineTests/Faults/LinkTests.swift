@@ -3,7 +3,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Cables that are pulled.
+/// Tests unplugged and slow network links.
 @Suite(
   .serialized,
   .amongFew,
@@ -30,7 +30,7 @@ struct LinkTests {
     }
     try await nodes[0].ask("set key near", answer: "version")
     try await nodes[3].ask("set key far", answer: "version")
-    // The other side comes to its own verdict, alone.
+    // The isolated host declares the others down on its own.
     for node in nodes[..<3] { _ = try await nodes[3].event("down \(node.name)#", after: cut) }
     let healed = MonotonicClock.now()
     try way.restore(4, in: lab)
@@ -68,14 +68,14 @@ struct LinkTests {
         try #require(MonotonicClock.now() < limit, "nothing arrives\n\(transcripts(nodes))")
       }
       try lab.unplug(3)
-      // Longer than a stream may be silent.
+      // Longer than the stream timeout.
       try await Task.sleep(for: .milliseconds(1_200))
     }
     try lab.plug(3)
     try await agree(nodes, within: .seconds(60))
   }
 
-  /// Half a second of queue before each packet, and what does not fit in it is lost.
+  /// The link queues half a second of traffic and drops the rest.
   @Test func `A slow line that state fills brings nobody down`() async throws {
     let lab = try NetworkLab(hosts: 3)
     let nodes = try await lab.startAll(interval: interval)
@@ -93,7 +93,7 @@ struct LinkTests {
   func `Halves that lose each other find each other again`(maximumUnit: Int) async throws {
     let lab = try NetworkLab(hosts: 6, switches: 2)
     if maximumUnit < 1_500 {
-      // The far half and the cable to it take shorter packets only: longer ones vanish there.
+      // The far half and its trunk have a smaller MTU and silently drop larger packets.
       for host in 4...6 { try lab.setMaximumUnit(maximumUnit, of: host) }
       try lab.setMaximumUnitOfTrunk(maximumUnit, 1)
     }
@@ -130,11 +130,11 @@ struct LinkTests {
   }
 }
 
-/// How a host loses the others.
+/// A way to disconnect a host.
 enum Unplugging: CaseIterable, Sendable {
-  /// The switch goes dead for it: nothing that it sends arrives, and no call of its fails.
+  /// The switch port goes down: packets are lost, but no system call fails.
   case cablePulled
-  /// Its own interface goes down: all that it tries to send is refused with an error.
+  /// The host's interface goes down: every send fails with an error.
   case interfaceDown
 
   func cut(_ host: Int, in lab: NetworkLab) throws {
@@ -149,7 +149,7 @@ enum Unplugging: CaseIterable, Sendable {
     case .cablePulled: try lab.plug(host)
     case .interfaceDown:
       try lab.run("ip -n host\(host) link set eth0 up")
-      // IPv6 addresses go with the interface.
+      // An interface loses its IPv6 addresses when it goes down.
       if lab.family == .ipv6 { try lab.giveAddress(to: host) }
     }
   }

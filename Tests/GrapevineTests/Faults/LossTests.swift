@@ -3,7 +3,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Packets that are lost: one way, by chance, or because the system refuses to send them.
+/// Tests packet loss that is one-way, random, or caused by failing sends.
 @Suite(
   .serialized,
   .amongFew,
@@ -26,11 +26,11 @@ struct LossTests {
     for node in nodes {
       #expect(node.first("event down", after: cut) == nil, "\(transcripts(nodes))")
     }
-    // It was looked into, and others answered in the place of the first host.
+    // The second host probed the first, and relays answered on its behalf.
     #expect(try await nodes[1].metric("relayAnswers") > 0)
   }
 
-  /// Where the route to a peer refuses what is sent, the call fails, with one error or another.
+  /// Each kind of rejecting route makes the send call fail with its own error.
   @Test(arguments: [
     ("prohibit", "forbidden"), ("unreachable", "unreachable"), ("blackhole", "unreachable"),
   ])
@@ -76,7 +76,7 @@ struct LossTests {
     let nodes = try await lab.startAll(interval: interval)
     let cut = MonotonicClock.now()
     try lab.drop(PacketFilter(), onWayTo: 4)
-    // It holds the others down, they it: nobody can talk with it.
+    // The host and the others declare each other down, because no round trip succeeds.
     for node in nodes[..<3] { _ = try await nodes[3].event("down \(node.name)#", after: cut) }
     for node in nodes[..<3] { _ = try await node.event("down d#", after: cut) }
     try await Task.sleep(for: interval * 20)

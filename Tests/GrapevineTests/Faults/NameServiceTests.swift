@@ -4,7 +4,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Names that a real name server gives, answers wrong, late, or not at all.
+/// Tests seed names against a real DNS server whose answers are wrong, late or missing.
 @Suite(
   .inTurn,
   .serialized,
@@ -24,14 +24,14 @@ struct NameServiceTests {
     let nodes = [
       try lab.start("a", on: 1, interval: interval),
       try lab.start("b", on: 2, interval: interval, options: Self.options),
-      // Nobody has told this one of the others.
+      // This node has no seeds.
       try lab.start("c", on: 3, interval: interval),
     ]
     try await agree(Array(nodes[..<2]))
     #expect(nodes[2].story(of: "a").isEmpty)
     try answer([NetworkLab.address(of: 1), NetworkLab.address(of: 3)], in: lab)
     try await agree(nodes)
-    // One that is gone from the name stays a member, as long as it lives.
+    // A running node stays a member after it is removed from the DNS records.
     try answer([NetworkLab.address(of: 3)], in: lab)
     try await Task.sleep(for: .seconds(2))
     try await agree(nodes)
@@ -62,7 +62,7 @@ struct NameServiceTests {
       try lab.run("ip -n host\(host) address add \(address) dev eth0 nodad")
     }
     try startServer(in: lab)
-    // With the one family, or both, it leads to the first host.
+    // The name leads to the first host over IPv4 only, or over both families.
     let long = NetworkLab.longAddress(of: isHalfDead ? 99 : 1)
     try answer([NetworkLab.address(of: 1), long], in: lab)
     let nodes = try zip(["a", "b", "c"], 1...3).map { name, host in
@@ -75,7 +75,7 @@ struct NameServiceTests {
   @Test func `A name with more addresses than fit in a packet is read whole`() async throws {
     let lab = try makeLab()
     try startServer(in: lab)
-    // Nobody is at most of them; the one that counts may come anywhere.
+    // Most addresses are unused; the real one may appear anywhere in the answer.
     let nobody = (100..<220).map { "10.77.0.\($0)" }
     try answer(nobody + [NetworkLab.address(of: 1)], in: lab)
     let nodes = [
@@ -98,7 +98,7 @@ struct NameServiceTests {
     for round in 1...10 {
       for node in nodes {
         try await node.ask("set key \(node.name)-\(round)", answer: "version")
-        // No answer of the server comes meanwhile: each look-up hangs for seconds.
+        // Meanwhile the server doesn't answer, so each lookup hangs for seconds.
         try await agree(nodes)
       }
       try await Task.sleep(for: interval * 5)
@@ -108,14 +108,14 @@ struct NameServiceTests {
       #expect(try await node.metric("accusations") == 0)
       #expect(node.first("event down", after: cut) == nil, "\(transcripts(nodes))")
     }
-    // Nor does it keep a node from leaving, or from ending.
+    // The hanging lookups don't keep a node from leaving either.
     nodes[2].tell("leave")
     for node in nodes[..<2] { _ = try await node.event("left c#", after: cut) }
   }
 
   private static let options = ["seed=\(name)", "seed-interval=500"]
 
-  /// Three hosts for nodes and one for the server, and all ask that one.
+  /// Creates three hosts for nodes and one for the DNS server that they all use.
   private func makeLab() throws(NoLab) -> NetworkLab {
     let lab = try NetworkLab(hosts: Self.server, sharesMounts: true)
     try lab.run(
@@ -128,7 +128,7 @@ struct NameServiceTests {
     return lab
   }
 
-  /// Starts a server that knows no name yet.
+  /// Starts a DNS server without any records.
   private func startServer(in lab: NetworkLab) throws(NoLab) {
     try lab.run(
       """
@@ -140,7 +140,7 @@ struct NameServiceTests {
     )
   }
 
-  /// Lets the name lead to these addresses from now on.
+  /// Makes the seed name resolve to these addresses.
   private func answer(_ addresses: [String], in lab: NetworkLab) throws(NoLab) {
     let lines = addresses.map { "\($0) \(Self.name)" }.joined(separator: "\\n")
     try lab.run("printf '\(lines)\\n' >/run/names && kill -HUP $(cat /run/dnsmasq.pid)")

@@ -2,22 +2,22 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-/// A network of hosts on this machine, for faults of real networks.
+/// A virtual network of hosts on this machine, for reproducing the faults of real networks.
 ///
-/// Each host is a network namespace with one cable, a veth pair, to a switch, a bridge. Faults are
-/// made where they happen: at the cables. All of it is in namespaces of its own, and is gone when
-/// nobody holds this any more.
+/// Each host is a network namespace, connected by a cable (a veth pair) to a switch (a bridge).
+/// Faults are injected at the cables. Everything lives in private namespaces and disappears when
+/// the lab is released.
 final class NetworkLab: Sendable {
-  /// The number of hosts: 1 to this.
+  /// The number of hosts, which are numbered from 1.
   let hostCount: Int
-  /// The addresses that nodes are bound to, unless told otherwise.
+  /// The address family that nodes bind to by default.
   let family: AddressFamily
   private let shell: LabShell
   private let filterCount = Locked(0)
-  /// Says whether processes see the files that the laboratory has put in the place of others.
+  /// Whether processes see the files that the lab has mounted over the system's.
   private let sharesMounts: Bool
 
-  /// Makes hosts 1 to `hosts` and divides them evenly among the switches, which are in a row.
+  /// Creates the hosts and divides them evenly among a chain of switches.
   init(
     hosts: Int,
     switches: Int = 1,
@@ -56,13 +56,13 @@ final class NetworkLab: Sendable {
     }
   }
 
-  /// Gives a host the address that is its own.
+  /// Assigns a host its standard address.
   func giveAddress(to host: Int) throws(NoLab) {
     switch family {
     case .ipv4:
       try run("ip -n host\(host) address add \(Self.address(of: host))/24 dev eth0")
     case .ipv6:
-      // Without the wait for another that has it.
+      // Skip duplicate address detection.
       try run("ip -n host\(host) address add \(Self.longAddress(of: host))/64 dev eth0 nodad")
     }
   }
@@ -77,8 +77,7 @@ extension NetworkLab {
   static func longAddress(of host: Int) -> String { "fd77::\(host)" }
   static func number(ofHost host: Int) -> UInt32 { 10 << 24 | 77 << 16 | UInt32(host) }
 
-  /// Starts a node in a process of its own on `host`, by way of a command that runs the command
-  /// behind it, if there is one.
+  /// Starts a node in a child process on `host`, through the `launcher` command if there is one.
   func start(
     _ name: String,
     on host: Int,
@@ -103,7 +102,7 @@ extension NetworkLab {
     )
   }
 
-  /// Starts nodes `a` on host 1, `b` on host 2 and so on, and waits until all know all.
+  /// Starts node `a` on host 1, `b` on host 2 and so on, and waits until they know each other.
   func startAll(
     interval: Duration,
     expiry: Duration = .seconds(60),
@@ -125,7 +124,7 @@ extension NetworkLab {
     return nodes
   }
 
-  /// Runs a command where the switches are; the hosts are its network namespaces.
+  /// Runs a command in the switches' namespace, from which the hosts' namespaces are visible.
   @discardableResult
   func run(_ command: String) throws(NoLab) -> String { try shell.run(command) }
 
@@ -136,7 +135,7 @@ extension NetworkLab {
   }
 }
 
-// Faults.
+// MARK: Faults
 extension NetworkLab {
   /// Pulls the host's cable out of the switch.
   func unplug(_ host: Int) throws(NoLab) { try run("ip link set port\(host) down") }
@@ -148,8 +147,7 @@ extension NetworkLab {
 
   func plugTrunk(_ number: Int) throws(NoLab) { try run("ip link set trunk\(number) up") }
 
-  /// Lets `host` and its port send packets of so many bytes at most; longer ones that others send
-  /// to it vanish, and nobody is told.
+  /// Sets the MTU of `host` and its switch port; larger packets sent to it are silently dropped.
   func setMaximumUnit(_ size: Int, of host: Int) throws(NoLab) {
     try run("ip -n host\(host) link set eth0 mtu \(size) && ip link set port\(host) mtu \(size)")
   }
@@ -158,29 +156,29 @@ extension NetworkLab {
     try run("ip link set trunk\(number) mtu \(size) && ip link set trunk\(number)far mtu \(size)")
   }
 
-  /// Makes the host's cable slow, both ways, with a queue of half a second at each end.
+  /// Limits the host's bandwidth in both directions, with a half-second queue at each end.
   func setRate(_ rate: String, of host: Int) throws(NoLab) {
     let line = "root tbf rate \(rate) burst 4000 latency 500ms"
     try run("tc -n host\(host) qdisc replace dev eth0 \(line)")
     try run("tc qdisc replace dev port\(host) \(line)")
   }
 
-  /// Lets packets vanish that `host` sends.
+  /// Drops matching packets that `host` sends.
   func drop(_ filter: PacketFilter, sentBy host: Int) throws(NoLab) {
     try add(filter, to: "port\(host) ingress")
   }
 
-  /// Lets packets vanish that others send to `host`.
+  /// Drops matching packets that are sent to `host`.
   func drop(_ filter: PacketFilter, onWayTo host: Int) throws(NoLab) {
     try add(filter, to: "port\(host) egress")
   }
 
-  /// Takes away all filters at the host's cable.
+  /// Removes all filters from the host's cable.
   func dropNothing(at host: Int) throws(NoLab) {
     try run("tc filter del dev port\(host) ingress; tc filter del dev port\(host) egress")
   }
 
-  /// How many packets the filters at the host's cable have let vanish.
+  /// Returns the number of packets that the filters on the host's cable have dropped.
   func dropCount(at host: Int) throws(NoLab) -> Int {
     let words = try run("tc -s qdisc show dev port\(host) clsact").split { " (,\n".contains($0) }
     guard let index = words.firstIndex(of: "dropped") else { return 0 }

@@ -1,15 +1,15 @@
-/// A rule that the kernel applies to packets on the way: those that meet all its conditions vanish.
+/// A kernel rule that drops the packets that meet all its conditions.
 ///
-/// It is a program of the classic packet filter, run where a host's cable enters the switch.
+/// It is a classic BPF program that runs on a host's switch port.
 struct PacketFilter {
-  /// What a packet must be like to vanish.
+  /// A condition that a packet must meet to be dropped.
   enum Condition {
     case isDatagram
     case goesTo(host: Int)
     case comesFrom(host: Int)
-    /// Its IPv4 packet is longer than so many bytes.
+    /// The IPv4 packet is longer than this many bytes.
     case isLonger(than: Int)
-    /// A draw with this chance, 0 to 1, hits it.
+    /// The packet is picked at random with this probability, from 0 to 1.
     case isDrawn(chance: Double)
   }
 
@@ -25,7 +25,7 @@ extension PacketFilter {
   var bytecode: String {
     var steps = [Self.load(halfWordAt: 12), Step(.equal, 0x0800)]
     for condition in conditions { steps += Self.steps(of: condition) }
-    // Where a comparison fails, the packet passes: by the last instruction.
+    // A failed comparison jumps to the last instruction, which lets the packet pass.
     let count = steps.count + 2
     var texts: [String] = []
     for (index, step) in steps.enumerated() {
@@ -37,7 +37,7 @@ extension PacketFilter {
       case .notGreater: texts.append("\(0x25) \(distance) 0 \(step.value)")
       }
     }
-    // The verdicts: drop, and leave it to the next rule.
+    // The two results: drop, or continue with the next rule.
     texts += ["6 0 0 2", "6 0 0 \(UInt32.max)"]
     return "\(count),\(texts.joined(separator: ","))"
   }
@@ -59,7 +59,7 @@ extension PacketFilter {
   private static func load(wordAt offset: UInt32) -> Step { Step(.load, offset, code: 0x20) }
   private static func load(byteAt offset: UInt32) -> Step { Step(.load, offset, code: 0x30) }
 
-  /// Where the program reads a random number instead of the packet.
+  /// The special offset at which a BPF load returns a random number.
   private static let randomOffset: UInt32 = 0xFFFF_F038
   private static let ethernetHeader: UInt32 = 14
   private static let datagramProtocol: UInt32 = 17

@@ -3,7 +3,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Paths that carry short packets and lose long ones without a word.
+/// Tests paths that carry small packets but silently drop large ones.
 @Suite(
   .inTurn,
   .serialized,
@@ -13,7 +13,7 @@ import Testing
 struct SizeTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)
 
-  /// What the hosts have cut into fragments, of both families.
+  /// Returns the number of IPv4 and IPv6 fragments that the hosts have created.
   private func fragmentCount(in lab: NetworkLab) throws -> Int {
     try (1...lab.hostCount).reduce(0) { sum, host in
       let ipv4 = try lab.run("cat /proc/net/snmp", on: host).split(separator: "\n")
@@ -26,9 +26,9 @@ struct SizeTests {
     }
   }
 
-  /// The least that IPv6 allows.
+  /// Uses the smallest MTU that IPv6 allows.
   ///
-  /// A larger setting shows that the counters count.
+  /// The case with a larger packet size shows that the fragment counters work.
   @Test(arguments: AddressFamily.allCases, [nil, 1_300])
   func `By default nothing is fragmented on a path for 1,280 bytes`(
     family: AddressFamily,
@@ -52,7 +52,7 @@ struct SizeTests {
     for host in 1...4 {
       try lab.drop(PacketFilter(.isDatagram, .isLonger(than: 600)), sentBy: host)
     }
-    // Little enough for packets, each too long for the path; then enough for a stream.
+    // First, little enough state for UDP, in packets too large for the path; then enough for TCP.
     try await exchange("few 20 300", nodes)
     try await exchange("many 400 300", nodes)
     var fallbacks = 0
@@ -62,7 +62,7 @@ struct SizeTests {
 
   @Test func `A host that takes short packets only gets all state`() async throws {
     let lab = try NetworkLab(hosts: 4)
-    // Streams agree on the size at their beginning; of datagrams nobody tells the senders.
+    // TCP negotiates its segment size, but UDP senders never learn of the limit.
     try lab.setMaximumUnit(800, of: 4)
     let nodes = try await lab.startAll(interval: interval)
     try await exchange("few 20 300", nodes)
@@ -78,7 +78,7 @@ struct SizeTests {
     let start = MonotonicClock.now()
     for round in 1...3 {
       try await exchange("few-\(round) 20 300", nodes)
-      // The others hear of one that is small too.
+      // A small change reaches the others too.
       try await nodes[3].ask("set round \(round)", answer: "version")
       try await agree(nodes)
     }
@@ -87,8 +87,7 @@ struct SizeTests {
     }
   }
 
-  /// A switch in the middle loses what is longer than it takes: datagrams and pieces of streams, so
-  /// that nothing carries what is long.
+  /// Lowers the MTU at the switch, which drops large datagrams and large TCP segments alike.
   @Test func `What is too long for a path holds up nothing that is short`() async throws {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await lab.startAll(interval: interval, options: ["stream-timeout=1000"])
@@ -116,7 +115,7 @@ struct SizeTests {
     try await agree(nodes, within: .seconds(60))
   }
 
-  /// Lets every node say as much, and waits until all hold it; nobody is called down on the way.
+  /// Writes keys on every node, waits for convergence, and expects that no member goes down.
   private func exchange(
     _ what: String,
     _ nodes: [ChildNode],

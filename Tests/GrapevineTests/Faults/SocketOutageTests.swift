@@ -4,7 +4,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Sockets that somebody else shuts down, and calls that the system refuses.
+/// Tests sockets that are shut down from outside, and system calls that fail.
 @Suite(.slow, .inTurn, .serialized, .nodesStay, .timeLimit(.minutes(3)))
 struct SocketOutageTests {
   @Test func `A node whose sockets are shut down has them back before anybody notices`()
@@ -62,7 +62,7 @@ struct SocketOutageTests {
     #expect(try await a.reachability(of: "b", timeout: .seconds(30)).isFull)
   }
 
-  /// An administrator does that, or a program that ends the connections of a host that is gone.
+  /// An administrator may do this, or a program that cleans up the connections of a dead host.
   @Test func `A node whose sockets are destroyed is a member as before`() async throws {
     let lab = try NetworkLab(hosts: 2)
     let nodes = try await lab.startAll(interval: .milliseconds(500))
@@ -82,7 +82,7 @@ struct SocketOutageTests {
       interval: .milliseconds(500)
     )
     try await third.ask("join \(NetworkLab.address(of: 1)):7000", answer: "joined a")
-    // The error goes to whoever uses the socket first, which is to be a thread that sends.
+    // The first call on the socket gets the error; the test wants that to be a send.
     var count = 0
     for _ in 0..<10 where count == 0 {
       nodes[0].tell("set-late 1000")
@@ -96,15 +96,15 @@ struct SocketOutageTests {
     #expect(failures.count == 1 && failures[0].text.contains("TCP"), "\(failures)")
   }
 
-  /// What others do to the sockets of a process.
+  /// The commands that break the sockets of each process.
   private static let outages = [
     ["shut-down listener"], ["shut-down datagrams"], ["refuse recvmmsg"],
     ["refuse recvmmsg recvmsg"], ["refuse accept4"],
-    // They can't be had back.
+    // These sockets can't be reopened.
     ["refuse bind listen", "shut-down listener datagrams"],
   ]
 
-  /// Each node with a broken socket would else take all of a processor.
+  /// Guards against busy loops, which would use a whole processor for each broken socket.
   @Test func `A socket that is broken costs next to no processor time`() async throws {
     let interval = Duration.milliseconds(500)
     let nodes = try await makeChildren(Self.outages.count + 1, interval: interval)
@@ -114,7 +114,7 @@ struct SocketOutageTests {
         let answer = command.hasPrefix("refuse") ? "refused" : "shut-down"
         try await node.ask(command, answer: answer)
       }
-      // Somebody waits to be accepted then.
+      // Leave a connection waiting to be accepted.
       let address = try #require(Endpoint(try await node.address()))
       connections.append(try StreamConnection(connectingTo: address))
     }
@@ -128,7 +128,7 @@ struct SocketOutageTests {
       let what = index < Self.outages.count ? Self.outages[index] : ["nothing"]
       let records = node.lines.filter { $0.text.contains("a socket failed") }.map(\.text)
       report("\(what): \(used) of \(time); \(records)")
-      // A loop that spins takes all of the time.
+      // A busy loop would use all of the time.
       #expect(used < time / 20, "\(what)")
       counts.append(records.count)
     }

@@ -1,8 +1,8 @@
 import Pacing
 import Testing
 
-/// What attackers on the network can do to a node, on real sockets: each attack is made on a node
-/// in a process of its own, whose memory and descriptors are read from outside.
+/// Tests a node against network attackers, on real sockets.
 ///
-/// `FULL=1` runs the sizes that the defaults are made for.
+/// The node runs in a child process, so that its memory and descriptors can be measured from
+/// outside. `FULL=1` runs the attacks at the sizes that the default settings are designed for.
 @Suite(.slow, .timeLimit(.minutes(10))) enum HostileTests {}

@@ -5,14 +5,14 @@ import Pacing
 import Testing
 
 extension HostileTests {
-  /// What an attacker can do while nothing is authenticated, as docs/security.md says.
+  /// Demonstrates the attacks on an unauthenticated cluster that docs/security.md admits.
   ///
-  /// Where one of these fails since the node has become stronger, the page is to say so.
+  /// If one of these tests fails because the weakness was fixed, update that page.
   @Suite(.amongFew, .nodesStay, .serialized) struct KnownWeaknesses {
     @Test func `A later life that answers elsewhere takes a node's name`() async throws {
       let arena = try await Arena()
       let later = try makeNode("victim") { $0.generation = arena.victimID.generation + 1 }
-      // Others must have taken it for a member: a newcomer would give way.
+      // The attacker must already be a member of some cluster, because a new node would yield.
       let accomplice = try makeNode("accomplice")
       try await later.join([accomplice.address.description])
       let section = Forger.section(later.id, MemberStatus(), at: later.address)
@@ -59,13 +59,13 @@ extension HostileTests {
     }
 
     @Test func `A crash is hidden by heartbeats in the name of the dead`() async throws {
-      // Like a dead host, the member then gives no sign of its end.
+      // Without fast detection, the member disappears as silently as a dead host.
       let arena = try await Arena(fastDetection: false)
       let socket = RawDatagrams()
       let dead = arena.honest[1]
       let ghost = Forger(dead.id)
       dead.close()
-      // Every node must be deceived: who is not would tell the others.
+      // Every node must be deceived, or the remaining one would inform the others.
       let targets = [arena.target, arena.honest[0].address]
       let end = MonotonicClock.now() + Arena.interval * 40
       while MonotonicClock.now() < end {

@@ -5,7 +5,7 @@ import Pacing
 import Testing
 
 extension HostileTests {
-  /// Packets whose form is right, and that lie.
+  /// Tests well-formed packets with false content.
   @Suite(.amongFew, .nodesStay, .serialized) struct Lies {
     @Test func `Digests that claim a billion members get no more than others`() async throws {
       let arena = try await Arena()
@@ -17,7 +17,7 @@ extension HostileTests {
         forger.digest(Forger.sum(1, members: Int(UInt32.max))),
         forger.digest(Forger.entries(), Forger.sum(1, members: 1_000_000_000)),
       ]
-      // Counts that are not borne out by the bytes that follow.
+      // Counts that don't match the bytes that follow.
       for tag in [UInt8(1), 2] {
         for count in [UInt64(1_000_000_000), UInt64(UInt32.max), .max] {
           var range: [UInt8] = [tag]
@@ -29,7 +29,7 @@ extension HostileTests {
           packets.append(forger.digest(range + [UInt8](repeating: 1, count: 1_000)))
         }
       }
-      // As many members as a datagram holds, none of whom exists.
+      // As many nonexistent members as fit in a datagram.
       let crowd = (0..<4_000).map { MemberKey(rawValue: UInt64($0) << 48) }
       packets.append(forger.digest(Forger.entries(crowd)))
       packets.append(forger.digest(Forger.entries(crowd, version: .max, hash: .max)))
@@ -69,12 +69,12 @@ extension HostileTests {
       let liar = Forger("liar")
       let value = [UInt8](repeating: 7, count: 1_000)
       let claims = [
-        // Builds on what nobody has.
+        // Builds on a version that no node has.
         Forger.Claim(base: 1_000, end: 1_001, entries: [(1_001, "key", value)]),
-        // Ends far above its entries, or at the highest version there is.
+        // Ends far above its entries, or at the highest possible version.
         Forger.Claim(end: .max - 1, entries: [(1, "key", value)]),
         Forger.Claim(base: .max - 1, end: .max, entries: [(.max, "key", value)]),
-        // Compacted above all that it has.
+        // Compacted beyond its end version.
         Forger.Claim(end: 5, compacted: .max, entries: [(1, "key", value)]),
         Forger.Claim(base: 3, end: 3, compacted: 2),
       ]
@@ -113,7 +113,7 @@ extension HostileTests {
         let packets = [Forger(member).delta(.final, lie), Forger("liar").push(lie)]
         socket.send(packets, to: arena.target, of: key)
       }
-      // The member takes a later life, which nothing was forged of.
+      // The member starts a new instance, to which the forged state doesn't apply.
       #expect(arena.honest[0].id.name == member.name)
       #expect(arena.honest[0].id.generation > member.generation)
       let words = try await arena.victim.ask("value honest-b forged", answer: "value").words
@@ -126,7 +126,7 @@ extension HostileTests {
       let socket = RawDatagrams()
       let lie = Self.liesAboutSelf[index]
       let packets = lie.packets(about: arena.victimID, at: arena.target, from: socket.endpoint)
-      // A node that is accused raises its incarnation, or takes a later life.
+      // The node refutes by raising its incarnation or by starting a new instance.
       try await arena.withstand("the receiver is told that \(lie.name)") {
         for packet in packets { socket.send(packet, to: arena.target) }
       }
@@ -141,7 +141,7 @@ extension HostileTests {
       let socket = RawDatagrams()
       let lie = Self.liesAboutSelf[index]
       for round in 0..<20 {
-        // Each time of the life that it is in.
+        // Each round targets the victim's current instance.
         let id = arena.honest[0].member(named: "victim")?.id ?? arena.victimID
         for packet in lie.packets(about: id, at: arena.target, from: socket.endpoint, round) {
           socket.send(packet, to: arena.target)
@@ -158,7 +158,7 @@ extension HostileTests {
       withKnownIssue("a node that took eight later lives yields", isIntermittent: true) {
         #expect(refusal == nil, "it was told 20 times that \(lie.name)")
       } when: {
-        // Those that leave it no other way than a later life.
+        // These claims can only be refuted by starting a new instance.
         [
           "its last incarnation is used up", "it has left", "it is elsewhere",
           "a later life of it lives",
@@ -243,7 +243,7 @@ extension HostileTests {
       }
       #expect(passedOn.allSatisfy { $0[16] == hops &+ 1 })
       #expect(passedOn.isEmpty == (hops >= 16), "\(passedOn.count) were passed on")
-      // Its own news go on: what is passed on is bounded by the members.
+      // The count includes the node's own pushes, so only a lower bound is checked.
       let sent = try await arena.counter("pushes") - before
       if hops < 16 { #expect(sent >= 50) }
     }
@@ -251,7 +251,7 @@ extension HostileTests {
 }
 
 extension HostileTests.Lies {
-  /// Something that a node is told of itself.
+  /// A false claim that a node receives about itself.
   struct Lie: Sendable {
     let name: String
     var status: MemberStatus? = MemberStatus()
@@ -311,7 +311,7 @@ extension Arena {
     #expect(words[1] == "nothing")
   }
 
-  /// Waits until the attacked node holds the honest ones for live.
+  /// Waits until the victim considers the honest nodes live.
   func expectHonestToLive() async throws {
     let end = MonotonicClock.now() + .seconds(20)
     while true {

@@ -5,13 +5,13 @@ import Pacing
 import Testing
 
 extension HostileTests {
-  /// More of everything than a cluster has.
+  /// Tests floods of packets and of invented members.
   @Suite(.alone, .nodesStay, .serialized) struct Masses {
-    /// What a flood is made of.
+    /// The kind of packets in a flood.
     enum Load: String, CaseIterable, CustomStringConvertible {
       /// Noise, dropped at its first byte.
       case noise
-      /// Heartbeats with other fingerprints, each of which is answered.
+      /// Heartbeats with mismatched fingerprints, each of which gets an answer.
       case heartbeats
       /// Digests and deltas, which cost the most for their size.
       case mixture
@@ -44,7 +44,7 @@ extension HostileTests {
       )
       #expect(taken > count / 100)
       if load == .noise { #expect(try await arena.counter("drops") - drops > taken / 2) }
-      // Nobody joined, and nobody is missing.
+      // No member was added or lost.
       #expect(try await arena.counter("known") == 3)
     }
 
@@ -70,7 +70,8 @@ extension HostileTests {
     }
 
     @Test func `1600 invented members are forgotten again`() async throws {
-      // Among so many the three take about a hundred intervals to find each other.
+      // Among so many members, the three real ones take about a hundred intervals to find each
+      // other.
       let arena = try await Arena(newsLimit: .seconds(240))
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
@@ -81,7 +82,7 @@ extension HostileTests {
       }
       #expect(try await arena.counter("known") > 1_000)
       var slowest: UInt64 = 0
-      // The detector takes its time; that all of them go is seen with fewer, below.
+      // Detection is slow here; the next test uses fewer members to show that all of them expire.
       let rest = Arena.hasFullSize ? 3 : Arena.isSanitized ? 1_550 : 1_400
       while try await arena.counter("known") > rest {
         slowest = max(slowest, try await arena.exchange())

@@ -5,7 +5,7 @@ import Pacing
 import Testing
 
 extension HostileTests {
-  /// Packets that are broken, doubled or in the name of someone else.
+  /// Tests packets that are corrupted, replayed or sent in another member's name.
   @Suite(.amongFew, .nodesStay, .serialized) struct Packets {
     @Test func `Packets that are cut off are dropped and counted`() async throws {
       let arena = try await Arena()
@@ -22,7 +22,7 @@ extension HostileTests {
           sent.withLock { $0 += cuts.count }
         }
       }
-      // What is cut between two sections or ranges is whole again.
+      // A packet that is cut exactly between two sections or ranges is still valid.
       let broken = try await arena.counter("drops") - drops
       #expect(broken >= sent.withLock { $0 } * 3 / 4, "\(broken) of \(sent.withLock { $0 })")
     }
@@ -39,7 +39,7 @@ extension HostileTests {
         let mutated = (0..<count).lazy.map { index -> [UInt8] in
           var packet = packets[index % packets.count]
           for _ in 0...random.below(4) {
-            // The magic, the version and the label stay, so that the rest is looked at.
+            // Keep the magic, version and label intact, so that the rest is parsed.
             let place = 16 + Int(random.below(UInt64(packet.count - 16)))
             packet[place] = UInt8(truncatingIfNeeded: random.next())
           }
@@ -73,7 +73,7 @@ extension HostileTests {
       let socket = RawDatagrams()
       let spy = Forger("spy")
       let key = MemberKey(arena.victimID)
-      // As a member the spy is sent what members send each other.
+      // The spy becomes a member, so that it receives real gossip.
       socket.send(
         spy.delta(.final, Forger.section(spy.id, at: socket.endpoint)),
         to: arena.target
@@ -116,7 +116,7 @@ extension HostileTests {
 }
 
 extension Arena {
-  /// Waits until the attacked node knows no more than `limit` members beside the honest ones.
+  /// Waits until the victim knows at most `limit` members besides the three real ones.
   func expectLimitedStrangers(
     _ limit: Int,
     within time: Duration = .seconds(20),

@@ -5,17 +5,17 @@ import Pacing
 import Testing
 
 extension HostileTests {
-  /// What comes back to an address that is no member's.
+  /// Tests on real sockets how much a node sends in reply to a non-member's address.
   ///
-  /// At most eight times what came from it, or one packet: for all kinds and many senders that is
-  /// shown on engines; here it is on real sockets.
+  /// The limit is eight times the bytes received, or one packet. The engine tests cover all packet
+  /// kinds and many senders.
   @Suite(.amongFew, .nodesStay, .serialized) struct Amplification {
     @Test func `No packet of a stranger brings back more than eight times its bytes`()
       async throws
     {
       let arena = try await Arena()
       let key = MemberKey(arena.victimID)
-      // So that there is something to say: for the node itself, and for the members that it knows.
+      // Give the victim state to send, both its own and another member's.
       try await arena.victim.ask("fill 100 300", answer: "filled")
       for index in 0..<50 {
         try arena.honest[0].set("key-\(index)", [UInt8](repeating: 1, count: 500))

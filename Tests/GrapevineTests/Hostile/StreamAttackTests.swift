@@ -5,7 +5,7 @@ import Pacing
 import Testing
 
 extension HostileTests {
-  /// Streams that hold on to what a node has only so much of.
+  /// Tests streams that try to exhaust a node's limited resources.
   @Suite(.amongFew, .nodesStay, .serialized) struct Streams {
     @Test func `A thousand connections at once leave room for members`() async throws {
       let arena = try await Arena()
@@ -33,7 +33,7 @@ extension HostileTests {
     @Test func `Streams that trickle do not keep their place`() async throws {
       let arena = try await Arena()
       let hello = Forger("trickler").hello()
-      // Twenty bytes in the time for which a stream may be silent.
+      // Send twenty bytes per stream timeout.
       let pause = Arena.streamTimeout / 20
       try await arena.withstand("64 streams that trickle") {
         let streams = (0..<64).map { _ in RawStream(to: arena.target) }
@@ -54,7 +54,7 @@ extension HostileTests {
 
     @Test func `Peers that never read do not fill the memory`() async throws {
       let arena = try await Arena(interval: Arena.longInterval)
-      // Each of them is owed 12 MiB, in values as large as they may be.
+      // Each peer lacks 12 MiB of state, in values of the maximum size.
       try await arena.victim.ask("fill 12 1048576", answer: "filled")
       try await arena.exchange(within: .seconds(120))
       try await arena.withstand("64 peers that never read") {
@@ -67,8 +67,8 @@ extension HostileTests {
         }
         arena.expectEnded(streams, "of those that never read")
       }
-      // On a busy machine, a newcomer that takes in so much is silent for longer than the second
-      // that a stream has here.
+      // On a busy machine, a new member that receives this much state would exceed the one-second
+      // stream timeout.
       if !Arena.hasFullSize { try await arena.victim.ask("fill 12 1", answer: "filled") }
       try await arena.expectNewcomer()
     }
@@ -109,7 +109,7 @@ extension HostileTests {
     @Test func `Frames that claim 4 GiB get no memory`() async throws {
       let arena = try await Arena()
       let hello = Forger("giant").hello()
-      // The length of a frame has three bytes; those in it claim what they like.
+      // A frame's length has only three bytes, but the lengths inside it can claim anything.
       let length = [UInt8](repeating: 255, count: 3)
       let key = [UInt8](repeating: 1, count: 8)
       var claims: [[UInt8]] = (1...6).map { [$0] + length + [UInt8](repeating: 255, count: 64) }
@@ -158,7 +158,7 @@ extension HostileTests {
   }
 }
 
-/// A wait on a thread that may block.
+/// A blocking sleep, for threads outside the concurrency pool.
 enum RawPause {
   static func wait(_ duration: Duration) {
     let gate = Locked(false)
@@ -167,18 +167,18 @@ enum RawPause {
 }
 
 extension Arena {
-  /// Waits until the node has closed all of these.
+  /// Waits until the victim has closed all these streams.
   func expectClosed(_ streams: [RawStream], _ whose: String) {
     expect(streams, whose) { $0.isClosed }
   }
 
-  /// Waits until the node has ended all of these, none of which reads.
+  /// Waits until the victim has closed all these streams, without reading from them.
   func expectEnded(_ streams: [RawStream], _ whose: String) {
     expect(streams, whose) { $0.isEnded }
   }
 
   private func expect(_ streams: [RawStream], _ whose: String, _ isOver: (RawStream) -> Bool) {
-    // What they sent is taken first, which may last longer than their time on a slow machine.
+    // The victim first reads their data, which can outlast the timeout on a slow machine.
     let end = MonotonicClock.now() + Self.streamTimeout * 6 + .seconds(30)
     var open = streams
     while true {
@@ -189,7 +189,7 @@ extension Arena {
     if !open.isEmpty { complain("\(open.count) are open \(whose)") }
   }
 
-  /// Lets a node join by way of the attacked one.
+  /// Expects that a new node can join through the victim.
   func expectNewcomer() async throws {
     let node = try makeNode("newcomer") {
       $0.gossip.interval = Self.interval

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Grapevine
 
-/// Handlers that call, and callers that wait for room.
+/// Tests handlers that make calls themselves, and callers that wait for queue capacity.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct HandlerCallTests {
   @Test(arguments: [("b", "a"), ("a", "b")])
   func `Handlers send to each other, or to their own node`(ofA: String, ofB: String) async throws {

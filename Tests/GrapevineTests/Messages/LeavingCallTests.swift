@@ -3,7 +3,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// The calls of a node that leaves.
+/// Tests how a leaving node handles incoming calls.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct LeavingCallTests {
   @Test func `It finishes the question that it has, and refuses later ones`() async throws {
     let (a, b, _) = try await makeCalmCluster()

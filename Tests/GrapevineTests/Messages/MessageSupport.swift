@@ -1,9 +1,9 @@
 import Grapevine
 
-/// Longer than any test takes.
+/// A duration longer than any test.
 let endless = Duration.seconds(3_600)
 
-/// Nodes that a busy machine doesn't make declare each other down.
+/// Starts three nodes that won't declare each other down on a busy machine.
 func makeCalmCluster(
   adjust: (inout Node.Configuration) -> Void = { _ in }
 ) async throws -> (a: Node, b: Node, c: Node) {
@@ -17,7 +17,7 @@ func makeCalmCluster(
 }
 
 extension Node.Messages {
-  /// The next notices; `-3` stands for three missed messages.
+  /// Returns the texts of the next notices; `-3` stands for three missed messages.
   func texts(_ count: Int) async -> [String] {
     await prefix(count).reduce(into: []) { texts, notice in
       switch notice {

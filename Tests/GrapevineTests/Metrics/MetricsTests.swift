@@ -4,9 +4,9 @@ import GrapevineEncryption
 import Pacing
 import Testing
 
-/// What a node tells of itself to those who watch over it.
+/// Tests a node's metrics and their Prometheus output.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct MetricsTests {
-  /// A line of the text format that is no comment.
+  /// A sample line of the Prometheus text format.
   private struct Sample {
     var name: Substring
     var labels: Substring
@@ -42,7 +42,7 @@ import Testing
       }
     }
     #expect(families.count > 40)
-    // In OpenMetrics a counter has its name without the ending.
+    // In OpenMetrics, a counter's family name omits the `_total` suffix.
     #expect(families.allSatisfy { !families.contains("\($0)_total") })
     return samples
   }
@@ -180,7 +180,7 @@ import Testing
     )
   }
 
-  /// The figures of `docs/metrics.md` and of ``NodeMetrics/withoutPeers``.
+  /// Checks the figures in `docs/metrics.md` and ``NodeMetrics/withoutPeers``.
   @Test func `of 1,000 members there are 8,100 samples, or 124 without peers`() async throws {
     let nodes = try await makeCluster("web-1", "web-2", "web-3", "web-4", "web-5", "web-6")
     // A node observes about three others, and hears of the rest now and then. The rings are random,
@@ -201,7 +201,7 @@ import Testing
     let all = metrics.prometheusText()
     let few = metrics.withoutPeers.prometheusText()
     let counts = try [all, few].map { try samples($0).count }
-    // It has a sample more of each member that has answered a ping.
+    // Each member that has answered a ping adds one more sample.
     #expect((8_100...9_124).contains(counts[0]) && counts[1] == 124, "\(counts)")
     let sizes = [all, few].map(\.utf8.count)
     #expect((370_000...460_000).contains(sizes[0]), "\(sizes)")
@@ -237,7 +237,7 @@ import Testing
     let nodes = try await makeCluster("a", "b", "c")
     let page = NodeMetrics.prometheusText(of: nodes.map(\.metrics))
     #expect(try Promtool.check(page) == "status 0\n")
-    // It does have something to say about pages that are joined.
+    // Simply concatenating the pages fails the check.
     let joined = nodes.map { $0.metrics.prometheusText() }.joined()
     #expect(try Promtool.check(joined) != "status 0\n")
   }
@@ -257,7 +257,7 @@ import Testing
 }
 
 extension PeerReport {
-  /// The same of a member with another name.
+  /// Returns a copy of this report for a member with another name.
   fileprivate func renamed(_ name: String) throws -> PeerReport {
     let text = String(decoding: try JSONEncoder().encode(self), as: UTF8.self)
       .replacingOccurrences(of: "\"\(id.name)\"", with: "\"\(name)\"")

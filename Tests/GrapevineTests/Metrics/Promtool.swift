@@ -1,9 +1,8 @@
 import Glibc
 
-/// What Prometheus itself brings to check pages of metrics; Debian has it in the package
-/// `prometheus`.
+/// Runs `promtool`, the metrics linter in Debian's `prometheus` package.
 enum Promtool {
-  /// All that it says about the page, and then its status: `status 0` alone if that is nothing.
+  /// Returns the linter's output followed by its exit status, so only `status 0` for a valid page.
   static func check(_ page: String) throws -> String {
     let words = ["sh", "-c", "promtool check metrics 2>&1; echo \"status $?\""]
     let process = try ChildProcess(words)

@@ -2,7 +2,7 @@ import Grapevine
 import Pacing
 import Testing
 
-/// Trying in every way to reach a member, on real sockets.
+/// Tests reachability checks over UDP, TCP and relays, on real sockets.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct ReachabilityTests {
   @Test func `a member that is well answers in every way`() async throws {
     let nodes = try await makeCluster("a", "b", "c", "d")

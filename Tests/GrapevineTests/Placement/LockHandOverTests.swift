@@ -4,7 +4,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Lock rings with a placement, on real nodes.
+/// Tests lock rings with a placement, on real nodes.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct LockHandOverTests {
   private struct Failure: Error, Equatable {}
 
@@ -12,11 +12,11 @@ import Testing
 
   private func steady(_ configuration: inout Node.Configuration) {
     configuration.gossip.lockGrace = .milliseconds(100)
-    // Who does not run for two intervals loses its locks, and this machine may be busy.
+    // A node that stalls for two intervals loses its locks, and this machine may be busy.
     configuration.gossip.interval = .seconds(3)
   }
 
-  /// Runs `body` with the ring of each node, once all know each other there.
+  /// Runs `body` with each node's ring, once every ring knows all the nodes.
   private func withRings(
     _ nodes: [Node],
     evenly keys: [String] = [],
@@ -270,7 +270,7 @@ import Testing
   }
 }
 
-/// A store that grants every key at once.
+/// A store that grants every key immediately.
 private struct OpenStore: LockStore {
   let works = Locked(true)
 

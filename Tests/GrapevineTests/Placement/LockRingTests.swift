@@ -4,13 +4,13 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// After the tests of pachyderm's lock ring, on real nodes.
+/// Tests lock rings on real nodes, modeled on the tests of Pachyderm's lock ring.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LockRingTests {
   private struct Failure: Error, Equatable {}
 
   private func quick(_ configuration: inout Node.Configuration) {
     configuration.gossip.lockGrace = .milliseconds(100)
-    // Who does not run for two intervals loses its locks, and this machine may be busy.
+    // A node that stalls for two intervals loses its locks, and this machine may be busy.
     configuration.gossip.interval = .milliseconds(500)
   }
 
@@ -86,7 +86,8 @@ import Testing
           try await ring.lock("1", timeout: .milliseconds(50))
         }
         #expect(error?.code == .lockNotHeld && error?.value == "1")
-        // The next call begins anew, and a lock that is held outlives the time for it.
+        // The next call starts a new wait, and a timeout doesn't affect a lock that is already
+        // held.
         let again = await #expect(throws: NodeError.self) {
           try await ring.lock("1", timeout: .zero)
         }
@@ -186,7 +187,7 @@ import Testing
       for _ in 0..<50 {
         let locks = try await withThrowingTaskGroup { group in
           for _ in 0..<8 { group.addTask { try await ring.lock("key") } }
-          // One of them does not want it any more.
+          // One of the requests is cancelled.
           group.addTask {
             let task = Task { try await ring.lock("key") }
             task.cancel()
@@ -300,7 +301,7 @@ import Testing
   }
 }
 
-/// A store that gives every key, and loses it when a test says so.
+/// A store that grants every key and loses one on the test's command.
 private final class FickleStore: LockStore {
   private let losses = Locked<[String: @Sendable () -> Void]>([:])
 
@@ -317,7 +318,7 @@ private final class FickleStore: LockStore {
   }
 }
 
-/// One of several that want the same keys, each for itself.
+/// One of several workers that compete for the same keys.
 private final class Worker: Sendable {
   private let node: Node
   private let keys: [String]
@@ -339,7 +340,7 @@ private final class Worker: Sendable {
         await withTaskGroup { group in
           for key in keys {
             group.addTask {
-              // Held until it is another's, and wanted again from then on.
+              // Hold the lock until it moves to another member, then request it again.
               while let lock = try? await opened.lock(key) { await lock.waitUntilLost() }
             }
           }
@@ -356,7 +357,7 @@ private final class Worker: Sendable {
   }
 }
 
-/// A ring on which a key and a member lie where the number of their names says.
+/// A ring that positions each key and member at the number in its name.
 private struct KeyNumberRing: Sharder {
   private let numbers: [ShardKey: Int]
   private(set) var peers: [Peer] = []
@@ -396,7 +397,7 @@ private struct KeyNumberRing: Sharder {
   var memorySize: Int { 0 }
 }
 
-/// A moment that one task waits for.
+/// A one-time signal that a single task waits for.
 private final class Promise: Sendable {
   private struct State {
     var isOver = false

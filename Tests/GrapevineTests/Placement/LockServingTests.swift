@@ -4,7 +4,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// What becomes of a ring's keys when `serve` ends, or its work doesn't, on real nodes.
+/// Tests on real nodes what happens to a ring's keys when `serve` ends or its work gets stuck.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct LockServingTests {
   private struct Failure: Error, Equatable {}
 

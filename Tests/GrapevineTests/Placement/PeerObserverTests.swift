@@ -23,7 +23,7 @@ import Testing
     }
     try await nodes[1].changeShardState(to: .participant)
     try await eventually("all were called") { calls.withLock { $0.count } == 3 }
-    // Keys are no change of the peers.
+    // Setting a key doesn't change the peer list.
     try nodes[1].set("key", "value")
     try await nodes[1].waitForReplication()
     try await nodes[0].changeShardState(to: .participant)
@@ -83,7 +83,7 @@ import Testing
     #expect(error?.code == .closed)
   }
 
-  /// Asks the node for its peers when it goes.
+  /// Reads the node's peers when it is deinitialized.
   private final class Farewell: Sendable {
     private let node: Node
     private let seen: Locked<[PeerState]>

@@ -71,7 +71,7 @@ import Testing
     let nodes = try await makeCluster("a", "b", "c")
     let rings = try nodes.map(ring)
     for node in nodes { try await node.changeShardState(to: .participant) }
-    // Each of them waited until the others knew.
+    // Each call waited until its change had replicated.
     for ring in rings { #expect(ring.peers.map(\.name) == ["a", "b", "c"]) }
     #expect(Set(rings.map(\.fingerprint)).count == 1)
     try await nodes[1].changeShardState(to: .terminating)

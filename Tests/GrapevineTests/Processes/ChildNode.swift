@@ -3,9 +3,9 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-/// A node in a process of its own: what was built from `Tests/Support/NodeProcess`.
+/// A node in a child process that runs the program in `Tests/Support/NodeProcess`.
 ///
-/// The process is killed when nobody holds this any more.
+/// The process is killed when this object is released.
 final class ChildNode: Sendable {
   /// A line that the process printed.
   struct Line: Sendable, CustomStringConvertible {
@@ -27,11 +27,10 @@ final class ChildNode: Sendable {
   private let output: Locked<[Line]>
   private let hasEnded: Locked<Bool>
 
-  /// Starts the process, with settings as `NodeProcess` takes them.
+  /// Starts the process with the given `NodeProcess` settings.
   ///
-  /// The launcher is a command that runs the command behind it in its own process, such as
-  /// `nsenter`. Where that changes the time since the start of the machine, the offset says by how
-  /// much.
+  /// `launcher` is a command prefix, such as `nsenter`. If it shifts the process's uptime,
+  /// `uptimeOffset` gives the shift.
   init(
     _ name: String,
     bind: String = "127.0.0.1:0",
@@ -63,7 +62,7 @@ final class ChildNode: Sendable {
   /// Everything that the process has printed so far.
   var lines: [Line] { output.withLock { $0 } }
 
-  /// What a log of a failed test needs to know.
+  /// The process's output without state and key updates, for failure messages.
   var transcript: String {
     lines.filter { !$0.text.hasPrefix("state") && !$0.text.hasPrefix("event set") }
       .map { "\(name) \($0)" }.joined(separator: "\n")
@@ -71,12 +70,12 @@ final class ChildNode: Sendable {
 }
 
 extension ChildNode {
-  /// Where the node can be reached, once it has started.
+  /// Waits until the node has started and returns its address.
   func address() async throws -> String {
     String(try await answer("address", after: .zero).words[1])
   }
 
-  /// Has the process do something, and waits for the line that says so.
+  /// Sends a command and waits for an output line that begins with `answer`.
   @discardableResult
   func ask(_ command: String, answer: String) async throws -> Line {
     let start = MonotonicClock.now()
@@ -94,7 +93,7 @@ extension ChildNode {
 
   func signal(_ number: CInt) { process.signal(number) }
 
-  /// The processor time that the process has taken so far.
+  /// The processor time that the process has used so far.
   var processorTime: Duration { process.processorTime }
 
   /// Kills the process; when this returns, its ports are free.
@@ -105,7 +104,7 @@ extension ChildNode {
     lines.first { $0.time > time && $0.text.hasPrefix(text) }
   }
 
-  /// The events about `member`, in order, without its keys: `joined`, `down`, `replaced`.
+  /// Returns the membership events for `member` in order, such as `joined`, `down` and `replaced`.
   func story(of member: String) -> [Substring] {
     lines.filter { line in
       line.words.count >= 3 && line.words[0] == "event" && line.words[1] != "set"

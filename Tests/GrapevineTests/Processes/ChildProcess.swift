@@ -1,16 +1,16 @@
 import Glibc
 import GrapevineTransport
 
-/// A process whose standard input and output are the other end of ``socket``.
+/// A child process whose standard input and output are connected to ``socket``.
 ///
-/// It is killed when nobody holds this any more. The socket is closed by who reads it.
+/// The process is killed when this object is released. The socket's reader must close it.
 final class ChildProcess: Sendable {
   let id: pid_t
-  /// This side's end; no other child inherits it.
+  /// The parent's end of the socket pair, which no other child inherits.
   let socket: CInt
   private let isGone = Locked(false)
 
-  /// Starts the program that the first word names, by its path or by a name on the search path.
+  /// Starts the program that the first word names, either as a path or as a name on `PATH`.
   init(_ words: [String]) throws(SystemFailure) {
     var ends: [CInt] = [-1, -1]
     let type = CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
@@ -32,7 +32,7 @@ final class ChildProcess: Sendable {
   }
 }
 
-/// A call to the system that failed in a test's own support.
+/// A failed system call in the test support code.
 struct SystemFailure: Error, CustomStringConvertible {
   let call: String
   let code: CInt
@@ -47,7 +47,7 @@ extension ChildProcess {
     }
   }
 
-  /// Kills the process and waits until nothing is left of it.
+  /// Kills the process and reaps it.
   func end() {
     isGone.withLock { isGone in
       guard !isGone else { return }
@@ -58,15 +58,14 @@ extension ChildProcess {
     }
   }
 
-  /// The time that processors have spent on the process so far, in steps of a hundredth of a
-  /// second; zero if it has ended.
+  /// The processor time used so far, in steps of 10 ms, or zero if the process has ended.
   var processorTime: Duration {
     guard let file = fopen("/proc/\(id)/stat", "r") else { return .zero }
     defer { fclose(file) }
     let bytes = [UInt8](unsafeUninitializedCapacity: 1_000) { buffer, count in
       count = fread(buffer.baseAddress, 1, buffer.count, file)
     }
-    // The name before it, in brackets, may hold anything.
+    // Skip the process name, which is in parentheses and may contain any character.
     let text = String(decoding: bytes, as: UTF8.self).split(separator: ")").last ?? ""
     let ticks = text.split(separator: " ").dropFirst(11).prefix(2).compactMap { Int($0) }
     return .milliseconds(ticks.reduce(0, +) * 1_000 / sysconf(CInt(_SC_CLK_TCK)))

@@ -2,9 +2,9 @@ import Glibc
 import Grapevine
 import Testing
 
-/// What a test run is told from outside.
+/// The environment variables of a test run.
 enum Environment {
-  /// Says whether tests run at the lengths that the defaults are made for, by `FULL=1`.
+  /// Whether `FULL=1` selects the durations that the default settings are designed for.
   static var isFull: Bool { getenv("FULL") != nil }
 
   static func value(of name: String) -> String? { getenv(name).map { String(cString: $0) } }
@@ -15,7 +15,7 @@ func report(_ figure: String) {
   if Environment.value(of: "VERBOSE") != nil { print(figure) }
 }
 
-/// Starts processes named `a`, `b`, … and waits until all know all.
+/// Starts processes named `a`, `b`, … and waits until they know each other.
 func makeChildren(
   _ count: Int,
   bind: String = "127.0.0.1:0",
@@ -30,7 +30,7 @@ func makeChildren(
   return nodes
 }
 
-/// Has all join the first, and waits until all know all.
+/// Joins all nodes to the first one and waits until they know each other.
 func gather(_ nodes: [ChildNode], interval: Duration) async throws {
   let first = try await nodes[0].address()
   for node in nodes.dropFirst() {
@@ -43,11 +43,11 @@ func gather(_ nodes: [ChildNode], interval: Duration) async throws {
       }
     }
   }
-  // A detector that has heard nobody yet is patient: its speed and its faults show later.
+  // A failure detector is lenient until it has heartbeat statistics, so let it collect some.
   try await Task.sleep(for: interval * 10)
 }
 
-/// Waits until all hold the same, of as many live members as there are nodes.
+/// Waits until all nodes have the same state and see exactly these nodes as live members.
 func agree(_ nodes: [ChildNode], within limit: Duration = .seconds(20)) async throws {
   let clock = ContinuousClock()
   let deadline = clock.now + limit

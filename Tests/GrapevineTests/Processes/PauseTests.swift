@@ -4,16 +4,16 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// How long the processes are stopped.
+/// The durations for which the processes are stopped.
 ///
-/// `FULL=1` runs the sizes that the defaults are made for, which take a minute and more.
+/// `FULL=1` selects the durations that the defaults are designed for, which take over a minute.
 private struct Scale {
   let interval: Duration
-  /// Two intervals: too short for a verdict.
+  /// Two intervals: too short to be declared down.
   var shortStop: Duration { interval * 2 }
-  /// Sixty intervals: long enough for any verdict.
+  /// Sixty intervals: always long enough to be declared down.
   var longStop: Duration { interval * 60 }
-  /// Four intervals of the default: what a node that was stopped has to be up again.
+  /// Four default intervals: the time within which a resumed node must be up again.
   let recovery = Duration.seconds(2)
 
   static var current: Scale {
@@ -21,8 +21,8 @@ private struct Scale {
   }
 }
 
-/// Processes that are stopped by a signal, as a debugger, a container's freezer or a swapping
-/// machine stops them.
+/// Tests processes that are paused by a signal, as a debugger, a container freezer or swapping
+/// would pause them.
 @Suite(.slow, .serialized, .amongFew, .timeLimit(.minutes(3))) struct PauseTests {
   private let scale = Scale.current
 
@@ -63,7 +63,7 @@ private struct Scale {
       #expect(up.time.since(wake) <= scale.recovery.wholeNanoseconds)
       #expect(node.story(of: "d") == ["joined", "down", "up"])
     }
-    // All that the sleeper did not hear was its own doing.
+    // The paused process attributes the silence to its own pause and suspects no member.
     #expect(try await sleeper.metric("accusations") == 0)
     #expect(try await sleeper.metric("verdicts") == 0)
     #expect(try await sleeper.metric("pauses") >= 1)
@@ -101,10 +101,9 @@ private struct Scale {
     }
   }
 
-  /// Stops a process for as long as `scale` says, and returns when that began.
+  /// Pauses a process for `scale.shortStop` and returns when the pause began.
   ///
-  /// On a machine that is busy with others this process may sleep for longer than it asked to; the
-  /// stop is then no brief one, and another is tried.
+  /// On a busy machine the test may oversleep. The pause is then too long, so it is retried.
   private func stopBriefly(_ node: ChildNode) async throws -> Instant {
     for _ in 0..<5 {
       let start = MonotonicClock.now()
@@ -125,7 +124,7 @@ private struct Scale {
   }
 }
 
-/// Processes that end without a word.
+/// Tests processes that are killed without leaving.
 @Suite(.slow, .serialized, .amongFew, .timeLimit(.minutes(2))) struct KillTests {
   private let interval = Duration.milliseconds(100)
 
@@ -146,9 +145,9 @@ private struct Scale {
     isDownFirst: Bool,
     hasSameAddress: Bool
   ) async throws {
-    // On an address of its own no other test takes the port while it is free.
+    // With a dedicated address, no other test gets the port while it is free.
     let bind = "127.0.0.8:0"
-    // With fast detection no process starts again before it is down.
+    // With fast detection, a process is always declared down before it can restart.
     let options = isDownFirst ? [] : ["slow-detection"]
     let nodes = try await makeChildren(3, bind: bind, interval: interval, options: options)
     let killed = MonotonicClock.now()

@@ -2,7 +2,7 @@ import Grapevine
 import GrapevineCore
 import Testing
 
-/// Which address a node tells others.
+/// Tests how a node chooses the address that it advertises.
 struct AddressKeeperTests {
   private func endpoint(_ text: String) throws -> Endpoint {
     try #require(Endpoint(address: text, port: 0))

@@ -6,7 +6,7 @@ import Pacing
 import Testing
 
 @Suite struct NodeRuntimeTests {
-  /// What a runtime told, and whether `deliver` came after `collect` and outside the lock.
+  /// A delegate that records a runtime's events and counts those not yet delivered.
   final class Listener: NodeRuntimeDelegate {
     struct State {
       var events: [EngineEvent] = []
@@ -30,7 +30,7 @@ import Testing
       }
     }
 
-    /// The members that have joined, as far as they were delivered.
+    /// Waits until `count` join events have been delivered and returns the members' names.
     func waitForMembers(_ count: Int) -> Set<String>? {
       state.wait(atMost: .seconds(20)) { state in
         guard state.undelivered == 0 else { return nil }
@@ -42,8 +42,7 @@ import Testing
   }
 
   static let loopback4 = Endpoint(ipv4: 0x7F00_0001, port: 0)
-  /// Addresses that no other test uses, with a port that the system gives to nobody: for ports that
-  /// are bound again.
+  /// Returns an address that no other test uses, with a non-ephemeral port, for rebinding tests.
   static func ownAddress(_ number: UInt32) -> Endpoint {
     Endpoint(ipv4: 0x7F00_0100 + number, port: 20_100)
   }
@@ -84,7 +83,7 @@ import Testing
     }
   }
 
-  /// Waits until `runtime` holds the value, asking without any pause of the loop.
+  /// Polls until `runtime` has the value, without pausing its loop.
   private func waitFor(
     _ key: String,
     _ value: [UInt8],
@@ -110,7 +109,7 @@ import Testing
     #expect(listener.waitForMembers(1) == ["first"])
     try set("small", [1, 2, 3], on: first)
     try await waitFor("small", [1, 2, 3], of: "first", on: second)
-    // Larger than packets may carry: by stream again.
+    // The value is too large for packets, so it is sent over TCP.
     let large = (0..<1 << 20).map { UInt8(truncatingIfNeeded: $0 &* 7) }
     try set("large", large, on: first)
     try await waitFor("large", large, of: "first", on: second)
@@ -281,7 +280,7 @@ import Testing
     let loop = try EventLoop()
     let runtime = try Self.makeRuntime("busy", on: loop, streamTimeout: .milliseconds(300)) {
       $0.inboundStreamLimit = 1
-      // The first one says nothing and is to keep its place, however slow the machine is.
+      // The first connection is silent and must stay open, however slow the machine is.
       $0.streamTimeout = .seconds(600)
     }
     try runtime.start()
@@ -330,7 +329,7 @@ import Testing
       setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limits)
       let start = MonotonicClock.now()
       try target.start()
-      // No task may sleep now: that can take a descriptor, too.
+      // Avoid `Task.sleep`, which may need a descriptor too.
       while target.transportMetrics.acceptsExhausted < 3 { usleep(1_000) }
       precondition(MonotonicClock.now().since(start) >= 200_000_000)
       limits.rlim_cur = original

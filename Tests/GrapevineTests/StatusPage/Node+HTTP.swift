@@ -1,11 +1,11 @@
 import Grapevine
 import Testing
 
-/// What a status page has said.
+/// A response from a status page.
 struct PageAnswer {
   let text: String
 
-  /// Nil if it was no HTTP.
+  /// The status code, or nil if the response isn't HTTP.
   var code: Int? { text.hasPrefix("HTTP/1.1 ") ? Int(text.dropFirst(9).prefix(3)) : nil }
   var body: String { text.firstRange(of: "\r\n\r\n").map { String(text[$0.upperBound...]) } ?? "" }
 
@@ -17,7 +17,7 @@ extension Node {
     try await hear((["GET \(path) HTTP/1.1"] + headers + ["", ""]).joined(separator: "\r\n"))
   }
 
-  /// Says something to the node's port, and waits for a short answer.
+  /// Sends raw text to the node's port and waits for a short response.
   func hear(_ pieces: String...) async throws -> PageAnswer {
     let stream = RawStream(to: address)
     for piece in pieces { stream.sendAll(Array(piece.utf8)) }
@@ -25,7 +25,7 @@ extension Node {
     return PageAnswer(text: String(decoding: stream.readToEnd() ?? [], as: UTF8.self))
   }
 
-  /// Asks until the answer contains `part`.
+  /// Repeats the request until the response contains `part`.
   @discardableResult
   func get(_ path: String, until part: String) async throws -> PageAnswer {
     while true {

@@ -3,7 +3,7 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-/// Starts a node on a free loopback port with a quick round; it stays until the test ends.
+/// Starts a node with a short interval on a free loopback port, and keeps it until the test ends.
 func makeNode(
   _ name: String? = nil,
   _ adjust: (inout Node.Configuration) -> Void = { _ in }
@@ -13,7 +13,7 @@ func makeNode(
   return node
 }
 
-/// Starts a node that stops when the caller lets go of it.
+/// Starts a node that stops when the caller releases it.
 func makeMortalNode(
   _ name: String? = nil,
   _ adjust: (inout Node.Configuration) -> Void = { _ in }
@@ -28,10 +28,10 @@ func makeMortalNode(
   return try Node(configuration)
 }
 
-/// Binds a port that was free a moment ago, and tries again while it seems to be taken.
+/// Binds a port that was just freed, and retries while it is still in use.
 ///
-/// A process that another test starts holds a copy of every descriptor until it runs its own
-/// program: so a port that was closed stays bound for that long.
+/// A child process that another test spawns holds a copy of every descriptor until it calls exec,
+/// so a closed port can stay bound that long.
 func bindingAgain<Result>(_ body: () throws -> Result) throws -> Result {
   for _ in 0..<2_000 {
     do {
@@ -45,7 +45,7 @@ func bindingAgain<Result>(_ body: () throws -> Result) throws -> Result {
   return try body()
 }
 
-/// Starts nodes of these names and has all of them join the first.
+/// Starts nodes with these names and joins them all to the first.
 func makeCluster(
   _ names: String...,
   adjust: (inout Node.Configuration) -> Void = { _ in }
@@ -62,7 +62,7 @@ func makeCluster(
   return nodes
 }
 
-/// Waits until `condition` holds and fails the test if it takes longer than any machine needs.
+/// Polls until `condition` holds, and fails the test after a generous timeout.
 func eventually(
   _ what: Comment,
   within limit: Duration = .seconds(120),
@@ -82,13 +82,13 @@ func eventually(
 
 struct TimeIsUp: Error {}
 
-/// A gate that holds up a thread, and says that one has come to it.
+/// A gate that blocks threads until it is opened, and records whether one has arrived.
 final class Gate: Sendable {
   private let state = Locked((arrived: false, open: false))
 
   var hasVisitor: Bool { state.withLock { $0.arrived } }
 
-  /// Waits until the gate is open, at most as long as a test may take.
+  /// Blocks until the gate is open, for at most 30 seconds.
   func pass() {
     state.withLock { $0.arrived = true }
     _ = state.wait(atMost: .seconds(30)) { $0.open ? () : nil }

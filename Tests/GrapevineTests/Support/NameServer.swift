@@ -2,7 +2,7 @@ import Grapevine
 import GrapevineCore
 import GrapevineTransport
 
-/// Names that lead where a test says; all others are unknown.
+/// A fake DNS server that resolves only the names that a test sets.
 final class NameServer: Sendable {
   private struct State {
     var addresses: [String: [Endpoint]] = [:]
@@ -11,22 +11,22 @@ final class NameServer: Sendable {
 
   private let state = Locked(State())
 
-  /// A loop whose nodes ask this server.
+  /// Creates a loop whose nodes resolve names with this server.
   func makeLoop() throws(NodeError) -> Node.Loop {
     try Node.Loop(resolver: Resolver { [self] host, port in answer(host, port) })
   }
 
-  /// Lets `host` lead to these nodes, whatever port is asked for.
+  /// Makes `host` resolve to these nodes, regardless of the requested port.
   func set(_ host: String, _ nodes: Node...) {
     set(host, nodes.map(\.address))
   }
 
-  /// Lets `host` lead to these addresses; to none, and it is unknown.
+  /// Makes `host` resolve to these addresses, or fail to resolve if there are none.
   func set(_ host: String, _ addresses: [Endpoint]) {
     state.withLock { $0.addresses[host] = addresses.isEmpty ? nil : addresses }
   }
 
-  /// How often `host` was asked for.
+  /// Returns the number of lookups of `host`.
   func questionCount(_ host: String) -> Int {
     state.withLock { $0.questionCounts[host] ?? 0 }
   }

@@ -4,8 +4,8 @@ import Testing
 
 /// Keeps a test's nodes until the test ends, and closes them then.
 ///
-/// A node stops when it is let go of, and the optimizer lets go of a local variable after its last
-/// use: without this a node that only has to be there would be gone in a release build.
+/// A node stops when it is released, and the optimizer releases a local variable after its last
+/// use. Without this trait, a release build would stop nodes that a test never mentions again.
 struct NodesStay: SuiteTrait, TestTrait, TestScoping {
   @TaskLocal private static var kept: Locked<[Node]>?
 

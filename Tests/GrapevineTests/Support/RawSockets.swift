@@ -4,8 +4,7 @@ import GrapevineCore
 import GrapevineTransport
 import Testing
 
-/// A socket on the loopback as others make it for a node, bound to `port`, or to none if that is
-/// nil.
+/// Creates a loopback socket to pass to a node, bound to `port`, or unbound if `port` is nil.
 func bindSocket(_ type: __socket_type, port: UInt16?) throws -> (raw: CInt, port: UInt16) {
   let raw = socket(AF_INET, CInt(type.rawValue), 0)
   try #require(raw >= 0)
@@ -20,7 +19,7 @@ func bindSocket(_ type: __socket_type, port: UInt16?) throws -> (raw: CInt, port
   return (raw, bound.port)
 }
 
-/// A UDP and a TCP socket on one port that was free.
+/// Binds a UDP and a TCP socket to the same free port.
 func bindSocketPair() throws -> (datagrams: CInt, listener: CInt) {
   try bindingAgain {
     let datagrams = try bindSocket(SOCK_DGRAM, port: 0)

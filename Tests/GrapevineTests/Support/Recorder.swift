@@ -1,7 +1,7 @@
 import Grapevine
 import GrapevineTransport
 
-/// A watcher that notes all that it is told, through every method that a watcher has.
+/// A watcher that implements every callback and records the notices it receives.
 final class Recorder: Watcher {
   private let notes = Locked<[Notice]>([])
   private let beforeNoting: @Sendable (Notice) -> Void
@@ -37,17 +37,17 @@ final class Recorder: Watcher {
   func didExpire(_ member: MemberID) { note(.event(.expired(member))) }
   func didReplace(_ old: MemberID, by new: MemberID) { note(.event(.replaced(old, by: new))) }
   func didFindNameConflict(with rival: MemberID, at address: Endpoint) {
-    // A watcher is not told whose name it is: it knows its node.
+    // The callback doesn't pass the node's own ID, so use a placeholder.
     let own = MemberID(name: "", generation: 0)
     note(.event(.nameConflict(own: own, rival: rival, address: address)))
   }
   func didMiss(_ count: Int, members: [Member]) { note(.missed(count: count, members: members)) }
 }
 
-/// What a reader who was told `members` and then `notices` holds of the other members' live keys.
+/// A copy of the other members' keys, rebuilt from a snapshot and the notices that follow it.
 struct Mirror: Equatable {
   private(set) var keys: [String: [String: [UInt8]]] = [:]
-  /// Events that told nothing new: a reader who is told each thing once sees none.
+  /// The redundant events, of which there are none if each change is delivered once.
   private(set) var repetitions: [Event] = []
   private var versions: [String: Version] = [:]
 

@@ -10,7 +10,7 @@ final class RecordingSink: LogSink {
     kept.withLock { $0.append(record) }
   }
 
-  /// Those whose message begins with `message`.
+  /// Returns the records whose message begins with `message`.
   func records(_ message: String) -> [LogRecord] {
     kept.withLock { $0 }.filter { $0.message.hasPrefix(message) }
   }

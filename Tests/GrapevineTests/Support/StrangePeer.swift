@@ -1,18 +1,18 @@
 import Glibc
 import Grapevine
 
-/// A TCP socket on loopback that is no node.
+/// A loopback TCP socket that doesn't speak the protocol.
 final class StrangePeer: Sendable {
   private let descriptor: CInt
   let port: UInt16
 
   var address: String { "127.0.0.1:\(port)" }
 
-  /// How the socket meets who connects to it.
+  /// How the socket treats incoming connections.
   enum Manner {
-    /// The port is taken and nobody listens: connecting is refused.
+    /// The port is bound but not listening, so connections are refused.
     case closed
-    /// Connecting succeeds, and then nothing comes.
+    /// Connections succeed, but the peer never sends anything.
     case silent
   }
 
@@ -37,7 +37,7 @@ final class StrangePeer: Sendable {
     close(descriptor)
   }
 
-  /// Answers the next one that connects with `bytes` and keeps the connection open until `gate` is.
+  /// Accepts one connection, sends `bytes`, and keeps the connection open until `gate` opens.
   func answer(with bytes: [UInt8], keepingOpenUntil gate: Gate) {
     let connection = accept(descriptor, nil, nil)
     precondition(connection >= 0)

@@ -3,11 +3,11 @@ import Grapevine
 import GrapevineCore
 import GrapevineTransport
 
-/// A tunnel to a node by which a test says what it likes.
+/// A tunnel through which a test sends arbitrary packets to a node.
 struct RawTunnel: Sendable {
   let stream: RawStream
 
-  /// Opens a tunnel in the name of `sender`.
+  /// Opens a tunnel that claims to come from `sender`.
   init(
     to target: Endpoint,
     from sender: Endpoint = Endpoint(ipv4: 0x7F00_0001, port: 9)
@@ -23,7 +23,7 @@ struct RawTunnel: Sendable {
   }
 }
 
-/// Listeners that accept tunnels and read nothing more.
+/// Listeners that accept tunnels but never read from them.
 final class DeafListeners: Sendable {
   let endpoints: [Endpoint]
   private let taken = Locked(0)

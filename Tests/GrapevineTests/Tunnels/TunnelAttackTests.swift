@@ -6,7 +6,7 @@ import Pacing
 import Testing
 
 extension HostileTests {
-  /// What strangers can do by tunnels to a node that takes packets by these.
+  /// Tests attacks through tunnels on a TCP-only node.
   @Suite(.amongFew, .nodesStay, .serialized) struct Tunnels {
     private func sockets(_ word: Substring, of arena: Arena) async throws -> Int {
       try await arena.victim.count(word, of: "sockets")
@@ -79,7 +79,7 @@ extension HostileTests {
         let packet = TunnelFormat.frame([UInt8](repeating: 1, count: 65_507).span).dropLast()
         let tunnels = (0..<250).map { RawTunnel(to: arena.target, from: address($0)) }
         for tunnel in tunnels { tunnel.stream.sendAll(Array(packet)) }
-        // 4 MiB of these are held at most.
+        // The node buffers at most 4 MiB of incomplete packets.
         let end = MonotonicClock.now() + .seconds(20)
         while tunnels.count(where: { $0.stream.isClosed }) < 180, MonotonicClock.now() < end {
           RawPause.wait(.milliseconds(10))
@@ -97,7 +97,7 @@ extension HostileTests {
           let tunnel = RawTunnel(to: arena.target, from: claimed)
           let asker = Forger("asker-\(round)")
           for _ in 0..<10 { tunnel.send([asker.heartbeat(), asker.digest(Forger.entries())]) }
-          // What comes back is the acceptance, and nothing that was asked for.
+          // The attacker receives only the acceptance, never a reply.
           RawPause.wait(.milliseconds(5))
           var buffer = [UInt8](repeating: 0, count: 4_096)
           let count = recv(tunnel.stream.descriptor, &buffer, buffer.count, 0)
@@ -108,7 +108,7 @@ extension HostileTests {
 
     @Test func `Addresses that lead nowhere do not cost the tunnels of others`() async throws {
       let arena = try await Arena(transport: .streams)
-      // The system takes connections there, and nobody ever answers.
+      // The kernel accepts connections there, but nothing ever answers.
       let listener = try StreamListener(bind: Endpoint(ipv4: 0, port: 0))
       let port = listener.boundEndpoint.port
       try await arena.withstand("claims of 2000 addresses that are nobody's") {
@@ -126,10 +126,10 @@ extension HostileTests {
       async throws
     {
       let arena = try await Arena(transport: .streams)
-      // A stranger gets one packet for each question, and small values fill it.
+      // An unknown sender gets one packet per request, and small values fill that packet.
       try await arena.victim.ask("fill 200 100", answer: "filled")
       var dropped = 0
-      // How much the kernel holds for a connection differs between machines.
+      // The kernel's buffer size for a connection differs between machines.
       for rounds in [12, 48, 192] where dropped == 0 {
         try await askDeaf(arena, rounds: rounds)
         dropped = try await sockets("withoutRoom", of: arena)
@@ -144,7 +144,7 @@ extension HostileTests {
       try await arena.withstand("40 that take tunnels and never read") {
         let askers = deaf.endpoints.map { RawTunnel(to: arena.target, from: $0) }
         let question = Forger("asker").digest(Forger.entries())
-        // The first of them asks for more than its queue and the kernel can hold.
+        // The first peer requests more than its queue and the kernel can buffer.
         for _ in 0..<rounds {
           for (index, asker) in askers.enumerated() {
             asker.send([[UInt8]](repeating: question, count: index == 0 ? 80 : 2))
@@ -159,7 +159,7 @@ extension HostileTests {
   }
 }
 
-/// An address of this machine where nobody listens.
+/// Returns a loopback address without a listener.
 private func address(_ index: Int) -> Endpoint {
   Endpoint(ipv4: 0x7F00_0200 + UInt32(index), port: 9)
 }

@@ -3,7 +3,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Networks that drop UDP, and cables that are cut, for nodes that send nothing by UDP.
+/// Tests TCP-only nodes on networks that drop UDP or lose a link.
 @Suite(
   .serialized,
   .amongFew,
@@ -25,7 +25,7 @@ struct TunnelLinkTests {
     try await Task.sleep(for: interval * 20)
     for node in nodes {
       #expect(node.first("event down", after: .zero) == nil, "\(transcripts(nodes))")
-      // Nobody needed another to answer in a member's place, nor a stream.
+      // No probe had to fall back to a stream.
       #expect(try await node.metric("streamAnswers") == 0)
     }
     for host in 1...8 { #expect(try lab.dropCount(at: host) == 0) }

@@ -3,11 +3,11 @@ import GrapevineCore
 import GrapevineTransport
 import Testing
 
-/// What comes over a tunnel, without sockets.
+/// Tests the parsing of tunnel bytes, without sockets.
 @Suite struct TunnelReaderTests {
   private static let sender = Endpoint(ipv4: 0x0A00_0002, port: 7_000)
 
-  /// Reads bytes in pieces of a size, as a node does; returns the packets.
+  /// Feeds bytes to the reader in chunks of size `piece`, as a node does, and returns the packets.
   private func read(
     _ bytes: [UInt8],
     piece: Int = .max,
@@ -95,7 +95,7 @@ import Testing
     #expect(!refuses([1, 0], after: preamble))
     #expect(!refuses([0xE3, 0xFF], after: preamble))
     #expect(refuses([0xE4, 0xFF], after: preamble))
-    // The second length is looked at, too, also if it comes in halves.
+    // The second length is validated too, even if it arrives in two pieces.
     #expect(refuses([1, 0, 9, 0, 0], after: preamble))
     #expect(refuses([0xFF], after: preamble + [1, 0, 9, 0xFF]))
   }
@@ -107,12 +107,12 @@ import Testing
     #expect(refuses([0x55]))
     #expect(refuses([0x54, 2]))
     #expect(refuses([0x54, 1, 5]))
-    // Nobody is at port 0, nor at no address.
+    // Port 0 and the unspecified address are invalid.
     #expect(refuses(Array(good.dropLast(2)) + [0, 0]))
     #expect(refuses([0x54, 1, 4, 0, 0, 0, 0, 0x58, 0x1B]))
   }
 
-  /// What a stream begins with is how a listener tells the two from each other.
+  /// A listener distinguishes streams from tunnels by their first byte.
   @Test func `No stream begins as a tunnel does`() throws {
     for kind in FrameKind.allCases {
       #expect(kind.rawValue & ~FrameKind.continuedFlag != TunnelFormat.magic)

@@ -6,9 +6,9 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Nodes that send nothing by UDP, on real sockets.
+/// Tests TCP-only nodes on real sockets.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(2))) struct TunnelTests {
-  /// The ports that this process, among others, has bound for UDP.
+  /// Returns the UDP ports that are bound in this network namespace.
   private func datagramPorts() throws -> Set<UInt16> {
     var ports: Set<UInt16> = []
     for name in ["udp", "udp6"] {
@@ -61,7 +61,7 @@ import Testing
           && node.member(named: "a")?["large"]?.count == 200_000
       }
     }
-    // One that ran late may have been suspected, and has that to refute yet.
+    // A node that ran late may have been suspected and may still have to refute that.
     try await eventually("all agree") {
       nodes.allSatisfy { $0.fingerprint == nodes[0].fingerprint }
     }
@@ -70,7 +70,7 @@ import Testing
       #expect(counts.tunnelsOpened > 0 && counts.tunnelsTaken > 0, "\(counts)")
       #expect(counts.tunnelsMalformed == 0 && counts.tunnelsLate == 0, "\(counts)")
     }
-    // It goes both ways by packet, and by stream.
+    // Both packets and streams work in both directions.
     #expect(try await nodes[3].reachability(of: "f", timeout: .seconds(30)).isFull)
     nodes[7].close()
     try await eventually("the crash is known") {
@@ -119,7 +119,7 @@ import Testing
           && $0.transportMetrics.tunnelsTaken > $1.tunnelsTaken + 2
       }
     }
-    // Nothing was lost by it.
+    // Closing idle tunnels lost no packets.
     for (node, before) in zip(nodes, before) {
       #expect(node.transportMetrics.tunnelsFailed == before.tunnelsFailed)
       #expect(node.transportMetrics.sendsWithoutTunnel == before.sendsWithoutTunnel)
@@ -148,7 +148,7 @@ import Testing
 
   @Test func `A peer that starts again at its address is reached again`() async throws {
     let nodes = try await makeNodes("a", "b", "c") {
-      // A tunnel that fails is not tried again, unless the peer comes by itself.
+      // A failed tunnel isn't retried during the test unless the peer connects first.
       $0.tunnelLimits.shortestPause = .seconds(600)
       $0.tunnelLimits.longestPause = .seconds(600)
     }
@@ -171,7 +171,7 @@ import Testing
         && nodes[2].text(of: "key", member: "b") == "new"
         && next.text(of: "key", member: "c") == "of c"
     }
-    // Its peers open tunnels to it at once, however long it was away.
+    // Its peers open tunnels to it immediately, however long it was away.
     try await eventually("packets get there") {
       next.transportMetrics.tunnelsTaken == 2
     }
@@ -181,12 +181,12 @@ import Testing
     let nodes = try await makeNodes("a", "b") {
       $0.tunnelLimits.queueLimit = 4_096
       $0.tunnelLimits.kernelBufferSize = 4_096
-      // By then the tunnel has stood for so long that an ordinary end would be no failure.
+      // By then the tunnel is old enough that a normal close wouldn't count as a failure.
       $0.tunnelLimits.stallLimit = .milliseconds(1_200)
     }
     for index in 0..<50 { try nodes[0].set("key-\(index)", [UInt8](repeating: 7, count: 1_000)) }
     let deaf = DeafListeners(1)
-    // Who has the node answer to that address asks for everything, again and again.
+    // Repeatedly request all state, with the replies directed to the peer that never reads.
     let asker = RawTunnel(to: nodes[0].address, from: deaf.endpoints[0])
     let question = [Forger("asker").digest(Forger.entries())]
     try await eventually("it is given up") {
@@ -226,7 +226,7 @@ import Testing
         _ = try first.flush()
         answers.removeFirst()
       }
-      // The node also opens streams to that address, which are no tunnels.
+      // The node also opens ordinary streams to that address.
       return connections.dropFirst().contains { connection in
         guard case .bytes(let count)? = try? connection.read(into: buffer) else { return false }
         return buffer[..<count].starts(with: greeting)
@@ -273,7 +273,7 @@ import Testing
   @Test func `A node that sends by UDP refuses tunnels, and counts them`() async throws {
     let usual = try makeNode("usual")
     let other = try makeNode("other") { $0.transport = .streams }
-    // Streams bring them together, for a while.
+    // The join uses a stream, so it succeeds despite the mismatch.
     try await other.join([usual.address.description])
     try await eventually("it is told") { usual.transportMetrics.tunnelsUnwanted > 0 }
     #expect(usual.transportMetrics.tunnelsTaken == 0)

@@ -6,7 +6,7 @@ import GrapevineTransport
 #if Encryption
   import GrapevineEncryption
 
-  /// The keys that the tests of sealing are made with.
+  /// The keyring that the encryption tests use.
   typealias TestKeyring = Keyring
   typealias TestKey = SealingKey
 #else
@@ -14,7 +14,7 @@ import GrapevineTransport
   typealias TestKey = ToyKey
 #endif
 
-/// A key of the toy.
+/// A key for the toy cipher.
 struct ToyKey: Sendable {
   let id: SealingKeyID
   let secret: UInt64
@@ -26,7 +26,7 @@ struct ToyKey: Sendable {
   }
 }
 
-/// Keys whose cipher nobody should trust: it is there for tests in builds without any other.
+/// A keyring with an insecure cipher, for tests in builds that have no real one.
 final class ToyKeyring: PacketSealer {
   private let state: Locked<State>
 

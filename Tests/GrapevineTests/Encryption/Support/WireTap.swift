@@ -3,16 +3,16 @@ import GrapevineCore
 import GrapevineTransport
 import Testing
 
-/// Hears everything that passes on the loopback interface, as whoever sits on the path does.
+/// Captures all traffic on the loopback interface, as an eavesdropper would.
 ///
 /// It needs the right to open packet sockets (`CAP_NET_RAW`), which root has.
 final class WireTap: Sendable {
-  /// What one frame carried, each once.
+  /// The payload of one captured frame.
   struct Piece: Sendable, Hashable {
     let isDatagram: Bool
     let source: UInt16
     let target: UInt16
-    /// The place of a segment in its stream.
+    /// The TCP sequence number of a segment.
     let sequence: UInt32
     let bytes: [UInt8]
   }
@@ -40,7 +40,7 @@ final class WireTap: Sendable {
         var wanted = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         guard poll(&wanted, 1, 20) == 1 else { continue }
         let count = Self.receive(descriptor, &buffer, &address)
-        // Each frame is seen as it goes out (4) and as it comes in.
+        // Each frame appears twice, outgoing (type 4) and incoming; keep only the outgoing copy.
         guard count > 0, address[10] == 4, let piece = Piece(frame: buffer[..<count]) else {
           continue
         }
@@ -59,7 +59,8 @@ final class WireTap: Sendable {
     socket(17, CInt(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), 0x0300)
   }
 
-  /// Says whether this process may hear what passes; root that may not is to be told so.
+  /// Whether capture tests should run; always true for root, so that a missing capability fails
+  /// them.
   static var isAllowed: Bool {
     let descriptor = openSocket()
     guard descriptor >= 0 else { return geteuid() == 0 }
@@ -89,7 +90,7 @@ final class WireTap: Sendable {
 }
 
 extension WireTap {
-  /// What was heard of nodes at these ports, in order.
+  /// Returns the captured payloads to or from these ports, in order.
   func pieces(_ ports: UInt16...) -> [Piece] {
     state.withLock { state in
       state.pieces.filter { ports.contains($0.source) || ports.contains($0.target) }
@@ -100,7 +101,7 @@ extension WireTap {
     pieces(port).filter { $0.isDatagram && $0.target == port }.map(\.bytes)
   }
 
-  /// What was said on each stream that was opened to `port`, by the opener.
+  /// Returns the bytes that the client sent on each connection to `port`.
   func streams(to port: UInt16) -> [[UInt8]] {
     var streams: [(source: UInt16, segments: [UInt32: [UInt8]])] = []
     for piece in pieces(port) where !piece.isDatagram && piece.target == port {
@@ -111,7 +112,7 @@ extension WireTap {
       }
     }
     return streams.map { stream in
-      // A stream of a test is far shorter than what its numbers wrap around at.
+      // Test streams are far shorter than the sequence number space.
       let first = stream.segments.keys.min { Int32(bitPattern: $0 &- $1) < 0 } ?? 0
       return stream.segments.sorted { $0.key &- first < $1.key &- first }.flatMap(\.value)
     }
@@ -148,7 +149,7 @@ extension WireTap.Piece {
     Int(bytes[offset]) << 8 | Int(bytes[offset + 1])
   }
 
-  /// Says whether `text` stands anywhere in what was carried.
+  /// Returns whether the payload contains `text`.
   func contains(_ text: String) -> Bool {
     let wanted = Array(text.utf8)
     guard let first = wanted.first, bytes.count >= wanted.count else { return false }
@@ -159,7 +160,7 @@ extension WireTap.Piece {
 }
 
 extension Trait where Self == ConditionTrait {
-  /// Leaves a test out where nobody may hear what passes, and says so.
+  /// Skips a test, with a reason, if this process can't capture packets.
   static var hearsAll: Self {
     .enabled(if: WireTap.isAllowed, "packet sockets take CAP_NET_RAW, as root has it")
   }

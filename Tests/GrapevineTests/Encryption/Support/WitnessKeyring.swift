@@ -2,7 +2,7 @@ import Grapevine
 import GrapevineCore
 import GrapevineTransport
 
-/// Keys that note under which key and number anything is sealed: no two things may be.
+/// A keyring that records the key and number of every sealed message, to detect nonce reuse.
 final class WitnessKeyring: PacketSealer {
   struct Use: Hashable {
     let key: SealingKeyID
@@ -17,9 +17,9 @@ final class WitnessKeyring: PacketSealer {
     self.ring = ring
   }
 
-  /// How much was sealed.
+  /// The number of distinct key and number pairs used for sealing.
   var count: Int { uses.withLock { $0.all.count } }
-  /// What was sealed under a key and number that were used before.
+  /// The key and number pairs that were used more than once.
   var repeated: [Use] { uses.withLock { $0.repeated } }
 
   var keys: SealingKeys { ring.keys }

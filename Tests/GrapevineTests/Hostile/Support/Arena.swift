@@ -3,41 +3,41 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-/// A node in a process of its own that is attacked, and two honest ones in this process.
+/// A cluster for attack tests: a victim node in a child process and two honest nodes in this one.
 struct Arena: Sendable {
-  /// By how much the attacked node's memory may grow.
+  /// The number of bytes by which the victim's memory may grow.
   static let memoryLimit = 32 << 20
-  /// How much of it may be in use when the attack is over: tables that grew, and members that are
-  /// not forgotten yet.
+  /// The growth that may remain after an attack, for larger tables and members that haven't
+  /// expired.
   static let memoryRest = 6 << 20
-  /// How long the attacked node lets a stream be silent.
+  /// The victim's stream timeout.
   static let streamTimeout = Duration.milliseconds(hasFullSize ? 10_000 : 1_000)
-  /// For a node that an attack stops for a second: under a sanitizer, or when a debug build on a
-  /// busy machine is sent megabytes.
+  /// The interval for a victim that an attack can stall for a second, under a sanitizer or when a
+  /// debug build on a busy machine receives megabytes.
   static let longInterval = Duration.milliseconds(hasFullSize ? 500 : 400)
   static let interval = hasFullSize || isSanitized ? longInterval : .milliseconds(100)
 
-  /// `FULL=1` runs the sizes that the defaults are made for, which take minutes.
+  /// Whether `FULL=1` selects the sizes that the defaults are designed for, which take minutes.
   static var hasFullSize: Bool { getenv("FULL") != nil }
 
-  /// Says that a sanitizer is in the program, which takes more memory than all attacks.
+  /// Whether a sanitizer is active, which uses more memory than any attack.
   static let isSanitized = dlsym(nil, "__asan_init") != nil || dlsym(nil, "__tsan_init") != nil
 
   let victim: ChildNode
   let honest: [Node]
   let target: Endpoint
-  /// What the victim was called when the attack began.
+  /// The victim's ID when the attack began.
   let victimID: MemberID
   let watch: ProcessWatch
-  /// What the packets of all three go by.
+  /// The transport that all three nodes use.
   let transport: Node.Transport
-  /// How long news may take.
+  /// The time that an update may take to replicate.
   private let newsLimit: Duration
   private let downs: Locked<[MemberID]>
-  /// What went wrong on an attacker's thread, which no test is known on.
+  /// Failures from the attacker's thread, which has no test context to record them in.
   private let complaints = Locked<[String]>([])
 
-  /// The sealer and `fastDetection` are those of the honest ones; the options are the victim's.
+  /// Starts the cluster; `options` apply to the victim, `sealer` and `fastDetection` to the others.
   init(
     options: [String] = [],
     sealer: (any PacketSealer)? = nil,
@@ -56,7 +56,7 @@ struct Arena: Sendable {
       expiry: expiry,
       options: ["stream-timeout=\(timeout)"] + options
         + (transport == .streams ? ["tcp-only"] : []),
-      // Of a thread's own heap malloc_trim(3) leaves megabytes of what is free.
+      // With per-thread heaps, malloc_trim(3) would leave megabytes of free memory resident.
       launcher: ["env", "MALLOC_ARENA_MAX=1"]
     )
     let address = try await victim.address()
@@ -82,14 +82,14 @@ struct Arena: Sendable {
     let words = try await victim.ask("process", answer: "process").words
     watch = ProcessWatch(process: try #require(pid_t(words[1])))
     try await exchange()
-    // A node that nobody has agreed with yet leaves its name to whoever says to have had it before.
+    // Let the victim settle, because a new node yields its name to anyone who claims it was first.
     for _ in 0..<400 where try await counter("heartbeats") < 8 {
       try await Task.sleep(for: .milliseconds(100))
     }
   }
 
-  /// Lets the attacked node hear of an honest one and the other way round; returns the longer of
-  /// the two times in nanoseconds.
+  /// Replicates one update to the victim and one from it, and returns the longer time in
+  /// nanoseconds.
   @discardableResult
   func exchange(within limit: Duration? = nil) async throws -> UInt64 {
     let start = MonotonicClock.now()
@@ -116,7 +116,7 @@ struct Arena: Sendable {
     }
   }
 
-  /// How often someone honest was called down by someone honest.
+  /// The number of times that one of the three nodes declared another of them down.
   var falseDownCount: Int {
     let members = ["victim", "honest-b", "honest-c"]
     let here = downs.withLock { $0 }.count { members.contains($0.name) }
@@ -127,19 +127,19 @@ struct Arena: Sendable {
       }
   }
 
-  /// Notes what an attacker's thread found wrong; the test fails when the attack is over.
+  /// Records a failure from the attacker's thread; the test fails when the attack is over.
   func complain(_ complaint: String) {
     complaints.withLock { $0.append(complaint) }
   }
 
-  /// The number that follows `word` in the attacked node's counters.
+  /// Returns the victim's counter named `word`.
   func counter(_ word: Substring) async throws -> Int {
     let words = try await victim.ask("counters", answer: "counters").words
     let index = try #require(words.firstIndex(of: word))
     return try #require(Int(words[index + 1]))
   }
 
-  /// What the attacked node holds for others, by the words of the answer.
+  /// Returns the resources that the victim has allocated for peers, by name.
   func holdings() async throws -> [Substring: Int] {
     let words = try await victim.ask("holdings", answer: "holdings").words.dropFirst()
     var held: [Substring: Int] = [:]
@@ -147,24 +147,24 @@ struct Arena: Sendable {
     return held.filter { Int($0.key) == nil }
   }
 
-  /// The attacked node's own memory once what is free was given back.
+  /// Returns the victim's private memory after it has returned free memory to the system.
   func memoryInUse() async throws -> Int {
     try await victim.ask("trim", answer: "trimmed")
     return watch.privateMemory
   }
 
-  /// What a failed test needs to know.
+  /// The victim's latest output, for failure messages.
   var transcript: String { victim.lines.suffix(40).map(\.description).joined(separator: "\n") }
 }
 
-/// What was seen of an attack.
+/// The measurements taken during an attack.
 struct Damage {
   var memoryBefore = 0
-  /// Without what was free.
+  /// The memory before the attack, excluding free memory.
   var memoryInUseBefore = 0
   var memoryPeak = 0
   var descriptorsBefore = 0
-  /// The longest time that news took while the attack went on, in nanoseconds.
+  /// The longest replication time during the attack, in nanoseconds.
   var slowestNews: UInt64 = 0
   var newsCount = 0
 
@@ -172,9 +172,10 @@ struct Damage {
 }
 
 extension Arena {
-  /// Runs an attack on a thread of its own while news goes on between the honest and the attacked,
-  /// and demands what holds of every attack: memory within its limit, news meanwhile and after, and
-  /// no descriptor left behind; and unless it `allowsDowns`, that nobody honest is called down.
+  /// Runs an attack on a separate thread and checks the invariants that hold for every attack.
+  ///
+  /// Memory stays within its limit, updates replicate during and after the attack, and no
+  /// descriptor leaks. Unless `allowsDowns` is set, no honest node is declared down.
   @discardableResult
   func withstand(
     _ name: String,
@@ -195,7 +196,7 @@ extension Arena {
     repeat {
       damage.slowestNews = max(damage.slowestNews, try await exchange())
       damage.newsCount += 1
-      // The news are no attack of their own.
+      // Pace the updates, so that they don't become an attack themselves.
       try await Task.sleep(for: .milliseconds(20))
     } while !isOver.withLock { $0 }
     let after = try await exchange()
@@ -222,14 +223,14 @@ extension Arena {
     return damage
   }
 
-  /// Demands that nothing is left of what was held for an attacker but members, who are forgotten
-  /// in their own time.
+  /// Expects the victim to release everything it allocated for the attacker, except members, which
+  /// expire later.
   private func expectRelease(
     _ name: String,
     _ damage: Damage,
     sourceLocation: SourceLocation
   ) async throws {
-    // Those of the honest ones come and go.
+    // The limits allow for the honest nodes' traffic.
     let limits: [(name: Substring, most: Int)] = [
       ("streams", 4), ("streamBytes", 1 << 16), ("stagedBytes", 0), ("packets", 16),
       ("questions", 32), ("buried", 4_096),

@@ -1,8 +1,8 @@
 import GrapevineCore
 
-/// Makes wire bytes by `docs/wire-format.md` that no honest node would send.
+/// Builds packets and frames, following `docs/wire-format.md`, that no honest node would send.
 struct Forger: Sendable {
-  /// Whom the packets say that they come from.
+  /// The sender that the packets claim.
   var id: MemberID
 
   init(_ name: String, generation: UInt64 = 1) {
@@ -53,7 +53,7 @@ struct Forger: Sendable {
 
   // MARK: Ranges of digests
 
-  /// A range of entries, or a list of members that are asked for.
+  /// Returns a digest range of entries, or of requested members.
   static func entries(
     _ keys: [MemberKey] = [],
     version: UInt64 = 1,
@@ -80,7 +80,7 @@ struct Forger: Sendable {
 
   // MARK: Sections
 
-  /// What a section claims of a member's state.
+  /// The member state that a section claims.
   struct Claim {
     var base: UInt64 = 0
     var end: UInt64 = 1
@@ -88,7 +88,7 @@ struct Forger: Sendable {
     var entries: [(version: UInt64, key: String, value: [UInt8])] = []
   }
 
-  /// A section about anyone; fields that are nil are left out.
+  /// Returns a section about any member, omitting the fields that are nil.
   static func section(
     _ id: MemberID,
     isNamed: Bool = true,
@@ -155,7 +155,7 @@ struct Forger: Sendable {
     ]
   }
 
-  /// A section that says nothing of a member.
+  /// Returns a section that contains only a member's key.
   static func emptySection(_ key: MemberKey) -> [UInt8] {
     var bytes: [UInt8] = []
     let head = Section.begin(key, in: &bytes)

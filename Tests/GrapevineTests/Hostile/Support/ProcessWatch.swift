@@ -1,19 +1,19 @@
 import Glibc
 
-/// What the system says of another process.
+/// Reads the memory and descriptor usage of another process from `/proc`.
 struct ProcessWatch: Sendable {
   let process: pid_t
 
   /// The resident set now, in bytes.
   var memory: Int { status("VmRSS:") }
 
-  /// What of it is the process's own, and no file's, in bytes.
+  /// The anonymous part of the resident set, in bytes.
   var privateMemory: Int { status("RssAnon:") }
 
   /// The largest resident set since ``resetPeak()``, in bytes.
   var memoryPeak: Int { status("VmHWM:") }
 
-  /// Begins to watch for the peak anew; see proc_pid_clear_refs(5).
+  /// Resets the peak resident set size; see proc_pid_clear_refs(5).
   func resetPeak() {
     let file = open("/proc/\(process)/clear_refs", O_WRONLY | O_CLOEXEC)
     precondition(file >= 0, "the peak of process \(process) cannot be reset")
@@ -27,7 +27,7 @@ struct ProcessWatch: Sendable {
     defer { closedir(folder) }
     var count = 0
     while readdir(folder) != nil { count += 1 }
-    // Two entries stand for the folder itself and the one above.
+    // Don't count `.` and `..`.
     return count - 2
   }
 

@@ -2,7 +2,7 @@ import Glibc
 import GrapevineCore
 import GrapevineTransport
 
-/// A UDP socket on loopback that sends whatever bytes a test makes up, and is no node.
+/// A loopback UDP socket that sends arbitrary bytes.
 final class RawDatagrams: Sendable {
   let descriptor: CInt
   let endpoint: Endpoint
@@ -30,8 +30,9 @@ final class RawDatagrams: Sendable {
     }
   }
 
-  /// Sends packets no faster than the node at `target`, whose key is `key`, takes them, so that its
-  /// socket loses none; returns what came back.
+  /// Sends packets no faster than the node at `target` processes them, and returns its replies.
+  ///
+  /// The pacing keeps the node's socket from dropping any. `key` is the node's member key.
   @discardableResult
   func send(_ packets: some Sequence<[UInt8]>, to target: Endpoint, of key: MemberKey) -> [[UInt8]]
   {
@@ -45,9 +46,10 @@ final class RawDatagrams: Sendable {
     return answers + settle(target, of: key)
   }
 
-  /// Waits until the node at `target` has taken all that was sent; returns what came back.
+  /// Waits until the node at `target` has processed everything sent so far, and returns its
+  /// replies.
   ///
-  /// The node answers a ping after what came before it.
+  /// A ping serves as the barrier, because the node handles packets in order.
   func settle(
     _ target: Endpoint,
     of key: MemberKey,
@@ -80,7 +82,7 @@ final class RawDatagrams: Sendable {
     return count >= 0 ? Array(buffer[..<count]) : nil
   }
 
-  /// What waits now.
+  /// Returns all datagrams that have already arrived.
   func receiveAll() -> [[UInt8]] {
     var found: [[UInt8]] = []
     while let next = receive(within: .zero) { found.append(next) }
@@ -90,7 +92,7 @@ final class RawDatagrams: Sendable {
 
 /// A socket that sends as many packets as it can.
 enum Flood {
-  /// Sends the packets in turn for a time, 64 in a call; returns how many the system took.
+  /// Sends the packets round robin for `duration`, 64 per call, and returns how many were accepted.
   static func run(_ packets: [[UInt8]], to target: Endpoint, for duration: Duration) throws -> Int {
     let socket = try DatagramSocket(bind: Endpoint(ipv4: 0x7F00_0001, port: 0))
     let outbox = DatagramOutbox()
@@ -111,7 +113,7 @@ enum Flood {
   }
 }
 
-/// Addresses as the system's calls take them.
+/// Converts endpoints to socket addresses for system calls.
 enum RawAddress {
   static func with<Result>(
     _ endpoint: Endpoint,
@@ -128,7 +130,7 @@ enum RawAddress {
     }
   }
 
-  /// Binds a socket and returns where it is bound to.
+  /// Binds a socket and returns its bound address.
   static func bind(_ descriptor: CInt, to endpoint: Endpoint) -> Endpoint {
     with(endpoint) { address, size in
       precondition(Glibc.bind(descriptor, address, size) == 0, "cannot bind \(endpoint)")

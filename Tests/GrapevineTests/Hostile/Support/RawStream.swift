@@ -2,12 +2,11 @@ import Glibc
 import GrapevineCore
 import GrapevineTransport
 
-/// A TCP connection on loopback that says whatever bytes a test makes up, and never blocks.
+/// A non-blocking loopback TCP connection that sends arbitrary bytes.
 final class RawStream: Sendable {
   let descriptor: CInt
 
-  /// Begins to connect; the system completes it by itself, and holds at most `buffer` bytes for it
-  /// to read.
+  /// Starts connecting without waiting; `buffer` limits the receive buffer, in bytes.
   init(to target: Endpoint, receiving buffer: CInt? = nil) {
     let type = SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue
     let descriptor = socket(AF_INET, CInt(type), 0)
@@ -30,13 +29,14 @@ final class RawStream: Sendable {
     close(descriptor)
   }
 
-  /// Breaks the connection off when it is closed, with no word of an end.
+  /// Makes closing send a reset instead of shutting down gracefully.
   func resetOnClose() {
     var option = linger(l_onoff: 1, l_linger: 0)
     setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &option, socklen_t(MemoryLayout<linger>.size))
   }
 
-  /// Sends what the socket takes; returns how much that was, nil if the connection is broken.
+  /// Sends as many bytes as the socket accepts and returns the count, or nil if the connection
+  /// broke.
   @discardableResult
   func send(_ bytes: some Collection<UInt8>) -> Int? {
     var wanted = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
@@ -48,8 +48,7 @@ final class RawStream: Sendable {
     return count
   }
 
-  /// Sends all the bytes, waiting for room; false if the connection breaks or nothing moves for
-  /// two seconds.
+  /// Sends all bytes, and returns false if the connection breaks or stalls for two seconds.
   @discardableResult
   func sendAll(_ bytes: [UInt8]) -> Bool {
     var rest = bytes[...]
@@ -62,7 +61,7 @@ final class RawStream: Sendable {
     return rest.isEmpty
   }
 
-  /// Says whether the node has ended the connection; what came before is read and forgotten.
+  /// Whether the node has closed the connection; reads and discards any pending data.
   var isClosed: Bool {
     var buffer = [UInt8](repeating: 0, count: 4_096)
     while true {
@@ -89,7 +88,7 @@ final class RawStream: Sendable {
 }
 
 extension RawStream {
-  /// Says whether the node has ended the connection or broken it off, without reading anything.
+  /// Whether the node has closed or reset the connection; doesn't read any data.
   var isEnded: Bool {
     // POLLRDHUP, which the Glibc module lacks.
     let ended: Int16 = 0x2000
