@@ -39,7 +39,8 @@ extension History {
     }
   }
 
-  /// A holder adopts the asker's compaction if it may; then it sends what fits, as plain sections.
+  /// Answers a request: adopts the requester's compaction if allowed, then sends the sections that
+  /// fit.
   mutating func answer(_ node: Int, asking: Int, _ replica: Progress) throws {
     try meet(replica, at: node)
     var owed = Owed(
@@ -88,14 +89,14 @@ extension History {
     try watches[node].check(nodes[node].state, against: owner, changes: [])
   }
 
-  /// A replica that is told so opens a stream, and says on it how far it has got.
+  /// Opens a stream for data that needs one, starting from the replica's current progress.
   mutating func open(from: Int, to: Int) {
     guard streams.count < 6, isOpen(from, to), isOpen(to, from) else { return }
     let replica = nodes[to].state.progress
     streams.append(Stream(from: from, to: to, owed: Owed(key: nodes[to].key, replica: replica)))
   }
 
-  /// Writes a further piece of a stream, or delivers its next one.
+  /// Writes or delivers the next chunk of a random stream.
   mutating func moveStream() throws {
     guard !streams.isEmpty else { return }
     let index = random.index(streams.count)

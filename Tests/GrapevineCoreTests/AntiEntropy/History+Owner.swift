@@ -23,7 +23,7 @@ extension History {
     try checkOwner()
   }
 
-  /// The owner's state is the model's, to the byte.
+  /// Checks that the owner's state matches the model exactly.
   func checkOwner() throws {
     let state = nodes[0].state
     state.checkInvariants()
@@ -40,7 +40,7 @@ extension History {
   }
 }
 
-/// One change by the owner, made to the model and to the real state alike.
+/// One change by the owner, applied to both the model and the real state.
 struct OwnerChange {
   var owner: OwnerModel
   var state: VersionedState

@@ -1,17 +1,18 @@
 import GrapevineCore
 import GrapevineHashing
 
-/// A history of one owner, its replicas, and a network that loses, doubles, delays and re-orders.
+/// A random run of one owner and its replicas over a network that loses, duplicates, delays and
+/// reorders messages.
 ///
-/// Node 0 is the owner. All that travels is written and read in the real wire format. Seed and
-/// length give the same history each time.
+/// Node 0 is the owner. All messages use the real wire format. The same seed and step count always
+/// give the same history.
 struct History {
   let seed: UInt64
   var owner = OwnerModel()
   var nodes: [MemberRecord]
   var watches: [ReplicaWatch]
   var coverage = HistoryCoverage()
-  /// What happened, in words, if anyone wants to read it.
+  /// An optional log of the steps, for diagnosing a failure.
   let transcript: Transcript?
 
   var random: Xoshiro256
@@ -19,11 +20,11 @@ struct History {
   var streams: [Stream] = []
   /// Pairs of nodes that can't reach each other, by `from * nodes + to`.
   var isCut: [Bool]
-  /// The number of keys that the owner uses; where they are few, each is written more often.
+  /// The number of keys that the owner uses; with fewer keys, each is written more often.
   let keyCount: Int
-  /// How often each kind of step comes.
+  /// The relative frequency of each kind of step.
   private let weights: [UInt64]
-  /// No more than the owner ever holds, so that a replica which holds more is found out.
+  /// Limits set to the owner's maximum, so that a replica that stores more fails the test.
   let limits: EntryLimits
 
   struct Message {
@@ -37,7 +38,7 @@ struct History {
     var content: Content
   }
 
-  /// A snapshot, or entries too large for a packet, on their way in order.
+  /// An ordered transfer of a snapshot, or of entries too large for a packet.
   struct Stream {
     var from: Int
     var to: Int
@@ -52,7 +53,7 @@ struct History {
     case set, delete, batch, compact, request, deliver, double, lose, stream, breakStream, cut, heal
     case restart
 
-    /// Zero for faults, which some histories have none of.
+    /// The typical weight; zero for steps such as faults, which some histories omit.
     var usualWeight: UInt64 {
       switch self {
       case .set: 5
@@ -97,7 +98,7 @@ struct History {
 // MARK: Running
 
 extension History {
-  /// Takes `count` steps of chance, then lets all faults stop and everything settle.
+  /// Runs `count` random steps, then stops all faults and waits for convergence.
   mutating func run(stepCount count: Int) throws {
     for _ in 0..<count { try step() }
     try settle()
@@ -131,7 +132,7 @@ extension History {
 // MARK: Settling
 
 extension History {
-  /// Faults stop; each replica goes on asking one neighbour, nearer to the owner, until all are
+  /// Stops all faults, then has each replica poll one neighbor closer to the owner until all are
   /// equal.
   mutating func settle() throws {
     transcript?.note("faults stop")
@@ -169,7 +170,7 @@ extension History {
   }
 }
 
-/// What happened in a history, in words.
+/// A readable log of a history's steps.
 final class Transcript {
   private(set) var lines: [String] = []
 

@@ -1,6 +1,6 @@
 import GrapevineCore
 
-/// How often what a history is about came about.
+/// Counts how often the histories exercised each protocol path.
 struct HistoryCoverage {
   var compactions = 0
   var adoptions = 0

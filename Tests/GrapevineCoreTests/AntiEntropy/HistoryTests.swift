@@ -2,7 +2,7 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// Replicas under random histories; `CASES` sets how many, `SEED` where they begin.
+/// Tests replicas under random histories; `CASES` sets their number and `SEED` the first seed.
 @Suite(.computing) struct HistoryTests {
   @Test(.slow) func `random histories never lose a deletion, go back or end unequal`() {
     Environment.plantFault()

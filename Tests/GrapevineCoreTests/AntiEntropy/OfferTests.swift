@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// The rules of the exchange as DESIGN writes them, for all small numbers.
+/// Checks the anti-entropy rules for offering and accepting state, for all small versions.
 struct OfferTests {
   private static let small: [Progress] = (0...4 as ClosedRange<Version>).flatMap { version in
     (0...4 as ClosedRange<Version>).map { Progress(version: version, compacted: $0) }

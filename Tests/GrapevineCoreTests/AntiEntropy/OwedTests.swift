@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// What fits of what is owed.
+/// Tests how the state that a peer lacks is split into sections within size limits.
 struct OwedTests {
   private static func write(
     _ record: MemberRecord,
@@ -35,7 +35,7 @@ struct OwedTests {
       var random = Xoshiro256(seed: seed)
       var record = Self.record(keyCount: random.index(30), valueSize: random.index(60))
       if random.chance(1, outOf: 2), record.state.delete(key: "key 0") {
-        // No entry bears the highest version any more.
+        // No entry has the highest version anymore.
         record.state.compact(upTo: record.state.version)
       }
       var owed = Owed.whole(record.key)

@@ -1,21 +1,21 @@
 import GrapevineCore
 
-/// What an owner did to its keys, as plain lists: the model that replicas are held against.
+/// A reference model that lists the owner's operations on each key, for checking replicas.
 struct OwnerModel {
   struct Operation: Equatable {
     var version: Version
-    /// Nil where the key was deleted.
+    /// The new value, or nil for a deletion.
     var value: [UInt8]?
 
     var isDeletion: Bool { value == nil }
   }
 
-  /// Where a key is found by its second byte, so that looking one up costs nothing.
+  /// The keys; the second byte of each is its index, which makes lookups cheap.
   static let keys = ["k0", "k1", "k2", "k3", "k4", "k5 of some length", "k6", "k7"]
 
   private(set) var version: Version = 0
   private(set) var compacted: Version = 0
-  /// Per key, in ascending version order.
+  /// The operations on each key, in ascending version order.
   private(set) var operations = [[Operation]](repeating: [], count: keys.count)
 
   static func index(of entry: StoredEntry) -> Int { Int(Array(entry.key.utf8)[1]) - 48 }
@@ -61,8 +61,7 @@ extension OwnerModel {
     }?.version
   }
 
-  /// What a state holds that has seen all operations up to `version`, and has compacted up to
-  /// `compacted`.
+  /// The expected content of a state that is at `version` and is compacted up to `compacted`.
   func content(at version: Version, compacted: Version) -> [Operation?] {
     operations.indices.map { key in
       guard let last = last(key, through: version) else { return nil }

@@ -1,34 +1,34 @@
 import GrapevineCore
 
-/// Why a history is wrong.
+/// A violated invariant in a history.
 struct HistoryFailure: Error, CustomStringConvertible {
   var description: String
 }
 
-/// What a reader of one replica has seen so far, and may expect from then on.
+/// Checks one replica's invariants after each step, as a reader would observe them.
 ///
-/// With m and c the replica's version and compaction:
-/// - m and c never go back;
-/// - what is held was written so by the owner, at that version, at most m;
-/// - a tombstone that is held lies above c;
-/// - a key that the owner has not touched since a version ≤ m is as the owner left it: live with
-///   its last value, or not live;
-/// - a state that says it is whole holds just what the owner held at m;
-/// - a key that was live is live still, unless the owner has deleted it since, at a version ≤ m;
-/// - no key's version goes back, and none returns below the deletion that took it away;
-/// - what the change log tells, told to a reader, gives what the state holds.
+/// With m as the replica's version and c as its compaction bound:
+/// - m and c never decrease;
+/// - the owner wrote every stored entry, with that value and version, and the version is ≤ m;
+/// - every stored tombstone has a version above c;
+/// - a key that the owner last changed at a version ≤ m matches the owner's: it has its last value,
+///   or is absent or deleted;
+/// - a state that claims to be complete equals the owner's state at m;
+/// - a live key stays live unless the owner has since deleted it at a version ≤ m;
+/// - a key's version never decreases, and a deleted key never reappears with an older version;
+/// - replaying the change log reproduces the stored state.
 struct ReplicaWatch {
   private(set) var progress = Progress.none
-  /// Per key: the version that is shown, zero where none is.
+  /// The visible version of each key, or zero if the key is not visible.
   private var shown = [Version](repeating: 0, count: OwnerModel.keys.count)
-  /// Per key: nothing up to this version may be shown again.
+  /// For each key, the highest version that must never become visible again.
   private var gone = [Version](repeating: 0, count: OwnerModel.keys.count)
-  /// What a reader knows who only listens to changes.
+  /// The state as rebuilt from the change log alone.
   private var heard: [String: [UInt8]] = [:]
 }
 
 extension ReplicaWatch {
-  /// Checks a state after a step, and the changes that the step told of.
+  /// Checks the state after a step, and the changes that the step reported.
   mutating func check(
     _ state: VersionedState,
     against owner: OwnerModel,
@@ -43,7 +43,7 @@ extension ReplicaWatch {
     progress = now
     let held = Self.content(of: state)
     for key in held.indices { try check(key, held[key], against: owner) }
-    // Not `isWhole`: a build in which that lies must be caught by what readers see.
+    // Avoid the state's own completeness check: a mutation may break it, and must be caught.
     if state.version >= state.horizon {
       let expected = owner.content(at: now.version, compacted: now.compacted)
       guard zip(held, expected).allSatisfy({ $0?.version == $1?.version }) else {

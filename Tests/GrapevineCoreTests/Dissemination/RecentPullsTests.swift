@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// What has been asked for is not asked for again until it should have come.
+/// Tests that a pull is not repeated before it times out.
 struct RecentPullsTests {
   private static let now = Instant(nanoseconds: 1_000_000_000)
 

@@ -1,14 +1,14 @@
 import GrapevineCore
 import Testing
 
-/// How pushes are cut, for tables and arcs of chance; `CASES` sets how many.
+/// Tests how a push is split into branches, for random tables and arcs; `CASES` sets how many.
 struct TreePushTests {
   /// Follows the branches of a push to their ends.
   private struct Walk {
     let table: MemberTable
     let fanout: Int
     var visits: [Int]
-    /// How many are reached by each hop.
+    /// The number of members reached at each hop.
     var counts: [Int] = []
     var faults: [String] = []
 
@@ -76,7 +76,7 @@ struct TreePushTests {
     }
   }
 
-  /// The least number of levels in which `fanout` branches each reach `count` members.
+  /// The number of tree levels needed to reach `count` members with the given fanout.
   private static func levels(_ count: Int, _ fanout: Int) -> Int {
     var levels = 0
     var reached = 1
@@ -115,8 +115,8 @@ struct TreePushTests {
 
   /// “64 nodes are reached in 2 hops, 4,096 in 4, with N − 1 packets”.
   ///
-  /// Of a thousand and more a few take one hop more: a part never holds the member that cuts, so
-  /// the parts on its two sides are not of quite the same size.
+  /// With a thousand members or more, a few need one extra hop: no sub-arc contains the sender, so
+  /// the sub-arcs on its two sides differ slightly in size.
   @Test(arguments: [(2, 1), (9, 1), (64, 2), (73, 2), (300, 3), (4_096, 4)])
   func `a cluster in which all live is reached in few hops`(count: Int, hops: Int) {
     var random = Xoshiro256(seed: UInt64(count))
@@ -203,7 +203,7 @@ struct TreePushTests {
 }
 
 extension Arc {
-  /// Says whether a key lies on the arc, by the definition.
+  /// Returns whether the arc contains `key`; a reference implementation.
   fileprivate func holds(_ key: MemberKey) -> Bool {
     lower <= upper ? lower <= key && key <= upper : key >= lower || key <= upper
   }

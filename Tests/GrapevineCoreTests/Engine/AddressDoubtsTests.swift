@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// Members whose address can't be right.
+/// Tests the checks of members whose advertised address looks wrong.
 struct AddressDoubtsTests {
   private static let interval: UInt64 = 500_000_000
 

@@ -2,15 +2,15 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// What goes back to an address that is no member's: at most eight times what came from it, or one
-/// packet if that is more.
+/// Tests that a non-member address gets back at most eight times the bytes it sent, or one packet
+/// if that is more.
 @Suite(.computing) struct AmplificationTests {
-  /// Who the packets say that they come from.
+  /// The sender that the packet header claims.
   enum Sender: String, CaseIterable, CustomStringConvertible {
     case unknown
-    /// A live member, whose address is another one.
+    /// A live member that has a different address.
     case member
-    /// A member that is buried here.
+    /// A member for which the node has only a member tombstone.
     case buried
     /// The node itself.
     case node
@@ -30,7 +30,7 @@ import Testing
       var worst = (sent: 0, answered: 0)
       for (index, body) in bodies.enumerated() {
         let packet = scene.header(kind, sender) + body
-        // What comes later is looked for after some.
+        // For every tenth packet, also count delayed responses.
         let answered = scene.answer(to: packet, withLater: index % 10 == 0)
         let limit = max(8 * packet.count, limits.packetSize)
         if answered > limit { Issue.record("\(answered) bytes for \(packet.count) of \(sender)") }
@@ -38,7 +38,7 @@ import Testing
           worst = (packet.count, answered)
         }
       }
-      // The test is worth something where there is something to say.
+      // Make sure that the test is not vacuous: these kinds must get a larger response.
       let isAnswered = sender != .node && [.heartbeat, .digest, .delta, .push].contains(kind)
       if isAnswered { #expect(worst.answered > worst.sent) }
       guard Environment.isVerbose else { continue }
@@ -58,7 +58,7 @@ import Testing
   }
 
   @Test func `a stranger is asked for what it has although the answer is rationed`() throws {
-    // A single packet's worth: the digest that goes back has its part of it.
+    // The response is limited to one packet's size, and part of that is reserved for the digest.
     let scene = try Scene(packetSize: 1_400, burst: 8)
     let question = scene.header(.digest, .unknown) + Scene.everything(count: 1)
     let packets = scene.packets(after: question)
@@ -69,7 +69,7 @@ import Testing
   }
 }
 
-/// A node that knows much, and packets that make it speak.
+/// A node with a large state, and packets that provoke responses from it.
 private struct Scene {
   static let source = Endpoint(ipv4: 0x0D00_0001, port: 6_000)
   static let stranger = MemberKey(MemberID(name: "stranger", generation: 1))
@@ -79,7 +79,7 @@ private struct Scene {
   private let engine: Engine
   private let now: Instant
 
-  /// A node with 60 live members that hold some KiB each, and 40 that are buried.
+  /// Creates a node with 60 live members of a few KiB each, and 40 member tombstones.
   init(packetSize: Int, burst: Int) throws {
     var configuration = GossipConfiguration()
     configuration.maximumPacketSize = packetSize
@@ -105,7 +105,7 @@ private struct Scene {
   }
 
   static func identity(_ index: Int) -> MemberID {
-    // Names as long as they may be make the longest answers.
+    // The longest allowed names produce the longest responses.
     let name = "member-\(index)-" + String(repeating: "x", count: 230)
     return MemberID(name: name, generation: 1)
   }
@@ -116,7 +116,7 @@ private struct Scene {
 
   private static func key(_ index: Int) -> MemberKey { MemberKey(identity(index)) }
 
-  /// A digest's range of entries over all keys, about members of chance that nobody knows.
+  /// A digest range that covers all keys and lists `count` unknown members.
   static func everything(count: Int) -> [UInt8] {
     var keys = [stranger]
     while keys.count < count {
@@ -177,7 +177,7 @@ private struct Scene {
   }
 }
 
-// What is sent.
+// MARK: Requests
 extension Scene {
   func header(_ kind: PacketKind, _ sender: AmplificationTests.Sender) -> [UInt8] {
     let key =
@@ -192,7 +192,7 @@ extension Scene {
     return bytes
   }
 
-  /// Bodies from the shortest that asks for all to long ones, and mixtures by chance.
+  /// Packet bodies, from the shortest request for everything to long ones and random mixtures.
   func bodies(of kind: PacketKind, random: inout Xoshiro256) -> [[UInt8]] {
     switch kind {
     case .heartbeat:
@@ -257,7 +257,8 @@ extension Scene {
     return bodies
   }
 
-  /// Sections that lie about members, dead and alive, and about more than is known.
+  /// Sections with false claims about live and expired members, and about unknown versions and
+  /// members.
   private var sections: [[UInt8]] {
     let dead = Self.liveCount..<(Self.liveCount + Self.deadCount)
     var bodies: [[UInt8]] = []
@@ -307,9 +308,10 @@ extension Scene {
   }
 }
 
-// What comes back.
+// MARK: Responses
 extension Scene {
-  /// The bytes that go to the source at once, and those within five seconds if wanted.
+  /// Returns the bytes sent to `source` immediately, optionally plus those of the next five
+  /// seconds.
   func answer(
     to packet: [UInt8],
     from source: Endpoint = Self.source,

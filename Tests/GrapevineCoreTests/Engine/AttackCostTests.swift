@@ -2,13 +2,13 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// What others say costs no more than it takes them to say it, however it is put.
+/// Tests that handling hostile input costs no more than sending it.
 @Suite(.slow, .timeLimit(.minutes(1))) struct AttackCostTests {
   private let member = MemberID(name: "member", generation: 1)
   private let stranger = Stranger()
 
   @Test func `a bound that creeps up to a far tombstone passes each entry once`() {
-    // With each step a walk from the beginning this takes minutes.
+    // This takes minutes if every step scans from the beginning.
     let count: Version = 100_000
     var state = VersionedState(hash: Samples.hash)
     for index in 0..<count { _ = state.set(key: "key-\(index)", value: [1]) }
@@ -19,7 +19,7 @@ import Testing
     #expect(state.tombstoneCount == 0 && state.entryCount == Int(count) - 1)
   }
 
-  /// A stream on which `sections` come; returns whether it was ended for them.
+  /// Sends `sections` on a new stream, and returns whether the engine aborted it.
   private func isEnded(_ engine: inout Engine, by sections: [[UInt8]]) -> Bool {
     let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
     engine.hear(stream, stranger.hello())
@@ -39,7 +39,7 @@ import Testing
     #expect(engine.version(of: "member") == 8)
     #expect(isEnded(&engine, by: eight + [snapshot(of: member, 9)]))
     #expect(engine.version(of: "member") == 8)
-    // What is not known here counts as well, and who is passed over may not come any more.
+    // Unknown members count for the order too, and a skipped member may not come later.
     var ids = [member, MemberID(name: "other", generation: 1)]
     ids.sort { MemberKey($0) < MemberKey($1) }
     #expect(!isEnded(&engine, by: ids.map { snapshot(of: $0, 10) }))
@@ -79,7 +79,7 @@ import Testing
   }
 }
 
-/// Refusals by peers, whatever the stream was for.
+/// Tests how a node handles a refusal on streams of different purposes.
 struct RefusedPurposeTests {
   private let stranger = Stranger()
 
@@ -149,7 +149,7 @@ extension RefusedPurposeTests {
   }
 }
 
-/// A bound for dropped tombstones that the owner has not set.
+/// Tests a compaction bound that the owner never set.
 struct ForgedCompactionTests {
   @Test(arguments: [(0, .max), (5, 3)] as [(Int, Version)])
   func `an owner whose replicas hold a bound above its own begins a later life`(

@@ -2,11 +2,11 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// What needs an answer of every member, where some can't exchange packets, or streams.
+/// Tests locks and replication waits when some members can't exchange packets or streams.
 struct BrokenLinkTests {
   private static let lock = LockID(prefix: "test", key: "key")
 
-  /// A link that carries nothing from one to the other.
+  /// A link that is cut in one direction.
   private struct Cut: Hashable {
     var from: Int
     var to: Int
@@ -30,13 +30,13 @@ struct BrokenLinkTests {
       packet.to.map { cuts.contains(Cut(from: packet.from, to: $0)) } ?? false
     }
     guard streams else { return }
-    // A connection takes packets both ways.
+    // A connection needs both directions.
     pump.isStreamLost = { from, to in
       cuts.contains(Cut(from: from, to: to)) || cuts.contains(Cut(from: to, to: from))
     }
   }
 
-  /// How long an engine takes until all hold what it sets.
+  /// Sets a key, and returns how long it takes to replicate to all members.
   private static func spread(_ engine: Int, in pump: inout Pump) throws -> Duration? {
     try pump.set(engine, "key", "\(pump.now.nanoseconds)")
     let version = try #require(pump.engines[engine].version(of: "node-\(engine)"))
@@ -47,7 +47,7 @@ struct BrokenLinkTests {
     }
   }
 
-  /// How long an engine takes to get the lock.
+  /// Claims the lock, and returns how long it takes to acquire.
   private static func take(_ engine: Int, in pump: inout Pump) -> Duration? {
     pump.engines[engine].claimLock(lock, now: pump.now)
     return time(in: &pump) { $0.engines[engine].lockEpoch(of: lock) != nil }
@@ -84,7 +84,7 @@ struct BrokenLinkTests {
     Self.cut(&pump, cuts, streams: streams)
     let time = try #require(Self.take(0, in: &pump), "\(name): no lock")
     Environment.report("\(name): first lock \(time)")
-    // Any later, and the node might have passed over the member instead of reaching it.
+    // A longer time could mean that the node skipped the member instead of reaching it.
     #expect(time >= .milliseconds(250) && time <= .milliseconds(800))
   }
 
@@ -101,7 +101,7 @@ struct BrokenLinkTests {
       #expect(spread <= limit && lock <= limit)
       pump.engines[0].releaseLock(Self.lock, now: pump.now)
       pump.settle()
-      // The one at the other end gets it, too, and gives it back.
+      // The node on the other side of the cut can acquire and release the lock too.
       let other = try #require(Self.take(count - 1, in: &pump), "\(name): no lock over there")
       #expect(other <= limit)
       #expect(pump.engines[0].lockEpoch(of: Self.lock) == nil)
@@ -164,7 +164,7 @@ struct BrokenLinkTests {
   {
     var pump = Self.cluster(6)
     let cuts = Self.pair(0, 5)
-    // Only engine 3 knows questions for others.
+    // Only engine 3 supports relayed requests.
     pump.isLost = { packet in
       guard let to = packet.to else { return false }
       let isRelayed = packet.kind == .request && packet.bytes[20] == Inquiry.relayTopic

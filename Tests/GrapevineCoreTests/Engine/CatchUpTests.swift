@@ -2,7 +2,7 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// A node and a peer of which one knows far more members than the other.
+/// Tests the catch-up between two nodes when one knows far more members than the other.
 @Suite(.computing) struct CatchUpTests {
   private let stranger = Stranger()
   private let crowd = GossipConfiguration().crowdSize
@@ -17,7 +17,8 @@ import Testing
     _ = engine.packets()
   }
 
-  /// What the node does about a heartbeat of a peer with so many members; no stream gets through.
+  /// Returns the node's response to a heartbeat with the given member count; all streams are
+  /// refused.
   private mutating func answer(
     to count: Int,
     from name: String = "stranger",

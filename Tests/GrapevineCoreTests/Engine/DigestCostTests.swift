@@ -3,11 +3,11 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// What the answer to a digest costs, and what it says, where far more is owed than it can hold.
+/// Tests the cost and content of a response to a digest when the peer lacks far more than fits.
 @Suite(.slow, .timeLimit(.minutes(1))) struct DigestCostTests {
   private let stranger = Stranger()
 
-  /// A node that knows the stranger, and `count` members more with entries of so many bytes.
+  /// Creates a node that knows the fake peer and `count` other members, optionally with entries.
   private func engine(
     knowing count: Int,
     valueSize: Int? = nil,
@@ -28,7 +28,7 @@ import Testing
     return engine
   }
 
-  /// A digest of the stranger's, who knows nobody.
+  /// A digest from a peer that knows no members.
   private var nobody: [UInt8] {
     var body: [UInt8] = []
     DigestRange(lower: .lowest, upper: .highest, body: .entries(count: 0)).write(to: &body)
@@ -58,12 +58,12 @@ import Testing
     for packet in second.deltas { #expect((1_132...1_232).contains(packet.count)) }
     let expected = [Delta.Flags](repeating: [], count: 6) + [[.final, .more]]
     #expect(flags(first.deltas) == expected && flags(second.deltas) == expected)
-    // What is looked at is listed, which takes memory: of all it would be twenty times as much.
+    // Each examined member takes memory, so examining all would take twenty times as much.
     #expect(second.size < 3 * first.size, "\(second.size), \(first.size)")
   }
 
   @Test func `members that are not listed count by the size of those that are`() throws {
-    // At most 339 are listed; streams begin at 32,768 bytes of state.
+    // At most 339 members are examined; a stream is used from 32,768 bytes of state.
     var few = engine(knowing: 400, valueSize: 30)
     #expect(try flags(answer(&few).deltas).last == [.final, .more])
     var many = engine(knowing: 2_000, valueSize: 30)
@@ -94,10 +94,11 @@ import Testing
   }
 
   @Test func `who has no room for more members hears of those that it knows`() throws {
-    // Of each of the others a part fits, whose rest is no news of one that is known.
+    // Other members fit only in part, and their remainder must not count as an update of a known
+    // member.
     var engine = engine(knowing: 200, valueSize: 40, entryCount: 3)
     let known = MemberID(name: "member-7", generation: 1)
-    // The stranger knows this one alone, and not its entry.
+    // The peer knows only this member, and lacks its entries.
     let status = try #require(engine.status(of: MemberKey(known)))
     var body: [UInt8] = []
     DigestRange(lower: .lowest, upper: .highest, body: .entries(count: 1)).write(to: &body)

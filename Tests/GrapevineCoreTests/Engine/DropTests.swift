@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// Each reason by which what a peer sent is dropped and counted; none is answered.
+/// Tests each reason for dropping input: the drop is counted, and nothing is sent back.
 struct DropTests {
   private let stranger = Stranger()
 
@@ -135,7 +135,7 @@ struct DropTests {
     configuration.valueSizeLimit = 4
     let key = MemberKey(stranger.id)
     let long = String(repeating: "k", count: 41)
-    // And those by which an owner says something to the library.
+    // The limit also leaves room for the reserved keys.
     let last = Version(1 + ReservedKeys.count)
     let taken = (1...last).map { Samples.entry("key-\($0)", "1234", at: $0) }
     let beyond = [

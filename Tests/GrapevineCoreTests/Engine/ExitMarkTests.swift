@@ -1,9 +1,9 @@
 import GrapevineCore
 import Testing
 
-/// What a node does about marks that claim the end of a member's process.
+/// Tests how a node handles exit marks, which claim that a member's process has ended.
 struct ExitMarkTests {
-  /// A node that observes nobody by a connection, and whose connections are all refused.
+  /// Creates a node without liveness connections, whose connection attempts are all refused.
   private static func stage(_ count: Int = 4) -> Stage {
     var configuration = Stage.wide
     configuration.fastDetection = true
@@ -85,7 +85,7 @@ struct ExitMarkTests {
 }
 
 extension Stage {
-  /// Lets an observer push its marked suspicion of a member.
+  /// Delivers an observer's push that suspects a member and carries an exit mark.
   fileprivate mutating func pushExit(of index: Int, by observer: Int) {
     var body: [UInt8] = []
     PushHead(hops: 1, arc: Arc(lower: key(observer), upper: key(observer))).write(to: &body)

@@ -2,7 +2,7 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// The limits of failure detection, at the limit and one past it.
+/// Tests the limits of failure detection, at each limit and one past it.
 @Suite(.computing) struct FailureLimitTests {
   @Test(arguments: [1, 3, 5])
   func `as many silent members as the limit are looked into at a time`(limit: Int) {
@@ -10,7 +10,7 @@ import Testing
     configuration.verificationLimit = limit
     var stage = Stage(5, configuration)
     for index in 1..<5 { stage.silent.insert(index) }
-    // They answer, so each look ends at once, but all at the same time begin it.
+    // All members fall silent together, so their probes are due at about the same time.
     stage.silent.insert(0)
     for index in 0..<5 { stage.mute(index) }
     while stage.engine.metrics.suspicions < limit { stage.run(for: .milliseconds(1)) }
@@ -37,7 +37,7 @@ import Testing
     ask(17)
     #expect(stage.engine.metrics.relaysIn == 16 && stage.engine.metrics.drops[.limit] == 1)
     #expect(stage.packets(.ping, to: 0).count == 16)
-    // Those that were not answered in time make room.
+    // Requests that time out free their slots.
     stage.run(for: .milliseconds(1_001))
     ask(18)
     #expect(stage.engine.metrics.relaysIn == 17 && stage.engine.metrics.drops[.limit] == 1)

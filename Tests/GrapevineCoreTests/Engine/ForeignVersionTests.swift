@@ -1,11 +1,11 @@
 import GrapevineCore
 import Testing
 
-/// A replica holds a part of what another process wrote under the owner's identity.
+/// Tests a replica that stores part of what another process wrote under the owner's identity.
 ///
 /// That process is gone, and the owner never writes the version that the replica waits for.
 @Suite struct ForeignVersionTests {
-  /// The cut-off section that the replica got, while the owner is at version 9.
+  /// The incomplete section that the replica received, while the owner is at version 9.
   struct Remnant: CustomTestStringConvertible {
     let testDescription: String
     let version: Version

@@ -2,7 +2,7 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// How much a node does for questions that are not its own, and for its own that nobody answers.
+/// Tests the limits on requests that a node relays for others, and on its own unanswered requests.
 struct InquiryLimitTests {
   private static var narrow: GossipConfiguration {
     var configuration = GossipConfiguration()
@@ -22,7 +22,7 @@ struct InquiryLimitTests {
     for _ in 0..<17 { stage.say(0, .request, body) }
     #expect(stage.packets(.request, to: 1).count == 16)
     #expect(stage.engine.metrics.drops[.limit] == 1)
-    // Later there is room again.
+    // Requests that time out free their slots.
     stage.run(for: .seconds(3))
     stage.say(0, .request, body)
     #expect(stage.packets(.request, to: 1).count == 17)

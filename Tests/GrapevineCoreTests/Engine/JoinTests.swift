@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// How joins end: every one with one outcome, in bounded time.
+/// Tests that every join ends with exactly one outcome, in bounded time.
 struct JoinTests {
   private func silentEndpoint(_ index: Int) -> Endpoint {
     Endpoint(ipv4: 0x0D00_0000 + UInt32(index), port: 7_000)
@@ -43,7 +43,7 @@ struct JoinTests {
     func joinedCount() -> Int { outcomeCount { if case .joined = $0 { true } else { false } } }
     pump.run(for: .seconds(2))
     #expect(joinedCount() == seeds.count)
-    // Each of the others had its time, counted from its first try.
+    // Each silent address gets the full timeout, counted from its first attempt.
     pump.run(for: .seconds(11))
     #expect(outcomeCount { $0 == .failed(.timedOut) } == 45)
   }
@@ -70,7 +70,7 @@ struct JoinTests {
         case .send, .keep: break
         }
       }
-      // One stream stays free for members that have much to exchange.
+      // One stream stays free for large exchanges with members.
       #expect(openedAt.count < GossipConfiguration().outboundStreamLimit)
     }
     #expect(longest.count == 21)

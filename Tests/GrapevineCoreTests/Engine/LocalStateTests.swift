@@ -2,7 +2,7 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// What a user may do to the own state, and what time does to it.
+/// Tests changes to a node's own keys, their expiry and their compaction.
 @Suite(.computing) struct LocalStateTests {
   @Test func `keys of the reserved space are refused, and others like them are not`() throws {
     var engine = Engine.alone()
@@ -32,13 +32,13 @@ import Testing
     #expect(throws: StateError.valueTooLarge(key: "k", size: 9, limit: 8)) {
       try engine.update([.set("k", to: "123456789")], now: now)
     }
-    // Twice the same key in a batch is one entry; the version counts both.
+    // Setting a key twice in a batch makes one entry, but uses two versions.
     _ = try engine.update([.set("éé", to: "1234567"), .set("éé", to: "12345678")], now: now)
     _ = try engine.update([.set("b", to: "")], now: now)
     #expect(throws: StateError.tooManyEntries(limit: 2)) {
       try engine.update([.set("c", to: "v")], now: now)
     }
-    // Changes count in their order, and all of them or none are made.
+    // Changes are checked in order, and a batch is applied completely or not at all.
     #expect(throws: StateError.tooManyEntries(limit: 2)) {
       try engine.update([.set("c", to: "v"), .delete(key: "b")], now: now)
     }
@@ -51,7 +51,7 @@ import Testing
     _ = try engine.update([.set("éé", to: "new"), .delete(key: "c")], now: now)
   }
 
-  /// A node with a limit of 400 entries, and the members that hold what it says.
+  /// Creates a cluster of three nodes with a limit of 400 entries.
   private static func cluster() -> Pump {
     var configuration = GossipConfiguration()
     configuration.entryLimit = 400
@@ -90,7 +90,7 @@ import Testing
       let key = "key-\(index)"
       _ = try pump.engines[0].update([.set(key, to: "v")], now: pump.now)
       _ = try pump.engines[0].update([.delete(key: key)], now: pump.now)
-      // The others hear of some, and miss others.
+      // The replicas see some changes and miss others.
       if index % 300 == 0 { pump.settle() }
     }
     Self.expectAgreement(&pump)
@@ -149,7 +149,7 @@ import Testing
     let deleted = { (engine: Engine) in
       engine.localMember(now: now).allEntries.filter(\.isDeleted).map(\.key)
     }
-    // One tombstone is a key's that is set again: it counts for nothing.
+    // The key "again" is set again, so its tombstone doesn't count.
     for key in ["again", "a", "b"] {
       _ = try engine.update([.set(key, to: "v"), .delete(key: key)], now: now)
     }

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// How a node asks a member that may or may not understand batches.
+/// Tests lock requests to members that may or may not support batches.
 struct LockDialectTests {
   private let locks = (1...200).map { LockID(rawValue: $0) }
   private let scope = LockScope(prefix: "ring")
@@ -89,7 +89,7 @@ struct LockDialectTests {
 }
 
 extension Stage {
-  /// Lets the only member answer the node's requests; returns them.
+  /// Has the only member answer the node's requests for a while, and returns the requests.
   @discardableResult
   fileprivate mutating func agree(
     for duration: Duration,

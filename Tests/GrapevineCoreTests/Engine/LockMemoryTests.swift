@@ -1,12 +1,12 @@
 import GrapevineCore
 import Testing
 
-/// What a member answers about locks from the promises that it remembers, or has forgotten.
+/// Tests a node's replies to lock requests when it remembers or has evicted its promises.
 struct LockMemoryTests {
   private let first = LockID(prefix: "test", key: "first")
   private let second = LockID(prefix: "test", key: "second")
 
-  /// A node that remembers one lock, among three members.
+  /// Creates a node with three peers that remembers the promise for only one lock.
   private static func makeStage() -> Stage {
     var configuration = Stage.wide
     configuration.lockMemoryLimit = 1
@@ -16,12 +16,12 @@ struct LockMemoryTests {
   @Test func `what a member holds is its own still when the promise is forgotten`() throws {
     var stage = Self.makeStage()
     #expect(try stage.ask(0, first, 5, isHeld: true) == LockReply(first, 5, .free))
-    // Takes the place of the first one.
+    // This evicts the promise for the first lock.
     #expect(try stage.ask(1, second, 9) == LockReply(second, 9, .free))
     for _ in 0..<2 {
       #expect(try stage.ask(0, first, 5, isHeld: true) == LockReply(first, 5, .free))
     }
-    // It goes on remembering the second one.
+    // The node still remembers the promise for the second lock.
     #expect(try stage.ask(2, second, 9) == LockReply(second, 9, .outbid))
   }
 
@@ -29,7 +29,7 @@ struct LockMemoryTests {
     var stage = Self.makeStage()
     #expect(try stage.ask(0, first, 5) == LockReply(first, 5, .free))
     #expect(try stage.ask(1, second, 9) == LockReply(second, 9, .free))
-    // Whoever held it with a lower epoch, the one that was promised last is above that.
+    // Confirming a holder with a lower epoch is safe: the last promised epoch is higher.
     #expect(try stage.ask(1, first, 3, isHeld: true) == LockReply(first, 3, .free))
     #expect(try stage.ask(2, first, 4) == LockReply(first, 5, .outbid))
     #expect(try stage.ask(2, first, 5) == LockReply(first, 5, .outbid))
@@ -51,7 +51,7 @@ struct LockMemoryTests {
     configuration.lockGrace = .milliseconds(1)
     var stage = Stage(3, configuration)
     stage.engine.claimLock(first, now: stage.now)
-    // The node wants it with a higher epoch, which nobody has agreed to.
+    // The node itself claims the lock with a higher epoch, which no member has granted.
     for _ in 0..<2 {
       #expect(try stage.ask(0, first, 5, isHeld: true) == LockReply(first, 5, .free))
     }
@@ -66,7 +66,7 @@ extension LockReply {
 }
 
 extension Stage {
-  /// Lets a member ask the node about a lock; returns the answer.
+  /// Sends a member's lock request to the node, and returns the reply.
   fileprivate mutating func ask(
     _ index: Int,
     _ id: LockID,

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// A member whose host has got another address than the one that it has told.
+/// Tests a member whose actual address differs from the one it advertised.
 struct MovedTests {
   @Test func `what it has comes by streams to where it speaks from`() throws {
     var pump = Pump()
@@ -42,7 +42,7 @@ struct MovedTests {
       }
       return stage.packets(.ping)
     }
-    // Member 0 has the address of a stranger; member 1 is asked whether it answers at its own.
+    // The packets come from member 0's address. Member 1 is also pinged at its advertised address.
     let told = (0..<1_600).flatMap { _ in beat(fromElsewhere: true) }.filter { $0.member == 0 }
     #expect((50...150).contains(told.count), "\(told.count)")
     let packet = try #require(told.first)
@@ -56,7 +56,7 @@ struct MovedTests {
   @Test func `one that has left is silent when another goes on under its identity`() {
     var stage = Stage(3)
     stage.engine.leave(now: stage.now)
-    // Not before all was told of leaving.
+    // The claim is ignored while the leave is in progress.
     tellElsewhere(&stage)
     #expect(!stage.engine.isSuperseded)
     stage.run(for: .seconds(30))
@@ -85,7 +85,7 @@ struct MovedTests {
     #expect(stage.packets.isEmpty && stage.opened.isEmpty && stage.events.isEmpty)
   }
 
-  /// Lets a member tell the node that its identity lives at another address.
+  /// Delivers a member's claim that the node's identity is alive at another address.
   private func tellElsewhere(_ stage: inout Stage) {
     let own = stage.engine.localID
     let claim = Section.Claim(

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// One name, one node: what a node makes of itself, of its earlier lives, and of twins.
+/// Tests how a node handles its own packets, its previous instances, and duplicates of its name.
 struct NameTests {
   @Test func `a node that reaches itself by another address goes on as it is`() {
     var pump = Pump()
@@ -37,7 +37,7 @@ struct NameTests {
 }
 
 extension NameTests {
-  /// Two seeds that know nothing of each other, each of which held a life of `name` that is gone.
+  /// Adds unconnected seeds, each of which knows a stopped instance of `name`.
   private func seedsWithDeadLives(
     _ pump: inout Pump,
     _ generations: [UInt64],
@@ -149,7 +149,7 @@ extension NameTests {
     for name in ["friend", "twin", "other", "twin"] { _ = pump.add(name) }
     _ = pump.join(1, to: 0)
     _ = pump.join(3, to: 2)
-    // Neither is a newcomer any more.
+    // Wait until both count as established members.
     pump.run(for: .seconds(3))
     let ticket = pump.join(1, to: 2)
     pump.run(for: .seconds(20))
@@ -195,7 +195,7 @@ extension NameTests {
     var engine = Engine.alone()
     let own = MemberID(name: "node", generation: 1)
     let next = MemberID(name: "node", generation: 2)
-    // Behind any name of eight bytes there is a generation for each key.
+    // For any eight-byte name, some generation produces any given key.
     let impostor = MemberID(name: "impostor", generation: 18_098_935_855_094_384_385)
     #expect(MemberKey(impostor) == MemberKey(next))
     let stranger = Stranger()

@@ -2,7 +2,7 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// How large packets are and how many of them one may cause.
+/// Tests the limits on packet size and on the number of packets sent in response to one.
 struct PacketLimitTests {
   @Test(.slow) func `packets of 512 bytes carry a cluster that does not fit in one of them`() throws
   {
@@ -35,7 +35,7 @@ extension PacketLimitTests {
       let value = [UInt8](repeating: 1, count: 200)
       _ = try engine.update([.set(key: "key-\(index)", value: value)], now: now)
     }
-    // One that is dead and buried, of which the digest speaks as live, and one that lacks all.
+    // The digest lists an expired member as live, and its sender lacks all of the node's state.
     let buried = MemberID(name: "buried", generation: 1)
     let dead = Stranger.section(of: buried, MemberStatus(verdict: .left), age: 59_999)
     engine.hear(member.packet(.delta, [0] + member.section() + dead), now: now)
@@ -71,7 +71,7 @@ extension PacketLimitTests {
     _ = engine.packets()
     var body: [UInt8] = []
     PushHead(hops: 1, arc: Arc(lower: .lowest, upper: .highest)).write(to: &body)
-    // A field that nobody knows makes it as large as it is to be.
+    // Pad the push to the wanted size with an unknown field.
     let head = Section.begin(MemberKey(other), in: &body)
     let field = Section.begin(tag: 77, in: &body)
     body += [UInt8](repeating: 0, count: size - PacketHeader.size - body.count)
@@ -116,7 +116,7 @@ extension PacketLimitTests {
     }
   }
 
-  /// Says whether a packet has a section, or a ping, of the member.
+  /// Returns whether `packet` is a delta or ping that contains the member's key.
   private static func tells(_ packet: [UInt8], of key: MemberKey) -> Bool {
     guard packet[3] == PacketKind.delta.rawValue || packet[3] == PacketKind.ping.rawValue else {
       return false

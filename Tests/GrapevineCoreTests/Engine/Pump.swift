@@ -1,35 +1,36 @@
 import GrapevineCore
 
-/// A few engines that hear each other at once, without loss, and a clock turned by hand.
+/// A test cluster of engines with instant delivery, no loss by default, and a manual clock.
 struct Pump {
   var engines: [Engine] = []
   var now = Instant(nanoseconds: 1_000_000_000)
   var events: [[EngineEvent]] = []
   var datagramCount = 0
   var largestDatagram = 0
-  /// Further addresses that lead to an engine; what it sends there has come from there.
+  /// Additional addresses of engines; a packet that an engine sends to its own alias arrives from
+  /// that alias.
   var aliases: [Endpoint: Int] = [:]
-  /// Engines whose hosts have got another address than they have told.
+  /// The actual addresses of engines that moved away from their advertised ones.
   var moved: [Int: Endpoint] = [:]
-  /// Connections to these are neither refused nor answered.
+  /// Addresses at which connections are neither refused nor answered.
   var silent: Set<Endpoint> = []
-  /// Says whether datagrams arrive.
+  /// Whether datagrams are delivered.
   var carriesDatagrams = true
-  /// Says which datagrams do not arrive.
+  /// Returns whether to drop a datagram.
   var isLost: (Packet) -> Bool = { _ in false }
-  /// Says between which engines no stream comes about.
+  /// Returns whether to refuse a stream between two engines.
   var isStreamLost: (_ from: Int, _ to: Int) -> Bool = { _, _ in false }
-  /// What was sent since `forget` was called.
+  /// The packets sent since the last call of `forget()`.
   private(set) var packets: [Packet] = []
   private var isRecording = false
   private var dead: Set<Int> = []
   private var links: [Link] = []
 
-  /// A datagram on its way.
+  /// A sent datagram.
   struct Packet {
     var at: Instant
     var from: Int
-    /// Nil where nobody lives.
+    /// The receiving engine, or nil if no running engine has the address.
     var to: Int?
     var kind: PacketKind?
     var bytes: [UInt8]
@@ -76,12 +77,12 @@ struct Pump {
     settle()
   }
 
-  /// Lets an engine do nothing any more; connections to it are refused.
+  /// Stops an engine; connections to it are refused.
   mutating func cut(_ engine: Int) {
     dead.insert(engine)
   }
 
-  /// Forgets the events so far, and records packets from now on.
+  /// Clears the recorded events and packets, and turns on packet recording.
   mutating func forget() {
     isRecording = true
     packets = []
@@ -90,7 +91,7 @@ struct Pump {
 
   func packets(_ kind: PacketKind) -> [Packet] { packets.filter { $0.kind == kind } }
 
-  /// Lets the clock run, deadline by deadline.
+  /// Advances the clock from deadline to deadline.
   mutating func run(for duration: Duration) {
     let end = now + duration
     while let next = alive.map({ engines[$0].nextDeadline }).min(), next <= end {
@@ -104,7 +105,7 @@ struct Pump {
     now = end
   }
 
-  /// Carries everything to where it goes until all is silent.
+  /// Delivers packets and stream data until no engine has any more output.
   mutating func settle() {
     var touched: Set<Int> = []
     var isBusy = true

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// The budget of pushes about members, where it is small beside the fanout.
+/// Tests a membership push limit that is small compared to the fanout.
 struct PushBudgetTests {
   @Test(arguments: [2, 8, 16])
   func `a node at rest is not flooded, however wide it pushes`(fanout: Int) throws {

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// Reaching a member in every way, since a user wants to know.
+/// Tests reachability checks, which try a member by packets, by stream and through relays.
 struct ReachTests {
   private func found(_ stage: Stage) -> [Reachability] {
     stage.events.compactMap {
@@ -43,7 +43,7 @@ struct ReachTests {
       let outcome = try #require(found(stage).first)
       #expect((outcome.packets == nil) == deaf && (outcome.stream != nil) == streaming)
       #expect(outcome.reachedBy.count == (relays.isEmpty ? 0 : 3))
-      // It beats all the time: packets come from it.
+      // The member keeps sending heartbeats, so it is never silent for long.
       #expect(outcome.silence.map { $0 <= .milliseconds(500) } == true && !outcome.isFull)
       #expect(stage.isDown(0) == false)
     }
@@ -96,7 +96,7 @@ struct ReachTests {
     }
     stage.forget()
     stage.run(for: .seconds(5))
-    // The silent member is asked by stream before it is accused.
+    // A stream is still available to probe the silent member before it is suspected.
     #expect(stage.opened.contains { $0.member == 0 })
     #expect(stage.engine.metrics.accusationsOut == 1)
   }

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// What an engine tells of itself and of how it stands with others.
+/// Tests the engine's report on itself and its peers.
 struct ReportTests {
   @Test func `phi is what the detector compares with its threshold`() {
     var window = ArrivalWindow(limit: 100, gapLimit: 20)
@@ -34,7 +34,7 @@ struct ReportTests {
     while stage.packets(.ping, to: 0).isEmpty { stage.run(for: .milliseconds(10)) }
     stage.deaf = []
     stage.run(for: .seconds(1))
-    // It answers the probe: at once, as it is made by hand.
+    // The fake member answers the probe without any delay.
     #expect(try peer(0).roundTrip == .microseconds(1))
     stage.mute(0)
     stage.run(for: .seconds(2))
@@ -80,7 +80,7 @@ struct ReportTests {
     }
     engine.hear(digest(version: 7), now: Engine.start)
     #expect(engine.report(now: Engine.start).peers[0].versionLag == 7)
-    // That another lacks more is no news.
+    // A digest with an older version doesn't lower the lag.
     engine.hear(digest(version: 0), now: Engine.start)
     #expect(engine.report(now: Engine.start).peers[0].versionLag == 7)
   }

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// Waits for a version that come to an odd end.
+/// Tests edge cases of replication waits.
 struct SpreadEndTests {
   @Test func `a node that gives up its name ends its waits for a version`() {
     var stage = Stage(2)

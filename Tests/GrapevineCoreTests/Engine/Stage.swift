@@ -1,11 +1,12 @@
 import GrapevineCore
 
-/// One engine among members made by hand, which beat, answer, or fall silent as a test wants, and a
-/// clock that runs deadline by deadline.
+/// One real engine with scripted members and a manual clock.
+///
+/// The test decides which members send heartbeats, answer pings or stay silent.
 struct Stage {
   struct Packet {
     var at: Instant
-    /// The member that it went to; nil for another address.
+    /// The receiving member, or nil for any other address.
     var member: Int?
     var kind: PacketKind?
     var bytes: [UInt8]
@@ -24,15 +25,15 @@ struct Stage {
   var streaming: Set<Int> = []
   /// Members whose port refuses connections.
   var refusing: Set<Int> = []
-  /// Members by way of which a member can be reached, by that member.
+  /// For each member, the relays that can reach it.
   var relays: [Int: Set<Int>] = [:]
-  /// The nanoseconds that an answer to a ping takes.
+  /// The delay before a ping is acknowledged, in nanoseconds.
   var answerDelay: UInt64 = 0
   private var delayedAnswers: [(at: Instant, bytes: [UInt8], source: Endpoint)] = []
   private(set) var packets: [Packet] = []
   private(set) var opened: [(at: Instant, member: Int?)] = []
   private(set) var events: [(at: Instant, event: EngineEvent)] = []
-  /// When each member was heard last.
+  /// When each member last sent the node a packet.
   private(set) var heardAt: [Instant] = []
   private var beatsAt: [Instant] = []
   /// The time between two heartbeats of a member.
@@ -40,8 +41,7 @@ struct Stage {
   /// When the node's last round began.
   private var roundAt = Engine.start
 
-  /// A configuration with which the node observes all of up to eight members, by their
-  /// silence alone.
+  /// A configuration in which the node observes up to eight members, without fast detection.
   static var wide: GossipConfiguration {
     var configuration = GossipConfiguration()
     configuration.observerCount = 8
@@ -49,9 +49,10 @@ struct Stage {
     return configuration
   }
 
-  /// A node and `count` members that are in sync with it, and beat until their rhythm is known.
+  /// Creates a node and `count` members in sync with it, and runs until it has learned their
+  /// heartbeat timing.
   ///
-  /// Each is heard once in `pace` intervals.
+  /// Each member sends a heartbeat every `pace` intervals.
   init(
     _ count: Int,
     _ configuration: GossipConfiguration = Self.wide,
@@ -100,7 +101,7 @@ struct Stage {
 
   func key(_ index: Int) -> MemberKey { MemberKey(members[index].id) }
 
-  /// Forgets what has been recorded so far.
+  /// Clears the recorded packets, streams and events.
   mutating func forget() {
     packets = []
     opened = []
@@ -135,7 +136,7 @@ struct Stage {
     }
   }
 
-  /// Lets time pass without running the engine.
+  /// Advances the clock without running the engine, as if its process were paused.
   mutating func pause(for duration: Duration) {
     now = now + duration
     for index in members.indices {
@@ -145,8 +146,8 @@ struct Stage {
     collect()
   }
 
-  /// Lets the node be late with its next round, by more than a quarter of an interval and less
-  /// than what counts as a pause.
+  /// Delays the node's next round by more than a quarter of an interval, but too little to count as
+  /// a pause.
   mutating func runLate() {
     while now > roundAt.advanced(by: Self.interval * 9 / 10 - 1_000_000) {
       run(for: .milliseconds(1))
@@ -155,9 +156,9 @@ struct Stage {
     pause(for: .milliseconds(230))
   }
 
-  // MARK: What members say
+  // MARK: Input
 
-  /// Lets the node hear a packet of someone who is no member.
+  /// Delivers a packet from a non-member.
   mutating func hear(_ packet: [UInt8]) {
     engine.receive(packet.span, from: Stranger.endpoint, now: now)
     collect()
@@ -180,7 +181,7 @@ struct Stage {
     collect()
   }
 
-  /// Lets a member fall silent altogether.
+  /// Stops a member's heartbeats and its replies to pings.
   mutating func mute(_ index: Int) {
     silent.insert(index)
     deaf.insert(index)
@@ -191,7 +192,7 @@ struct Stage {
     deaf.remove(index)
   }
 
-  /// Lets time pass until the node accuses a member; returns for how long that had been silent.
+  /// Runs until the node suspects a member, and returns how long the member had been silent.
   mutating func silenceUntilAccused(_ index: Int, atMost duration: Duration = .seconds(15))
     -> UInt64?
   {
@@ -201,19 +202,19 @@ struct Stage {
     return claims(to: index).first.map { $0.at.since(heardAt[index]) }
   }
 
-  /// Lets one member push what is held of another.
+  /// Delivers a push from `sender` with another member's status.
   mutating func push(_ sender: Int, about index: Int, _ status: MemberStatus) {
     var body: [UInt8] = []
     PushHead(hops: 1, arc: Arc(lower: key(sender), upper: key(sender))).write(to: &body)
     say(sender, .push, body + Self.section(of: members[index].id, index, status))
   }
 
-  /// Lets one member tell in a delta what is held of another.
+  /// Delivers a delta from `sender` with another member's status.
   mutating func tell(_ sender: Int, about index: Int, _ status: MemberStatus) {
     say(sender, .delta, [0] + Self.section(of: members[index].id, index, status))
   }
 
-  // MARK: What the engine says
+  // MARK: Output
 
   private mutating func collect() {
     var isBusy = true
@@ -267,13 +268,13 @@ struct Stage {
     engine.streamReceived(stream, answer.span, now: now)
   }
 
-  // MARK: What was seen
+  // MARK: Recorded output
 
   func packets(_ kind: PacketKind, to member: Int? = nil) -> [Packet] {
     packets.filter { $0.kind == kind && (member == nil || $0.member == member) }
   }
 
-  /// Pings that say what is held against their target.
+  /// Returns the pings that told `member` it is suspected or down.
   func claims(to member: Int) -> [Packet] {
     packets(.ping, to: member).filter { $0.bytes.count > PacketHeader.size + 12 }
   }

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// What is believed of standings that peers tell.
+/// Tests how a node handles member statuses that it receives from peers.
 struct StandingInputTests {
   private let stranger = Stranger()
   private let member = MemberID(name: "member", generation: 1)
@@ -75,7 +75,7 @@ struct StandingInputTests {
       #expect(!engine.localMember(now: now).isDown)
     }
     #expect(engine.localID == own)
-    // No incarnation is higher than this one: only a later life is.
+    // The incarnation can't be raised any further, so the node must raise its generation.
     let section = Stranger.section(of: own, MemberStatus(incarnation: .max, verdict: .down))
     engine.hear(stranger.packet(.delta, [0] + section), now: now)
     #expect(engine.metrics.refutations == 2 && engine.localID.generation == 2)

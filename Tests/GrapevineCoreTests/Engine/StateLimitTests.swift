@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// What it costs that a node has no room for the state of others.
+/// Tests the traffic caused by a node whose memory limit is too small for its peers' state.
 struct StateLimitTests {
   @Test func `state for which there is no room comes by one stream from each peer in 30 s`()
     throws

@@ -1,18 +1,18 @@
 import GrapevineCore
 
-/// A peer made by hand, which says to an engine whatever a test wants.
+/// A fake peer that builds arbitrary packets and frames for an engine.
 struct Stranger {
   static let endpoint = Endpoint(ipv4: 0x0C00_0001, port: 9_000)
 
   var id = MemberID(name: "stranger", generation: 1)
   var label: String?
 
-  /// A section about the stranger itself.
+  /// A section about this peer itself.
   func section(_ status: MemberStatus = MemberStatus()) -> [UInt8] {
     Self.section(of: id, status)
   }
 
-  /// A section that says who someone is and how it is.
+  /// A section with a member's identity and status.
   static func section(
     of id: MemberID,
     _ status: MemberStatus = MemberStatus(),
@@ -65,7 +65,7 @@ struct Stranger {
 }
 
 extension Engine {
-  /// An engine alone, at a time other than zero.
+  /// Creates an engine without peers, whose clock starts at a nonzero time.
   static func alone(
     _ name: String = "node",
     _ configuration: GossipConfiguration = .init()
@@ -89,13 +89,13 @@ extension Engine {
     streamReceived(stream, bytes.span, now: now)
   }
 
-  /// Lets time pass, deadline by deadline, as a driver that is on time does.
+  /// Advances the clock from deadline to deadline, like a driver that is never late.
   mutating func run(until end: Instant) {
     while nextDeadline <= end { advance(to: nextDeadline) }
     advance(to: end)
   }
 
-  /// Pulls all packets.
+  /// Drains all outgoing packets.
   mutating func packets() -> [[UInt8]] {
     var packets: [[UInt8]] = []
     var packet: [UInt8] = []
@@ -106,7 +106,7 @@ extension Engine {
     return packets
   }
 
-  /// Pulls what is wanted of streams.
+  /// Drains all stream actions.
   mutating func streamActions() -> [StreamAction] {
     var actions: [StreamAction] = []
     while let action = nextStreamAction() { actions.append(action) }

@@ -1,12 +1,12 @@
 import GrapevineCore
 import Testing
 
-/// What peers may say on streams, and what becomes of streams on which they say something else.
+/// Tests which input a stream accepts, and how invalid input or a stalled peer ends it.
 struct StreamInputTests {
   private let stranger = Stranger()
 
   @Test func `a second greeting ends the stream`() {
-    // A stranger gets no liveness connection.
+    // An unknown sender is refused a liveness connection.
     for purpose in StreamPurpose.allCases where purpose != .liveness {
       var engine = Engine.alone()
       let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
@@ -103,7 +103,7 @@ extension StreamInputTests {
   @Test func `a snapshot keeps no more versions than a member may have entries`() {
     var configuration = GossipConfiguration()
     configuration.entryLimit = 10
-    // Its own keys come on top.
+    // Reserved keys are allowed in addition to the limit.
     let limit = Version(10 + ReservedKeys.count)
     for (count, isTaken) in [(limit, true), (limit + 1, false)] {
       var engine = Engine.alone("node", configuration)

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// What streams may hold of this node's memory, all together.
+/// Tests the memory limit that all streams share.
 @Suite struct StreamMemoryTests {
   private static let limit = 1 << 20
   private static let valueSize = 200_000
@@ -13,7 +13,7 @@ import Testing
     return configuration
   }
 
-  /// A stream of a peer that has greeted, and what the node did.
+  /// Accepts a stream from a new peer and delivers its handshake.
   private func open(_ engine: inout Engine, _ name: String) -> StreamID {
     let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
     engine.hear(stream, Stranger(id: MemberID(name: name, generation: 1)).hello())
@@ -24,7 +24,7 @@ import Testing
     engine.streamActions().compactMap { if case .abort(let id) = $0 { id } else { nil } }
   }
 
-  /// Frames of a message that goes on.
+  /// Returns the frames of an unfinished message with `size` bytes of payload.
   private func endless(_ size: Int) -> [UInt8] {
     var bytes: [UInt8] = []
     var rest = size
@@ -46,7 +46,7 @@ import Testing
       engine.hear(stream, endless(200_000), now: Engine.start + .milliseconds(index))
     }
     #expect(aborted(&engine) == [])
-    // One byte less than there is room for, and then one more.
+    // Fill the memory exactly to the limit, then add one byte.
     engine.hear(streams[5], endless(Self.limit - 5 * 200_000), now: Engine.start + .seconds(1))
     #expect(aborted(&engine) == [])
     #expect(engine.metrics.drops[.limit] == 0)
@@ -86,10 +86,10 @@ import Testing
     }
     collect()
     let held = waiting.values.joined().reduce(0, +)
-    // Each has at most one message, of one value, beyond what the limit lets it begin.
+    // The limit can be exceeded by at most one message, which carries one value.
     #expect(held <= Self.limit + Self.valueSize + FrameKind.sizeLimit)
     #expect(held >= Self.limit / 2)
-    // They read after all, one after the other, the last one first.
+    // Now the peers read, one at a time in reverse order.
     while let id = waiting.keys.max() {
       var sizes = waiting[id] ?? []
       guard !sizes.isEmpty else {

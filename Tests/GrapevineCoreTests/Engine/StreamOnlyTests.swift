@@ -2,9 +2,9 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// A member that datagrams reach and streams do not.
+/// Tests a member that is reachable by datagrams but not by streams.
 struct PacketOnlyTests {
-  /// Four engines that know each other, and then none of `others` has a stream to the last one.
+  /// Creates a cluster of four, then blocks streams between the last engine and `others`.
   private func pump(without others: Set<Int>) throws -> Pump {
     var pump = Pump()
     for name in ["a", "b", "c", "d"] { _ = pump.add(name) }
@@ -58,9 +58,9 @@ struct PacketOnlyTests {
   }
 }
 
-/// A member that streams reach and datagrams do not.
+/// Tests a member that is reachable by streams but not by datagrams.
 struct StreamOnlyTests {
-  /// Four engines that know each other, and then no datagram from or to the last one arrives.
+  /// Creates a cluster of four, then drops all datagrams to and from the last engine.
   private func pump() -> Pump {
     var pump = Pump()
     for name in ["a", "b", "c", "d"] { _ = pump.add(name) }
@@ -80,7 +80,7 @@ struct StreamOnlyTests {
     for round in 1...3 {
       try pump.set(3, "key", "\(round)")
       try pump.set(0, "key", "\(round)")
-      // A silence of some intervals, and the longest pause between two streams.
+      // Allow for a few intervals of silence plus the longest delay between two streams.
       pump.run(for: .seconds(10))
       for engine in pump.engines {
         #expect(value("key", of: "d", at: engine) == "\(round)")
@@ -113,7 +113,7 @@ struct StreamOnlyTests {
     let minutes: UInt64 = Environment.isBrief ? 2 : 10
     pump.run(for: .seconds(60 * minutes))
     for (engine, count) in zip(pump.engines, before) {
-      // One in eight intervals at most to each of three members.
+      // At most one stream every eight intervals to each of three members.
       #expect(engine.metrics.streamFallbacks - count <= 3 * 15 * minutes)
     }
     #expect(pump.engines[0].metrics.streamFallbacks - before[0] >= 5 * minutes)

@@ -2,7 +2,7 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// A newcomer under the name of a live member: who answers keeps it.
+/// Tests a new node that uses a live member's name: the member keeps it if it answers.
 @Suite(.computing) struct TakeoverTests {
   /// A cluster of `a`, `b`, `c` and `name`, the last of which has a lock.
   private func cluster() -> (pump: Pump, holder: Int) {
@@ -18,7 +18,7 @@ import Testing
 
   private static let lock = LockID(prefix: "jobs", key: "backup")
 
-  /// When the newcomer's join was over, and how.
+  /// Joins, and returns the outcome and the time it took.
   private func join(
     _ pump: inout Pump,
     _ newcomer: Int,
@@ -57,7 +57,8 @@ import Testing
     }
   }
 
-  /// One that has had the holder's generation itself has a tombstone of it, and never asks for it.
+  /// A node that had the holder's generation itself has a member tombstone for it, and never
+  /// requests that member.
   @Test(.slow, arguments: [false, true])
   func `a newcomer that only sends packets finds out that its name is taken`(wasTwin: Bool) throws {
     var (pump, holder) = cluster()
@@ -83,11 +84,11 @@ import Testing
     try pump.set(holder, "key", "value")
     let twin = pump.add("name", generation: 5)
     pump.run(for: .seconds(3))
-    // It hears of a member, whose digests then list the holder's version.
+    // The duplicate learns of one member, whose digests then list the holder's version.
     let section = Stranger.section(of: pump.engines[0].localID, at: pump.engines[0].localEndpoint)
     let packet = Stranger().packet(.delta, [0] + section)
     pump.engines[twin].receive(packet.span, from: Stranger.endpoint, now: pump.now)
-    // A ping would tell it of the holder's address.
+    // A ping would reveal the holder's address.
     pump.isLost = { $0.to == twin && $0.kind == .ping }
     for _ in 0..<2_000 where pump.engines[twin].localID.generation == 5 {
       pump.run(for: .milliseconds(10))
@@ -122,7 +123,7 @@ import Testing
     tell(holder, foreign)
     let raised = pump.engines[holder]
     #expect(raised.localID.generation == 6)
-    // It is asked before any member has confirmed the new instance.
+    // The holder is asked before any member has confirmed its new instance.
     pump.carriesDatagrams = false
     tell(twin, Stranger.section(of: raised.localID, at: raised.localEndpoint))
     pump.settle()
@@ -160,7 +161,7 @@ import Testing
   @Test(.slow) func `a leave ends though the node is told meanwhile that its name is taken`() {
     var (pump, _) = cluster()
     let twin = pump.add("name", generation: 5)
-    // It knows one member, which does not answer, and fetches the others from a peer.
+    // The duplicate knows one member, which doesn't answer, and fetches the others from a peer.
     pump.silent.insert(Stranger.endpoint)
     let section = Stranger.section(of: Stranger().id, at: Stranger.endpoint)
     let delta = Stranger().packet(.delta, [0] + section)

@@ -2,14 +2,14 @@ import Glibc
 import GrapevineCore
 import Testing
 
-/// The window of gaps against one that keeps everything and reckons in floating point.
+/// Compares the window of heartbeat gaps with a naive floating-point model.
 struct ArrivalWindowTests {
   private static let interval: UInt64 = 512_000_000
 
   private struct NaiveWindow {
     let limit: Int
     let gapLimit: Int
-    /// In intervals.
+    /// The gaps, measured in intervals.
     var gaps: [Double] = []
 
     mutating func add(_ nanoseconds: UInt64) {
@@ -46,7 +46,7 @@ struct ArrivalWindowTests {
         let held = Double(window.gap(phi: phi, interval: Self.interval))
         let expected = naive.gap(phi: phi)
         let unit = Double(Self.interval) / Double(ArrivalWindow.unit)
-        // Each of mean, deviation and gap is kept in whole units.
+        // Mean, deviation and gap are each rounded to whole units.
         let tolerance = unit * (4 + 4 * PhiAccrualTests.deviations(phi: phi))
         #expect(
           abs(held - expected) <= tolerance,
@@ -88,7 +88,7 @@ struct ArrivalWindowTests {
     #expect(Self.isClose(window.gap(phi: 8, interval: Self.interval), sure))
   }
 
-  /// An interval and as many deviations of `part` intervals as a phi of 8 stands for.
+  /// The gap at which phi reaches 8, given a standard deviation of `part` intervals.
   private static func gap(_ part: Double) -> Double {
     Double(interval) * (1 + part * PhiAccrualTests.deviations(phi: 8))
   }

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// When a node stops refuting, and when it begins again.
+/// Tests when a flapping node stops refuting suspicions, and when it resumes.
 struct FlapDampingTests {
   private static let interval: UInt64 = 500_000_000
 
@@ -9,7 +9,8 @@ struct FlapDampingTests {
     Instant(nanoseconds: 1_000_000_000_000 + UInt64(intervals) * interval)
   }
 
-  /// A node that most members did not answer twice in a row, as often as given.
+  /// Returns the state of a node that was damped `count` times, each time by failed checks in a
+  /// row.
   private static func damped(_ count: Int, every pause: Int = 40) -> (FlapDamping, now: Int) {
     var damping = FlapDamping(interval: interval)
     for turn in 0..<count {
@@ -19,7 +20,7 @@ struct FlapDampingTests {
     return (damping, (count - 1) * pause)
   }
 
-  /// The checks that must pass before damping ends.
+  /// Returns how many checks must pass before damping ends.
   private static func passesNeeded(_ damping: FlapDamping, at now: Int) -> Int {
     var damping = damping
     return 1 + (0..<100).prefix { !damping.noteSuccess(now: time(now + $0)) }.count
@@ -74,7 +75,7 @@ struct FlapDampingTests {
     #expect(Self.passesNeeded(damping, at: now) == FlapDamping.firstGoal)
   }
 
-  /// A node that nobody answers, and that has been declared down twice.
+  /// Creates a node that gets no replies to its pings and has been declared down twice.
   private static func dampedStage() -> Stage {
     var stage = Stage(2)
     stage.deaf = [0, 1]

@@ -3,11 +3,11 @@ import GrapevineHashing
 import Pacing
 import Testing
 
-/// The observers against a model that sorts each ring and walks along it; `CASES` sets how many
+/// Compares the observer rings with a model that sorts each ring; `CASES` sets the number of
 /// tables.
 @Suite(.computing) struct ObserverRingsTests {
-  /// The observers of a member as the design has it: on each ring the next member that is on it
-  /// and not taken already.
+  /// Computes a member's observers by definition: on each ring, the next eligible member that is
+  /// not already an observer.
   private static func observers(
     of slot: Int,
     in table: MemberTable,
@@ -147,7 +147,7 @@ import Testing
         let after = ObserverRings(table: larger, ringCount: ringCount, own: 0).lookAround()
         #expect(after.observers == before.observers, "seed \(seed)")
         #expect(after.observed == before.observed, "seed \(seed)")
-        // What was found stays good for those who come after.
+        // The earlier result must stay valid as more members are added.
         table = larger
       }
     }

@@ -2,14 +2,14 @@ import Glibc
 import GrapevineCore
 import Testing
 
-/// The table of deviations against the normal distribution of the C library.
+/// Compares the table of deviations with the C library's normal distribution.
 struct PhiAccrualTests {
   /// Phi of a gap that lies `deviations` standard deviations above the mean.
   static func phi(_ deviations: Double) -> Double {
     -log10(erfc(deviations / 2.0.squareRoot()) / 2)
   }
 
-  /// The deviations at which phi is reached, found by halving.
+  /// Finds by bisection the number of standard deviations at which `phi` is reached.
   static func deviations(phi: Int) -> Double {
     var lower = 0.0
     var upper = 30.0

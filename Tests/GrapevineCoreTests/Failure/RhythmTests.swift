@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// Times are in tenths of an interval.
+/// Tests when an observer pings and probes a member; times are in tenths of an interval.
 struct RhythmTests {
   private static let tenth: UInt64 = 50_000_000
 
@@ -54,7 +54,7 @@ struct RhythmTests {
     hear(after: [30, 30])
     #expect(deadlines(heardAfter: 15) == [34, 42])
     #expect(deadlines(heardAfter: 25) == [39, 47])
-    // A turn was missed, and a ping answered: the next turn is waited for.
+    // A heartbeat was missed but a ping was answered, so the observer waits for the next heartbeat.
     #expect(deadlines(heardAfter: 34) == [64, 72])
     #expect(deadlines(heardAfter: 64) == [78, 86])
   }
@@ -62,7 +62,7 @@ struct RhythmTests {
   @Test(
     arguments: [
       ([30, 60, 30, 90], 3), ([10, 20, 10, 30, 10], 3),
-      // The pace changes, and nothing is lost.
+      // The period changes, and no heartbeat is lost.
       ([10, 10, 30, 30, 30], 0), ([10, 10, 20, 30, 30], 0), ([30, 30, 20, 10, 10], 0),
       ([30, 30, 10, 10], 0),
     ] as [([UInt64], Int)]

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// A property with the least and the greatest value that are allowed.
+/// A setting with its allowed range.
 private struct Limit<Value: Comparable & Sendable>: Sendable, CustomTestStringConvertible {
   typealias Property = any WritableKeyPath<GossipConfiguration, Value> & Sendable
 
@@ -187,7 +187,7 @@ private let durations: [Limit<Duration>] = [
     var configuration = GossipConfiguration()
     configuration.label = String(repeating: "x", count: 255) + "\r\n"
     try configuration.validate()
-    // “é” in Latin-1: with “è” it would be the same label.
+    // This is “é” in Latin-1. After lossy decoding, it would equal a label with “è”.
     configuration.label = String(decoding: [0x63, 0xE9] as [UInt8], as: UTF8.self)
     #expect(refusal(of: configuration)?.description.contains("bytes that are not UTF-8") == true)
     configuration.label = "\n"

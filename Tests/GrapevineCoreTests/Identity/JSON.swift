@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// `value` as JSON with its keys in order.
+/// Encodes `value` as JSON with sorted keys.
 func jsonText(_ value: some Encodable) throws -> String {
   let encoder = JSONEncoder()
   encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]

@@ -1,7 +1,8 @@
 import GrapevineCore
 import Testing
 
-/// é as one scalar, and as e with a combining accent: equal for `String ==`, but other bytes.
+/// Two spellings of é, precomposed and with a combining accent: `String` treats them as equal, but
+/// their bytes differ.
 private let composed = "caf\u{E9}"
 private let decomposed = "cafe\u{301}"
 

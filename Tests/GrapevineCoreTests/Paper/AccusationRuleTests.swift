@@ -2,9 +2,10 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// Suspicion and verdict, sentence by sentence (design, section 6).
+/// Tests the rules for suspecting a member and declaring it down (design, section 6).
 struct AccusationRuleTests {
-  /// Members of which the node does not observe the first few, so that others alone accuse those.
+  /// Creates a cluster with a silent target that the node doesn't observe, so that only other
+  /// members suspect it.
   private static func stageOfUnobserved(
     _ threshold: Int = 8,
     warmUp: Duration = .seconds(8)
@@ -136,7 +137,7 @@ struct AccusationRuleTests {
       stage.push(1, about: 0, Self.accused(by: stage, [1, 2]))
       stage.run(for: .milliseconds(240))
       stage.pause(for: .milliseconds(800))
-      // One that is noticed extends the grace.
+      // A pause that the node detects extends the grace period.
       if stage.pauseCount == 0 { unnoticedCount += 1 }
       #expect(stage.isDown(0) == false && stage.claims(to: 0).count == 1)
       stage.run(for: .seconds(1))
@@ -189,13 +190,13 @@ struct AccusationRuleTests {
     var stage = Stage(3)
     stage.silent = [0, 1, 2]
     stage.deaf = [0, 1, 2]
-    // Well before a single accuser is enough in any case.
+    // This is well before the grace period for a single suspicion ends.
     stage.run(for: .seconds(7))
     for index in 0..<3 { #expect(stage.isDown(index) == true) }
   }
 
   @Test func `members that are silent themselves are not waited for`() {
-    // The node itself is too patient to accuse anyone meanwhile.
+    // The node's own threshold is so high that it suspects nobody during the test.
     var (stage, target, others) = Self.stageOfUnobserved(64, warmUp: .seconds(3))
     for index in others { stage.mute(index) }
     stage.run(for: .seconds(2))
@@ -268,7 +269,7 @@ struct AccusationRuleTests {
     let silentSince = stage.now
     stage.run(for: .seconds(3))
     let at = try #require(stage.time(of: .down(stage.members[target].id)))
-    // The grace counts from the last word.
+    // The grace period counts from the member's last packet.
     #expect(at.since(silentSince) >= Stage.interval && at.since(silentSince) <= 4 * Stage.interval)
   }
 
@@ -295,7 +296,7 @@ struct AccusationRuleTests {
       let expected = silences[0] + added
       #expect(max(silence, expected) - min(silence, expected) < 10_000_000, "\(silences)")
     }
-    // “for a while”: after the span it is as it was.
+    // “for a while”: after `flapPenaltySpan`, the threshold is back to normal.
     stage.run(for: .seconds(61))
     stage.mute(0)
     let last = stage.silenceUntilAccused(0)

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// Compaction and the rules of the exchange, sentence by sentence (design, section 3).
+/// Tests the rules for compaction and anti-entropy (design, section 3).
 struct CompactionTests {
   /// a@1, b@2, then b deleted @3, c@4.
   private static func owner() -> MemberRecord {

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// Verdicts that come from elsewhere, sentence by sentence (design, section 6).
+/// Tests how a node handles another member's report that a member is down (design, section 6).
 struct LateVerdictRuleTests {
   private static let down = MemberStatus(verdict: .down)
 
@@ -35,7 +35,7 @@ struct LateVerdictRuleTests {
     #expect(stage.isDown(0) == true)
   }
 
-  /// Before the end of the grace, and after it.
+  /// The arguments fall before and after the end of the grace period.
   @Test(arguments: [0, 140])
   func `a verdict by push is doubtful where the member was heard of since`(milliseconds: Int) {
     var stage = Stage(6)
@@ -78,7 +78,7 @@ struct LateVerdictRuleTests {
     }
     #expect(stage.isDown(0) == false)
     #expect(stage.claims(to: 0).count >= 40)
-    // It is not told for ever: those who hold it down tell it again.
+    // The node stops pinging eventually; the next report starts the pings again.
     stage.forget()
     stage.run(for: .seconds(3))
     #expect(stage.claims(to: 0).isEmpty && stage.isDown(0) == false)
@@ -98,7 +98,7 @@ struct LateVerdictRuleTests {
     stage.run(for: .seconds(10))
     #expect(stage.isDown(0) == false)
     #expect(stage.count(of: .member(.down(stage.members[0].id))) == 0)
-    // Told again, it is old.
+    // A repeated report is now stale.
     stage.tell(1, about: 0, Self.down)
     stage.run(for: .seconds(10))
     #expect(stage.isDown(0) == false && stage.claims(to: 0).isEmpty)
@@ -146,7 +146,7 @@ struct LateVerdictRuleTests {
     for index in 0...limit { stage.tell(limit + 1, about: index, Self.down) }
     let asked = stage.members.indices.filter { !stage.claims(to: $0).isEmpty }
     #expect(asked == Array(0..<limit))
-    // The others come again with the next exchange.
+    // Reports beyond the limit arrive again with the next exchange.
     stage.run(for: .seconds(2))
     stage.tell(limit + 1, about: limit, Self.down)
     #expect(stage.claims(to: limit).count == 1)

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// What a node that runs late, or hears of nobody, does not blame on others (design, section 6).
+/// Tests that a node that is paused, late or isolated doesn't blame its peers (design, section 6).
 struct LocalHealthRuleTests {
   /// “a process that was paused must not accuse anyone on waking … it forgets the silence
   /// that it slept through”.
@@ -25,7 +25,7 @@ struct LocalHealthRuleTests {
     let wokenAt = stage.now
     stage.run(for: .seconds(8))
     let accusedAt = try #require(stage.claims(to: 0).first).at
-    // A whole silence and a whole look into it lie between.
+    // After the pause, a full period of silence and a full probe must pass.
     #expect(accusedAt.since(wokenAt) >= 3 * Stage.interval)
   }
 
@@ -55,7 +55,7 @@ struct LocalHealthRuleTests {
     stage.run(for: .milliseconds(990))
     #expect(stage.isDown(target) == false)
     stage.pause(for: .seconds(30))
-    // Nothing has come yet since it woke.
+    // No packet has arrived since the node resumed.
     stage.engine.advance(to: stage.now.advanced(by: 100_000_000))
     #expect(stage.isDown(target) == false)
     stage.run(for: .seconds(3))
@@ -99,7 +99,7 @@ struct LocalHealthRuleTests {
   @Test func `a node that was late accuses nobody for two intervals`() throws {
     var stage = Stage(3)
     stage.mute(0)
-    // The tick that comes late lies before the time at which it would accuse.
+    // The late tick happens before the node would suspect the member.
     stage.run(for: .milliseconds(100))
     stage.runLate()
     let lateUntil = stage.now

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// Owner state, sentence by sentence (design, section 3).
+/// Tests the rules for changes to a node's own state (design, section 3).
 struct OwnerStateTests {
   /// “`set` of an unchanged live value is a no-op; otherwise version += 1 and the entry takes it”.
   @Test func `a set of an unchanged value is a no-op, any other takes the next version`() {
@@ -36,7 +36,7 @@ struct OwnerStateTests {
     #expect(isChange && state.live == [Entry(key: "a", value: [], version: 3)])
   }
 
-  /// The same, at a replica, whether it has seen the deletion or not.
+  /// This must hold whether or not the replica has seen the deletion.
   @Test func `a replica takes a set of nothing after a delete for a real set`() throws {
     for replicaHasSeenDeletion in [false, true] {
       var owner = Samples.record()

@@ -2,9 +2,10 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// Tree push, sentence by sentence (design, section 7).
+/// Tests the rules for tree push (design, section 7).
 @Suite(.computing) struct PushRuleTests {
-  /// A cluster in which nothing but pushes, and what they cause, arrives from now on.
+  /// Creates a converged cluster and then drops all heartbeats, so that only pushes propagate
+  /// changes.
   private static func cluster(
     _ count: Int,
     _ configuration: GossipConfiguration = .init()
@@ -153,7 +154,8 @@ import Testing
     for (index, engine) in pump.engines.enumerated() where index != 5 {
       #expect(engine.member(named: "node-5", now: pump.now)?.hasLeft == true)
     }
-    // Until its budget has refilled a push takes one tree, which may lead through the newcomer.
+    // Until the rate limit recovers, a push uses only one tree, which may pass through the new
+    // member.
     pump.run(for: .seconds(2))
     let late = pump.add("late")
     _ = pump.join(late, to: 0)
@@ -190,7 +192,7 @@ import Testing
   }
 }
 
-/// What is done with a push that comes in.
+/// Tests how a node applies and forwards incoming pushes.
 struct ForwardingTests {
   private static func push(_ hops: UInt8, _ sections: [UInt8]) -> [UInt8] {
     var bytes: [UInt8] = []
@@ -223,7 +225,7 @@ struct ForwardingTests {
     #expect(range.body == .wanted(count: 1))
     let wanted = try DigestEntry.read(bytes.span, &reader)
     #expect(wanted.key == stage.key(2) && wanted.progress == .none)
-    // One that goes further is another gap; and what did not come in time is asked for again.
+    // A push with a higher version is a new gap, and a pull that timed out is repeated.
     stage.say(0, .push, Self.push(2, Self.state(6, 7, of: stage.key(2))))
     #expect(stage.packets(.digest).count == 2 && stage.packets(.digest).last?.member == 0)
     stage.run(for: .milliseconds(25))
@@ -313,10 +315,10 @@ struct ForwardingTests {
     let status = Stage.section(of: stage.members[2].id, 2, MemberStatus(incarnation: 1))
     for _ in 0..<20 { stage.say(1, .push, Self.push(1, status)) }
     #expect(stage.packets(.push).count == limit)
-    // What members say of themselves is not held up by that.
+    // Updates of a member's own keys are not rate-limited.
     stage.say(1, .push, Self.push(1, Self.state(0, 1, of: stage.key(2))))
     #expect(stage.packets(.push).count == limit + 6)
-    // Nor is the own refutation.
+    // Neither is the node's own refutation.
     stage.forget()
     let own = stage.engine.localID
     var body: [UInt8] = []

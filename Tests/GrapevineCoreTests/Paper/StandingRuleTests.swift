@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// Standing, sentence by sentence (design, section 3).
+/// Tests the rules for member statuses and how they merge (design, section 3).
 struct StandingRuleTests {
   private static func status(
     _ incarnation: UInt64,
@@ -37,7 +37,7 @@ struct StandingRuleTests {
     Section.end(head, in: &bytes)
     var reader = WireReader(0..<bytes.count)
     #expect(try Section.read(bytes.span, &reader).claim?.status == MemberStatus())
-    // The tag, three bytes of length and one of the incarnation come first.
+    // The state follows the tag, three length bytes and one incarnation byte.
     bytes[claimStart + 5] = Verdict.reservedForEvicted
     reader = WireReader(0..<bytes.count)
     #expect(throws: MalformedDatagram.malformed) { try Section.read(bytes.span, &reader) }

@@ -2,7 +2,7 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// How silence is looked into, sentence by sentence (design, section 6).
+/// Tests the rules for probing a silent member (design, section 6).
 struct SuspicionRuleTests {
   /// “Above `suspicionThreshold` (8) … it verifies: ping directly, ask three random live, unaccused
   /// members to ping …, and ping by TCP, in two rounds”.
@@ -15,9 +15,9 @@ struct SuspicionRuleTests {
     stage.run(for: .seconds(3))
     let pings = stage.packets(.ping, to: 0)
     let first = try #require(stage.opened.first).at
-    // A ping alone comes before the probe.
+    // A single ping precedes the probe.
     #expect(pings.count { $0.at < first } == 1)
-    // Two to four intervals of silence: what a phi of 8 stands for in a steady rhythm.
+    // With steady heartbeats, a phi of 8 corresponds to two to four intervals of silence.
     #expect((2...4).contains(first.since(silentSince) / Stage.interval))
     let accusedAt = try #require(stage.claims(to: 0).first).at
     #expect(pings.count { $0.at >= first && $0.at < accusedAt } == 2)
@@ -142,7 +142,7 @@ struct SuspicionRuleTests {
     #expect(stage.count(of: told) == 1)
     #expect(stage.engine.metrics.accusationsOut == 0 && stage.isDown(0) == false)
     #expect(stage.engine.metrics.streamAnswers >= 10)
-    // Its packets have come back: when they stop again, that is news.
+    // Its packets arrive again, so the next outage is reported too.
     stage.silent = []
     stage.run(for: .seconds(5))
     stage.silent = [0]
@@ -154,7 +154,7 @@ struct SuspicionRuleTests {
     var stage = Stage(4)
     stage.mute(0)
     stage.streaming = [0]
-    // Whoever has the address now is another life of that name.
+    // A different member has the address now.
     stage.members[0].id = MemberID(name: "other", generation: 1)
     stage.run(for: .seconds(5))
     #expect(stage.engine.metrics.accusationsOut >= 1)
@@ -191,7 +191,7 @@ struct SuspicionRuleTests {
     #expect((2...3).contains(first.since(silentSince) / Stage.interval))
   }
 
-  /// That its state comes says that somebody has it, and nothing of the member.
+  /// Receiving a member's state shows only that the sender has a copy of it.
   @Test func `what others tell of a member is no sign of its life`() throws {
     var stage = Stage(4)
     let silentSince = stage.heardAt[0]
@@ -208,7 +208,7 @@ struct SuspicionRuleTests {
     #expect(accusedAt.since(silentSince) <= 5 * Stage.interval)
   }
 
-  /// The silence of the dead is no part of their rhythm.
+  /// The time that a member was down must not enter its heartbeat statistics.
   @Test func `one that comes up again is missed as soon as before`() throws {
     var stage = Stage(4)
     stage.mute(0)
@@ -231,7 +231,7 @@ struct SuspicionRuleTests {
     var configuration = GossipConfiguration()
     configuration.observerCount = 1
     var stage = Stage(12, configuration)
-    // Of the others those are quiet that the node does not observe; it is not to notice.
+    // Find a member that the node doesn't observe yet, but inherits when `gone` is down.
     let observed = Set(stage.observed(by: configuration.observerCount))
     let gone = try #require(stage.predecessor(observed, ringCount: 1))
     let inherited = try #require(
@@ -257,7 +257,7 @@ struct SuspicionRuleTests {
 }
 
 extension Stage {
-  /// Leaves no room for a packet until what is queued is sent.
+  /// Fills the outgoing packet queue, so that further packets are dropped until it is drained.
   mutating func fillQueue() {
     var body: [UInt8] = []
     Ping(sequence: 1, target: MemberKey(engine.localID)).writeHead(to: &body)
@@ -265,12 +265,12 @@ extension Stage {
     for _ in 0..<64 { engine.receive(packet.span, from: Self.endpoint(1), now: now) }
   }
 
-  /// The members that the node observes, computed from what it knows; all are live but `gone`.
+  /// Computes the members that the node observes, assuming that all but `gone` are live.
   func observed(by ringCount: Int, without gone: Int? = nil) -> [Int] {
     rings(ringCount, without: gone).observedByOwn().map { $0.slot - 1 }
   }
 
-  /// The node's rings; its own slot is the first, and the members' follow.
+  /// Computes the node's rings; the node has slot 0, and the members follow.
   func rings(_ ringCount: Int, without gone: Int? = nil) -> ObserverRings {
     var table = MemberTable(hash: Samples.hash)
     table.insert(Samples.record("node", generation: 1))
@@ -282,7 +282,7 @@ extension Stage {
     return ObserverRings(table: table, ringCount: ringCount, own: 0)
   }
 
-  /// A member that, once down, leaves the node another one to observe.
+  /// Finds a member whose failure gives the node a new member to observe.
   func predecessor(_ observed: Set<Int>, ringCount: Int) -> Int? {
     members.indices.first { gone in
       !Set(self.observed(by: ringCount, without: gone)).subtracting(observed).isEmpty

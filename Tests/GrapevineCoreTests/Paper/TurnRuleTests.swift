@@ -2,9 +2,9 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// Observers hear a member in turn, and alert each other: docs/failure-detection.md.
+/// Tests round-robin heartbeats and how observers alert each other (docs/failure-detection.md).
 struct TurnRuleTests {
-  /// Four nodes, of which each observes all others.
+  /// Creates a cluster of four nodes that all observe each other.
   private static func quartet(pace: UInt64 = 3) -> Stage {
     var configuration = GossipConfiguration()
     configuration.fastDetection = false
@@ -18,7 +18,7 @@ struct TurnRuleTests {
     #expect((55...65).contains(rounds.count) && rounds.allSatisfy { $0.count == 1 })
     #expect(Set(rounds.prefix(3)).count == 3)
     #expect(zip(rounds, rounds.dropFirst(3)).allSatisfy { $0 == $1 })
-    // To a random member and of one, each every sixteenth round.
+    // Allow for a ping to and from a random member, each every sixteenth round.
     #expect(stage.packets.count <= rounds.count + 2 * 4)
     #expect(stage.engine.metrics.suspicions == 0)
   }
@@ -52,7 +52,7 @@ struct TurnRuleTests {
     var stage = Stage(30, GossipConfiguration(), warmUp: .seconds(4))
     let observers = Set(stage.rings(3).observers(of: 0).map { $0 - 1 })
     for incarnation in 1...20 as ClosedRange<UInt64> {
-      // The node passes this on to all others.
+      // The node forwards this push to all other members.
       var body: [UInt8] = []
       PushHead(hops: 1, arc: Arc(around: stage.key(0))).write(to: &body)
       body += Stage.section(of: stage.members[0].id, 0, MemberStatus(incarnation: incarnation))
@@ -85,7 +85,7 @@ struct TurnRuleTests {
     #expect(asked == Set(member.observers).subtracting([stage.engine.ownKey]))
   }
 
-  /// Lets a member ask about member 0 so long after its last heartbeat.
+  /// Delivers a ping request for member 0 from `asker`, `delay` after member 0's last heartbeat.
   private func alert(_ stage: inout Stage, by asker: Int, after delay: Duration) {
     let heardAt = stage.heardAt[0]
     while stage.heardAt[0] == heardAt { stage.run(for: .milliseconds(1)) }
@@ -98,7 +98,7 @@ struct TurnRuleTests {
     stage.run(for: .milliseconds(20))
   }
 
-  /// Says whether member 0, which answers nothing, is probed then.
+  /// Returns whether such a ping request makes the node probe member 0, which doesn't answer.
   private func isAlerted(_ stage: Stage, by asker: Int, after delay: Duration) -> Bool {
     var stage = stage
     stage.deaf = [0]
@@ -136,7 +136,7 @@ struct TurnRuleTests {
   }
 
   @Test func `a member that is no observer alerts nobody`() throws {
-    // The first cluster in which the node observes member 0.
+    // Use the smallest cluster in which the node observes member 0.
     let stages = (5...30).lazy.map { Stage($0, GossipConfiguration(), pace: 3) }
     let stage = try #require(stages.first { $0.observed(by: 3).contains(0) })
     let observers = stage.rings(3).observers(of: 1)

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// What a replica makes of sections, its limits, and what it tells readers.
+/// Tests how a replica applies sections, enforces its limits and reports changes.
 struct ApplyTests {
   private static func changes(
     _ state: inout VersionedState,

@@ -7,7 +7,8 @@ import Testing
   private static let pageSize = 16_384
   private static let placeCount = 1_024
 
-  /// An entry that takes `size` bytes of a page, if it is one of its first hundred versions.
+  /// Returns an entry that occupies `size` bytes in a page, if it is among the page's first hundred
+  /// versions.
   private static func entry(ofSize size: Int, at version: Version) -> StoredEntry {
     for valueSize in max(0, size - 8)...size {
       let value = [UInt8](repeating: UInt8(truncatingIfNeeded: version), count: valueSize)
@@ -141,7 +142,7 @@ import Testing
     }
     let all = Self.content(of: first) + Self.content(of: second)
     let joining = try Allocations.count { first.append(contentsOf: second) }
-    // At most the last page is cut to size, beside the list of pages.
+    // The only allocations are for trimming the last page and for the list of pages.
     #expect(joining.size < Self.pageSize + 4_096)
     #expect(Self.content(of: first) == all)
     first.checkInvariants()
@@ -152,7 +153,7 @@ import Testing
   @Test func `more than half of waste is too much`() {
     var log = EntryLog()
     let places = (1...90).map { log.append(Self.entry(ofSize: 100, at: $0)) }
-    // All but the last of a page, so that none is given back.
+    // Keep the page's last entry, so that the page is not freed.
     for place in places.prefix(45) { log.vacate(place) }
     #expect(!log.isWasteful)
     for place in places[45..<50] { log.vacate(place) }

@@ -3,9 +3,9 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// What a snapshot of the members holds, and what it costs.
+/// Tests the content and the cost of a snapshot of the members.
 struct MemberEntriesTests {
-  /// A node with one key that stays, and many that it has deleted.
+  /// Creates a node with one live key and `count` deleted keys.
   private static func engine(deleted count: Int) throws -> Engine {
     var engine = Engine.alone()
     _ = try engine.update([.set("stays", to: "v")], now: Engine.start)
@@ -19,7 +19,7 @@ struct MemberEntriesTests {
   @Test(.slow) func `a snapshot costs the same however many keys were deleted`() throws {
     let few = try Self.engine(deleted: 1)
     let many = try Self.engine(deleted: 20_000)
-    // What is made once in a process counts for neither.
+    // Warm up, so that one-time allocations are not counted.
     _ = few.members(now: Engine.start)
     let (_, fewSize) = try Allocations.count { few.members(now: Engine.start) }
     let (members, manySize) = try Allocations.count { many.members(now: Engine.start) }

@@ -4,7 +4,8 @@ import Testing
 struct MemberStatusTests {
   private static func key(_ number: UInt64) -> MemberKey { MemberKey(rawValue: number) }
 
-  /// All verdicts and two incarnations, with accusers that overlap, and that are too many together.
+  /// Statuses with all states, two incarnations, and observer sets that overlap and whose unions
+  /// exceed the limit.
   private static let small: [MemberStatus] = {
     let suspectedBy: [[UInt64]] = [[], [1], [4], [1, 2], [3, 4], [1, 2, 3], [2, 3, 4]]
     var standings: [MemberStatus] = []

@@ -17,7 +17,8 @@ import Testing
     var random = Xoshiro256(seed: seed)
     var table = MemberTable(hash: Samples.hash)
     var naive: [MemberRecord] = []
-    // Few members come and go all the time; many take several blocks, and half of them are there.
+    // A small table has constant churn; a large one spans several blocks and is about half
+    // populated.
     let isLarge = random.chance(1, outOf: 4)
     let all = (0..<(isLarge ? 400 : 30)).map { _ in Self.record(&random) }
     table.watch(Self.endpoints)
@@ -52,7 +53,7 @@ import Testing
     Endpoint(ipv6: 0xFE80 << 48, 1, scope: 2, port: 1),
   ]
 
-  /// A member of which no more is known than who and where it is.
+  /// Returns a random member that has only an identity and an address.
   private static func record(_ random: inout Xoshiro256) -> MemberRecord {
     let name = "\(random.next())" + String(repeating: "é", count: random.index(118))
     var record = Samples.record(name, generation: random.next() >> random.below(64))

@@ -3,7 +3,7 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// What a state takes, and what working with it allocates.
+/// Tests a state's memory footprint and the allocations of its operations.
 struct StateMemoryTests {
   private static let value = [UInt8](repeating: 7, count: 100)
 
@@ -71,7 +71,7 @@ struct StateMemoryTests {
 
   @Test func `setting a key allocates next to nothing`() throws {
     var state = Self.filled(10_000)
-    // Growth is due now and then; these are few enough to come before it.
+    // The storage grows occasionally; these few writes finish before the next growth.
     let set = try Allocations.count {
       for index in 0..<10 { _ = state.set(key: "key \(index)", value: [1]) }
     }

@@ -3,7 +3,7 @@ import GrapevineHashing
 import Pacing
 import Testing
 
-/// A state as a sorted list, which every reading goes through from its beginning.
+/// A reference model that stores a state as a sorted list and reads it by linear search.
 private struct NaiveState {
   var version: Version = 0
   var compacted: Version = 0
@@ -39,7 +39,7 @@ struct VersionedStateTests {
     var state = VersionedState(hash: SipHash(key0: seed, key1: 0))
     var naive = NaiveState()
     let keyCount = 1 + random.index(40)
-    // Large values fill a page each few.
+    // With large values, a few entries fill a page.
     let padding = random.chance(1, outOf: 3) ? random.index(6_000) : 0
     for step in 0..<120 {
       let key = "key \(random.index(keyCount))"
@@ -95,7 +95,7 @@ struct VersionedStateTests {
     }
   }
 
-  /// Lets a snapshot keep some entries and bring others, now and then for keys that it keeps.
+  /// Applies a snapshot that retains some entries and adds others, sometimes for retained keys.
   private static func replace(
     _ state: inout VersionedState,
     _ naive: inout NaiveState,

@@ -1,17 +1,18 @@
 import Glibc
 import GrapevineCore
 
-/// What a test run is told from outside: `CASES` and `SEED`, in decimal or as `0x…`, and `VERBOSE`.
+/// The environment variables of a test run: `CASES` and `SEED`, in decimal or as `0x…`, and
+/// `VERBOSE`.
 enum Environment {
-  /// Says that figures are to be printed which pass.
+  /// Whether passing tests print their measurements.
   static var isVerbose: Bool { getenv("VERBOSE") != nil }
 
-  /// Prints a figure that a test measured, if ``isVerbose``.
+  /// Prints a test's measurement if ``isVerbose`` is true.
   static func report(_ figure: String) {
     if isVerbose { print(figure) }
   }
 
-  /// Says that long tests are to be cut short: in a debug build, which takes its time.
+  /// Whether to shorten long tests, as slow debug builds do.
   static var isBrief: Bool {
     #if DEBUG
       true
@@ -20,21 +21,22 @@ enum Environment {
     #endif
   }
 
-  /// The number of cases to run: `CASES`, or `usual`, of which a debug build runs a tenth.
+  /// Returns the number of cases to run: `CASES` if set, otherwise `usual`, or a tenth of it in a
+  /// debug build.
   static func caseCount(usual: Int) -> Int {
     number(named: "CASES").map { Int($0) } ?? (isBrief ? usual / 10 : usual)
   }
 
-  /// The seed of the first case; each further case has the next one.
+  /// The seed of the first case; later cases use consecutive seeds.
   static var firstSeed: UInt64 { number(named: "SEED") ?? 1 }
 
-  /// The line that runs case `index` of the tests that `filter` finds again, alone.
+  /// Returns the command that reruns only case `index` of the tests that match `filter`.
   static func replay(case index: Int, filter: String) -> String {
     let seed = String(firstSeed &+ UInt64(index), radix: 16)
     return "SLOW=1 SEED=0x\(seed) CASES=1 swift test --filter \(filter)"
   }
 
-  /// Lets the engine err as `FAULT` says, in a build that can do so.
+  /// Enables the mutation that `FAULT` names, which needs the `PlantedFaults` trait.
   static func plantFault() {
     guard let text = getenv("FAULT") else { return }
     let name = String(cString: text)

@@ -1,8 +1,8 @@
 import GrapevineCore
 
 extension Samples {
-  /// A table of `count` members; of each hundred some forty are down, left or accused unless all
-  /// are to be live.
+  /// Returns a table of `count` members, about 40% of them down, left or suspected unless `allLive`
+  /// is true.
   static func table(
     _ count: Int,
     allLive: Bool = false,

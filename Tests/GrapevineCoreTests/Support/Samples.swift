@@ -1,7 +1,7 @@
 import GrapevineCore
 import GrapevineHashing
 
-/// Values that tests of state and wire format begin with.
+/// Fixtures for the tests of state and wire format.
 enum Samples {
   static let hash = SipHash(key0: 1, key1: 2)
   static let endpoint = Endpoint(ipv4: 0x0A01_0203, port: 7_000)
@@ -37,7 +37,7 @@ enum Samples {
   }
 }
 
-/// A section's state field made by hand, as no honest sender need have made it.
+/// A hand-built state section, which may contain values that no correct sender would write.
 struct HandMadeSection {
   var isSnapshot = false
   var isContinued = false
@@ -84,8 +84,8 @@ struct HandMadeSection {
 }
 
 extension VersionedState {
-  /// Applies all sections in `bytes`, plain ones and whole snapshots; returns what came of the
-  /// last.
+  /// Applies all incremental sections and complete snapshots in `bytes`, and returns the last
+  /// result.
   @discardableResult
   mutating func take(
     _ bytes: [UInt8],
@@ -124,7 +124,7 @@ extension VersionedState {
     return try take(section.bytes(), log: &log)
   }
 
-  /// What a reader sees, sorted by version.
+  /// The live entries, sorted by version.
   var live: [Entry] {
     var entries: [Entry] = []
     forEach { entry in
@@ -134,7 +134,7 @@ extension VersionedState {
     return entries
   }
 
-  /// Everything that is held, as text.
+  /// All entries, including tombstones, as text.
   var text: [String] {
     var lines: [String] = []
     forEach { entry in

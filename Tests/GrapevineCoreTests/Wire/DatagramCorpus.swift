@@ -1,9 +1,9 @@
 import GrapevineCore
 
-/// Valid datagrams of all kinds, as engines send them, and ways to spoil them.
+/// Valid datagrams of all kinds, captured from engines, and ways to corrupt them.
 struct DatagramCorpus {
   private(set) var datagrams: [[UInt8]] = []
-  /// An engine that has taken part in the exchange, knows three members, and is owed more.
+  /// An engine from the captured exchange, which knows three members and lacks some of their state.
   private(set) var engine: Engine
 
   static let source = Endpoint(ipv4: 0x0A00_0002, port: 7_000)
@@ -31,12 +31,13 @@ struct DatagramCorpus {
       if round == 60 {
         _ = engines[0].spread(upTo: 1, deadline: now + .seconds(1), now: now)
       }
-      // Nothing of the last one's arrives for a while: so it is looked into, accused and judged.
+      // Drop the last engine's packets for a while, so that it is probed, suspected and declared
+      // down.
       let mute = (20..<48).contains(round) ? engines.count - 1 : nil
       Self.deliver(&engines, endpoints, now, mute: mute, &captured)
     }
     engine = engines[0]
-    // Each stands for the many like it, so that no kind drowns the others.
+    // Keep two datagrams per kind and size class, so that no kind dominates.
     var known: [Int: Int] = [:]
     for datagram in captured {
       let shape = Int(datagram[3]) << 16 | datagram.count / 32
@@ -78,8 +79,8 @@ struct DatagramCorpus {
     }
   }
 
-  /// Deltas with what comes by stream only, about a member that the engine knows, and with unknown
-  /// fields.
+  /// Adds deltas about a known member with stream-only content and unknown fields, and relayed
+  /// requests.
   private mutating func appendHandMade() {
     let header = PacketHeader(kind: .delta, label: 0, sender: MemberKey(rawValue: 99))
     let key = MemberKey(MemberID(name: "node 1 \u{E9}", generation: 5))
@@ -120,11 +121,11 @@ struct DatagramCorpus {
 }
 
 extension DatagramCorpus {
-  /// A datagram of chance: now and then nothing but noise, mostly a valid one that was spoiled.
+  /// Returns a random datagram: usually a corrupted valid one, sometimes pure noise.
   func next(_ random: inout Xoshiro256) -> [UInt8] {
     guard !random.chance(1, outOf: 16) else { return noise(&random) }
     var bytes = datagrams[random.index(datagrams.count)]
-    // Most leave the header alone, so that the body is read.
+    // Usually leave the header intact, so that the body is parsed.
     let first = random.chance(1, outOf: 12) ? 0 : min(PacketHeader.size, bytes.count)
     for _ in 0...(random.chance(1, outOf: 4) ? random.index(3) : 0) {
       spoil(&bytes, from: first, &random)

@@ -3,8 +3,8 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// The decoder and the engine under datagrams that nobody sent; `CASES` sets how many, `SEED` where
-/// they begin.
+/// Fuzzes the decoder and the engine with corrupted datagrams; `CASES` sets their number and `SEED`
+/// the first seed.
 @Suite(.computing) struct DecoderTests {
   /// Reads a datagram as far as it can be read without an engine.
   private static func decode(_ bytes: [UInt8]) throws(MalformedDatagram) -> PacketKind {
@@ -36,8 +36,8 @@ import Testing
     }
   }
 
-  /// What reading `size` bytes may allocate; without optimisation the language itself boxes values
-  /// on the way.
+  /// The allocation limit for decoding `size` bytes; it is higher in debug builds, which box
+  /// values.
   private static func allowance(_ size: Int) -> Int {
     #if DEBUG
       64 * size + 4_096
@@ -98,9 +98,9 @@ import Testing
     var counts = GossipMetrics()
     for index in 0..<count {
       var random = Xoshiro256(seed: Environment.firstSeed &+ UInt64(index))
-      // News that is taken changes what the next can do; now and then it begins anew. It must, too,
-      // when datagrams in its own name have made it believe in a twin: from then on it takes
-      // nothing.
+      // Accepted updates change what later datagrams can do, so reset the engine regularly. Also
+      // reset it once datagrams with its own name have superseded it, because it then ignores all
+      // input.
       if index % 64 == 0 || engine.isSuperseded { engine = corpus.engine }
       let bytes = corpus.next(&random)
       if let failure = Self.feed(bytes, to: &engine, &counts) {
@@ -119,8 +119,7 @@ import Testing
     }
   }
 
-  /// Feeds a datagram and says what is wrong with what came of it; adds to `counts` what was
-  /// counted for it.
+  /// Delivers a datagram, adds its counts to `counts`, and returns a description of any failure.
   private static func feed(
     _ bytes: [UInt8],
     to engine: inout Engine,
@@ -145,7 +144,7 @@ import Testing
     for reason in GossipMetrics.DropReason.allCases {
       counts.drops[reason] += after.drops[reason] - before.drops[reason]
     }
-    // These are no fault of the format.
+    // These reasons also apply to well-formed datagrams.
     for reason: GossipMetrics.DropReason in [.fromSelf, .misdirected, .limit] {
       guard after.drops[reason] == before.drops[reason] else { return nil }
     }
@@ -153,8 +152,10 @@ import Testing
     return after.drops[reason] == before.drops[reason] + 1 ? nil : "counted as something else"
   }
 
-  /// Takes all that comes out; returns the number of datagrams that came first, and of those among
-  /// them that went back to where the spoiled one came from: pushes go on to others.
+  /// Drains all output, and returns how many datagrams were queued and how many of them were for
+  /// the sender.
+  ///
+  /// The counts differ because pushes are forwarded to other members.
   private static func drain(_ engine: inout Engine) -> (count: Int, answerCount: Int) {
     var bytes: [UInt8] = []
     var datagramCount = 0
@@ -175,7 +176,7 @@ import Testing
 }
 
 extension GossipMetrics {
-  /// The packets that were taken, of all kinds.
+  /// The number of accepted packets of all kinds.
   fileprivate var taken: Int {
     heartbeatsIn + digestsIn + deltasIn + pushPacketsIn + pingsIn + relaysIn + acksIn + requestsIn
       + repliesIn
@@ -183,7 +184,7 @@ extension GossipMetrics {
 }
 
 extension Engine {
-  /// Says whether the node has gone silent for good.
+  /// Whether the node has stopped permanently.
   fileprivate var isSuperseded: Bool {
     var copy = self
     do {

@@ -2,13 +2,13 @@ import Allocations
 import GrapevineCore
 import Testing
 
-/// Messages of a stream, put together from bytes that come in any parts.
+/// Tests the reassembly of stream messages from arbitrarily split bytes.
 struct FrameTests {
   private struct Message: Equatable {
     var kind: FrameKind
     var payload: [UInt8]
 
-    /// The frames of the message, of `size` bytes of payload at most.
+    /// Encodes the message as frames with at most `size` bytes of payload each.
     func frames(of size: Int) -> [UInt8] {
       var bytes: [UInt8] = []
       var rest = payload[...]
@@ -23,7 +23,7 @@ struct FrameTests {
     }
   }
 
-  /// Feeds `bytes` in parts of at most `partSize`; returns the messages that came of them.
+  /// Feeds `bytes` in chunks of at most `partSize`, and returns the reassembled messages.
   private static func assemble(
     _ bytes: [UInt8],
     partSize: Int,

@@ -1,8 +1,8 @@
 import GrapevineCore
 import Testing
 
-/// Pushes, pings, their relays and answers, and questions from node to node are read as they were
-/// written, and nothing else is read as one of them.
+/// Tests that pushes, pings, acks, requests and replies round-trip, and that malformed ones are
+/// rejected.
 struct ProbeRoundTripTests {
   private static let seeds = 0..<300 as Range<UInt64>
 
@@ -32,7 +32,7 @@ struct ProbeRoundTripTests {
     Section.end(head, in: &bytes)
   }
 
-  /// Why `bytes` are not read; nil if they are.
+  /// Returns the error from decoding `bytes`, or nil if they are valid.
   private static func fault(
     in bytes: [UInt8],
     _ read: (Span<UInt8>, inout WireReader) throws(MalformedDatagram) -> Void

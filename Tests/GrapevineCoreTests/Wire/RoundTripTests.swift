@@ -2,7 +2,7 @@ import GrapevineCore
 import GrapevineHashing
 import Testing
 
-/// What is written is read back, for values of chance.
+/// Tests that random values survive encoding and decoding.
 struct RoundTripTests {
   private static let seeds = 0..<300 as Range<UInt64>
 
@@ -13,7 +13,7 @@ struct RoundTripTests {
       : Endpoint(ipv6: random.next(), random.next(), port: port)
   }
 
-  /// A number of any size, large ones as often as small ones.
+  /// Returns a random number whose bit length is roughly uniform.
   static func number(_ random: inout Xoshiro256) -> UInt64 {
     random.next() >> random.below(64)
   }

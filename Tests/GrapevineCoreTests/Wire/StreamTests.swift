@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// An engine whose peers say on streams what nobody would say.
+/// Fuzzes an engine with corrupted stream data.
 struct StreamTests {
   private static let now = Instant(nanoseconds: 1_000_000_000)
 
@@ -18,11 +18,11 @@ struct StreamTests {
     return engine
   }
 
-  /// What each side says while one joins the other.
+  /// The bytes that each side sends during a join.
   private struct Conversation {
     var caller: [UInt8] = []
     var callee: [UInt8] = []
-    /// The two before a word was said, with the stream open.
+    /// Both engines before any bytes were sent, with the stream open.
     var engines: [Engine]
     let outbound: StreamID
     let inbound: StreamID
@@ -50,7 +50,7 @@ struct StreamTests {
     return conversation
   }
 
-  /// Takes all that comes out, as a driver whose sockets never block; returns the streams' bytes.
+  /// Drains all output like a driver whose sockets never block, and returns the stream bytes.
   @discardableResult
   private static func sent(by engine: inout Engine) -> [UInt8] {
     var bytes: [UInt8] = []

@@ -2,9 +2,9 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// The check of names and keys against the standard library's.
+/// Compares the UTF-8 validation of names and keys with the standard library's.
 struct UTF8Tests {
-  /// Bytes on both sides of every border in the table of well-formed sequences.
+  /// Bytes on both sides of every boundary in the table of well-formed sequences.
   private static let edges: [UInt8] = [
     0x00, 0x41, 0x7F, 0x80, 0x8F, 0x90, 0x9F, 0xA0, 0xBF, 0xC0, 0xC1, 0xC2, 0xDF, 0xE0, 0xE1, 0xEC,
     0xED, 0xEE, 0xEF, 0xF0, 0xF1, 0xF3, 0xF4, 0xF5, 0xFF,

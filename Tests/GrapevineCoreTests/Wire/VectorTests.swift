@@ -73,7 +73,7 @@ struct VectorTests {
     return vectors
   }
 
-  /// The bytes that `group` spells in hexadecimal; nil if it is anything else.
+  /// Decodes `group` as hexadecimal bytes, or returns nil if it is anything else.
   private static func decode(_ group: Substring) -> [UInt8]? {
     let digits = group.compactMap { $0.hexDigitValue }
     guard !digits.isEmpty, digits.count == group.count, digits.count.isMultiple(of: 2) else {
@@ -82,7 +82,7 @@ struct VectorTests {
     return stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] * 16 + digits[$0 + 1]) }
   }
 
-  /// Reads today's page, or that of an earlier release if `WIRE_FORMAT` names it.
+  /// Reads the current wire format page, or an earlier release's if `WIRE_FORMAT` gives its path.
   private static func readPage(path: String = #filePath) throws -> String {
     let root = "/" + path.split(separator: "/").dropLast(4).joined(separator: "/")
     let file = getenv("WIRE_FORMAT").map { String(cString: $0) } ?? "\(root)/docs/wire-format.md"

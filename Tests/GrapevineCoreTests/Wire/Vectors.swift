@@ -1,7 +1,6 @@
 import GrapevineCore
 
-/// The examples of `docs/wire-format.md`, made by the code: each name with the bytes that it
-/// stands for.
+/// The named examples of `docs/wire-format.md`, as the code encodes them.
 enum Vectors {
   static let alice = MemberID(name: "alice", generation: 1_000)
   static let bob = MemberID(name: "bob", generation: 2_000)
