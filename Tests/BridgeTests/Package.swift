@@ -1,8 +1,8 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// A package of somebody else's that uses the bridges: a trait of the same name switches each on.
-// CI tests each trait alone, and what is fetched for it.
+// Uses the bridges as a user's package would; each bridge is enabled by the trait of the same name.
+// CI tests each trait alone, and checks which dependencies it fetches.
 let strict: [SwiftSetting] = [
   .enableUpcomingFeature("ExistentialAny"),
   .enableUpcomingFeature("InternalImportsByDefault"),

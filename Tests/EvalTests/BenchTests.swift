@@ -15,7 +15,7 @@ import Testing
   }
 
   @Test(.slow) func `every benchmark can be repeated`() throws {
-    // A debug build takes long to make 100,000 members; `.ci/run bench` runs those.
+    // A debug build is slow to create 100,000 members; `.ci/run bench` runs those benchmarks.
     for benchmark in Benchmark.all where !benchmark.name.hasSuffix("-100000") {
       try benchmark.prepare()(1)
     }
@@ -61,7 +61,7 @@ import Testing
     #expect(Benchmark.named("shard").count == 13)
     #expect(Benchmark.named("shard.owner.ring").isEmpty)
     #expect(Benchmark.allNames.contains("shard.owner"))
-    // The program that prints them has no benchmarks.
+    // The module with the help text can't see the benchmarks, so it has a copy of the list.
     let names = Benchmark.allNames.filter { $0.count { $0 == "." } == 1 }
     let families = "The families are \(names.joined(separator: ", "))."
     #expect(Scenario.explanations[.bench]?.hasSuffix(families) == true)

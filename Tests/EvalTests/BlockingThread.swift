@@ -1,6 +1,7 @@
 import Glibc
 
-/// A thread of its own for what blocks, since the tasks' threads are few and others need them.
+/// Runs blocking work on a dedicated thread, to keep the small cooperative pool free for other
+/// tests.
 enum BlockingThread {
   static func run<Result: Sendable>(
     _ body: @escaping @Sendable () throws -> Result

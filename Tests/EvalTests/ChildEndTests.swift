@@ -7,7 +7,7 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// What a process leaves behind when it is ended from outside.
+/// Tests that `eval` leaves nothing behind when it or its parent is killed.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(1))) struct ChildEndTests {
   private var libraries: [String] {
     getenv("LD_LIBRARY_PATH").map { ["LD_LIBRARY_PATH=\(String(cString: $0))"] } ?? []
@@ -35,7 +35,7 @@ import Testing
       ["/bin/sh", "-c", script],
       environment: libraries
     )
-    // It is told that it started after it has asked to be told of the end.
+    // The child prints "started" only after it has arranged to exit with its parent.
     #expect(waits { parent.output.contains("started") })
     let child = try #require(Int(readFile(number).filter(\.isNumber)))
     #expect(ProcessMemory.resident(of: child) > 0)

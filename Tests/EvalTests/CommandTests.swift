@@ -120,7 +120,7 @@ import Testing
     for scenario in Scenario.allCases {
       for option in Options.table where option.scenarios.contains(scenario) {
         let standard = option.standard(Options(scenario: scenario))
-        // Some defaults are told in words.
+        // Some defaults are described in prose.
         guard option.takesValue, !standard.contains(" "), standard != "none" else {
           continue
         }

@@ -4,7 +4,7 @@ import Testing
 @testable import EvalScenarios
 @testable import GrapevineCommandLine
 
-/// The scenario that sets the model beside what is documented.
+/// Tests of the `compare-detection` scenario, which compares a model with documented results.
 @Suite(.computing, .timeLimit(.minutes(15))) struct CompareDetectionTests {
   private func outcome(_ options: Options) throws -> Outcome {
     try Evaluation.measure(

@@ -6,7 +6,7 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// Configurations side by side.
+/// Tests of the `compare` scenario, which measures several configurations side by side.
 @Suite(.computing, .timeLimit(.minutes(15))) struct CompareTests {
   private func outcome(_ options: Options) throws -> Outcome {
     try Program.measured(options, Progress(isTerminal: false, write: { _ in }))

@@ -3,9 +3,9 @@ import Testing
 
 @testable import EvalScenarios
 
-/// The model of kite's failure detection, held against what is documented of its rule.
+/// Tests that the model of kite's failure detector matches kite's documented behavior.
 @Suite(.computing, .timeLimit(.minutes(15))) struct DirectContactModelTests {
-  /// The models of some seeds after some rounds.
+  /// Returns one model per seed, each run for `rounds` rounds.
   private func models(_ nodes: Int, _ seeds: Range<UInt64>, rounds: Int) -> [DirectContactModel] {
     seeds.map { seed in
       var model = DirectContactModel(nodes: nodes, seed: seed)
@@ -60,7 +60,7 @@ import Testing
 
   /// Phi passes 20 after 20 mean gaps of (N - 1) / 2 rounds.
   ///
-  /// Of these one has passed in the mean when the node crashes.
+  /// On average, one of these gaps has already passed when the node crashes.
   @Test(arguments: [(8, 10), (16, 6), (32, 2), (64, 1)])
   func `at rest a crash is detected after nine and a half rounds per peer`(
     nodes: Int,
@@ -71,19 +71,19 @@ import Testing
     #expect((perPeer / 9.5 - 1).magnitude < 0.1, "\(perPeer) rounds per peer")
   }
 
-  /// The gap made up for two nodes that have not met yet is 2 rounds, and 20 times that is 40.
+  /// Two nodes without contact so far assume a gap of 2 rounds, and 20 such gaps are 40 rounds.
   @Test func `those who have not met within 40 rounds hold each other for down`() {
     let early = models(128, 1..<2, rounds: 40)[0]
     #expect(early.falseDownPairs < early.orderedPairs / 10)
     let late = models(128, 1..<2, rounds: 41)[0]
-    // No exchange of 82 was with the other: (126 / 127) to the power of 82 is 0.52.
+    // The chance that none of a pair's 82 exchanges is with each other is (126/127)^82 = 0.52.
     let notMet = late.falseDownPairs - early.falseDownPairs
     #expect((Double(notMet) / Double(late.orderedPairs) - 0.52).magnitude < 0.05)
     #expect(late.orderedPairs - 2 * late.detectionRounds.count <= late.falseDownPairs)
   }
 
-  /// Both begin an exchange in each round, so that gaps of 0 and 1 take turns, and 10 rounds are 20
-  /// times their mean.
+  /// Both nodes start an exchange in each round, so gaps alternate between 0 and 1, and 20 mean
+  /// gaps are 10 rounds.
   @Test func `two nodes are as regular as clocks`() {
     var model = DirectContactModel(nodes: 2, seed: 1)
     #expect(model.detectionRounds == [41])

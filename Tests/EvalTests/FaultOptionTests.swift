@@ -4,7 +4,7 @@ import Testing
 @testable import EvalScenarios
 @testable import GrapevineCommandLine
 
-/// The options of scenarios in which something goes wrong on purpose.
+/// Tests of the options of scenarios that inject faults.
 @Suite struct FaultOptionTests {
   private func options(_ arguments: String...) throws -> Options {
     guard case .run(let options) = try Command(arguments: arguments) else {
@@ -63,7 +63,7 @@ import Testing
     #expect(PartitionShape("32/32")?.sizes(of: 64) == [32, 32])
     #expect(PartitionShape("1/2/3")?.sizes(of: 6) == [1, 2, 3])
     #expect(PartitionShape("32/32")?.sizes(of: 65) == nil)
-    // Half of all numbers twice, and 66: 64 once the sum has run over.
+    // Int.max twice plus 66 would wrap around to 64.
     let half = "9223372036854775807"
     #expect(PartitionShape("\(half)/\(half)/66")?.sizes(of: 64) == nil)
     #expect(PartitionShape("0.25")?.sizes(of: 64) == [16, 48])

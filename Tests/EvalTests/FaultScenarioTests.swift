@@ -7,7 +7,7 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// What the scenarios make of clusters in which something goes wrong.
+/// Tests of how the scenarios measure and report faults in simulated clusters.
 @Suite(.computing, .timeLimit(.minutes(15))) struct FaultScenarioTests {
   private func options(_ scenario: Scenario, nodes: Int = 8) -> Options {
     var options = Options(scenario: scenario)
@@ -24,7 +24,7 @@ import Testing
     return try Evaluation.measure(Measurement(options: options, progress: progress))
   }
 
-  /// The same with something done to each cluster as it is made.
+  /// Measures like `measure(_:)`, but calls `prepare` on each new cluster.
   private func measure(
     _ options: Options,
     _ prepare: @escaping (SimulatedCluster) -> Void
@@ -74,7 +74,7 @@ import Testing
     var options = options(.detect)
     options.givenRuns = 1
     options.interval = .milliseconds(100)
-    // The cut comes while observers get to know the nodes, long before the patience is over.
+    // The nodes pause while the cluster is still settling, long before the timeout.
     let outcome = try measure(options) { cluster in
       cluster.simulation.plan(at: .zero + .seconds(1)) { simulation in
         for node in 0..<8 { simulation.pause(node) }
@@ -92,7 +92,7 @@ import Testing
       cluster.simulation.plan(at: .zero + .seconds(10)) { $0.isolate([7]) }
     }
     guard case .integer(let count)? = figure(outcome, "false_down") else { return }
-    // The seven call the one down, and the one the seven.
+    // Seven nodes declare the isolated node down, and it declares all seven down.
     #expect(count == 14)
     #expect(outcome.failures.count == 1)
   }
@@ -112,7 +112,7 @@ import Testing
     let outcome = try measure(options) { clusters.append($0) }
     for cluster in clusters { reports += cluster.downReports.count }
     #expect(outcome.failures.isEmpty)
-    // In each run the five call the three down, and the three the five.
+    // In each run, the five nodes declare the other three down, and vice versa.
     #expect(reports == 2 * 2 * 15)
     #expect(try #require(median(outcome, "heal_ms")) > 0)
   }
@@ -133,7 +133,7 @@ import Testing
     var options = options(.partition)
     options.givenRuns = 1
     let outcome = try measure(options) { cluster in
-      // The scenario ends what cuts there are, but not those that come after.
+      // The scenario heals the existing cuts only once, so keep adding new ones.
       for second in 20..<60 {
         cluster.simulation.plan(at: .zero + .seconds(second)) { $0.isolate([7]) }
       }
@@ -227,7 +227,7 @@ import Testing
     for step in 0...40 {
       let now = Instant.zero + .milliseconds(step * 100)
       #expect(meter.isDue(now))
-      // 10 a second, and 100 more at 2 s.
+      // Node 0 sends 10 packets per second, plus a burst of 100 at 2 s.
       meter.add([0: step + (step >= 20 ? 100 : 0), 1: 2 * step], at: now)
     }
     #expect(!meter.isDue(.zero + .milliseconds(4_010)))

@@ -6,7 +6,7 @@ import Testing
 @testable import EvalScenarios
 @testable import eval
 
-/// The scenarios on small clusters of real sockets.
+/// Runs the scenarios on small clusters with real sockets.
 @Suite(.slow, .inTurn, .serialized, .timeLimit(.minutes(1))) struct LoopbackTests {
   private func options(_ scenario: Scenario, nodes: Int) -> Options {
     var options = Options(scenario: scenario)

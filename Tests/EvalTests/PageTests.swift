@@ -7,14 +7,14 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// The page, from a small cluster with invented figures of real sockets.
+/// Tests of the HTML report, using a small simulated cluster and stubbed results for real sockets.
 @Suite(.computing, .timeLimit(.minutes(15))) struct PageTests {
   private static let names = [
     "share", "completion", "spread-by-size", "spread-by-loss", "detection", "trade",
     "detection-by-size", "detection-by-loss", "traffic", "memory",
   ]
 
-  /// What stands for the processes and sockets that a test does not start.
+  /// A stub for the measurements that need real processes and sockets.
   private static func invented(
     _ options: Options,
     _ progress: EvalScenarios.Progress
@@ -27,7 +27,7 @@ import Testing
     return outcome
   }
 
-  /// A page with one of the sizes, of which several tests look at what they are for.
+  /// A report for 16 nodes, generated once and shared by several tests.
   private static let usual = Result { try made(nodes: 16, runs: 3) }
 
   private static func made(
@@ -50,7 +50,7 @@ import Testing
     return (try readFile(options.pagePath), outcome)
   }
 
-  /// The page without what tells of where and when it was made.
+  /// Returns the page without its metadata, such as the date and the machine.
   private func body(_ page: String) -> String {
     page.split(separator: "\n").filter { !$0.hasPrefix("<dt>") }.joined(separator: "\n")
   }
@@ -102,7 +102,7 @@ import Testing
         + "ms until all have it: "
       #expect(figure.contains("\(told)\(PageText.number(time))</title>"), "\(row.text)")
     }
-    // 16 KiB of 16 invented nodes.
+    // The stub reports 16 KiB for 16 nodes.
     #expect(page.contains("Grapevine · nodes: 16 · KiB per node: 16</title>"))
     #expect(page.contains("kite (100 ms) · nodes: 64 · bytes/s per node: 29,583</title>"))
   }
@@ -164,9 +164,9 @@ import Testing
   }
 }
 
-/// A reader of just as much markup as the page has.
+/// A minimal HTML parser, sufficient for the report.
 private enum Markup {
-  /// What is wrong with the page's tags; nil if each is closed in turn.
+  /// Returns the first error in the page's tags, or nil if they are properly nested.
   static func complaint(_ page: String) -> String? {
     var open: [Substring] = []
     var rest = page[...]

@@ -3,7 +3,7 @@ import Testing
 @testable import EvalScenarios
 @testable import eval
 
-/// Where things stand in a plot.
+/// Tests of the scales and coordinates of plots.
 @Suite struct PlotTests {
   @Test func `equal steps of a linear scale are equal lengths`() {
     let scale = Scale(.linear, 0, 25)

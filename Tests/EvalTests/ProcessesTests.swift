@@ -5,13 +5,13 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// Nodes in processes of their own, beside some in this one.
+/// Tests of the `processes` scenario, which mixes nodes in child processes with in-process nodes.
 @Suite(.slow, .inTurn, .serialized, .timeLimit(.minutes(2))) struct ProcessesTests {
   @Test func `memory, bytes and the death of a process are found at both intervals`() async throws {
     var options = Options(scenario: .processes)
     options.givenNodes = 6
     options.givenDuration = .seconds(1)
-    // Long enough that none of the processes waits as long for a processor.
+    // Long enough that no process is starved of processor time for a whole interval.
     options.interval = .milliseconds(200)
     options.slowInterval = .milliseconds(300)
     let program = try NodeTerminal.program
@@ -22,7 +22,7 @@ import Testing
       }
       return try Processes.run(measurement, program: program)
     }
-    // A build for debugging, or with a sanitizer, may take more memory.
+    // A debug or sanitizer build may exceed the memory limit.
     #expect(outcome.failures.allSatisfy { $0.contains("bytes of memory") })
     #expect(outcome.lines.allSatisfy { $0.count <= 80 })
     var fields: [String] = []

@@ -16,7 +16,7 @@ extension Command {
   }
 }
 
-/// The options of a command line that runs something.
+/// Parses a command line that runs a scenario, and returns its options.
 func options(_ arguments: String...) throws -> Options {
   guard case .run(let options) = try Command(arguments: arguments) else {
     throw UsageError("help was read instead of a run")
@@ -24,7 +24,7 @@ func options(_ arguments: String...) throws -> Options {
   return options
 }
 
-/// The options of a command line that runs a node.
+/// Parses the arguments of `eval node`, and returns its options.
 func nodeOptions(_ arguments: [Argument]) throws -> NodeOptions {
   guard case .node(let rest) = try Command(arguments: ["node"] + arguments) else {
     throw UsageError("something else was read")
@@ -32,12 +32,12 @@ func nodeOptions(_ arguments: [Argument]) throws -> NodeOptions {
   return try NodeOptions(arguments: rest, of: Program.node)
 }
 
-/// What is said of a command line that can't be used; nil of one that can.
+/// Returns the error message for an invalid command line, or nil for a valid one.
 func failure(_ arguments: [String]) -> String? {
   failure(of: arguments.map { Argument($0) })
 }
 
-/// What is said of a command line of any bytes that can't be used; nil of one that can.
+/// Like `failure(_:)`, but for arguments that need not be UTF-8.
 func failure(of arguments: [Argument]) -> String? {
   do {
     switch try Command(arguments: arguments) {

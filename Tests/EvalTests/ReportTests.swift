@@ -123,7 +123,7 @@ import Testing
     #expect(screen.text == "at 2\nat 12\n")
   }
 
-  /// A clock and a screen that a test reads.
+  /// A fake clock and terminal.
   private final class Screen {
     var now = Instant.zero
     var text = ""

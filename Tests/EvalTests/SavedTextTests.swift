@@ -5,7 +5,7 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// Files and lines of commands as editors save them.
+/// Tests of input with the encodings, byte-order marks and line endings that editors produce.
 @Suite struct SavedTextTests {
   private let text = """
     {

@@ -5,7 +5,7 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// Clusters of many sizes beside the model.
+/// Tests of the `scale` scenario, which compares clusters of several sizes with a model.
 @Suite(.computing, .timeLimit(.minutes(15))) struct ScaleTests {
   @Test(arguments: [(2, 1), (9, 1), (10, 2), (64, 2), (73, 2), (4_096, 4), (10_000, 5)])
   func `a push takes as many hops as its tree is deep`(nodes: Int, hops: Int) throws {
@@ -52,7 +52,7 @@ import Testing
     #expect(outcome.lines.contains { $0.hasPrefix("keys of a member") })
   }
 
-  // What they take is measured in a process of its own: tests beside it allocate as well.
+  // Sizes are stubbed: real ones need a separate process, because parallel tests allocate too.
   @Test func `what a member takes beyond its own bytes is shared out among its entries`() throws {
     var costs = Outcome()
     MemberCost.report([0, 4], to: &costs) { $0 == 0 ? 160 : 360 }

@@ -7,7 +7,7 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// The scenarios on small simulated clusters of real engines.
+/// Runs the scenarios on small simulated clusters of real engines.
 @Suite(.computing, .timeLimit(.minutes(15))) struct ScenarioTests {
   private func options(_ scenario: Scenario) -> Options {
     var options = Options(scenario: scenario)
@@ -170,7 +170,7 @@ import Testing
       progress: Progress(isTerminal: false, write: { _ in })
     ) { options, seed in
       let cluster = SimulatedCluster(options, seed: seed)
-      // Start and idle rate take less than 60 s, and 40 s later the first run's patience is over.
+      // Startup and the idle measurement take under 60 s; the first run times out 40 s later.
       cluster.simulation.plan(at: .zero + .seconds(20)) { $0.isolate([7]) }
       cluster.simulation.plan(at: .zero + .seconds(75)) { $0.healAll() }
       return cluster

@@ -5,7 +5,7 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// The scenario that compares the algorithms of sharding.
+/// Tests of the `shard` scenario, which compares the sharding algorithms.
 struct ShardTests {
   private func outcome(_ arguments: String...) throws -> Outcome {
     guard case .run(let options) = try Command(arguments: ["shard"] + arguments) else {
@@ -14,7 +14,7 @@ struct ShardTests {
     return try Program.measured(options, Progress(isTerminal: false, write: { _ in }))
   }
 
-  /// The number at the end of a path of members.
+  /// Returns the number at a path of JSON member names.
   private func figure(_ outcome: Outcome, _ path: String...) throws -> Double {
     var value = JSON.object(outcome.figures)
     for name in path {

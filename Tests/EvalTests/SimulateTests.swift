@@ -9,7 +9,7 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// Runs that a seed draws, as the command line asks for them.
+/// Tests of the `simulate` command, which runs random simulations generated from seeds.
 @Suite(.computing, .timeLimit(.minutes(15))) struct SimulateTests {
   private func options(_ arguments: String...) throws -> Options {
     guard case .run(let options) = try Command(arguments: ["simulate"] + arguments) else {
@@ -22,7 +22,7 @@ import Testing
     EvalTests.failure(["simulate"] + arguments)
   }
 
-  /// A run too short to agree in, so that it fails as a real one does.
+  /// Makes short runs; every third seed gets no time to converge, and so fails like a real run.
   private static let hasty: Campaign.SwarmMaker = { seed, _ in
     var options = Swarm.Options()
     options.nodeCount = 2
@@ -171,7 +171,7 @@ import Testing
   }
 }
 
-// One seed.
+// MARK: Single seeds
 extension SimulateTests {
   @Test func `the seed and all that it draws are told first`() throws {
     let lines = Simulate.heading(try options("--seed=0x2A"))
@@ -230,7 +230,7 @@ extension SimulateTests {
   }
 }
 
-/// Lines that were written, by whichever thread.
+/// Collects lines from any thread.
 private final class Lines: Sendable {
   private let lines = Mutex<[String]>([])
 

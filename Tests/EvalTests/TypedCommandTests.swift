@@ -7,9 +7,9 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// Command lines as people type and paste them, and as scripts from other systems have them.
+/// Tests of command lines with typing mistakes, pasted characters and foreign encodings.
 @Suite struct TypedCommandTests {
-  /// `before`, one byte that is `ü` in Latin-1 and nothing in UTF-8, and `after`.
+  /// Joins `before` and `after` with a byte that is `ü` in Latin-1 and invalid in UTF-8.
   private func latin(_ before: String, _ after: String) -> Argument {
     Argument(bytes: Array(before.utf8) + [0xFC] + Array(after.utf8))
   }

@@ -8,7 +8,7 @@ let strict: [SwiftSetting] = [
   .enableUpcomingFeature("MemberImportVisibility"),
 ]
 
-// CI builds without an index, but SwiftPM needs one of the tests.
+// CI builds without an index store, but SwiftPM needs one to discover the tests.
 let indexed: [SwiftSetting] =
   Context.environment["TEST_INDEX"].map { [.unsafeFlags(["-index-store-path", $0])] } ?? []
 

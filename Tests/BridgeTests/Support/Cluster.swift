@@ -1,6 +1,6 @@
 public import Grapevine
 
-/// A configuration for a free loopback port and a quick round.
+/// Returns a configuration with a free loopback port and a short gossip interval.
 public func quickConfiguration(_ name: String) -> Node.Configuration {
   var configuration = Node.Configuration()
   configuration.logSink = nil
@@ -10,7 +10,7 @@ public func quickConfiguration(_ name: String) -> Node.Configuration {
   return configuration
 }
 
-/// Waits until `condition` holds; false if it takes longer than any machine needs.
+/// Waits until `condition` is true; returns false after 20 seconds.
 public func holds(_ condition: () throws -> Bool) async throws -> Bool {
   let clock = ContinuousClock()
   let deadline = clock.now + .seconds(20)

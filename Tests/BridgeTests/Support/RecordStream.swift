@@ -1,20 +1,20 @@
 public import Grapevine
 
-/// A log of warnings and errors that a test waits for.
+/// A log sink that streams warnings and errors, so that a test can wait for them.
 public struct RecordStream: LogSink {
-  /// What was written, as it comes.
+  /// The logged records, in order.
   public let records: AsyncStream<LogRecord>
   private let keeper: AsyncStream<LogRecord>.Continuation
 
-  /// Creates a log with nothing in it.
+  /// Creates an empty log.
   public init() {
     (records, keeper) = AsyncStream.makeStream()
   }
 
-  /// Warnings.
+  /// The sink ignores records below the warning level.
   public var minimumLevel: LogLevel { .warning }
 
-  /// Keeps the record.
+  /// Adds the record to the stream.
   public func log(_ record: LogRecord) {
     keeper.yield(record)
   }

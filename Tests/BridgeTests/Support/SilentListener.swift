@@ -1,20 +1,21 @@
 import Glibc
 
-/// A TCP port on loopback behind which there is no node.
+/// A loopback TCP port that is bound, but not by a node.
 public final class SilentListener: Sendable {
   private let descriptor: CInt
   /// The address and port.
   public let address: String
 
-  /// Why there is no port.
+  /// The port could not be bound.
   public struct NoPort: Error {}
 
-  /// Takes a port, a free one if none is named; if it `accepts` connections then nothing comes by
-  /// them, else it refuses them.
+  /// Binds `port`, or a free port if it is 0.
+  ///
+  /// If `accepts` is true, connections succeed but never receive data; otherwise they are refused.
   public init(accepts: Bool, port: UInt16 = 0) throws(NoPort) {
     descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue), 0)
     var isReused: CInt = 1
-    // Connections of whoever had the port before may not be over yet.
+    // Connections of the port's previous owner may still linger.
     setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &isReused, socklen_t(MemoryLayout<CInt>.size))
     var address = sockaddr_in()
     address.sin_port = port.bigEndian
@@ -35,7 +36,7 @@ public final class SilentListener: Sendable {
     close(descriptor)
   }
 
-  /// Says whether somebody has connected.
+  /// Whether a client has connected.
   public var hasVisitor: Bool {
     var request = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
     return poll(&request, 1, 0) == 1

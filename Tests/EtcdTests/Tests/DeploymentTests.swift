@@ -3,7 +3,7 @@ import GrapevineEtcd
 import Synchronization
 import Testing
 
-/// The ways in which operators set up etcd, and write its address.
+/// Tests of the ways in which operators deploy etcd and write its address.
 @Suite(.timeLimit(.minutes(5))) struct DeploymentTests {
   private final class Warnings: LogSink {
     let lines = Mutex<[String]>([])

@@ -155,7 +155,7 @@ import Testing
 }
 
 @Suite(.timeLimit(.minutes(5))) struct ClusterTests {
-  /// The leader may revoke the lease when it resumes, or not.
+  /// The leader may or may not revoke the lease when it resumes.
   @Test func `After the leader has stalled, a key has one holder with the highest epoch`()
     async throws
   {

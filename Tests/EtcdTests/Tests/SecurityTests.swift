@@ -14,7 +14,7 @@ extension Etcd {
   }
 }
 
-/// Uses writes, reads and the watch.
+/// Passes a lock from one caller to the next, which exercises writes, reads and the watch.
 func handOver(_ store: EtcdLockStore) async throws {
   let epoch = try await Caller(store).epoch
   let waiter = try await Caller(store).queued()

@@ -13,7 +13,7 @@ func now() -> Int {
   return time.tv_sec * 1_000_000_000 + time.tv_nsec
 }
 
-/// Writes without a buffer, which SIGKILL would lose.
+/// Writes a line unbuffered, because SIGKILL would discard a buffer.
 func report(_ line: String) { write(STDOUT_FILENO, line + "\n", line.utf8.count + 1) }
 
 func makeStore(_ endpoints: [String]) async throws -> EtcdLockStore? {
@@ -47,7 +47,7 @@ configuration.seedAddresses = seeds
 configuration.seedInterval = .seconds(1)
 configuration.gossip.interval = .milliseconds(300)
 let node = try Node(configuration)
-// The role stays even if a cut keeps the others from confirming it.
+// The role change applies even if a partition keeps the others from confirming it.
 try? await node.changeShardState(to: .participant)
 
 try await node.withLocks(

@@ -7,10 +7,10 @@ import Testing
 @testable import EvalScenarios
 @testable import GrapevineCommand
 
-/// How `eval node` deals with a name that leads to the node itself, as that of a headless service
-/// does.
+/// Tests of joining through a host name that also resolves to the node itself, as a headless
+/// service's name does.
 @Suite(.inTurn, .timeLimit(.minutes(1))) struct JoiningTests {
-  /// Two places on an address of the loopback that no other test uses.
+  /// Returns two endpoints on a loopback address that no other test uses.
   private func makePlaces(on host: UInt32) -> [Endpoint] {
     [
       Endpoint(ipv4: 0x7F00_0000 + host, port: 7_000),
@@ -18,7 +18,7 @@ import Testing
     ]
   }
 
-  /// Starts a node at a place, for which every name leads to `places`.
+  /// Starts a node at `place` that resolves every host name to `places`.
   private func makeNode(at place: Endpoint, findingAll places: [Endpoint]) throws -> Node {
     var configuration = Node.Configuration()
     configuration.logSink = nil
@@ -67,7 +67,7 @@ import Testing
       Issue.record("it is not alone")
       return
     }
-    // On a busy machine the time may be over before the refusal has come.
+    // On a busy machine, the timeout may expire before the connection is refused.
     #expect(failures.count == 1 && failures.allSatisfy { $0.reason.isSilence })
   }
 

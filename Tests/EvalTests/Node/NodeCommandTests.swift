@@ -78,7 +78,7 @@ import Testing
     ("-v", "node has no option “-v”: eval node --help lists the options"),
     ("10.0.0.7", "node takes only options, not “10.0.0.7”; to join a node there: --join 10.0.0.7"),
     ("--bind", "--bind needs a value: --bind ADDRESS, “:port”"),
-    // The library says what is wrong with an address or a name, and has tests of that.
+    // The reasons for invalid addresses and names come from the library, which tests them.
     ("--bind=7000", "--bind is “7000”: "), ("--bind=localhost:7000", "is “localhost:7000”: "),
     ("--bind=:70000", "--bind is “:70000”: "), ("--join=", "--join is “”: "),
     ("--join=a, b", "--join is “a, b”: "),

@@ -6,9 +6,9 @@ import Testing
 @testable import EvalScenarios
 @testable import GrapevineCommand
 
-/// What `eval node --json` prints, read by a program.
+/// Tests that parse the output of `eval node --json` as a script would.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct NodeJSONLoopbackTests {
-  /// A line, of which each kind has some of these.
+  /// One line of output; each kind of event uses only some of the fields.
   private struct Told: Decodable {
     let time: Double
     let event: String
@@ -53,7 +53,7 @@ import Testing
     }
   }
 
-  /// Every line as an object, which none may fail to be.
+  /// Decodes every line of the node's output; throws if any line is invalid.
   private func told(by node: NodeTerminal) throws -> [Told] {
     let text = node.output
     #expect(text.hasSuffix("\n"))
@@ -82,7 +82,7 @@ import Testing
     let two = try start("--name=web-2", "--join=\(address)", "--label=a \"b\"")
     try await wait(two, #""event": "connected""#)
     try await wait(one, #""name": "web-2""#)
-    // It has joined by stream; its packets come later.
+    // The node joined over TCP, so wait until one of its packets has arrived.
     while !one.output.contains(/"heard": [0-9]/) {
       one.type("members")
       try await Task.sleep(for: .milliseconds(20))
@@ -125,7 +125,7 @@ import Testing
   }
 
   @Test func `whom it told in vain is told, and no time that was not waited for`() async throws {
-    // Nobody is to find out before that the other one is gone.
+    // The long interval keeps the killed node from being declared down before the others leave.
     let options = ["--bind=127.0.0.1:0", "--interval=10s"]
     let one = try NodeTerminal(options + ["--json", "--name=web-1"])
     let address = try await address(of: one)
@@ -149,7 +149,7 @@ import Testing
     let one = try start("--name=web-1")
     let address = try await address(of: one)
     let two = try start("--name=web-2", "--join=\(address)")
-    // A packet of its own, as the stream by which it joined does not count as heard.
+    // Make web-2 send a packet: the stream that it joined over doesn't count as hearing from it.
     try await wait(two, #""event": "connected""#)
     two.type("set life first")
     try await wait(one, #""value": "first""#)

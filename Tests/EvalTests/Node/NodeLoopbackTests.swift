@@ -6,7 +6,7 @@ import Testing
 @testable import EvalScenarios
 @testable import GrapevineCommand
 
-/// `eval node` as it is used: real processes on the loopback, typed at, killed and started again.
+/// End-to-end tests of `eval node`, with real processes that are sent input, killed and restarted.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct NodeLoopbackTests {
   private func first() async throws -> (NodeTerminal, String) {
     let node = try NodeTerminal(
@@ -99,7 +99,7 @@ import Testing
     let next = try await second(joining: address, bind: "127.0.0.22:17946")
     try await one.line("restarted web-2 at 127.0.0.22:17946, a new instance")
     try await next.line("set web-1 role = web")
-    // Without a word to the seed it is found again by those that it left.
+    // The first node restarts without --join, and its former peer reconnects to it.
     one.signal(SIGKILL)
     try await next.line("DOWN web-1")
     let again = try NodeTerminal("--bind=\(address)", "--name=web-1", "--interval=50ms")
@@ -129,14 +129,14 @@ import Testing
   }
 }
 
-// How it ends.
+// MARK: Shutdown
 extension NodeLoopbackTests {
   @Test(arguments: [SIGINT, SIGTERM, SIGHUP])
   func `a signal lets it leave, and a second one ends it at once`(signal: CInt) async throws {
     let (one, address) = try await first()
     let two = try await second(joining: address)
     try await one.line("joined web-2")
-    // Stopped, the other one does not take note, so leaving lasts.
+    // The stopped peer can't acknowledge, so the leave is still pending at the second signal.
     two.stop()
     one.signal(signal)
     try await one.line("stopping on \(StopSignals.name(signal))")
@@ -162,7 +162,7 @@ extension NodeLoopbackTests {
     let (one, address) = try await first()
     let two = try await second(joining: address, input: input)
     try await one.line("joined web-2")
-    // Where it was closed, no socket may have its place.
+    // If standard input was closed, a socket must not get descriptor 0.
     #expect(two.firstFile == "/dev/null")
     let before = two.processorTime
     try await Task.sleep(for: .seconds(1))
@@ -191,14 +191,14 @@ extension NodeLoopbackTests {
   @Test func `an output that nobody reads does not keep it from leaving`() async throws {
     let one = try NodeTerminal("--bind=127.0.0.1:0", reader: .nobody)
     one.type(String(repeating: "help\n", count: 1_000))
-    // Its pipe takes no more than 64 KiB, and what it is to say is ten times that.
+    // The pipe has room for 64 KiB, and the output is ten times that.
     while one.unreadSize < 40_000 { try await Task.sleep(for: .milliseconds(10)) }
     one.signal(SIGTERM)
     #expect(try await one.status() == 0)
   }
 }
 
-/// The one of two whose process ends first.
+/// Returns the node whose process exits first.
 private func firstToEnd(_ one: NodeTerminal, _ other: NodeTerminal) async throws -> NodeTerminal {
   while true {
     if one.hasEnded { return one }
@@ -207,7 +207,7 @@ private func firstToEnd(_ one: NodeTerminal, _ other: NodeTerminal) async throws
   }
 }
 
-// How it begins.
+// MARK: Startup
 extension NodeLoopbackTests {
   @Test func `a port that another has ends it with a word on that`() async throws {
     let (one, address) = try await first()

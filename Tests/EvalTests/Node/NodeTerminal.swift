@@ -4,18 +4,18 @@ import GrapevineTransport
 @testable import EvalScenarios
 @testable import GrapevineCommandLine
 
-/// `eval node` as a person has it at a terminal: the built program in a process of its own.
+/// Runs the built `eval node` in a child process, types commands into it and reads its output.
 ///
-/// The process is killed when nobody holds this any more.
+/// The process is killed when this object is deinitialized.
 final class NodeTerminal: Sendable {
-  /// What the process has as standard input.
+  /// The process's standard input.
   enum Input {
     case typed
     case empty
     case closed
   }
 
-  /// Who reads what the process prints.
+  /// How much of the process's output is read.
   enum Reader {
     case toTheEnd
     case firstLine
@@ -31,7 +31,7 @@ final class NodeTerminal: Sendable {
   let arguments: [Argument]
   private let process: pid_t
   private let input: CInt
-  /// The end of the output where nobody reads it.
+  /// The read end of the output pipe, if the reader is `.nobody`.
   private let unread: CInt?
   private let state: Locked<State>
 
@@ -61,8 +61,8 @@ final class NodeTerminal: Sendable {
     words.append(nil)
     defer { for word in words { free(word) } }
     var id: pid_t = 0
-    // A process ends with its node in its hands, and a sanitizer can't see that Swift still holds
-    // what weak references lead to.
+    // The process exits while its node is still alive, and the leak sanitizer would report objects
+    // that Swift reaches through weak references.
     let option = strdup("ASAN_OPTIONS=detect_leaks=0")
     defer { free(option) }
     var environment = [option]
@@ -124,18 +124,18 @@ extension NodeTerminal {
     }
   }
 
-  /// The process's number.
+  /// The process ID.
   var number: Int { Int(process) }
 
-  /// What was printed so far, without the times.
+  /// The lines printed so far, without their timestamps.
   var lines: [String] { state.withLock { Self.lines(of: $0.output) } }
 
-  /// What was printed so far, as it was printed.
+  /// The raw output so far.
   var output: String { state.withLock { $0.output } }
 
   var errors: String { state.withLock { $0.errors } }
 
-  /// Everything there is to know when a test fails.
+  /// The arguments, exit status, output and errors, for failure messages.
   var transcript: String {
     state.withLock { "\(arguments): \($0.status ?? -1)\n\($0.output)\n\($0.errors)" }
   }
@@ -153,7 +153,8 @@ extension NodeTerminal {
     }
   }
 
-  /// Waits for a line that begins so, behind its time, and was printed after `count` others.
+  /// Waits for a line that begins with `start` after its timestamp, skipping the first `count`
+  /// lines.
   @discardableResult
   func line(_ start: String, after count: Int = 0) async throws -> String {
     try await wait("“\(start)”") { state in
@@ -168,14 +169,15 @@ extension NodeTerminal {
     }
   }
 
-  /// Where the node is.
+  /// Waits for the node to start, and returns its address.
   func address() async throws -> String {
     let line = try await line("started")
     let place = line.split(separator: " ").drop { $0 != "at" }.dropFirst().first
     return place.map { String($0.prefix { $0 != "," }) } ?? ""
   }
 
-  /// The status that the process ends with; 256 and the signal for one that a signal ends.
+  /// Waits for the exit status, which is 256 plus the signal's number if a signal killed the
+  /// process.
   func status() async throws -> CInt {
     try await wait("the end") { $0.status }
   }
@@ -195,21 +197,21 @@ extension NodeTerminal {
     while waitid(P_PID, id_t(process), &info, WSTOPPED | WNOWAIT) != 0, !hasEnded {}
   }
 
-  /// What the process has as its first file, which is to be standard input.
+  /// The path of the process's descriptor 0.
   var firstFile: String {
     var path = [CChar](repeating: 0, count: Int(PATH_MAX))
     let count = readlink("/proc/\(process)/fd/0", &path, path.count)
     return String(decoding: path.prefix(max(0, count)).map { UInt8(bitPattern: $0) }, as: UTF8.self)
   }
 
-  /// The bytes that wait for a reader who does not read.
+  /// The number of unread bytes in the output pipe.
   var unreadSize: Int {
     var count: CInt = 0
     guard let unread, ioctl(unread, UInt(FIONREAD), &count) == 0 else { return 0 }
     return Int(count)
   }
 
-  /// The processor time that the process has taken so far.
+  /// The processor time that the process has used so far.
   var processorTime: Duration {
     var clock: clockid_t = 0
     var time = timespec()
@@ -219,7 +221,7 @@ extension NodeTerminal {
     return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
   }
 
-  /// The lines without the times before them, and with one blank in place of several.
+  /// Splits the output into lines, strips their timestamps and collapses runs of spaces.
   private static func lines(of output: String) -> [String] {
     output.split(separator: "\n").map { line in
       let words = line.split(separator: " ")
@@ -246,7 +248,8 @@ extension NodeTerminal {
     let read: CInt
     let write: CInt
 
-    /// A socket can be written to without a signal if nobody reads it any more.
+    /// Creates a pipe, or a socket pair, which can be written without SIGPIPE after its reader
+    /// exits.
     init(isSocket: Bool = false) throws {
       var ends: [CInt] = [-1, -1]
       let type = CInt(SOCK_STREAM.rawValue)
@@ -270,7 +273,7 @@ extension NodeTerminal {
     return spawn(&attributes)
   }
 
-  /// The program is built into the folder that the test runner is in.
+  /// The path of `eval`, which is built into the same folder as the test runner.
   static var program: String {
     get throws {
       var path = [CChar](repeating: 0, count: Int(PATH_MAX))
@@ -293,7 +296,7 @@ extension NodeTerminal {
       let count = Glibc.read(descriptor, &buffer, buffer.count)
       guard count > 0 else { return }
       rest += buffer[..<count]
-      // Whole lines are whole characters.
+      // Decode only complete lines, so that no UTF-8 sequence is split.
       guard let end = rest.lastIndex(of: UInt8(ascii: "\n")) else { continue }
       lineCount += rest[...end].count { $0 == UInt8(ascii: "\n") }
       body(String(decoding: rest[...end], as: UTF8.self))
@@ -304,7 +307,7 @@ extension NodeTerminal {
 
   private static func awaitEnd(of process: pid_t, _ state: Locked<State>) {
     var info = siginfo_t()
-    // The process stays known until the lock is held, so that no signal hits a stranger.
+    // Reap the process only under the lock, so that `signal` can't hit a reused process ID.
     while waitid(P_PID, id_t(process), &info, WEXITED | WNOWAIT) != 0 {}
     state.withLockNotifying { state in
       var status: CInt = 0

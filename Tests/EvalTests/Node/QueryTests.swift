@@ -9,7 +9,7 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// What `grapevine` prints of real nodes.
+/// Tests of what the `grapevine` command prints about real nodes.
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct QueryTests {
   private func makeNode(
     _ name: String = "web-1",
@@ -40,7 +40,7 @@ import Testing
     }
   }
 
-  /// What a terminal shows, be it an answer or an error, with single blanks.
+  /// Returns the terminal output or the error of a query, with runs of spaces collapsed.
   private func ask(_ kind: Subcommand, _ node: Node, _ words: String...) async -> String {
     do {
       let bytes = try await bytes(kind, ["\(node.address)"] + words, isTerminal: true)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import GrapevineCommandLine
 
-/// `node` with commands from a file, and with commands of its own for topics.
+/// Tests of `node` with scripted input, and with shell commands that handle topics.
 @Suite(.inTurn, .timeLimit(.minutes(3))) struct ScriptedNodeTests {
   @Test func `a script can have comments and CR line ends`() async throws {
     let node = try NodeTerminal("--bind=127.0.0.1:0", "--name=a", "--fail-on-error")

@@ -6,7 +6,7 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-/// What the system hands to a real process: bytes, and whatever a script has at its line ends.
+/// Tests of a real process with arguments and input that aren't UTF-8 or have stray line endings.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(1))) struct TypedNodeTests {
   @Test func `two labels in Latin-1 don't become one cluster`() async throws {
     for letter: UInt8 in [0xE4, 0xFC] {

@@ -2,7 +2,7 @@ import FuzzTargets
 import Glibc
 
 #if Fuzzing
-  /// What libFuzzer calls with each input; `FUZZ_TARGET` names what the input is for.
+  /// The libFuzzer entry point, which passes each input to the target named by `FUZZ_TARGET`.
   @_cdecl("LLVMFuzzerTestOneInput")
   public func fuzzOneInput(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     target.run(Array(UnsafeBufferPointer(start: start, count: count)))
@@ -18,7 +18,7 @@ import Glibc
     return target
   }()
 #else
-  /// Plays inputs that were kept: `fuzz TARGET FILE…`.
+  /// Replays saved inputs: `fuzz TARGET FILE…`.
   @main
   struct Replay {
     static func main() {

@@ -1,12 +1,12 @@
 import GrapevineCore
 import GrapevineHashing
 
-/// Who there is in the fuzzer's world: members, their addresses, and those who only claim to be.
+/// The fixed names, addresses and forged identities that the fuzzer uses.
 struct Cast {
   static let label = PacketHeader.hash(label: nil)
   static let names = ["a", "b", "c", "d", "e \u{E9}", "f"]
 
-  /// The addresses of the members in order, and behind them of strangers.
+  /// The members' addresses in order, followed by addresses of unknown senders.
   static let endpoints: [Endpoint] = (0..<8).map { index in
     index < 7
       ? Endpoint(ipv4: 0x0A00_0001 + UInt32(index), port: 7_000)
@@ -47,16 +47,16 @@ struct Cast {
     }
   }
 
-  /// An identity that has the key of another one.
+  /// Returns an identity whose member key collides with `key`.
   ///
-  /// XXH64 is no cryptographic hash: behind a name of eight bytes each key has its generation.
+  /// XXH64 isn't cryptographic: for any eight-byte name, some generation produces the given key.
   static func impostor(of key: MemberKey, letter: UInt8) -> Identity {
     let name = Array("twin of ".utf8.dropLast()) + [letter]
     return Identity(name: name, generation: XXH64Inversion.last(of: key.rawValue, behind: name))
   }
 }
 
-/// XXH64 of 16 bytes, turned back.
+/// Inverts XXH64 for 16-byte inputs.
 enum XXH64Inversion {
   private static let prime1: UInt64 = 0x9E37_79B1_85EB_CA87
   private static let prime2: UInt64 = 0xC2B2_AE3D_27D4_EB4F
@@ -64,7 +64,8 @@ enum XXH64Inversion {
   private static let prime4: UInt64 = 0x85EB_CA77_C2B2_AE63
   private static let prime5: UInt64 = 0x27D4_EB2F_1656_67C5
 
-  /// The eight bytes, as a little-endian number, that make `hash` behind eight others.
+  /// Returns the eight bytes, as a little-endian number, that hash to `hash` when appended to
+  /// `first`.
   static func last(of hash: UInt64, behind first: [UInt8]) -> UInt64 {
     let word = first.prefix(8).reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
     let lane = rotate(word &* prime2, 31) &* prime1
@@ -83,7 +84,7 @@ enum XXH64Inversion {
     value << count | value >> (64 - count)
   }
 
-  /// What an odd number is to be multiplied with to give one (Newton).
+  /// Returns the multiplicative inverse of an odd number modulo 2^64, by Newton's method.
   private static func inverse(_ number: UInt64) -> UInt64 {
     var result = number
     for _ in 0..<6 { result = result &* (2 &- number &* result) }

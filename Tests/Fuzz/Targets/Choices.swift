@@ -1,4 +1,4 @@
-/// The bytes of an input, read as choices; behind their end every choice is the first one.
+/// Reads a fuzz input as a sequence of choices, which are all zero once the input is exhausted.
 package struct Choices {
   private let bytes: [UInt8]
   private var offset = 0
@@ -20,7 +20,7 @@ package struct Choices {
 
   mutating func flag() -> Bool { byte() & 1 == 1 }
 
-  /// A number of any size, small ones in a single byte.
+  /// Returns a number of any magnitude; small numbers consume only one byte.
   mutating func number() -> UInt64 {
     let byte = byte()
     switch byte {
@@ -28,7 +28,7 @@ package struct Choices {
     case 224..<232: return fixed(2)
     case 232..<240: return fixed(8)
     case 240..<248: return UInt64.max - UInt64(byte - 240)
-    // On both sides of where a number takes a byte, or a bit, more.
+    // Values at the boundaries where a varint grows by a byte.
     default: return (UInt64(1) << (7 * UInt64(byte - 247))) &- UInt64(byte & 1)
     }
   }
@@ -37,7 +37,7 @@ package struct Choices {
     (0..<size).reduce(0) { sum, _ in sum << 8 | UInt64(byte()) }
   }
 
-  /// The next bytes, fewer than `count` where the input ends.
+  /// Returns the next `count` bytes, or fewer at the end of the input.
   mutating func take(_ count: Int) -> ArraySlice<UInt8> {
     let end = min(bytes.count, offset + count)
     defer { offset = end }

@@ -1,8 +1,9 @@
 import GrapevineCore
 
-// What holds while nobody but the engines has said anything.
+// The invariants that hold as long as no traffic has been forged.
 extension Cluster {
-  /// Nobody sends what another can't read, and nobody holds what its owner has not written.
+  /// Checks that no engine received a malformed packet, and that replicas contain only their
+  /// owner's writes.
   func checkHonesty() {
     let owners = subjects.indices.map { subjects[$0].engine.localMember(now: now) }
     for index in subjects.indices {
@@ -30,7 +31,7 @@ extension Cluster {
     demand(replica.address == owner.address, "\(replica.id) is not at \(replica.address)")
     for entry in replica.allEntries {
       guard let own = owner.allEntries.first(where: { $0.key.hasSameBytes(as: entry.key) }) else {
-        // It was deleted, and its tombstone is gone.
+        // The owner deleted the key and has compacted its tombstone.
         continue
       }
       demand(own.version >= entry.version, "\(replica.id) has not written \(entry)")

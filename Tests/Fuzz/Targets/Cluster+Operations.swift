@@ -1,8 +1,8 @@
 import GrapevineCore
 
-// What an input lets happen.
+// The operations that a fuzz input can apply to a cluster.
 extension Cluster {
-  /// Lets the input decide what happens, step by step.
+  /// Runs the operations that the input selects, and checks invariants along the way.
   mutating func play(_ forger: inout Forger) {
     for step in 0..<Self.stepLimit where !forger.choices.isAtEnd {
       self.step(&forger)
@@ -68,7 +68,7 @@ extension Cluster {
     }
   }
 
-  // MARK: The owner
+  // MARK: API calls
 
   private mutating func update(_ index: Int, _ forger: inout Forger) {
     let choice = forger.choices.byte()
@@ -133,7 +133,7 @@ extension Cluster {
 
   // MARK: The network
 
-  /// Delivers, loses or doubles some of the packets on their way, from any place among them.
+  /// Delivers, drops, duplicates or reorders some of the packets in flight.
   private mutating func carry(_ forger: inout Forger) {
     let choice = forger.choices.byte()
     var place = choice & 1 == 0 ? 0 : forger.choices.below(Self.packetLimit)
@@ -148,7 +148,7 @@ extension Cluster {
     }
   }
 
-  /// Lets time pass for nobody in particular: whoever acts next finds it late.
+  /// Advances the clock without running any timers, so the next engine to act finds them overdue.
   private mutating func pass(_ forger: inout Forger) {
     let choice = forger.choices.byte()
     let count = Int(choice >> 2)
@@ -183,7 +183,7 @@ extension Cluster {
     .ended, .refused, .unreachable, .timedOut, .reset, .exhausted,
   ]
 
-  // MARK: Liars
+  // MARK: Forged traffic
 
   private mutating func spoilPacket(_ forger: inout Forger) {
     guard !packets.isEmpty else { return }
@@ -201,7 +201,7 @@ extension Cluster {
     touch(index) { $0.receive(bytes, from: source, now: $1) }
   }
 
-  /// Says something on a stream: one that is open, or a new one.
+  /// Sends forged frames on an open stream or a new one.
   private mutating func forgeFrames(_ index: Int, _ forger: inout Forger) {
     isHonest = false
     let choice = forger.choices.byte()

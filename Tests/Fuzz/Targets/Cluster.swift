@@ -1,23 +1,23 @@
 import GrapevineCore
 
-/// A few engines, the packets between them, and a clock that the input turns.
+/// A few engines, the network between them, and a clock that the fuzz input controls.
 struct Cluster {
   var subjects: [Subject] = []
   var now = Self.start
-  /// Packets on their way.
+  /// The packets in flight.
   var packets: [Packet] = []
-  /// Says that nobody has said anything yet but the engines themselves.
+  /// Whether all traffic so far has come unmodified from the engines.
   var isHonest = true
-  /// All identities that ever were.
+  /// Every identity that an engine has had.
   private var lives: [MemberID] = []
   private var seed: UInt64 = 1
   let setting: Setting
-  /// How many deadlines an input may still let pass: they take the most time.
+  /// How many more deadlines the input may run; they are the most expensive operation.
   var deadlinesLeft = 16
 
-  /// Not the clock's start: something may have happened before.
+  /// The start time, which is nonzero so that earlier instants exist.
   static let start = Instant(nanoseconds: 3_600_000_000_000)
-  /// The most packets that are on their way; the oldest is lost then.
+  /// The maximum number of packets in flight; beyond it, the oldest is dropped.
   static let packetLimit = 64
 
   struct Packet {
@@ -47,7 +47,7 @@ struct Cluster {
     )
   }
 
-  /// Ends an engine as a crash does, and starts another at its address.
+  /// Crashes an engine, and starts a new one at its address.
   mutating func restart(_ index: Int, as id: MemberID) {
     if isHonest { checkHonesty() }
     subjects[index] = subject(index, id)
@@ -59,21 +59,21 @@ struct Cluster {
     collect()
   }
 
-  /// Of two lives with the very same identity nobody can say which one has written what.
+  /// Records an identity; reusing one turns off the honesty checks, as writes can't be attributed.
   private mutating func noteLife(_ id: MemberID) {
     if lives.contains(id) { isHonest = false }
     lives.append(id)
   }
 
-  // MARK: What the engines do
+  // MARK: Engine input and output
 
-  /// Gives an engine an input and takes what comes of it.
+  /// Gives an engine an input, and collects its output.
   mutating func touch(_ index: Int, _ body: (inout Subject, Instant) -> Void) {
     body(&subjects[index], now)
     collect()
   }
 
-  /// Moves what the engines have sent to where it is on its way.
+  /// Moves the engines' outgoing packets into the network.
   mutating func collect() {
     for index in subjects.indices {
       for outgoing in subjects[index].outbox {
@@ -93,7 +93,7 @@ struct Cluster {
     sever()
   }
 
-  /// Lets those hear of it whose connections were broken off.
+  /// Resets the other ends of aborted connections.
   private mutating func sever() {
     for index in subjects.indices where !subjects[index].severed.isEmpty {
       let severed = subjects[index].severed
@@ -114,8 +114,9 @@ struct Cluster {
 
   // MARK: Time
 
-  /// Lets time pass by one deadline after the other, and everything arrive that is sent; `mute` is
-  /// cut off.
+  /// Advances through the next deadlines, and delivers all traffic after each.
+  ///
+  /// The engine at index `mute` is cut off and runs no timers.
   mutating func run(deadlines: Int, mute: Int? = nil) {
     for _ in 0..<deadlines {
       var next = Instant.never
@@ -132,7 +133,7 @@ struct Cluster {
     }
   }
 
-  /// Lets everything arrive that is on its way, within bounds.
+  /// Delivers all traffic in flight, for a bounded number of rounds.
   mutating func settle(mute: Int? = nil) {
     for _ in 0..<24 where !packets.isEmpty || hasStreamWork(mute: mute) {
       let arriving = packets
@@ -150,7 +151,7 @@ struct Cluster {
     }
   }
 
-  /// Not the sockets: whoever holds on to them makes each write copy all that waits in them.
+  /// Returns IDs rather than sockets, because a retained socket makes each write copy its buffer.
   private func socketIDs(of index: Int, mute: Int?) -> [StreamID] {
     var ids: [StreamID] = []
     for position in subjects[index].sockets.indices
@@ -161,7 +162,7 @@ struct Cluster {
   }
 
   private func hasStreamWork(mute: Int?) -> Bool {
-    // By index: to copy an engine is cheap, and not free.
+    // Iterate by index to avoid copying the engines.
     subjects.indices.contains { index in
       index != mute
         && subjects[index].sockets.contains {
@@ -173,7 +174,7 @@ struct Cluster {
 
   // MARK: Streams
 
-  /// Lets one connection go on: it comes about, carries up to `byteCount` bytes, or ends.
+  /// Advances one connection: establishes it, transfers up to `byteCount` bytes, or closes it.
   mutating func serve(_ index: Int, _ id: StreamID, byteCount: Int) {
     guard let position = subjects[index].socketIndex(id) else { return }
     if subjects[index].sockets[position].isConnecting {
@@ -208,7 +209,7 @@ struct Cluster {
     touch(index) { $0.opened(socket.id, now: $1) }
   }
 
-  /// Ends a connection at both ends.
+  /// Closes both ends of a connection.
   mutating func cut(
     _ index: Int,
     _ id: StreamID,

@@ -1,6 +1,6 @@
-/// Ends the process with `message` unless `condition` holds: that is how a fuzzer is told.
+/// Traps with `message` unless `condition` is true, which is how the fuzzer detects a failure.
 ///
-/// Unlike `precondition` it tells the message in a release build, too.
+/// Unlike `precondition`, it also prints the message in a release build.
 @inline(__always)
 func demand(
   _ condition: Bool,

@@ -1,7 +1,8 @@
 import GrapevineCore
 
 extension Forger {
-  /// A record about one of a few channels, or about one that the engine has spoken of.
+  /// Returns a record for one of a few fixed channels, or for the channel that the engine last
+  /// used.
   mutating func channelRecord() -> ChannelRecord {
     let choice = choices.byte()
     let id = choice & 0x20 == 0 ? ChannelID(choice >> 6) : channel
@@ -34,7 +35,7 @@ extension Forger {
 }
 
 extension Subject {
-  /// Has the engine broadcast, or ask a member.
+  /// Makes the engine broadcast a message or ask a member a question.
   mutating func sendMessage(_ choice: UInt8, now: Instant) {
     let payload = [UInt8](repeating: choice, count: Int(choice >> 3) * 100)
     let names = [Cast.id(Int(choice & 3)).name]

@@ -1,7 +1,7 @@
 import GrapevineCore
 
 extension Forger {
-  /// A message in a frame, or in several.
+  /// Returns a message, encoded as one or two frames.
   mutating func frames() -> [UInt8] {
     let choice = choices.byte()
     let kind = FrameKind.allCases[Int(choice & 15) % FrameKind.allCases.count]
@@ -77,7 +77,7 @@ extension Forger {
     appendIntroduction(to: &payload)
   }
 
-  /// Who someone is, and how: what a greeting must have.
+  /// Appends the identity and status that a handshake must contain.
   private mutating func appendIntroduction(to payload: inout [UInt8]) {
     let identity = identity()
     let head = Section.begin(identity.key, in: &payload)

@@ -5,7 +5,7 @@ extension Forger {
     for _ in 0...choices.below(3) { appendSection(about: nil, to: &bytes) }
   }
 
-  /// Appends a section about `key`, or about someone whom the input names.
+  /// Appends a section about `key`, or if it is nil, about a member that the input selects.
   mutating func appendSection(about key: MemberKey?, to bytes: inout [UInt8]) {
     let fields = choices.byte()
     let identity = fields & 0x41 == 0 && key != nil ? nil : identity()
@@ -71,7 +71,7 @@ extension Forger {
     return overflow ? .max : sum
   }
 
-  /// Appends an entry, mostly one version after the last.
+  /// Appends an entry, usually one or two versions after the previous entry.
   private mutating func appendEntry(to bytes: inout [UInt8]) {
     let choice = choices.byte()
     bytes.appendVarint(choice & 0x80 == 0 ? 1 + UInt64(choice >> 6 & 1) : choices.number())
@@ -90,6 +90,6 @@ extension Forger {
     bytes += [UInt8](repeating: choice, count: size)
   }
 
-  /// The keys that members give values to.
+  /// The keys that members write.
   static let keys = ["k", "l", "m", "n", "\u{FC}", "o"]
 }

@@ -1,18 +1,20 @@
 import GrapevineCore
 
-/// Makes packets and frames out of an input's choices: well-formed ones at first, so that inputs
-/// reach behind the format's checks, and ones with a fault where the input says so.
+/// Builds packets and frames from a fuzz input.
+///
+/// They are well-formed by default, so that they get past format validation, and are corrupted only
+/// where the input says so.
 struct Forger {
   var choices: Choices
-  /// Sequence numbers that the engine has used, so that answers find their questions.
+  /// Sequence numbers that the engine has used, so that forged replies can match its requests.
   var sequences: [SequenceNumber] = []
-  /// The number by which the engine tells itself from a twin, if it was heard.
+  /// The instance number from the engine's handshake, which it uses to detect name conflicts.
   var instance: UInt64 = 0
-  /// The channel that the engine spoke of last, and its clock.
+  /// The channel that the engine last sent on, and the engine's current time.
   var channel: ChannelID = 0
   var clock = Instant.zero
 
-  // MARK: Who
+  // MARK: Identities
 
   mutating func identity() -> Cast.Identity {
     let choice = choices.byte()
@@ -56,7 +58,7 @@ struct Forger {
 
   // MARK: Packets
 
-  /// A datagram with a header that the engine takes, and a body of some kind.
+  /// Returns a datagram with a valid header and a body of any kind, optionally corrupted.
   mutating func datagram() -> [UInt8] {
     let choice = choices.byte()
     let kind = PacketKind.allCases[Int(choice & 15) % PacketKind.allCases.count]
@@ -68,7 +70,7 @@ struct Forger {
     return bytes
   }
 
-  /// The input's own bytes behind a header that is right unless the input says otherwise.
+  /// Returns raw input bytes, preceded by a valid header unless the input omits it.
   mutating func rawDatagram() -> [UInt8] {
     let choice = choices.byte()
     var bytes: [UInt8] = []
@@ -200,7 +202,7 @@ struct Forger {
     return entries
   }
 
-  /// Cuts, doubles or overwrites a part.
+  /// Truncates the bytes, or overwrites, duplicates or inserts some.
   mutating func spoil(_ bytes: inout [UInt8]) {
     guard !bytes.isEmpty else { return }
     let place = (Int(choices.byte()) << 8 | Int(choices.byte())) % bytes.count

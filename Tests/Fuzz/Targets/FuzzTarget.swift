@@ -1,15 +1,15 @@
 import GrapevineCore
 
-/// What a fuzzer can be set upon: each takes bytes, and ends the process where something is wrong.
+/// The fuzz targets, each of which runs an input and traps if an invariant is violated.
 package enum FuzzTarget: String, CaseIterable, Sendable {
-  /// Datagrams of several senders to one engine, and the readers of each.
+  /// Datagrams from several senders to one engine, which also exercise the packet parsers.
   case datagrams
-  /// Streams to and from one engine, whatever is said on them and in whatever pieces.
+  /// Streams to and from one engine, with arbitrary content and chunk boundaries.
   case frames
-  /// Two to four engines, a network between them, and now and then a liar.
+  /// Two to four engines on a network, with occasional forged traffic.
   case engine
 
-  /// Plays an input; the first byte says where it begins.
+  /// Runs an input, whose first byte selects the starting cluster.
   package func run(_ bytes: [UInt8]) {
     var forger = Forger(choices: Choices(bytes))
     let start = Int(forger.choices.byte())

@@ -8,8 +8,10 @@ extension RoundTrip {
     while !reader.isAtEnd { check(try Section.read(bytes, &reader), bytes) }
   }
 
-  /// Fields come in any order, and unknown ones are passed over: so not the bytes, but what they
-  /// say must be the same when it is written and read again.
+  /// Checks that a section has the same content after it is encoded and parsed again.
+  ///
+  /// The original bytes can't be compared, because fields come in any order and unknown ones are
+  /// skipped.
   static func check(_ section: Section, _ bytes: Span<UInt8>) {
     let written = write(section, bytes)
     do throws(MalformedDatagram) {

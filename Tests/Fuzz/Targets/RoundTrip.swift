@@ -1,9 +1,9 @@
 import GrapevineCore
 
-/// What the readers take, the writers write again as it was.
+/// Checks that whatever the parsers accept is encoded back to the same bytes.
 enum RoundTrip {
-  /// Reads a datagram as far as it can be read without an engine; what is well-formed must come out
-  /// the same when it is written.
+  /// Parses a datagram as far as possible without an engine, and checks that it encodes back to the
+  /// same bytes.
   static func check(datagram bytes: [UInt8], label: UInt32) throws(MalformedDatagram) {
     let span = bytes.span
     let header = try PacketHeader.read(span, label: label)
@@ -42,7 +42,7 @@ enum RoundTrip {
     demand(reader.isAtEnd, "\(header.kind) was not read to its end")
   }
 
-  /// Reads a message of a stream in the same way.
+  /// Checks a stream message in the same way as a datagram.
   static func check(message bytes: [UInt8], _ kind: FrameKind) throws(MalformedDatagram) {
     let span = bytes.span
     var reader = WireReader(0..<bytes.count)
@@ -69,7 +69,7 @@ enum RoundTrip {
     demand(hasPrefix(bytes, again), "\(kind) is read and written as another")
   }
 
-  /// The messages in the bytes of a stream do not depend on the pieces that those come in.
+  /// Checks that a stream yields the same messages however its bytes are split into chunks.
   static func checkAssembly(of bytes: [UInt8], messageLimit: Int, pieceSize: Int) {
     let whole = messages(in: bytes, messageLimit: messageLimit, pieceSize: max(1, bytes.count))
     let pieces = messages(in: bytes, messageLimit: messageLimit, pieceSize: pieceSize)
@@ -81,7 +81,7 @@ enum RoundTrip {
     }
   }
 
-  /// As `starts(with:)`, which a fuzzer follows byte by byte.
+  /// Like `starts(with:)`, but avoids a loop that the fuzzer would trace byte by byte.
   private static func hasPrefix(_ bytes: [UInt8], _ prefix: [UInt8]) -> Bool {
     bytes.count == prefix.count ? bytes == prefix : Array(bytes.prefix(prefix.count)) == prefix
   }

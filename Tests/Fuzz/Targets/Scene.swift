@@ -1,8 +1,8 @@
 import GrapevineCore
 
-/// Clusters that have lived for a while: made once, and copied for each input.
+/// The starting states for fuzz inputs, built once and copied for each input.
 enum Scene {
-  /// Clusters in each setting, from new ones to those that have gone through what a cluster can.
+  /// Clusters for each setting, from new ones to ones with restarts, departures and failures.
   static let clusters: [Cluster] =
     [.usual, .tight, .withoutPush].flatMap { setting in
       [
@@ -28,7 +28,8 @@ enum Scene {
     return cluster
   }
 
-  /// One has left, one is down, one came back in a later life, and some keys are deleted.
+  /// Returns a cluster in which one member has left, one is down, one has restarted, and some keys
+  /// are deleted.
   private static func lived(_ setting: Setting) -> Cluster {
     var cluster = joined(4, setting)
     for index in 0..<4 {
@@ -46,7 +47,7 @@ enum Scene {
     return cluster
   }
 
-  /// The first knows many members, of which it has heard and no more.
+  /// Returns a cluster whose first engine knows many members only through gossip.
   private static func crowded() -> Cluster {
     var cluster = joined(2, .wide)
     cluster.isHonest = false
@@ -68,8 +69,8 @@ enum Scene {
     return cluster
   }
 
-  /// The first holds more than fits in packets, one value more than fits in a frame, and has
-  /// compacted some of it.
+  /// Returns a cluster whose first engine has too much state for packets, including a value larger
+  /// than a frame and compacted deletions.
   private static func bulky() -> Cluster {
     var cluster = joined(2, .wide)
     for round in 0..<8 {

@@ -2,13 +2,13 @@ import GrapevineCore
 
 /// The configurations that inputs choose from.
 enum Setting: Int, CaseIterable {
-  /// The defaults, but for limits on state that an input can reach.
+  /// The defaults, except that state limits are low enough for an input to reach.
   case usual
-  /// Every limit as low as it may be.
+  /// Every limit at its minimum.
   case tight
-  /// No pushes, and deletions that are compacted at once.
+  /// No pushes, and immediate compaction of deleted keys.
   case withoutPush
-  /// Room for what needs many packets or frames, but not many packets that wait.
+  /// Limits that allow state spanning many packets or frames, with a short packet queue.
   case wide
 
   var configuration: GossipConfiguration {

@@ -1,13 +1,13 @@
 import GrapevineCore
 
-/// One engine in the middle of its life, and peers of which the input makes every word.
+/// Fuzzes a single running engine, with all of its peers' traffic forged from the input.
 struct Solo {
   private var subject: Subject
   private var now: Instant
-  /// What was said on each stream, to be put together in other pieces.
+  /// The bytes sent on each stream, kept to reassemble them with other chunk boundaries.
   private var said: [(id: StreamID, bytes: [UInt8])] = []
 
-  /// What an input mostly consists of.
+  /// The kind of traffic that most steps generate.
   enum Emphasis {
     case datagrams
     case frames
@@ -17,7 +17,7 @@ struct Solo {
     subject = cluster.subjects[index]
     subject.isAlone = true
     now = cluster.now
-    // Who was connected is gone; the streams stay open, and the input speaks on them.
+    // The peer engines are gone; their streams stay open and carry forged traffic.
     for position in subject.sockets.indices { subject.sockets[position].peer = nil }
   }
 
@@ -48,7 +48,7 @@ struct Solo {
 
   private static let stepLimit = 32
 
-  // MARK: What peers say
+  // MARK: Traffic from peers
 
   private mutating func hearDatagram(_ choice: UInt8, _ forger: inout Forger) {
     forger.sequences = subject.sequences
@@ -93,7 +93,7 @@ struct Solo {
     }
   }
 
-  // MARK: What the system does
+  // MARK: Sockets and time
 
   private mutating func serve(_ choice: UInt8, _ forger: inout Forger) {
     guard !subject.sockets.isEmpty else { return }
@@ -129,7 +129,7 @@ struct Solo {
     subject.advance(to: now)
   }
 
-  // MARK: What the node's user does
+  // MARK: API calls
 
   private mutating func act(_ choice: UInt8, _ forger: inout Forger) {
     let time = now

@@ -1,7 +1,7 @@
 import GrapevineCore
 
 extension Subject {
-  /// Takes all that comes out of the engine, within bounds, and checks it.
+  /// Drains the engine's outputs, and checks that they are valid and bounded.
   mutating func pullOutputs() {
     pullDatagrams()
     pullActions()
@@ -81,8 +81,8 @@ extension Subject {
   }
 
   func checkMemory() {
-    // The own state is not counted against the limit, and the last piece that came may exceed it by
-    // the bookkeeping that it needs.
+    // The node's own state doesn't count against the limit, and the bookkeeping for the last
+    // accepted update may exceed it.
     let slack = 32_768
     demand(
       engine.stateSize <= configuration.remoteStateLimit + slack,

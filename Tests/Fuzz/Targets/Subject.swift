@@ -1,22 +1,22 @@
 import GrapevineCore
 
-/// An engine under test, what its driver would hold for it, and what must hold after each input.
+/// An engine under test, with its driver's state and the invariants to check after each input.
 struct Subject {
   var engine: Engine
-  /// The engine's, which is asked for more often than it changes.
+  /// The engine's next deadline, cached because it is read more often than it changes.
   private(set) var deadline: Instant
-  /// Datagrams that the engine has sent and nobody has taken.
+  /// Datagrams that the engine has sent and that haven't been collected yet.
   var outbox: [Outgoing] = []
   var sockets: [Socket] = []
-  /// The other ends of connections that the engine broke off.
+  /// The other ends of connections that the engine aborted.
   var severed: [(index: Int, id: StreamID)] = []
-  /// The numbers of the questions that it asked last.
+  /// The sequence numbers of the engine's most recent requests.
   private(set) var sequences: [SequenceNumber] = []
-  /// What its greetings give away.
+  /// The instance number from the engine's handshakes.
   private(set) var instance: UInt64 = 0
-  /// The identities that it took on since it was asked last.
+  /// The identities that the engine got by raising its generation, since they were last collected.
   var raised: [MemberID] = []
-  /// The channel that it sent a segment of last.
+  /// The channel on which the engine last sent a segment.
   var channel: ChannelID = 0
   var tickets: [JoinTicket] = []
   var spreads: [SpreadTicket] = []
@@ -26,21 +26,21 @@ struct Subject {
     var bytes: [UInt8]
   }
 
-  /// A connection as a driver has it.
+  /// The driver's state for one connection.
   struct Socket {
     let id: StreamID
     let target: Endpoint
     var isConnecting: Bool
     var isFinishing = false
-    /// What the engine has sent and no socket has taken.
+    /// Bytes that the engine has sent but that haven't been written yet.
     var outgoing: [UInt8] = []
-    /// The engine and the stream at the other end, where there is one.
+    /// The engine and stream at the other end, if any.
     var peer: (index: Int, id: StreamID)?
   }
 
-  /// Says that something was done since the engine was checked.
+  /// Whether the engine has had input since the last check.
   private var isUnchecked = true
-  /// Says that nobody reads what the engine sends, so that it must be read here.
+  /// Whether no other engine parses this engine's packets, so that their format is checked here.
   var isAlone = false
 
   init(_ engine: Engine) {
@@ -48,7 +48,7 @@ struct Subject {
     deadline = engine.nextDeadline
   }
 
-  /// Traps if the engine does not agree with itself.
+  /// Traps if the engine's internal invariants are violated.
   mutating func check() {
     guard isUnchecked else { return }
     isUnchecked = false
@@ -56,7 +56,7 @@ struct Subject {
     checkMemory()
   }
 
-  /// Does so after one step in four, as what is wrong stays wrong; where there is time, after each.
+  /// Checks every step in a debug build; otherwise every fourth, since violations persist.
   mutating func check(_ step: Int) {
     #if DEBUG
       check()
@@ -65,7 +65,7 @@ struct Subject {
     #endif
   }
 
-  /// Takes all that comes out of the engine.
+  /// Drains the engine's outputs.
   private mutating func pull() {
     isUnchecked = true
     pullOutputs()
@@ -80,7 +80,7 @@ struct Subject {
 
   mutating func receive(_ bytes: [UInt8], from source: Endpoint, now: Instant) {
     guard isAlone else {
-      // The engines read each other; what they can't read is found in their counters.
+      // The engines parse each other's packets, and their drop counters reveal malformed ones.
       engine.receive(bytes.span, from: source, now: now)
       return pull()
     }
@@ -98,7 +98,7 @@ struct Subject {
       reason = error
     }
     guard let reason else { return }
-    // Who it is from is seen first: a node's own packets are signs of a twin, whatever they say.
+    // The sender is checked first: any packet with the node's own key can start a name check.
     guard engine.metrics.drops[.fromSelf] == ownCount else { return }
     demand(engine.fingerprint == fingerprint, "one that is \(reason) changed what is known")
     demand(outbox.count == start, "one that is \(reason) was answered")
@@ -131,7 +131,7 @@ struct Subject {
     pull()
   }
 
-  /// Lets the socket take up to `count` bytes; returns them.
+  /// Writes up to `count` pending bytes of a stream, and returns them.
   mutating func write(_ id: StreamID, upTo count: Int, now: Instant) -> [UInt8] {
     guard let index = socketIndex(id) else { return [] }
     let bytes = Array(sockets[index].outgoing.prefix(count))
@@ -150,14 +150,14 @@ struct Subject {
     pull()
   }
 
-  /// Gives the engine an input of another kind.
+  /// Calls `body` on the engine, and drains the outputs.
   mutating func input<Result>(_ body: (inout Engine) -> Result) -> Result {
     let result = body(&engine)
     pull()
     return result
   }
 
-  // MARK: What its packets and greetings give away
+  // MARK: Values learned from the engine's output
 
   mutating func noteSequence(_ bytes: [UInt8]) {
     var reader = WireReader(PacketHeader.size..<bytes.count)

@@ -6,8 +6,8 @@ import GrapevineGRPC
 import NIOCertificateReloading
 import X509
 
-// GRPCMember PORT CERTIFICATE SEED [ADVERTISE]: a node on the one port of an application's server.
-// CERTIFICATE is a path without `.pem` and `.key`; `ca.pem` lies beside it.
+// GRPCMember PORT CERTIFICATE SEED [ADVERTISE]: a node that shares the port of an application's
+// server. CERTIFICATE is a path without `.pem` or `.key`; `ca.pem` is in the same folder.
 let arguments = CommandLine.arguments
 let (port, certificate) = (Int(arguments[1]) ?? 0, arguments[2])
 let authority = URL(filePath: certificate).deletingLastPathComponent().path + "/ca.pem"
@@ -39,7 +39,7 @@ struct Greeter: RegistrableRPCService, MessageSerializer, MessageDeserializer {
     bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// Calls the service at an address that gossip has brought.
+  /// Calls the service at an address learned through gossip.
   func call(_ address: Grapevine.Endpoint) async throws -> String {
     try await withGRPCClient(
       transport: .http2NIOPosix(
@@ -58,7 +58,7 @@ struct Greeter: RegistrableRPCService, MessageSerializer, MessageDeserializer {
   }
 }
 
-/// Prints what happens in the cluster, and greets each member that joins.
+/// Prints membership events, and calls the greeter of each member that joins.
 func report(_ node: Node) async {
   for await case .event(let event) in node.events() {
     switch event {
@@ -87,7 +87,7 @@ try await withNode(configuration, leavingOn: [.sigterm]) { node in
   )
   let gossip = GossipService(node) { "\($0.subject)" != "CN=guest" }
   let services: [any RegistrableRPCService] = [Greeter(name: node.name), gossip]
-  // 2 MB in all: more than a packet, a window of HTTP/2, or a request body in nginx.
+  // 2 MB in total, which exceeds a packet, an HTTP/2 window and nginx's request body limit.
   for index in 0..<40 { try node.set("part/\(index)", [UInt8](repeating: 1, count: 50_000)) }
   let key = ClusterKey<Int>("port")
   try node.set(key, port)

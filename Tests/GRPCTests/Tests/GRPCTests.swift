@@ -70,7 +70,7 @@ import Testing
   }
 
   @Test func `A cancelled server ends running calls after its timeout`() async throws {
-    /// Takes calls that only cancellation of their task ends.
+    /// A service whose calls end only when their task is canceled.
     struct Endless: RegistrableRPCService {
       let called: AsyncStream<Void>.Continuation
 

@@ -1,16 +1,16 @@
 import Glibc
 
-/// Counts the bytes that a thread asks the Swift runtime for: arrays, strings, classes and boxes
-/// alike.
+/// Counts the bytes that a thread allocates through the Swift runtime, for arrays, strings, class
+/// instances and boxes.
 ///
-/// The runtime calls `malloc` through a slot of its own, which is led through a counter here. What
-/// is freed again counts as well; what other threads do meanwhile does not. The slot has room for
-/// one counter, so all modules of a test program share this one.
+/// It replaces `malloc` in the runtime's global offset table with a counting wrapper. Freed memory
+/// still counts, and allocations on other threads don't. Only one wrapper can be installed, so all
+/// modules of a test program share this one.
 public enum Allocations {
   /// The runtime's `malloc` was not found.
   public struct NotInstalled: Error {}
 
-  /// Returns what `body` returns, and the bytes that it allocated on the way.
+  /// Returns the result of `body`, and the number of bytes that it allocated.
   ///
   /// - Throws: ``NotInstalled``, or what `body` throws.
   public static func count<Result>(
@@ -33,7 +33,7 @@ public enum Allocations {
     var original: Malloc = { _ in nil }
   }
 
-  /// Read by every allocation from the moment of installing, so it is made before.
+  /// Initialized before the wrapper is installed, because every later allocation reads it.
   nonisolated(unsafe) private static let hook: UnsafeMutablePointer<Hook> = {
     let hook = UnsafeMutablePointer<Hook>.allocate(capacity: 1)
     hook.initialize(to: Hook())
@@ -90,7 +90,7 @@ private struct LoadedObject {
     }
   }
 
-  /// Where the object keeps the address of a function of another object.
+  /// Returns the slot that stores the address of an imported function.
   func slot(of name: String) -> UnsafeMutableRawPointer? {
     guard let strings = table(5), let symbols = table(6), let relocations = table(23),
       let size = dynamic[2]

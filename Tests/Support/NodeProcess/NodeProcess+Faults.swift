@@ -4,10 +4,10 @@ import GrapevineCore
 import GrapevineTransport
 import ShiftedClock
 
-// What tests of faults need more: state of any size, what the sockets counted, and ways to take
-// from the process what the system gives it.
+// Commands for fault tests: create state of any size, print socket counters, and restrict the
+// process's system resources.
 extension NodeProcess {
-  /// Obeys one line; returns false if it does not know the command.
+  /// Executes a command; returns false if it is unknown.
   static func obeyFault(_ words: [String], _ node: Node) throws -> Bool {
     let numbers = words.compactMap { Int($0) }
     switch words.first {
@@ -45,8 +45,9 @@ extension NodeProcess {
     return true
   }
 
-  /// Starts further nodes with no descriptor to be had, with one, and so on until one starts; says
-  /// how many that takes, which errors came before, and how many descriptors are left open.
+  /// Tries to start another node with 0, 1, 2 … free descriptors, until it succeeds.
+  ///
+  /// The result says how many descriptors it needed, how many leaked, and which errors occurred.
   private static func startWithFewDescriptors() -> String {
     let before = Limits.openCount
     var codes: Set<String> = []
@@ -58,7 +59,7 @@ extension NodeProcess {
         configuration.bind = "127.0.0.1:0"
         try Node(configuration).close()
         Limits.leaveDescriptors(100)
-        // The loops' threads free theirs when they end.
+        // The event-loop threads close their descriptors when they exit.
         let deadline = MonotonicClock.now() + .seconds(5)
         while Limits.openCount > before, MonotonicClock.now() < deadline { usleep(1_000) }
         return "with \(count) left \(Limits.openCount - before) after \(codes.sorted())"
@@ -69,7 +70,7 @@ extension NodeProcess {
     return "never after \(codes.sorted())"
   }
 
-  /// Bytes that no compression on the way could shrink.
+  /// Returns incompressible bytes.
   private static func randomBytes(_ count: Int) -> [UInt8] {
     (0..<count).map { _ in UInt8.random(in: .min ... .max) }
   }
@@ -87,22 +88,22 @@ extension NodeProcess {
   }
 }
 
-/// The wall clock of this process, which `ShiftedClock` gives it.
+/// Shifts this process's wall clock through `ShiftedClock`.
 enum WallClockShift {
   static func step(milliseconds: Int) {
     shifted_clock_step(Int64(milliseconds))
   }
 }
 
-/// What the system grants this process.
+/// Adjusts this process's resource limits.
 private enum Limits {
-  /// Lowers, or raises, the limit of descriptors so that `count` more can be opened.
+  /// Sets the descriptor limit so that exactly `count` more can be opened.
   static func leaveDescriptors(_ count: Int) {
     var limit = rlimit()
     getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
     var next: CInt = 0
     var left = count
-    // The system gives the lowest that is free, and refuses only numbers from the limit on.
+    // The kernel assigns the lowest free number, and fails only if that reaches the limit.
     while left > 0 || isOpen(next) {
       if !isOpen(next) { left -= 1 }
       next += 1
@@ -113,7 +114,7 @@ private enum Limits {
 
   static var openCount: Int { (0..<CInt(4_096)).count { isOpen($0) } }
 
-  /// Has the kernel give every UDP socket so little room, or as little as it lets; returns it.
+  /// Sets the send buffer size of every UDP socket, and returns the size that the kernel granted.
   static func setSendBuffers(to size: CInt) -> CInt {
     var granted: CInt = 0
     for descriptor: CInt in 0..<256 {

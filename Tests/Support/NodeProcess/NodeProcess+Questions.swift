@@ -3,9 +3,9 @@ import Grapevine
 import GrapevineCore
 import GrapevineTransport
 
-// What tests of attacks want to know of the attacked node, and what it is to hold.
+// Commands that let the hostile-peer tests inspect the node and fill it with state.
 extension NodeProcess {
-  /// Obeys a command; false if there is no such one.
+  /// Executes a command; returns false if it is unknown.
   static func obeyQuestion(_ words: [String], _ node: Node) throws -> Bool {
     switch words.first {
     case "process":
@@ -52,7 +52,7 @@ extension NodeProcess {
       """
   }
 
-  /// Gives the system back all memory that is free; see malloc_trim(3).
+  /// Returns free heap memory to the system; see malloc_trim(3).
   private static func trim() {
     typealias Trim = @convention(c) (Int) -> CInt
     guard let symbol = dlsym(nil, "malloc_trim") else { return }

@@ -4,9 +4,10 @@ import Grapevine
 import GrapevineCore
 import GrapevineTransport
 
-// What service managers, container runtimes and other processes do to the sockets of a node.
+// Commands that imitate how service managers, container runtimes and other processes treat a node's
+// sockets.
 extension NodeProcess {
-  /// Obeys one line; returns false if it does not know the command.
+  /// Executes a command; returns false if it is unknown.
   static func obeySockets(_ words: [String], _ node: Node) -> Bool {
     switch words.first {
     case "refuse":
@@ -31,7 +32,7 @@ extension NodeProcess {
       }
       say("shut-down \(count)")
     case "set-late" where words.count == 2:
-      // set-late MILLISECONDS: the loop waits for so long, and this thread is the first to send.
+      // set-late MILLISECONDS: blocks the event loop that long, so that this thread sends first.
       let pause = UInt32(words[1]) ?? 0
       let version = try? node.runtime.withEngine { (engine, now) throws(StateError) -> Version in
         usleep(pause * 1_000)
@@ -39,7 +40,7 @@ extension NodeProcess {
       }
       say("version \(version ?? 0)")
     case "connect" where words.count == 2:
-      // connect ADDRESS: and say nothing, as who looks whether a port is open.
+      // connect ADDRESS: connects and sends nothing, like a TCP health check.
       let raw = socket(AF_INET, CInt(SOCK_STREAM.rawValue), 0)
       let target = SocketAddress(Endpoint(words[1]) ?? Endpoint(ipv4: 0, port: 0), isIPv6: false)
       let isConnected = target.withPointer { Glibc.connect(raw, $0, $1) } == 0
@@ -55,24 +56,24 @@ extension NodeProcess {
     return true
   }
 
-  /// Shuts a socket down as somebody who holds a duplicate can.
+  /// Shuts a socket down through a duplicate descriptor, as another process could.
   private static func shutDown(_ descriptor: CInt, _ ways: Int) -> Bool {
     let duplicate = dup(descriptor)
     guard duplicate >= 0 else { return false }
-    // Of a socket without a peer it does so and says that it has none.
+    // On an unconnected socket, this takes effect even though it fails with ENOTCONN.
     shutdown(duplicate, CInt(ways))
     close(duplicate)
     return true
   }
 
-  /// Ends the process unless netlink sockets are refused from now on.
+  /// Blocks the creation of netlink sockets; exits if that fails.
   static func refuseNetlink() {
     guard call_filter_refuse_family(AF_NETLINK) == 0 else { exit(3) }
   }
 
-  /// Binds what a service manager would, in the places that are for it, and says so.
+  /// Imitates systemd socket activation: binds descriptors 3 to 5 and sets the `LISTEN_` variables.
   ///
-  /// It is one UDP socket, one listener on its port, and one of another service on the next port.
+  /// They are another service's listener on `port + 1`, and a UDP socket and a listener on `port`.
   static func activate(port: UInt16, names: String) -> BoundSockets? {
     let sockets = [(SOCK_STREAM, port + 1), (SOCK_DGRAM, port), (SOCK_STREAM, port)]
     for (index, (type, port)) in sockets.enumerated() {

@@ -4,13 +4,12 @@ import GrapevineCore
 import GrapevineEncryption
 import GrapevineTransport
 
-/// A node in a process of its own, for tests that stop, wake and kill it.
+/// Runs a node in a separate process, for tests that stop, resume and kill it.
 ///
-/// Its arguments are the name, the address to bind, in milliseconds the interval and the time for
-/// which members that are down stay known, and any number of settings like `member-limit=100`. It
-/// obeys the lines that come on standard input, and leaves no process behind: it ends with its
-/// input. It prints one line for each thing that happens, which begins with the monotonic clock's
-/// time.
+/// The arguments are the name, the bind address, the gossip interval and the member expiry (both in
+/// milliseconds), and any number of settings such as `member-limit=100`. The process executes
+/// commands from standard input and exits at end of input, so it never outlives its test. It prints
+/// one line per event, prefixed with the monotonic time.
 @main
 enum NodeProcess {
   static func main() async throws {
@@ -80,7 +79,7 @@ enum NodeProcess {
       case "spread":
         say("spread \(try await node.waitForReplication(timeout: .seconds(30)))")
       case "lock" where words.count == 2:
-        // It is let go of at once.
+        // The lock is released immediately.
         let epoch = try await node.withLocks(prefix: "process") { ring in
           try await ring.lock(words[1], timeout: .seconds(30)).epoch
         }
@@ -114,7 +113,7 @@ enum NodeProcess {
   }
 }
 
-/// Prints a line at once and as a whole, from any thread.
+/// Prints a timestamped line with a single unbuffered write, so any thread can call it.
 func say(_ text: String) {
   let line = Array("\(MonotonicClock.now().nanoseconds) \(text)\n".utf8)
   _ = line.withUnsafeBytes { write(STDOUT_FILENO, $0.baseAddress, $0.count) }

@@ -2,15 +2,15 @@ import Glibc
 import GrapevineTransport
 public import Testing
 
-/// Lets tests that compute for long do so on threads of their own, at a low priority.
+/// A trait that runs CPU-heavy tests on dedicated low-priority threads.
 ///
-/// The threads on which all tests run are as few as processors: those that wait for sockets and
-/// times would wait for these.
+/// The shared pool has only one thread per processor, so these tests would otherwise delay the
+/// tests that wait for sockets and timers.
 public struct Computing: SuiteTrait, TestTrait, TestScoping {
-  /// Tests of suites within are meant as well.
+  /// The trait also applies to nested suites and their tests.
   public let isRecursive = true
 
-  /// Runs a test's case on such a thread.
+  /// Runs a test case on a low-priority thread.
   public func provideScope(
     for test: Test,
     testCase: Test.Case?,
@@ -22,16 +22,16 @@ public struct Computing: SuiteTrait, TestTrait, TestScoping {
 }
 
 extension Trait where Self == Computing {
-  /// On threads of their own, at a low priority.
+  /// Runs the tests on dedicated low-priority threads.
   public static var computing: Computing { Computing() }
 }
 
-/// Two threads that give way to all others.
+/// A task executor with two low-priority threads.
 private final class PatientThreads: TaskExecutor {
   static let shared = PatientThreads()
 
   private static let count = 2
-  /// How nice they are, of 19.
+  /// The threads' nice value; 19 is the lowest priority.
   private static let niceness: CInt = 10
 
   private let jobs = Locked<[UnownedJob]>([])
@@ -52,7 +52,7 @@ private final class PatientThreads: TaskExecutor {
   }
 
   private func run() {
-    // Here a process is the thread that calls.
+    // On Linux, `PRIO_PROCESS` affects only the calling thread.
     setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, Self.niceness)
     while true {
       let job = jobs.wait { $0.isEmpty ? nil : $0.removeFirst() }

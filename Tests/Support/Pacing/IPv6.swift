@@ -2,9 +2,9 @@ import GrapevineCore
 import GrapevineTransport
 public import Testing
 
-/// Says whether tests use the address `::1`, which many containers lack.
+/// Whether to run the tests that need the address `::1`, which many containers lack.
 ///
-/// The slow run requires it.
+/// With `SLOW=1` or `FULL=1` they always run.
 public let testsIPv6: Bool = {
   if runsSlowTests || (try? DatagramSocket(bind: Endpoint(ipv6: 0, 1, port: 0))) != nil {
     return true

@@ -6,8 +6,8 @@ let runsSlowTests = getenv("SLOW") != nil || getenv("FULL") != nil
 extension Trait where Self == ConditionTrait {
   /// Runs only with `SLOW=1` or `FULL=1`.
   ///
-  /// It is for a test that needs more than Swift, such as network namespaces or another program,
-  /// that a busy machine can fail, or that computes for over half a second in a debug build.
+  /// Use it for a test that needs more than Swift (such as network namespaces or another program),
+  /// can fail on a busy machine, or computes for over half a second in a debug build.
   public static var slow: Self {
     .enabled("it needs SLOW=1") {
       if !runsSlowTests { _ = notice }
@@ -16,7 +16,7 @@ extension Trait where Self == ConditionTrait {
   }
 }
 
-/// Printed once, however many tests are left out.
+/// Printed once, however many tests are skipped.
 private let notice: Void = print(
   "Left out the tests that are slow or need more than Swift. To run them: SLOW=1 swift test"
 )

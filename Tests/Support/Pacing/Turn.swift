@@ -1,16 +1,16 @@
 public import Testing
 
-/// Lets few suites run at a time of those that wait for sockets and times.
+/// A trait that limits how many suites with real sockets and timers run concurrently.
 ///
-/// A node that is starved of its processor is called down, as it should, and who waits for it
-/// gives up. Waiting for one's turn does not count towards a test's time limit.
+/// On an overloaded machine, starved nodes are correctly declared down, and tests time out. Time
+/// spent waiting to start doesn't count toward a test's time limit.
 public struct Turn: SuiteTrait, TestScoping {
   private static let gate = Turnstile()
 
-  /// Ends once the threads that all tests share have kept up for a while.
+  /// Completes once the shared thread pool has been responsive for a while.
   ///
-  /// All tests start together. Until those without a trait are done, a task that wakes up waits
-  /// behind all of them, which can take a minute.
+  /// All tests start together. Until the tests without a trait have finished, a task that wakes up
+  /// queues behind them, which can take a minute.
   private static let rush = Task {
     var promptCount = 0
     while promptCount < 10 {
@@ -21,10 +21,10 @@ public struct Turn: SuiteTrait, TestScoping {
     }
   }
 
-  /// How many of the turnstile's places the suite takes.
+  /// How many of the turnstile's slots the suite occupies.
   fileprivate let width: Int
 
-  /// Runs a suite when it is its turn.
+  /// Waits for enough free slots, then runs the suite.
   public func provideScope(
     for test: Test,
     testCase: Test.Case?,
@@ -43,17 +43,17 @@ public struct Turn: SuiteTrait, TestScoping {
 }
 
 extension Trait where Self == Turn {
-  /// Together with five others.
+  /// Runs the suite alongside at most five others.
   public static var inTurn: Turn { Turn(width: 2) }
 
-  /// Together with three others, for those that depend on timing.
+  /// Runs the suite alongside fewer others, for tests that depend on timing.
   public static var amongFew: Turn { Turn(width: 3) }
 
-  /// For those that measure time or flood the machine.
+  /// Runs the suite exclusively, for tests that measure time or saturate the machine.
   public static var alone: Turn { Turn(width: Turnstile.width) }
 }
 
-/// Lets suites in as long as there is room for them, the narrow ones first.
+/// A weighted semaphore that admits the suites that need the fewest slots first.
 private actor Turnstile {
   static let width = 12
 

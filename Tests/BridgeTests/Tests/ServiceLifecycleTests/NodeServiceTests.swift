@@ -7,11 +7,11 @@
   import ServiceLifecycleTestKit
   import Testing
 
-  /// A node in a group of services.
+  /// Tests of `NodeService` in a service group.
   @Suite(.timeLimit(.minutes(1))) struct NodeServiceTests {
     private struct NotPrepared: Error {}
 
-    /// What stands in front of the node, and is to finish what it has begun.
+    /// A service that precedes the node in the group, and must get to drain on shutdown.
     private struct Server: Service {
       let drained: @Sendable () -> Void
 
@@ -22,7 +22,7 @@
       }
     }
 
-    /// What takes more time to finish than it is given.
+    /// A service whose shutdown exceeds the group's time limit.
     private struct SlowServer: Service {
       func run() async throws {
         try? await gracefulShutdown()
@@ -40,7 +40,9 @@
       return ServiceGroup(configuration: configuration)
     }
 
-    /// One of them does so first; while the other does not it has nobody to tell that it leaves.
+    /// Returns whether both nodes see each other as live.
+    ///
+    /// One direction isn't enough: a node that knows no member yet can't announce that it leaves.
     private func knowEachOther(_ first: Node, _ second: Node) -> Bool {
       first.liveMemberCount == 2 && second.liveMemberCount == 2
     }
@@ -54,7 +56,7 @@
       }
     }
 
-    /// What `events` tell of the member `name` until that has left or is down.
+    /// Collects the departure events of the member `name`, until it has left or is down.
     private func end(of name: String, in events: EventStream) async -> [Event] {
       var told: [Event] = []
       for await case .event(let event) in events {
@@ -193,7 +195,7 @@
     func `the server in front finishes though nobody takes note that the node leaves`(
       accepts: Bool?
     ) async throws {
-      // Nobody is to find out before that the other one is down.
+      // The long interval keeps the node from declaring the witness down before the shutdown.
       func configuration(_ name: String) -> Node.Configuration {
         var configuration = quickConfiguration(name)
         configuration.gossip.interval = .seconds(20)
@@ -248,7 +250,7 @@
       if !isRunning { await loseName() }
       let running = Task { try await group.run() }
       if isRunning {
-        // It runs once somebody watches.
+        // The service is running once it has subscribed to the node's events.
         #expect(try await holds { second.metrics.subscriberCount > 0 })
         await loseName()
       }
@@ -348,7 +350,7 @@
     }
   }
 
-  /// Nothing of the group's own log is of interest.
+  /// Discards the service group's own log.
   private struct SilentHandler: LogHandler {
     var metadata: Logger.Metadata = [:]
     var logLevel = Logger.Level.critical

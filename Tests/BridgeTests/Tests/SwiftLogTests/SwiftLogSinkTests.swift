@@ -6,7 +6,7 @@
   import Logging
   import Testing
 
-  /// A node's records in swift-log.
+  /// Tests of forwarding a node's log records to swift-log.
   @Suite(.timeLimit(.minutes(1))) struct SwiftLogSinkTests {
     private let handler = InMemoryLogHandler()
 
@@ -45,7 +45,7 @@
     @Test(arguments: Logger.Level.allCases)
     func `a logger that is silent spares the node the work`(level: Logger.Level) {
       let sink = makeSink(level)
-      // What the sink does not ask for the logger would not have taken.
+      // The logger would have discarded everything below the sink's minimum level.
       for lower in LogLevel.allCases where lower < sink.minimumLevel {
         sink.log(LogRecord(level: lower, node: "a", message: "it"))
       }

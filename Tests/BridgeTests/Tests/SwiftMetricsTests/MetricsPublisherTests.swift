@@ -5,9 +5,9 @@
   import MetricsTestKit
   import Testing
 
-  /// A node's metrics in swift-metrics.
+  /// Tests of publishing a node's metrics to swift-metrics.
   @Suite(.timeLimit(.minutes(1))) struct MetricsPublisherTests {
-    /// A name with labels, in an order of their own.
+    /// A metric name with its labels, whose order matters.
     private struct Series: Hashable {
       let name: String
       let labels: [String]
@@ -74,7 +74,7 @@
       let published = system.counters
       let packets = try system.expectCounter("grapevine_packets_total", [("direction", "in")])
       b.close()
-      // A node that is closed counts no more.
+      // Closing the node freezes its counters.
       a.close()
       await publisher.publish()
       let sums = values(of: published)
@@ -90,7 +90,7 @@
       await publisher.publish()
       let cluster = ("cluster", "eu")
       var told = values(of: system.meters)
-      // What is known of the other member grows from heartbeat to heartbeat.
+      // More series for the other member can appear with each heartbeat.
       #expect(Set(told.keys).isSubset(of: series(.gauge, of: a, with: [cluster]).keys))
       let live = Series("grapevine_members", [cluster, ("state", "live")])
       let version = Series("grapevine_peer_version", [cluster, ("peer", "b")])
@@ -104,7 +104,7 @@
       #expect(try await holds { a.liveMemberCount == 1 })
       await publisher.publish()
       let published = system.meters
-      // Nothing changes any more at a node that is closed.
+      // Closing the node freezes its gauges.
       a.close()
       await publisher.publish()
       told = values(of: published)
@@ -208,7 +208,7 @@
       #expect(try await holds { !system.meters.isEmpty })
       task.cancel()
       await task.value
-      // The node goes on, so the last values stay.
+      // The node is still running, so the last values remain.
       #expect(!isEmpty && system.counters.allSatisfy { $0.values.count == 2 })
     }
   }

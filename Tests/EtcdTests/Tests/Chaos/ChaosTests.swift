@@ -60,7 +60,9 @@ import Testing
     #expect(try deployment.readHistory().violations == [])
   }
 
-  /// Watches the run queue for two seconds: on an overloaded machine no worker keeps its lease.
+  /// Returns whether another run may start, after sampling the run queue for two seconds.
+  ///
+  /// On an overloaded machine, workers can't keep their leases.
   private func hasRoomForRun() async throws -> Bool {
     let (active, sampleCount) = (Self.activeRunCount.load(ordering: .relaxed), 20)
     guard active > 0 else { return true }

@@ -1,13 +1,13 @@
 import Foundation
 
-/// Worker processes and an etcd cluster, each on a host of its own.
+/// Worker processes and an etcd cluster, with one network namespace per process.
 final class Deployment {
   static let keys = (0..<6).map { "shard-\($0)" }
 
   let hosts = (1...3).map { "10.77.1.\($0)" }
   let network: Network
   let members: [Etcd]
-  /// All worker processes, also those that were killed.
+  /// All worker processes, including killed ones.
   private var processes: [Child] = []
   /// The index of each host's running process.
   private var running: [String: Int] = [:]
@@ -33,9 +33,9 @@ final class Deployment {
     running[host] = nil
   }
 
-  /// Starts a worker unless one runs.
+  /// Starts a worker on `host` unless one is running there.
   ///
-  /// Workers begin with different endpoints.
+  /// The endpoint list is rotated, so that workers try different etcd members first.
   func startWorker(on host: String) async throws {
     guard running[host] == nil else { return }
     let program = Bundle.main.bundleURL.appending(path: "Worker").path

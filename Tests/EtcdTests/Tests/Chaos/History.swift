@@ -1,6 +1,6 @@
 import Foundation
 
-/// What the worker processes of a run have reported.
+/// The reports of all worker processes in a run.
 struct History {
   /// A moment at which a process held a key.
   struct Step {
@@ -18,7 +18,7 @@ struct History {
   /// The time on the workers' clock.
   static var now: Int { Int(DispatchTime.now().uptimeNanoseconds) }
 
-  /// Reads the complete lines that are new in a process's output.
+  /// Parses the complete lines that a process has printed since the last call.
   mutating func read(_ output: String, of process: Int) {
     let rest = output.utf8.dropFirst(offsets[process, default: 0])
     for line in rest.split(separator: 10, omittingEmptySubsequences: false).dropLast() {
@@ -36,7 +36,8 @@ struct History {
 
   var lockCount: Int { Set(steps.map { "\($0.key) \($0.epoch)" }).count }
 
-  /// Steps that follow one with a higher epoch, or another process's with the same.
+  /// The steps that follow a step with a higher epoch, or another process's step with the same
+  /// epoch.
   ///
   /// The steps of two simultaneous holders alternate, so they show up here.
   var violations: [String] {

@@ -1,4 +1,4 @@
-/// Hosts in network namespaces of their own, around a router that can drop their packets.
+/// Hosts in separate network namespaces, connected by a router that can drop their packets.
 struct Network {
   private let router: Child
   private var namespaces: [String: Child] = [:]
@@ -22,7 +22,7 @@ struct Network {
     try await run(script)
   }
 
-  /// The command that runs the command behind it on `host`.
+  /// Returns the prefix that makes a command run on `host`.
   func launcher(on host: String) throws -> [String] {
     guard let namespace = namespaces[host] else { throw Failure("there is no host \(host)") }
     return Self.enter(namespace)

@@ -16,7 +16,8 @@ final class Folder: Sendable {
 
 /// A process that is killed when this object or the test process ends.
 final class Child: Sendable {
-  /// A lock and a high descriptor, so that none that another test opens leaks into a child.
+  /// Serializes launches and keeps a high descriptor open, so that other tests' descriptors don't
+  /// leak into a child.
   ///
   /// Foundation closes a child's descriptors only up to the highest that it saw just before.
   private static let launching = Mutex(fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 900))

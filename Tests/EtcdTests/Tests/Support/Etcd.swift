@@ -32,7 +32,7 @@ final class Etcd: Sendable {
     command = launcher + settings + options
   }
 
-  /// A loopback address that nobody else uses, so that a port stays free during a restart.
+  /// Returns a random loopback address, so that no other test takes the port during a restart.
   static func randomHost() -> String {
     "127." + (0..<3).map { _ in "\(Int.random(in: 1...254))" }.joined(separator: ".")
   }
@@ -42,13 +42,13 @@ final class Etcd: Sendable {
     try await cluster(on: [host], options)[0]
   }
 
-  /// Starts a cluster, on another port if one is taken.
+  /// Starts a cluster, retrying with another port if the chosen one is in use.
   static func cluster(
     on hosts: [String] = (0..<3).map { _ in randomHost() },
     _ options: [String] = []
   ) async throws -> [Etcd] {
     while true {
-      // Below the ports that the kernel assigns.
+      // Stay below the ephemeral port range.
       let port = UInt16.random(in: 10_000..<30_000)
       let members = try hosts.map { try Etcd(host: $0, port: port, among: hosts, options: options) }
       do {
@@ -68,7 +68,7 @@ final class Etcd: Sendable {
     }
   }
 
-  /// Starts the member unless it runs.
+  /// Starts the member unless it is running.
   func launch() async throws {
     guard child.withLock({ $0?.isRunning != true }) else { return }
     let started = try await Child(command)

@@ -1,7 +1,7 @@
 import Foundation
 import Synchronization
 
-/// A TCP proxy in front of an etcd member, which loses or delays what a test tells it to.
+/// A TCP proxy in front of an etcd member that drops or delays traffic on demand.
 final class Proxy: Sendable {
   enum Fault: Equatable {
     /// Accepts connections and forwards nothing.
@@ -12,7 +12,8 @@ final class Proxy: Sendable {
     case loseResponses
     /// Forwards each response a quarter of a second late.
     case slowResponses
-    /// Holds the first request with this text until the fault ends, and drops all that follows it.
+    /// Delays the first request that contains this text until the fault ends, and drops the rest of
+    /// that connection's requests.
     case delay(String)
   }
 

@@ -10,7 +10,7 @@ struct Failure: Error, Equatable, CustomStringConvertible {
   init(_ description: String) { self.description = description }
 }
 
-/// Waits until `condition` holds; throws if that takes longer than any machine needs.
+/// Waits until `condition` is true; throws after two minutes.
 func eventually(
   _ what: @autoclosure () -> String,
   every interval: Duration = .milliseconds(20),
@@ -23,7 +23,7 @@ func eventually(
   }
 }
 
-/// A call of `acquire` in a task of its own.
+/// A call of `acquire` that runs in its own task.
 final class Caller: Sendable {
   private final class Callbacks: Sendable {
     let counts = Mutex((queued: 0, granted: 0, lost: 0))
@@ -72,7 +72,8 @@ final class Caller: Sendable {
   func waitForLoss() async throws { try await eventually("the lock is lost") { lossCount == 1 } }
 }
 
-/// Connects a store whose lease outlasts every test, so that its expiry can't make one pass.
+/// Connects a store whose lease outlasts every test, so that no test passes because a lease
+/// expired.
 func connect(
   _ endpoints: String...,
   adjust: (inout EtcdLockStore.Configuration) -> Void = { _ in }
