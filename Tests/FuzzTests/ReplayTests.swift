@@ -3,9 +3,9 @@ import FuzzTargets
 import Pacing
 import Testing
 
-/// All inputs that a fuzzer found worth keeping, and all that ever broke something.
+/// Replays the fuzzer's corpus and every input that ever caused a crash.
 struct ReplayTests {
-  /// The folder of the inputs, `Corpus` or `Crashes`, for a target.
+  /// The path of a target's input folder, where `name` is `Corpus` or `Crashes`.
   private static func folder(_ name: String, _ target: FuzzTarget) -> String {
     let root = #filePath.split(separator: "/").dropLast(2).reduce("") { "\($0)/\($1)" }
     return "\(root)/Fuzz/\(name)/\(target.rawValue)"
@@ -17,8 +17,9 @@ struct ReplayTests {
     return names.filter { !$0.hasPrefix(".") }.sorted().map { "\(folder)/\($0)" }
   }
 
-  /// All in a process of its own, which an input that breaks something ends; only then each in one,
-  /// to tell which it is.
+  /// Replays all inputs in one child process.
+  ///
+  /// If that process crashes, each input is replayed in its own process to find the cause.
   @Test(.slow, arguments: FuzzTarget.allCases)
   func `no input that was kept breaks anything`(target: FuzzTarget) async {
     let paths = Self.inputs("Corpus", target) + Self.inputs("Crashes", target)
@@ -28,7 +29,7 @@ struct ReplayTests {
     }
   }
 
-  /// Plays inputs; says whether the process came to its end.
+  /// Replays the inputs in a child process, and returns whether it exited successfully.
   private static func areHarmless(_ paths: [String], _ name: String) async -> Bool {
     let result = await #expect(processExitsWith: .success) {
       [paths = paths as [String], name = name as String] in

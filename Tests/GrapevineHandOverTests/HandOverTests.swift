@@ -3,13 +3,13 @@ import GrapevineHandOver
 import GrapevineSharding
 import Testing
 
-/// The hand-over of a node that is alone in its ring, with a store that grants every key at once.
+/// Drives the hand-over of a ring's only member, with a store that grants every key immediately.
 private struct LoneMember {
   private let scope = LockScope(prefix: "ring")
   private var engine: Engine
   var handOver: HandOver
   var now = Instant(nanoseconds: 1)
-  /// What an outsider reads from the node's entries.
+  /// The ring as a nonmember would read it from the node's entries.
   private var directory = RingDirectory()
   private(set) var tickets: [String: LockTicket] = [:]
   var announcedSizes: [Int] = []
@@ -100,7 +100,7 @@ struct HandOverTests {
     let names = names.prefix(120)
     member.lock(Array(names[..<66]))
     for _ in 0..<100 {
-      // The same few keys come and go, so that announcements repeat.
+      // The same few keys are locked and unlocked, so that announcements repeat.
       let chosen = names.suffix(random.chance(1, outOf: 5) ? 60 : 2)
         .filter { _ in random.chance(1, outOf: 2) }
       if random.chance(1, outOf: 2) { member.lock(chosen) } else { member.unlock(chosen) }

@@ -18,7 +18,7 @@ private struct FollowedRing {
 
   var locks: [RingHistory.Lock] { history.locks(including: [], now: now) }
 
-  /// Lets a second pass, and has the member announce that it holds these locks.
+  /// Advances time by a second, and makes the member announce that it holds these locks.
   mutating func hold(_ numbers: Range<UInt64>, name: String = "ring") {
     now = now + .seconds(1)
     let locks = numbers.map { ListedLock(LockID(rawValue: $0), .held) }

@@ -3,7 +3,7 @@ import Testing
 
 @Suite struct `The 64-bit mixer` {
   @Test func `is the output function of SplitMix64`() {
-    // The generator's first values from 1234567, as published with Vigna's splitmix64.c.
+    // The generator's first values for seed 1234567, as published with Vigna's splitmix64.c.
     let published: [UInt64] = [
       6_457_827_717_110_365_317, 3_203_168_211_198_807_973, 9_817_491_932_198_370_423,
       4_593_380_528_125_082_431, 16_408_922_859_458_223_821,
@@ -31,7 +31,7 @@ import Testing
     #expect(mix64(1, 2) == mix64(mix64(0x9E37_79B9_7F4A_7C16) ^ 2))
   }
 
-  /// Undoes `mix64`: the steps backwards, with the inverses of the two factors modulo 2^64.
+  /// Inverts `mix64` by reversing its steps, using the two factors' inverses modulo 2^64.
   private func unmix64(_ value: UInt64) -> UInt64 {
     var result = value ^ (value >> 31) ^ (value >> 62)
     result = result &* inverse(of: 0x94D0_49BB_1331_11EB)
@@ -40,7 +40,7 @@ import Testing
     return result ^ (result >> 30) ^ (result >> 60)
   }
 
-  /// Newton's iteration: each step doubles the number of right bits, beginning with three.
+  /// Uses Newton's iteration: each step doubles the number of correct bits, starting from three.
   private func inverse(of odd: UInt64) -> UInt64 {
     (0..<5).reduce(odd) { inverse, _ in inverse &* (2 &- odd &* inverse) }
   }

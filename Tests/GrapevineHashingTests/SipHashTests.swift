@@ -1,7 +1,9 @@
 import GrapevineHashing
 import Testing
 
-/// Expected values: `siphash13` of PyPI's siphash24 package; the first is also in Rust's own tests.
+/// The expected values come from `siphash13` in PyPI's siphash24 package.
+///
+/// The first one also appears in Rust's tests.
 @Suite struct `SipHash-1-3 hashes` {
   private let function = SipHash(key0: 0x0706_0504_0302_0100, key1: 0x0F0E_0D0C_0B0A_0908)
 

@@ -1,7 +1,7 @@
 import GrapevineHashing
 import Testing
 
-/// Expected values: the reference implementation in C (0.8), through its Python binding.
+/// The expected values come from the C reference implementation (0.8), via its Python binding.
 @Suite struct `XXH64 hashes` {
   @Test(arguments: [
     ("", 0xEF46_DB37_51D8_E999),
@@ -39,7 +39,7 @@ import Testing
 
   @Test func `up to 16 bytes of two words as the same bytes`() {
     for length in 0...16 {
-      // What lies beyond the bytes is not looked at.
+      // Bytes beyond `count` must be ignored.
       let words = [0, 8].map { offset in
         (message(length) + [UInt8](repeating: 0xFF, count: 16))[offset..<offset + 8]
           .reversed().reduce(0 as UInt64) { $0 << 8 | UInt64($1) }
@@ -60,12 +60,12 @@ import Testing
   }
 }
 
-/// Bytes without a pattern that a wrong lane or tail could hide in.
+/// Returns varied bytes, so that a bug in a lane or in the tail changes the hash.
 private func message(_ length: Int) -> [UInt8] {
   (0..<length).map { UInt8(truncatingIfNeeded: $0 * 131 + 7) }
 }
 
-/// Lengths at which the algorithm turns from one loop to the next.
+/// Lengths around the points where the algorithm switches from one loop to the next.
 private let lengths = [0, 1, 3, 4, 7, 8, 15, 16, 31, 32, 33, 63, 64, 65, 100]
 
 /// The hash of `message(length)` with seed 0, by length.

@@ -2,7 +2,7 @@ import GrapevineSharding
 import Pacing
 import Testing
 
-/// Owners none of which has more than its fill.
+/// Tests placement with bounded loads, where no owner exceeds its capacity.
 struct BoundedLoadsTests {
   @Test(.slow, arguments: Algorithm.allCases, [100, 101, 110, 125, 200, 1_000])
   func `no peer has more keys than the bound`(algorithm: Algorithm, percent: Int) throws {

@@ -2,7 +2,7 @@ import GrapevineSharding
 import Pacing
 import Testing
 
-/// What changes hands when peers come and go.
+/// Tests which keys move when peers are added or removed.
 struct DifferenceTests {
   private func ring(_ tokens: Int, _ peers: [TestPeer]) throws -> HashRing<TestPeer> {
     var ring = try HashRing<TestPeer>(tokensPerNode: tokens)
@@ -10,7 +10,7 @@ struct DifferenceTests {
     return ring
   }
 
-  /// The arc with a key, by looking at all.
+  /// Finds the arc that contains `key` by linear search.
   private func arc(
     _ difference: OwnershipDifference,
     _ key: ShardKey
@@ -77,7 +77,7 @@ struct DifferenceTests {
     #expect(lost.losses(of: "a").map(\.share) == [1] && lost.gains(of: "a").isEmpty)
   }
 
-  /// The share of all keys that the 101st node is to get.
+  /// The ideal share of the keys for the 101st node.
   private static let ideal = 1.0 / 101
 
   @Test(arguments: [256, 512])
@@ -106,12 +106,12 @@ struct DifferenceTests {
     #expect((0.9...1.1).contains(difference.movedShare / Self.ideal))
     #expect(difference.moves.allSatisfy { $0.to == "new" })
     #expect(difference.arcs.isEmpty)
-    // The same by counting.
+    // Counting the moved keys gives the same share.
     let moved = try keys.count { try before.name($0) != after.name($0) }
     #expect((difference.movedShare * 20_000 - Double(moved)).magnitude < 1e-6)
   }
 
-  /// A new token is nearer to some probes, and no other's distance is another.
+  /// A new token is closer to some probes, but doesn't change the distance of any other token.
   @Test(.slow) func `by probes no key moves between two that stay`() throws {
     for count in [1, 2, 10, 100] {
       var before = Multiprobe<TestPeer>()

@@ -1,7 +1,7 @@
 import GrapevineSharding
 import Testing
 
-/// The number by which two nodes see that they place the same.
+/// Tests the fingerprint, which two nodes compare to confirm that they place keys identically.
 struct FingerprintTests {
   @Test(arguments: Algorithm.allCases)
   func `all that placement depends on changes it`(algorithm: Algorithm) throws {

@@ -6,7 +6,7 @@ import Testing
 @testable import func GrapevineSharding.negativeLog
 @testable import func GrapevineSharding.xorShiftMultiply
 
-/// Drawn peers and keys, placed by ours and by the algorithms written down plainly.
+/// Compares each sharder with a naive model of its algorithm, on random peers and keys.
 struct ModelTests {
   private static func precedes(_ first: TestPeer, _ second: TestPeer) -> Bool {
     first.name.utf8.lexicographicallyPrecedes(second.name.utf8)
@@ -60,7 +60,7 @@ struct ModelTests {
       guard !tokens.isEmpty else { return [] }
       let first = XXH64.hash(String(key.rawValue, radix: 16))
       let second = XXH64.hash(String(first, radix: 16))
-      // Of all probes and the tokens on both sides of each.
+      // Find the closest token over all probes, looking on both sides of each probe.
       var best: (distance: UInt64, index: Int)?
       for number in 0..<21 as Range<UInt64> {
         let probe = first &+ number &* second
@@ -78,13 +78,13 @@ struct ModelTests {
   }
 }
 
-/// Peers and keys that a seed draws.
+/// Random peers and keys, generated from a seed.
 private struct Drawn {
   private let operation: ShardOperation
   private let peers: [TestPeer]
   private let keys: [ShardKey]
 
-  /// Peers of all states and weights, some with nearly the same name, in any order.
+  /// Generates shuffled peers of all states and weights, some with nearly identical names.
   init(seed: UInt64) {
     var random = TestRandom(seed: seed)
     let isWeighted = random.below(2) == 0
@@ -104,7 +104,7 @@ private struct Drawn {
 
   var eligible: [TestPeer] { peers.filter { $0.state.isEligible(for: operation) } }
 
-  /// Compares all owners of each key with those of a model.
+  /// Compares each key's full list of owners with the model's.
   func check(
     _ sharder: some Sharder<TestPeer>,
     _ model: (ShardKey) -> [TestPeer]

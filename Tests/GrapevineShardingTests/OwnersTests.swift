@@ -3,7 +3,7 @@ import GrapevineSharding
 import Pacing
 import Testing
 
-/// What holds for each of the algorithms.
+/// Properties that all sharding algorithms share.
 struct OwnersTests {
   @Test(.slow, arguments: [Algorithm.ring256, .ring512, .rendezvous])
   func `the second owner is promoted when the first one goes`(algorithm: Algorithm) throws {
@@ -16,7 +16,7 @@ struct OwnersTests {
     }
   }
 
-  /// The nearest token of the keys' other probes may be anyone's.
+  /// The nearest token to the key's other probes can belong to any peer.
   @Test func `by probes the second owner is promoted, or another peer`() throws {
     let peers = TestPeer.numbered(3)
     let all = try Algorithm.multiprobe.sharder(peers)
@@ -170,7 +170,7 @@ struct OwnersTests {
     let sharder = try algorithm.sharder(more)
     #expect(sharder.peers == peers)
     #expect(try sharder.fingerprint == algorithm.sharder(peers).fingerprint)
-    // Be it one that owns nothing.
+    // The first peer wins even if it is a viewer.
     let hidden = try algorithm.sharder([TestPeer("node-3", .viewer)] + peers)
     #expect(hidden.peers.map(\.name) == ["node-0", "node-1", "node-2", "node-4"])
   }
@@ -217,11 +217,11 @@ struct OwnersTests {
 
   private func expectNoAllocation(_ sharder: some Sharder<TestPeer>) throws {
     for operation in ShardOperation.allCases {
-      // What the first call of all makes once is none of the lookup's.
+      // Warm up, so that one-time initialization isn't counted.
       var key = ShardKey("")
       _ = try sharder.owner(of: key, for: operation)
       let (_, size) = try Allocations.count {
-        // In a debug build another loop allocates.
+        // Use `while`, because a `for` loop allocates in debug builds.
         while key.rawValue >> 60 != 0 {
           _ = try sharder.owner(of: key, for: operation)
           key = ShardKey(rawValue: key.rawValue &* 0x9E37_79B9_7F4A_7C15)

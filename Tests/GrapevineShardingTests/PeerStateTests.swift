@@ -2,7 +2,7 @@ import FoundationEssentials
 import GrapevineSharding
 import Testing
 
-/// What part a member has in owning keys.
+/// Tests the states that determine whether a member owns keys.
 struct PeerStateTests {
   @Test func `a viewer becomes a participant, and that terminates; nothing else`() {
     for from in PeerState.allCases {

@@ -2,7 +2,7 @@ import Testing
 
 @testable import struct GrapevineSharding.TokenTable
 
-/// The sorted tokens, also where somebody chose them.
+/// Tests sorting and searching tokens, including badly distributed ones.
 struct TokenTableTests {
   private func check(_ tokens: [UInt64], _ probes: [UInt64] = []) {
     let table = TokenTable(unsorted: tokens, owners: tokens.indices.map { UInt32($0) })
@@ -12,7 +12,7 @@ struct TokenTableTests {
     var random = TestRandom(seed: UInt64(tokens.count))
     let edges = tokens.prefix(300).flatMap { [$0 &- 1, $0, $0 &+ 1] }
     for key in edges + probes + [0, 1, .max] + (0..<100).map({ _ in random.next() }) {
-      // By halves, on what was sorted another way.
+      // The reference is a binary search over the independently sorted tokens.
       var (lower, upper) = (0, sorted.count)
       while lower < upper {
         let middle = (lower + upper) / 2
@@ -42,7 +42,7 @@ struct TokenTableTests {
     check((0..<5_000).map { _ in 0x1234_5678_0000_0000 + random.next() % 3_000 })
     check((0..<5_000).map { UInt64($0) })
     check((0..<5_000).map { UInt64.max - UInt64($0) })
-    // Most in one heap, the others far and wide.
+    // Most tokens are in one cluster, and the rest are spread over the whole range.
     check((0..<5_000).map { $0 % 10 == 0 ? random.next() : random.next() % 100 })
     check((0..<5_000).map { $0 % 2 == 0 ? 0 : .max })
   }

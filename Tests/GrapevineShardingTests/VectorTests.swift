@@ -5,7 +5,7 @@ import Testing
 @testable import struct GrapevineSharding.MultiprobeTable
 @testable import func GrapevineSharding.xorShiftMultiply
 
-/// Placement is that of ckit's `shard` package.
+/// Tests that placement matches ckit's `shard` package.
 struct VectorTests {
   @Test func `keys are those of the generator`() throws {
     let vectors = try VectorFile()
@@ -43,7 +43,7 @@ struct VectorTests {
         sharder.replacePeers(with: nodes.map { TestPeer($0) })
       }
       let key = ShardKey(place.key)
-      // By their bytes: some names differ in nothing else.
+      // Compare bytes, because some names are canonically equivalent.
       let owners = try sharder.names(key, place.owners.count).map { name in
         nodes.firstIndex { $0.utf8.elementsEqual(name.utf8) }
       }

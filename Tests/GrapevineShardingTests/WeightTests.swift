@@ -5,7 +5,7 @@ import Testing
 @testable import struct GrapevineSharding.RingTable
 @testable import func GrapevineSharding.negativeLog
 
-/// Peers that are to have other shares than the usual.
+/// Tests how weights change the peers' shares of the keys.
 struct WeightTests {
   private static let weighted: [Algorithm] = [.ring256, .ring512, .rendezvous]
 
@@ -85,7 +85,7 @@ struct WeightTests {
     #expect(usual.fingerprint == same.fingerprint)
   }
 
-  /// Half of 512 tokens are the first 256.
+  /// At half the weight, a peer gets the first 256 of its 512 tokens.
   @Test func `a ring with weights that are all the same is one with other tokens`() throws {
     let usual = try Algorithm.ring256.sharder(TestPeer.numbered(20))
     let half = try Algorithm.ring512.sharder(
@@ -129,7 +129,7 @@ struct WeightTests {
   }
 }
 
-/// −ln(1 − number / 2⁶⁴), from a calculation with 60 digits.
+/// Reference values of −ln(1 − number / 2⁶⁴), computed to 60 digits.
 private let logarithms: [(UInt64, Double)] = [
   (0x0000_0000_0000_0000, 0.0),
   (0x0000_0000_0000_0001, 5.421010862427522e-20),

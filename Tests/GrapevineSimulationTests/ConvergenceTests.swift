@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// The clusters of the specification that other systems fail.
+/// Convergence in the specification's hard scenarios, in which other systems fail.
 @Suite(.computing) struct ConvergenceTests {
   @Test(.slow) func `sixty-four nodes that join through one come to know all`() throws {
     let simulation = Simulation.cluster(64, seed: 31)
@@ -125,7 +125,7 @@ import Testing
     try simulation.update(0, (0..<keyCount).map { .set("key-\($0)", to: "value \($0)") })
     try simulation.requireConvergence(within: .seconds(30))
     let joiner = simulation.add(name: "joiner", configuration: configuration)
-    // About 300 kB of state: a quarter of a minute and more on this line.
+    // About 300 kB of state takes at least 15 seconds on this link.
     simulation.setBandwidth(joiner, bytesPerSecond: 20_000)
     simulation.join(joiner, to: 0)
     var deleted = 0
@@ -140,14 +140,14 @@ import Testing
         break
       }
     }
-    // A minute of deletions, with a compaction each second, does not keep it from arriving.
+    // The joiner catches up despite up to a minute of deletions and a compaction every second.
     let ticks = try #require(caughtUpAfter)
     #expect(ticks >= 100, "the line was too fast to show anything: \(ticks) ticks")
     try simulation.requireConvergence(within: .seconds(30))
     let entries = try #require(simulation.member(named: "node-0", at: joiner)).entries
     #expect(entries.count == keyCount - deleted)
   }
-  /// Whatever the order of the members' keys, in which streams tell of them.
+  /// Each case orders the member keys differently, and streams send members in that order.
   @Test(.slow, arguments: Scale.pick(0..<1, usual: 0..<2, full: 0..<2))
   func `one with much state keeps nobody waiting for what others say`(turn: Int) throws {
     let simulation = Simulation(seed: 39 + UInt64(turn))
@@ -158,7 +158,7 @@ import Testing
     for node in simulation.nodeIndices { try simulation.set(node, "small", "value") }
     try simulation.requireConvergence(within: .seconds(60))
     let joiner = simulation.add(name: "joiner")
-    // 2 MB take 5 s on this line.
+    // 2 MB take 5 seconds on this link.
     simulation.setBandwidth(joiner, bytesPerSecond: 400_000)
     simulation.join(joiner, to: 0)
     let begin = simulation.now

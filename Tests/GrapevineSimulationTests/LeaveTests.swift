@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// Nodes that come in numbers and leave together.
+/// Batches of nodes that join and then leave together.
 @Suite(.computing) struct LeaveTests {
   private static func report(of node: Int, _ simulation: Simulation) -> [MemberID]? {
     for observed in simulation.events(of: node) {
@@ -28,7 +28,7 @@ import Testing
       }
       try simulation.run(for: .seconds(1))
       for guest in guests { simulation.leave(guest) }
-      // Each process ends as soon as it has its report.
+      // Each process exits as soon as its leave has finished.
       var left = guests
       for _ in 0..<2_000 where !left.isEmpty {
         try simulation.run(for: .milliseconds(5))

@@ -3,10 +3,12 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// Lives of one name that come in an order other than that of their generations.
+/// Restarts in which a new instance may have a lower generation than the previous one.
 @Suite(.computing) struct LivesTests {
-  /// Node 1 sleeps through the end of the later life of node 3 and its rebirth under a clock that
-  /// stepped back; node 2 learns of the later life from it after it knew the earlier one.
+  /// Node 3 restarts with a lower generation while node 1 is paused.
+  ///
+  /// Node 2 first knows the running instance, and then learns of the crashed one, which has the
+  /// higher generation, from node 1.
   @Test func `a life goes on though some saw a later one of its name take its place`() throws {
     var configuration = GossipConfiguration()
     configuration.memberExpiry = .seconds(2)
@@ -59,7 +61,7 @@ import Testing
     for life in 1...100 {
       simulation.crash(4, life % 2 == 0 ? .host : .process)
       try simulation.run(for: .milliseconds(Int64(life * 37 % 3_000)))
-      // Once the clock steps back by an hour, in milliseconds.
+      // At restart 50 the clock steps back by an hour; generations are in milliseconds.
       generation = life == 50 ? generation - 3_600_000 : generation + 1_000
       simulation.restart(4, generation: generation)
       try simulation.set(4, "life", "\(life)")

@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// The seeds to try: 1 to 4, in a debug build 1 alone, or `CASES` of them from `SEED` on.
+/// The seeds to run: 1 to 4 (only 1 in a debug build), or `CASES` seeds starting at `SEED`.
 private let seeds: Range<UInt64> = {
   func number(_ name: String) -> UInt64? {
     getenv(name).flatMap { UInt64(String(cString: $0)) }
@@ -27,7 +27,7 @@ private let seeds: Range<UInt64> = {
     #expect(report.sharedGrants == 0 && report.grants > 0)
   }
 
-  /// With seed 409 a holder is paused when the split ends.
+  /// With seed 409, a holder is paused when the partition heals.
   @Test(arguments: Array(seeds) + [409])
   func `after a split each lock comes to one holder`(seed: UInt64) throws {
     var trial = LockTrial(.init(seed: seed, hasSplits: true))

@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// Whom a claim waits for, in virtual time.
+/// Tests which members a lock claim waits for, in virtual time.
 @Suite(.computing) struct LockWaitTests {
   private let lock = LockID(prefix: "test", key: "key")
 
@@ -58,7 +58,7 @@ import Testing
   func `a silent holder is waited for, however many locks are remembered`(memory: Int) throws {
     let simulation = try cluster(3, memory: memory)
     for id in [LockID(rawValue: 1), lock, LockID(rawValue: 2)] { try simulation.claim(id, at: 1) }
-    // The last promise is another member's.
+    // Make another member, not the holder, the last one to have claimed the lock.
     try simulation.claim(lock, at: 2)
     simulation.release(lock, at: 2)
     _ = simulation.isolate([1])
@@ -296,7 +296,7 @@ import Testing
     simulation.pause(2)
     try simulation.claim(lock, at: 0, for: .seconds(1))
     #expect(simulation.holders(of: lock) == [0])
-    // It claims the lock with a higher epoch before it reads what has arrived.
+    // Node 2 claims the lock with a higher epoch before it reads its pending packets.
     simulation.resume(2)
     try simulation.claim(lock, at: 2, for: .zero)
     try simulation.run(for: .seconds(1))

@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// Lives of one name, labels, and leaving.
+/// Restarts, name conflicts, cluster labels and leaving.
 @Suite(.computing) struct MembershipTests {
   @Test(arguments: [false, true])
   func `a higher generation replaces the lower one everywhere`(movesAway: Bool) throws {
@@ -84,7 +84,7 @@ import Testing
     #expect(conflicts.contains { $0 > 0 })
     #expect(conflicts.allSatisfy { $0 <= 3 }, "reported \(conflicts) times")
 
-    // The one that goes on is heard, and neither floods the network.
+    // The survivor's updates replicate, and neither process floods the network.
     try simulation.set(survivor, "still", "here")
     let before = [2, rival].map { simulation.traffic(of: $0).packetsOut }
     let streams = [2, rival].map { simulation.traffic(of: $0).streamsOut }
@@ -167,7 +167,7 @@ import Testing
       #expect(simulation.member(named: "node-5", at: node)?.hasLeft == true)
       #expect(simulation.member(named: "node-5", at: node)?.expiry != nil)
     }
-    // One that comes meanwhile takes the age of the departure over.
+    // A node that joins in the meantime adopts the age of the departure.
     let newcomer = simulation.add(name: "newcomer", configuration: configuration)
     simulation.join(newcomer, to: 0)
     try simulation.run(for: .seconds(8))
@@ -179,7 +179,7 @@ import Testing
     for node in [0, 1, 2, 3, 4, newcomer] {
       #expect(simulation.member(named: "node-5", at: node) == nil)
     }
-    // Not by a newcomer, and not after a partition either.
+    // Neither the new member nor a healed partition brings the departed member back.
     simulation.isolate([newcomer])
     try simulation.run(for: .seconds(20))
     simulation.healAll()
@@ -190,7 +190,7 @@ import Testing
     try simulation.requireConvergence(within: .seconds(10))
   }
 
-  /// Whom it asked may have died a moment ago, which nobody knows yet.
+  /// The notified members may have crashed too recently for anyone to have noticed.
   @Test func `a leave waits for the silent as long as a stream may take, and no longer`() throws {
     let simulation = Simulation.cluster(4, seed: 59)
     try simulation.requireConvergence(within: .seconds(10))
@@ -221,7 +221,7 @@ import Testing
     simulation.crash(2, .process)
     try simulation.run(for: .seconds(20))
     #expect(simulation.member(named: "node-2", at: 0) == nil)
-    // It was missed there, too, and judged to be down.
+    // The isolated node has declared it down and expired it too.
     #expect(simulation.member(named: "node-2", at: 3) == nil)
     simulation.healAll()
     try simulation.requireConvergence(within: .seconds(30))

@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// What the network does to engines, seen from outside.
+/// The simulated network's effects on engines, tested from the outside.
 @Suite(.computing) struct NetworkTests {
   @Test func `a join to a dead process is refused, to a dead host times out`() throws {
     let simulation = Simulation.cluster(3, seed: 11)

@@ -75,7 +75,7 @@ import Testing
 
   @Test func `a line sends one thing after the other and refuses what its queue can't hold`() {
     var line = Line()
-    // 1,000 bytes a second: a byte a millisecond.
+    // 1,000 bytes per second is one byte per millisecond.
     #expect(line.send(100, at: 0, rate: 1_000, queueLimit: 150) == 100_000_000)
     #expect(line.send(100, at: 0, rate: 1_000, queueLimit: 150) == 200_000_000)
     #expect(line.send(100, at: 0, rate: 1_000, queueLimit: 150) == nil)
@@ -101,7 +101,7 @@ import Testing
   @Test func `the rate counts any second, wherever it begins`() {
     var rate = PacketRate()
     let tenth: UInt64 = 100_000_000
-    // Forty packets within a tenth of a second, in two calendar seconds.
+    // Send 40 packets within 100 ms, across a boundary between whole seconds.
     var most = 0
     for index in 0..<40 {
       most = rate.count(at: 9 * tenth + 50_000_000 + UInt64(index) * 2_500_000)

@@ -3,12 +3,14 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// The figures of docs/performance.md, in virtual time: each preset has to earn its values.
+/// Checks each preset against the figures in docs/performance.md, in virtual time.
 @Suite(.computing) struct PresetTests {
   private struct Figures {
     var idleBytes = 0.0
     var crashSeconds = 0.0
-    /// The longest cut of one node, in steps of half an interval, in which nobody is declared down.
+    /// The longest isolation of one node in which no member is declared down.
+    ///
+    /// It is measured in steps of half an interval.
     var outageSeconds = 0.0
     var broadcastSeconds = 0.0
   }

@@ -2,7 +2,7 @@ import GrapevineCore
 import GrapevineSimulation
 
 extension Simulation {
-  /// Adds nodes `node-0`, `node-1`, … of which all but the first join the first.
+  /// Creates a cluster of `node-0`, `node-1`, … in which the other nodes join `node-0`.
   static func cluster(
     _ count: Int,
     seed: UInt64,
@@ -20,7 +20,7 @@ extension Simulation {
     return simulation
   }
 
-  /// How a node's request to join came out; nil if it has not.
+  /// The outcome of a node's join request, or nil if the join hasn't finished.
   func outcome(of ticket: JoinTicket, at node: Int) -> JoinOutcome? {
     for observed in events(of: node) {
       if case .joinFinished(ticket, let outcome) = observed.event { return outcome }
@@ -28,14 +28,14 @@ extension Simulation {
     return nil
   }
 
-  /// What a node was told of members, the oldest first.
+  /// The member events that a node has emitted, oldest first.
   func memberEvents(of node: Int) -> [Event] {
     events(of: node).compactMap { observed in
       if case .member(let event) = observed.event { event } else { nil }
     }
   }
 
-  /// The engine's word that another process took its name, if it said so.
+  /// Whether the node has reported that another process took over its name.
   func isSuperseded(_ node: Int) -> Bool {
     events(of: node).contains { observed in
       if case .superseded = observed.event { true } else { false }

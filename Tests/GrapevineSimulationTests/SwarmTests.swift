@@ -5,9 +5,9 @@ import Pacing
 import Synchronization
 import Testing
 
-/// The seeds to try: 50 to 55, in a debug build 50 alone, or `CASES` of them from `SEED` on.
+/// The seeds to run: 50 to 55 (only 50 in a debug build), or `CASES` seeds starting at `SEED`.
 ///
-/// `eval simulate` runs many, these among them.
+/// `eval simulate` runs many more, including these.
 private let seeds: Range<UInt64> = {
   func number(_ name: String) -> UInt64? {
     getenv(name).flatMap { UInt64(String(cString: $0)) }
@@ -16,7 +16,7 @@ private let seeds: Range<UInt64> = {
   return first..<(first + (number("CASES") ?? Scale.pick(1, usual: 6, full: 6)))
 }()
 
-/// Seeds that draw everything, in groups so that a failure names its seed soon.
+/// Fully randomized simulations, with one test case per seed so that a failure names its seed.
 @Suite(.computing) struct SwarmTests {
   @Test(.slow, arguments: seeds)
   func `whatever a seed draws, peace brings accord`(seed: UInt64) throws {
@@ -42,7 +42,7 @@ private let seeds: Range<UInt64> = {
     #expect(Sometimes.all.count > 40)
   }
 
-  /// All but those of which the swarm sees nothing: locks and messages have runs of their own.
+  /// The swarm doesn't exercise locks or messages, which have their own trials.
   @Test func `every limit of a node is drawn by some seed`() {
     func values(_ configuration: GossipConfiguration) -> [(name: String, text: String)] {
       Mirror(reflecting: configuration).children.map { ($0.label ?? "", "\($0.value)") }
@@ -58,7 +58,7 @@ private let seeds: Range<UInt64> = {
     #expect(undrawn == ["lockGrace", "lockMemoryLimit", "messages"])
   }
 
-  /// A run with little time for faults.
+  /// Creates a run with a short fault phase.
   private func brief(_ seed: UInt64) -> Swarm {
     var options = Swarm(seed: seed).options
     options.safetyDuration = .seconds(8)
@@ -66,7 +66,7 @@ private let seeds: Range<UInt64> = {
   }
 }
 
-/// Lines that were written, by whichever thread.
+/// A thread-safe count of trace lines.
 private final class LineCount: Sendable {
   private let lines = Atomic<Int>(0)
 

@@ -17,7 +17,7 @@ import Testing
     return nodes
   }
 
-  /// Keeps the reasons of failed dials.
+  /// Collects the logged reasons for failed dials.
   private final class FailureLog: LogSink {
     let minimumLevel = LogLevel.warning
     let reasons = Locked<[String]>([])
@@ -102,7 +102,7 @@ import Testing
 
   @Test func `Beyond 1,024 waiting streams a node is busy`() async throws {
     let node = try transport.start(1)
-    // From now on its event loop takes no stream.
+    // From now on, its event loop accepts no streams.
     node.fallSilent()
     let codes = await withTaskGroup(of: NodeError.Code?.self) { group in
       for _ in 0...1_024 {

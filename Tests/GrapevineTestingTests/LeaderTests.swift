@@ -36,7 +36,7 @@ import Testing
       for number in 2...6 {
         let node = try await cluster.add()
         try await node.changeShardState(to: .participant, weight: 100 * number)
-        // A lock of its own shows that its grace period is over.
+        // Acquiring a lock proves that the new node's grace period is over.
         try await node.withLocks(prefix: "\(number)") { _ = try await $0.lock("key") }
         if number % 2 == 0 { try await node.leave() }
       }

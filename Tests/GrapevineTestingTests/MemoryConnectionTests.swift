@@ -1,7 +1,7 @@
 import GrapevineTesting
 import Testing
 
-/// What a connection in memory does, and both ends of a pipe.
+/// Tests in-memory connections, using the two ends of a pipe.
 struct MemoryConnectionTests {
   @Test func `what is written at one end is read at the other, in order, and then the end`()
     async throws
@@ -23,7 +23,7 @@ struct MemoryConnectionTests {
     try await remote.write(text("pong"))
     #expect(try await local.read() == text("pong"))
     #expect(try await remote.read() == text("ping"))
-    // Nobody reads what he wrote himself.
+    // An end never reads its own writes.
     try await local.write(text("mine"))
     #expect(await code { _ = try await local.read(timeout: .milliseconds(5)) } == .deadlineExceeded)
     remote.close()
@@ -32,14 +32,14 @@ struct MemoryConnectionTests {
   @Test(arguments: [1, 2, 1_024]) func `a full buffer pushes back`(size: Int) async throws {
     let (local, remote) = try MemoryConnection.pipe(bufferSize: size)
     let bytes = [UInt8]((0..<size * 3).map { UInt8(truncatingIfNeeded: $0) })
-    // As many go as there is room for, and not one more.
+    // The write fills the buffer exactly, and then times out.
     let error = await #expect(throws: MemoryNetworkError.self) {
       try await local.write(bytes, timeout: .milliseconds(20))
     }
     #expect(error?.code == .deadlineExceeded && error?.writtenCount == size)
     #expect(error?.description.contains("\(size) of \(size * 3) bytes") == true)
     #expect(try await remote.read() == Array(bytes.prefix(size)))
-    // One that waits goes on as soon as somebody reads, and all of it arrives.
+    // A blocked write continues as soon as the peer reads, and all of its data arrives.
     async let writing: Void = local.write(bytes)
     var read: [UInt8] = []
     while read.count < bytes.count {
@@ -71,7 +71,7 @@ struct MemoryConnectionTests {
     remote.close()
     #expect(await blocked == .closed)
     #expect(await code { try await local.write(text("more")) } == .closed)
-    // To close twice is harmless.
+    // Closing twice is harmless.
     remote.close()
     #expect(await code { try await remote.write([1]) } == .closed)
     #expect(await code { _ = try await remote.read() } == .closed)
@@ -125,7 +125,7 @@ struct MemoryConnectionTests {
     await waitUntilBlocked(local, readers: 1, writers: 1)
     local.readDeadline = .now
     #expect(await reading == .deadlineExceeded)
-    // A deadline of the readers is none of the writers'.
+    // The read deadline doesn't affect the writer.
     local.writeDeadline = .now
     #expect(await writing == .deadlineExceeded)
     #expect(try await remote.read() == [1])
@@ -180,13 +180,13 @@ struct MemoryConnectionTests {
     #expect(await code { _ = try MemoryConnection.pipe(bufferSize: 0) } == .invalidValue)
     let (local, remote) = try MemoryConnection.pipe()
     #expect(await code { _ = try await local.read(atMost: 0) } == .invalidValue)
-    // Nothing to write is written at once, and nothing arrives.
+    // An empty write returns immediately, and nothing arrives.
     try await remote.write([])
     #expect(await code { _ = try await local.read(timeout: .zero) } == .deadlineExceeded)
   }
 }
 
-/// Waits until so many calls are in line.
+/// Waits until the given numbers of reads and writes are blocked.
 private func waitUntilBlocked(
   _ connection: MemoryConnection,
   readers: Int = 0,
@@ -199,7 +199,7 @@ private func waitUntilBlocked(
 
 func text(_ string: String) -> [UInt8] { Array(string.utf8) }
 
-/// What went wrong, if it did.
+/// Runs `body` and returns the code of the error that it throws, if any.
 func code(_ body: () async throws -> Void) async -> MemoryNetworkError.Code? {
   do {
     try await body()

@@ -2,7 +2,7 @@ import Grapevine
 import GrapevineTesting
 import Testing
 
-/// Listening, dialling and accepting on a network in memory.
+/// Listening, dialing and accepting on an in-memory network.
 struct MemoryListenerTests {
   private let network = MemoryNetwork()
 
@@ -10,7 +10,7 @@ struct MemoryListenerTests {
     let listener = try network.listen(on: "10.0.0.9:80")
     #expect(listener.address.description == "10.0.0.9:80")
     let dialling = Task { try await network.dial("10.0.0.9:80", from: "10.0.0.1") }
-    // Nobody has accepted yet.
+    // Nothing has been accepted yet, so this dial times out.
     #expect(
       await code { _ = try await network.dial("10.0.0.9:80", timeout: .milliseconds(20)) }
         == .deadlineExceeded
@@ -102,7 +102,7 @@ struct MemoryListenerTests {
     let listener = try network.listen(on: "10.0.0.9:80", bufferSize: 4)
     let cut = try network.cut(["10.0.0.9"], from: ["10.0.0.1"])
     let dialling = Task { try await network.dial("10.0.0.9:80", from: "10.0.0.1") }
-    // Another host gets through meanwhile, and so does what goes by another network's cut.
+    // Another host can still connect, and a cut on another network has no effect.
     try MemoryNetwork().cut(["10.0.0.2"])
     async let other = network.dial("10.0.0.9:80", from: "10.0.0.2")
     #expect(try await listener.accept().remoteAddress == other.localAddress)
@@ -113,7 +113,7 @@ struct MemoryListenerTests {
     try await server.write([1])
     try network.cut(["10.0.0.9"], .oneWay)
     try await server.write([2, 3])
-    // What had arrived before stays, and the other way is open.
+    // Data that arrived before the cut is still readable, and the other direction is open.
     #expect(try await client.read() == [1])
     try await client.write([4])
     #expect(try await server.read() == [4])
@@ -142,7 +142,7 @@ struct MemoryListenerTests {
     let tasks = (0..<1_024).map { _ in Task { await code { _ = try await listener.dial() } } }
     try await eventually("all wait") { listener.waitingCount == 1_024 }
     #expect(await code { _ = try await listener.dial() } == .refused)
-    // One who gave up makes room.
+    // A cancelled dial frees a place in the backlog.
     tasks[17].cancel()
     #expect(await tasks[17].value == .cancelled)
     let last = Task { await code { _ = try await listener.dial() } }
@@ -156,7 +156,7 @@ struct MemoryListenerTests {
     let node = try makeNode("node", on: network)
     defer { node.close() }
     let connection = try await network.dial("\(node.address)")
-    // A node breaks off with who does not speak its protocol, or is too slow to say something.
+    // A node resets a connection whose peer speaks another protocol or stays silent for too long.
     _ = await code { try await connection.write(text("GET / HTTP/1.1\r\n\r\n")) }
     #expect(await code { while try await connection.read() != nil {} } == .reset)
     #expect(await code { while true { try await connection.write([0]) } } == .closed)

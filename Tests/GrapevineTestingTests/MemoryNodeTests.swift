@@ -4,7 +4,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Real nodes on a network in memory.
+/// Real nodes on an in-memory network.
 @Suite(.inTurn, .serialized) struct MemoryNodeTests {
   @Test func `eight nodes come together, and a change reaches all`() async throws {
     let cluster = try await MemoryCluster(count: 8)
@@ -44,7 +44,7 @@ import Testing
     #expect(error?.code == .refused)
     let failure = await #expect(throws: NodeError.self) { try await first.join([address]) }
     #expect(failure?.failures.map(\.reason) == [.notJoined(.refused)])
-    // Datagrams are still sent there for a while, and nobody takes them.
+    // Members still send datagrams to that address for a while, and no socket receives them.
     #expect(cluster.network.counters.unclaimed > 0)
     let next = try cluster.start("node-7") { $0.bind = address }
     #expect(next.address == last.address)
@@ -91,7 +91,7 @@ import Testing
     try cluster.network.cut([addresses.0], from: [addresses.1], .oneWay)
     let cutOff = cluster.network.counters.cutOff
     try await eventually("something is lost") { cluster.network.counters.cutOff > cutOff + 10 }
-    // What one can't say, the third one passes on, and so nobody stays down.
+    // The third node relays between the two, so no member stays down.
     try first.set("said", "around")
     try await eventually("it gets there") {
       second.text(of: "said", member: "node-0") == "around" && cluster.isWhole
@@ -151,7 +151,7 @@ import Testing
     let nodes = try (0..<8).map { try makeNode("node-\($0)", on: network) }
     let after = socketCount()
     for node in nodes { node.close() }
-    // Other tests may open some meanwhile, but these would be 16 more.
+    // Other tests may open sockets meanwhile, but real ones for these nodes would add 16.
     #expect(after < before + 16)
   }
 
@@ -174,7 +174,7 @@ import Testing
     #expect(Set(chosen.map(\.address)).count == 3)
     #expect(chosen.allSatisfy { $0.address.port >= 49_152 })
     let hosts = try [start(":7000"), start("0.0.0.0:7000"), start("[::]:0")]
-    // 10.0.0.2 is somebody's already.
+    // 10.0.0.2 is already in use.
     let expected = ["10.0.0.1", "10.0.0.3", "10.0.0.4"]
     #expect(
       hosts.map { "\($0.address)".split(separator: ":").first.map(String.init) } == expected

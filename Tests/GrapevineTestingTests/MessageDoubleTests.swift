@@ -3,7 +3,7 @@ import GrapevineTesting
 import Pacing
 import Testing
 
-/// Messages in the two stand-ins for a network.
+/// Messaging on the two test doubles: the virtual cluster and the in-memory network.
 @Suite(.inTurn, .timeLimit(.minutes(3))) struct MessageDoubleTests {
   @Test func `virtual nodes broadcast, send and ask`() throws {
     let cluster = try VirtualCluster(["a", "b", "c"])

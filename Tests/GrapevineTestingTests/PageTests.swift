@@ -2,7 +2,7 @@ import Grapevine
 import GrapevineTesting
 import Testing
 
-/// The examples of docs/testing-your-code.md, word for word.
+/// The examples in docs/testing-your-code.md, verbatim.
 struct PageTests {
   @Test func `the router forgets a server that crashed`() throws {
     let cluster = try VirtualCluster(["router", "web-1", "web-2"], seed: 7)

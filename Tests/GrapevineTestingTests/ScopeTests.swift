@@ -4,7 +4,7 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// `withNode`; Tests/Consumer/services.sh sends signals to real processes.
+/// Tests `withNode`; Tests/Consumer/services.sh covers signals, with real processes.
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct ScopeTests {
   enum Ending: CaseIterable { case returning, throwing, cancellation }
 

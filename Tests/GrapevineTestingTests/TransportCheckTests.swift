@@ -4,7 +4,7 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct TransportCheckTests {
-  /// A mistake in a transport, and a part of the rule that it breaks.
+  /// A bug in a transport; the raw value is an excerpt from the rule that it breaks.
   enum Mistake: String, CaseIterable {
     case changesLargePieces = "the server gets all bytes"
     case buffersWithoutLimit = "a reader that stalls"

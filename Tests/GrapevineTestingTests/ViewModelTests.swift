@@ -4,9 +4,9 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Views of real nodes under random events, beside a model of what the members hold.
+/// Compares the views of real nodes with a model of the members' keys, under random events.
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct ViewModelTests {
-  /// The keys and values of each member that can take work.
+  /// The keys and values of each member that is live and not leaving.
   private typealias Model = [String: [String: Int]]
 
   private static let prefix = ClusterKey<Int>("k/")
@@ -21,7 +21,7 @@ import Testing
           cluster.run { node in
             let view =
               isPrefix ? node.view(withPrefix: Self.prefix) : node.view(of: Self.prefix["0"])
-            // Built from the changes alone, so that these are checked too.
+            // Rebuild the contents from the changes alone, so that the changes are checked too.
             var (earlier, lines) = (LiveView<Int>.Snapshot(), Set<String>())
             for await snapshot in view {
               let changes = snapshot.changes(since: exchange(&earlier, with: snapshot))
@@ -67,7 +67,7 @@ import Testing
       cluster.heal()
       model[try await cluster.add(named: name).id.name] = [:]
     case 3 where nodes.count > 2:
-      // Nobody acknowledges it across a cut.
+      // The leave can fail, because it isn't acknowledged across a partition.
       _ = try? await node.leave()
       model[name] = nil
     case 4:

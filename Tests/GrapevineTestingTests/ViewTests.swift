@@ -4,10 +4,10 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// Longer than a busy machine needs for anything.
+/// A timeout that is long enough even on a busy machine.
 let patience = Duration.seconds(120)
 
-/// Settings with which a busy machine makes nobody go down, and costs no lock.
+/// Relaxes failure detection, so that a busy machine causes no down members or lost locks.
 @Sendable func calm(_ configuration: inout Node.Configuration) {
   configuration.gossip.interval = .milliseconds(100)
   configuration.gossip.suspicionGrace = 100
@@ -145,7 +145,7 @@ final class WarningSink: LogSink {
   var lines: [String] { records.withLock { $0 }.map { "\($0)" }.filter { $0.contains("decode") } }
 }
 
-/// Random numbers that a seed repeats.
+/// A seeded random number generator.
 struct Dice {
   var seed: UInt64
 

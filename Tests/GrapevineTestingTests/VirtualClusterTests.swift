@@ -1,7 +1,7 @@
 import GrapevineTesting
 import Testing
 
-/// What a user's own tests do with a cluster in virtual time.
+/// Uses a virtual-time cluster the way an application's own tests would.
 struct VirtualClusterTests {
   @Test func `a cluster comes together, and a change reaches all`() throws {
     let cluster = try VirtualCluster(["a", "b", "c", "d"])
@@ -55,7 +55,7 @@ struct VirtualClusterTests {
     cluster.heal(cut)
     try cluster.converge()
     #expect(try cluster["d"].text(of: "side", member: "a") == "left")
-    // One way alone is no reason to call anybody down.
+    // A one-way cut of a single link gets no member declared down.
     try cluster.cut(["a"], from: ["b"], .oneWay)
     try cluster.run(for: .seconds(60))
     #expect(try cluster["b"].liveNames.count == 4)

@@ -120,7 +120,7 @@ import Testing
     #expect(try preferred([("eth0", "10.0.0.1"), ("docker0", "172.17.0.1")]) == "10.0.0.1")
     #expect(try preferred([("docker0", "10.0.0.1"), ("eth1", "fd00::2")]) == "10.0.0.1")
     #expect(try preferred([("eth1", "fd00::2"), ("docker0", "fd00::3")]) == "fd00::2")
-    // Each family has its own way.
+    // Each address family has its own default route.
     #expect(try preferred([("eth1", "fd00::2"), ("eth0", "fd00::3")]) == "fd00::2")
   }
 

@@ -5,7 +5,7 @@ import Pacing
 import Testing
 
 @Suite struct DatagramTests {
-  /// Sends `payloads` and returns what could not be sent.
+  /// Sends `payloads` and returns the counts of failed sends.
   private func send(
     _ payloads: [[UInt8]],
     from socket: DatagramSocket,
@@ -25,7 +25,7 @@ import Testing
     return metrics
   }
 
-  /// Takes all that waits; on the loopback a datagram is there when the call that sent it returns.
+  /// Receives all pending datagrams; on loopback, a datagram has arrived when the send returns.
   private func receiveAll(
     from socket: DatagramSocket
   ) throws -> [(bytes: [UInt8], source: Endpoint?)] {
@@ -63,7 +63,8 @@ import Testing
     let largest = (0..<65_507).map { UInt8(truncatingIfNeeded: $0 &* 31) }
     let tooLarge = [UInt8](repeating: 1, count: 65_536)
     let metrics = send([largest, tooLarge, [7]], from: sender, to: receiver.boundEndpoint)
-    // The loopback takes 65,536 bytes with the headers, of which IPv6 has more: it sends fragments.
+    // The loopback MTU is 65,536 bytes; with IPv6's larger headers, the largest datagram is
+    // fragmented.
     #expect(metrics.sendsTooLarge == (address.isIPv6 ? 2 : 1))
     #expect(try receiveAll(from: receiver).map(\.bytes) == [largest, [7]])
   }
@@ -95,7 +96,7 @@ import Testing
     let plain = socket(AF_INET, CInt(SOCK_DGRAM.rawValue), 0)
     defer { close(plain) }
     let raw = socket(AF_INET, CInt(SOCK_DGRAM.rawValue), 0)
-    // SO_RCVBUFFORCE and SO_SNDBUFFORCE, as ReceiveBuffer= of systemd; not everybody may.
+    // SO_RCVBUFFORCE and SO_SNDBUFFORCE, like systemd's ReceiveBuffer=; they need privileges.
     for force: CInt in [33, 32] {
       var size: CInt = 16 << 20
       setsockopt(raw, SOL_SOCKET, force, &size, socklen_t(MemoryLayout<CInt>.size))
@@ -125,7 +126,7 @@ import Testing
     #expect(old.isSound)
     #expect(send([[1]], from: old, to: old.boundEndpoint).sendsAfterEnd == 1)
     #expect(!old.isSound)
-    // What is still sent by the old one says nothing about the one in its place.
+    // Failed sends on the old socket don't affect its replacement.
     let new = try DatagramSocket(bind: old.boundEndpoint, inPlaceOf: old)
     #expect(send([[2]], from: old, to: old.boundEndpoint).sendsAfterEnd == 1)
     #expect(new.isSound)
@@ -179,7 +180,7 @@ import Testing
     let listener = try StreamListener(bind: loopback4)
     let error = #expect(throws: SystemError.self) { try PortPair(bind: listener.boundEndpoint) }
     #expect(error?.code == EADDRINUSE)
-    // The UDP half is free again.
+    // The UDP port has been released again.
     #expect(throws: Never.self) { try DatagramSocket(bind: listener.boundEndpoint) }
   }
 

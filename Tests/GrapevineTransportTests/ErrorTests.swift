@@ -3,7 +3,7 @@ import GrapevineCore
 import GrapevineTransport
 import Testing
 
-/// What the errors of system calls mean; that they really come is for the tests of faults to show.
+/// Tests how system call errors are classified; the fault tests show that they really occur.
 @Suite struct ErrorTests {
   @Test func `A datagram that was not sent is counted by reason`() {
     let counters: [(codes: [CInt], counter: WritableKeyPath<TransportMetrics, Int>)] = [

@@ -4,7 +4,7 @@ import GrapevineTransport
 import Testing
 
 @Suite struct EventLoopTests {
-  /// The calls that a client has seen.
+  /// The callbacks that a client has received.
   struct Calls {
     var id: ClientID?
     var deadlines: [Instant] = []
@@ -78,8 +78,8 @@ import Testing
     let id = try loop.add(client)
     let lateness = try client.state.eventually { $0.due.isEmpty ? $0.lateness : nil }
     loop.remove(id)
-    // Whole milliseconds would be 0.7 ms late on the average; the best of 40 shows what is
-    // possible.
+    // A millisecond timer would be 0.7 ms late on average. Use the best of 40 samples, because a
+    // busy machine delays some of them.
     #expect((lateness.min() ?? .max) < 400_000)
   }
 
@@ -183,7 +183,7 @@ import Testing
     #expect(!client.state.withLock { $0.isDetached })
   }
 
-  /// A client that sends each datagram back to where it came from.
+  /// Creates a client that echoes each datagram to its sender.
   private func makeEcho(_ socket: DatagramSocket) -> TestClient<(RegistrationID?, Int)> {
     TestClient(
       (nil, 0),
@@ -247,12 +247,12 @@ import Testing
     }
   }
 
-  /// What a client with many sockets and a listener has seen.
+  /// The callbacks received by a client with many sockets and a listener.
   private struct Turns {
     var registrations: [RegistrationID] = []
     var listener: RegistrationID?
     var callCount = 0
-    /// The calls for datagrams before the first for the listener.
+    /// The number of datagram callbacks before the listener's first callback.
     var countBeforeListener: Int?
   }
 
@@ -278,7 +278,7 @@ import Testing
         turns.listener = try context.register(listener, .readable, as: 0, for: id)
       },
       onReady: { turns, source, _, _ in
-        // Nobody reads: each is ready again and again.
+        // Nothing is read, so every socket stays ready.
         if source == 1 { turns.callCount += 1 }
         if source == 0, turns.countBeforeListener == nil {
           turns.countBeforeListener = turns.callCount
@@ -314,7 +314,7 @@ import Testing
           }
         )
         let id = try loop.add(client)
-        // The thread goes on for a client whose removal is on its way.
+        // The thread must keep running until the pending removal completes.
         loop.removeSoon(id)
       }
       let isClean = eventually { ProcessResources().hasNoLeak(since: before) }

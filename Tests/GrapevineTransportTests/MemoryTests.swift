@@ -4,7 +4,7 @@ import GrapevineTesting
 import GrapevineTransport
 import Testing
 
-/// Sockets on a memory network, as a loop sees them.
+/// Sockets on an in-memory network, as an event loop uses them.
 @Suite struct MemoryTests {
   private let network = MemorySwitch()
 
@@ -97,7 +97,7 @@ import Testing
     far = nil
     send([1], from: near, to: target)
     #expect(network.counts.unclaimed == 1)
-    // The address is free, and of others' networks nobody is here.
+    // The closed socket's address is free again, and each network has its own addresses.
     _ = try DatagramSocket(bind: target, on: network)
     #expect(throws: SystemError.self) {
       _ = try DatagramSocket(bind: near.boundEndpoint, on: network)
@@ -105,7 +105,7 @@ import Testing
     _ = try DatagramSocket(bind: near.boundEndpoint, on: MemorySwitch())
   }
 
-  /// What a client on a loop holds, and how often it was called for each.
+  /// The sockets of a loop client, and the number of callbacks for each.
   private struct Watched {
     let datagrams: DatagramSocket
     let listener: StreamListener
@@ -176,7 +176,7 @@ import Testing
     let id = try loop.add(watcher)
     defer { loop.remove(id) }
     let near = try DatagramSocket(bind: loopback4, on: network)
-    /// Lets the loop turn ten times, and says how often it was called for each socket in all.
+    /// Runs ten loop iterations, and returns the total number of callbacks for each socket.
     func callCountsAfterTurns() throws -> [Int] {
       for _ in 0..<10 {
         let count = watcher.state.withLock { $0.pokeCount }
@@ -271,7 +271,7 @@ import Testing
     try finished.eventually { $0 == 4 ? () : nil }
     let counts = network.counts
     #expect(counts.delivered + counts.crowdedOut == 20_000)
-    // After the last one nobody knocks any more, and still all are taken.
+    // No wake-up follows the last datagram, yet the loop must receive them all.
     try watcher.state.eventually { UInt64($0.received) == counts.delivered ? () : nil }
   }
 

@@ -43,7 +43,7 @@ import Testing
   @Test func `A cancelled question ends at once`() async {
     let resolver = Resolver(threadLimit: 1)
     let gate = Locked(false)
-    // The only thread is held up, so the question can't be answered.
+    // Block the only thread, so that the next lookup can't complete.
     resolver.resolve("localhost", port: 1) { _ in gate.wait { $0 ? () : nil } }
     let task = Task { try await resolver.resolve("localhost", port: 1) }
     task.cancel()
@@ -61,9 +61,9 @@ import Testing
       return .success([])
     }
     let held = Task { try await resolver.resolve("first", port: 1) }
-    // To block here could keep the task from ever having a thread.
+    // Blocking here could starve the task of a thread.
     while asked.withLock({ $0.isEmpty }) { await Task.yield() }
-    // More than may wait at a time.
+    // Cancel more lookups than the queue can hold.
     for index in 0..<1_100 {
       let task = Task { try await resolver.resolve("host-\(index)", port: 1) }
       while resolver.waitingCount == 0 { await Task.yield() }

@@ -4,15 +4,15 @@ import GrapevineTransport
 import Testing
 
 @Suite struct StreamTests {
-  /// One end of a connection on a loop: writes what it is given and keeps what it reads.
+  /// One end of a connection on an event loop, which writes queued data and stores received data.
   struct End {
     var connection: StreamConnection?
     var registration: RegistrationID?
     var id = ClientID(rawValue: 0)
     var isConnecting = false
-    /// Whether what is read is sent back instead of kept.
+    /// Whether received data is sent back instead of stored.
     var isEcho = false
-    /// Whether nothing is read.
+    /// Whether reading is disabled.
     var isDeaf = false
     var received: [UInt8] = []
     var hasEnded = false
@@ -73,7 +73,7 @@ import Testing
     )
   }
 
-  /// Takes the connection that is on its way.
+  /// Waits for the next incoming connection and accepts it.
   private func accept(from listener: StreamListener) throws -> StreamConnection {
     var accepted: StreamConnection?
     let hasCome = eventually {
@@ -180,7 +180,7 @@ import Testing
     }
     #expect(hasEnded)
     #expect(outcomes == [.bytes(3), .ended])
-    // The other direction is open still.
+    // The other direction is still open.
     receiver.enqueue([4])
     #expect(try receiver.flush() == 1)
   }
@@ -260,14 +260,14 @@ import Testing
       },
       onReady: { state, source, _, context in
         state.sources.append(source)
-        // Whichever comes first ends both, while the other's event waits in the same turn.
+        // The first event deregisters both, while the second is pending in the same iteration.
         for (connection, registration) in zip(state.connections, state.registrations) {
           context.deregister(connection, registration)
         }
         state.connections = []
       },
       onPoke: { _, _ in
-        // The loop is held until both events wait.
+        // Block the loop until both events are pending.
         isReady.wait { $0 ? () : nil }
       }
     )

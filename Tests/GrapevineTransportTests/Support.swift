@@ -5,14 +5,14 @@ import GrapevineTransport
 import Pacing
 import Testing
 
-/// How long a test waits for what should take a moment; reached only when something is broken.
+/// A generous timeout, which a test reaches only when something is broken.
 let patience = Duration.seconds(20)
 
 let loopback4 = Endpoint(ipv4: 0x7F00_0001, port: 0)
 let loopback6 = Endpoint(ipv6: 0, 1, port: 0)
 let loopbacks = testsIPv6 ? [loopback4, loopback6] : [loopback4]
 
-/// What streams are made on, which behave alike: the machine's loopback, and a memory network.
+/// The network that a stream test runs on: real loopback or in-memory, which must behave alike.
 struct Ground: Sendable, CustomTestStringConvertible {
   let address: Endpoint
   let network: MemorySwitch?
@@ -34,18 +34,18 @@ struct Ground: Sendable, CustomTestStringConvertible {
   }
 }
 
-/// A test's condition that did not come true.
+/// The error thrown when a test times out waiting for a condition.
 struct NeverHappened: Error {}
 
 extension Locked {
-  /// Waits for something that another thread will make true.
+  /// Waits until another thread's change makes `body` return a result.
   func eventually<Result>(_ body: (inout Value) -> Result?) throws -> Result {
     guard let result = wait(atMost: patience, until: body) else { throw NeverHappened() }
     return result
   }
 }
 
-/// Asks again and again, for what no thread announces.
+/// Polls a condition for which no thread sends a notification.
 func eventually(_ condition: () -> Bool) -> Bool {
   let end = MonotonicClock.now() + patience
   while !condition() {
@@ -55,14 +55,15 @@ func eventually(_ condition: () -> Bool) -> Bool {
   return true
 }
 
-/// What this package can leave behind in a process: descriptors of its kinds, and threads of its
-/// names.
+/// The resources that this package could leak: sockets, anonymous inodes and its own threads.
 struct ProcessResources {
   private(set) var descriptors: [String] = []
   private(set) var threads: [String] = []
 
-  /// More than the testing library opens or closes in the meantime, and less than what is left
-  /// behind where each of the things that a test made keeps one descriptor.
+  /// The number of extra descriptors that doesn't count as a leak.
+  ///
+  /// It is more than the testing library opens or closes meanwhile, and less than a test would leak
+  /// at one descriptor per object.
   static let tolerance = 8
 
   init() {
@@ -77,8 +78,9 @@ struct ProcessResources {
     }
   }
 
-  /// Says whether no more is there than `before`, which was followed by making more than
-  /// `tolerance` things.
+  /// Whether no threads or descriptors have leaked since `before`.
+  ///
+  /// A descriptor leak shows only if the test has created more than `tolerance` objects.
   func hasNoLeak(since before: ProcessResources) -> Bool {
     threads.count <= before.threads.count
       && descriptors.count <= before.descriptors.count + Self.tolerance
@@ -116,7 +118,7 @@ struct ProcessResources {
   }
 }
 
-/// A client of an event loop whose calls are closures over some state of the test's.
+/// An event loop client whose callbacks are closures over the test's state.
 final class TestClient<State>: EventLoopClient {
   let state: Locked<State>
   private let onAttach:

@@ -1,7 +1,7 @@
 import Pacing
 import Testing
 
-/// What may be imported where: the arrows of the architecture, and the parts of the system needed.
+/// The modules that a folder may import: its dependencies in the architecture, and system modules.
 private struct Arrow: Sendable, CustomTestStringConvertible {
   let folder: String
   let allowed: Set<String>

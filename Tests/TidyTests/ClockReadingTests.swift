@@ -1,10 +1,11 @@
 import Pacing
 import Testing
 
-/// The clock on the wall may step either way at any moment: so it numbers the lives of a name, and
-/// time is measured by another.
+/// The wall clock can jump in either direction, so it must never be used to measure time.
+///
+/// It provides only generations and timestamps.
 @Suite(.computing) struct `The wall clock` {
-  /// Ways to read it, or to wait by it.
+  /// The APIs that read the wall clock or wait on it.
   private static let ways = [
     "CLOCK_REALTIME", "gettimeofday", "time(nil", "SystemClock", "WallClock.",
   ]
@@ -30,7 +31,7 @@ import Testing
     )
   }
 
-  /// Says whether `text` stands in the line by itself, not as the end of a longer word.
+  /// Whether `line` contains `text` other than as the end of a longer identifier.
   private static func names(_ text: String, in line: String) -> Bool {
     line.ranges(of: text).contains { range in
       guard range.lowerBound > line.startIndex else { return true }

@@ -1,4 +1,4 @@
-/// Tells Swift code from the comments and literals in it, as far as the rules here need it.
+/// A minimal Swift lexer that separates code from comments and literals.
 struct CodeReader {
   private let source: [UInt8]
   private var output: [UInt8]
@@ -9,7 +9,7 @@ struct CodeReader {
     output = source
   }
 
-  /// `text` with comments, quoted identifiers and the contents of literals turned into blanks.
+  /// Returns `text` with comments, backticked identifiers and literal contents replaced by spaces.
   static func code(of text: String) -> String {
     var reader = CodeReader(text)
     reader.readCode(isInterpolation: false)
@@ -66,7 +66,8 @@ struct CodeReader {
     index += quotes.utf8.count + hashCount
   }
 
-  /// The number of `#` before the quote of a literal that begins here; nil if none does.
+  /// The number of `#` signs that open the string literal at this position, or nil if there is
+  /// none.
   private func hashCountOfLiteral() -> Int? {
     var end = index
     while end < source.count, source[end] == UInt8(ascii: "#") { end += 1 }
@@ -86,16 +87,16 @@ struct CodeReader {
   }
 }
 
-/// A pair of braces and what stands before it: a function, an accessor, a closure, but no type.
+/// The line range of a braced body: a function, accessor or closure, but not a type.
 struct Body {
-  /// The line of the declaration's keyword, or of the brace where there is none.
+  /// The line of the declaration's keyword, or of the opening brace if there is no keyword.
   let firstLine: Int
   /// The line of the closing brace.
   let lastLine: Int
 
   var lineCount: Int { lastLine - firstLine + 1 }
 
-  /// All bodies in lines of code, which have neither comments nor literals.
+  /// Finds all bodies in `lines`, whose comments and literals must already be blanked.
   static func all(in lines: [Substring]) -> [Body] {
     var bodies: [Body] = []
     var open: [(firstLine: Int, isType: Bool)] = []

@@ -23,7 +23,7 @@ import Testing
   }
 
   @Test func `calls eval by a command that can be pasted`() {
-    // A line that begins with the word would run the shell's builtin.
+    // A line that starts with `eval` would run the shell builtin.
     for page in SourceTree.pages {
       expectNone(page.places(in: page.lines) { $0.hasPrefix("eval ") })
     }
@@ -99,7 +99,7 @@ extension SourceFile {
     }
   }
 
-  /// What the page's inline links lead to.
+  /// The targets of the page's inline links.
   fileprivate var links: [String] {
     prose.flatMap { line in
       let text = line.split(separator: "`", omittingEmptySubsequences: false).enumerated()
@@ -110,7 +110,7 @@ extension SourceFile {
     }
   }
 
-  /// The names by which a page's headings can be linked to, as GitHub makes them.
+  /// The anchors of the page's headings, as GitHub generates them.
   fileprivate var anchors: [String] {
     prose.filter { $0.hasPrefix("#") }.map { heading in
       String(
@@ -122,7 +122,7 @@ extension SourceFile {
     }
   }
 
-  /// The path from the root of what this page calls `target`.
+  /// Converts a link target relative to this page into a path from the package root.
   fileprivate func resolve(_ target: String) -> String {
     var folders = path.split(separator: "/").dropLast()
     for part in target.split(separator: "/") where part != "." {

@@ -16,7 +16,7 @@ private let storedPropertyLimit = 15
     }
   }
 
-  /// Settings and figures that users read are lists, and may be long.
+  /// Public structs are exempt, because lists of settings and metrics may be long.
   @Test func `has no type in the core with more than 15 stored properties, but for public values`()
   {
     for file in SourceTree.swiftFiles where file.path.hasPrefix("Sources/GrapevineCore/") {
@@ -34,7 +34,7 @@ private let storedPropertyLimit = 15
     }
   }
 
-  /// It would hold up the suites that wait for sockets and times beside it.
+  /// Such a test would delay the suites that depend on real sockets and real time.
   @Test func `has no test on a virtual clock that takes a turn`() {
     for folder in ["Tests/GrapevineCoreTests", "Tests/GrapevineSimulationTests"] {
       for file in SourceTree.swiftFiles(under: folder) {
@@ -60,7 +60,7 @@ private let storedPropertyLimit = 15
   }
 }
 
-/// The rules above rest on the reader; this is what it must get right.
+/// Tests the code reader, on which the rules above depend.
 @Suite(.computing) struct `The reader of code` {
   @Test(arguments: [
     (#"let a = "b { c" // d {"#, #"let a = "     "       "#),

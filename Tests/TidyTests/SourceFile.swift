@@ -6,11 +6,11 @@ import Testing
 struct SourceFile: Sendable {
   /// The path from the package's root, such as `Sources/Grapevine/Node.swift`.
   let path: String
-  /// The text as it is.
+  /// The unmodified contents.
   let text: String
-  /// The lines, without what ends them.
+  /// The lines, without their line endings.
   let lines: [Substring]
-  /// The Swift code alone, line by line: comments and the contents of literals are blanks.
+  /// The lines with comments and literal contents replaced by spaces; empty for non-Swift files.
   let codeLines: [Substring]
 
   init(path: String, text: String) {
@@ -26,7 +26,7 @@ struct SourceFile: Sendable {
     return lines
   }
 
-  /// The file's name without its folders.
+  /// The file name without its directory.
   var name: String { path.split(separator: "/").last.map(String.init) ?? path }
 
   /// The modules that the file imports.
@@ -42,12 +42,12 @@ struct SourceFile: Sendable {
     }
   }
 
-  /// Where each of the lines that `isMatch` finds stands, as `path:line: text`.
+  /// Returns the code lines that match, formatted as `path:line: text`.
   func places(where isMatch: (Substring) -> Bool) -> [String] {
     places(in: codeLines, where: isMatch)
   }
 
-  /// As ``places(where:)``, in lines that were taken from this file.
+  /// Like ``places(where:)``, but searches the given lines of this file.
   func places(in lines: [Substring], where isMatch: (Substring) -> Bool) -> [String] {
     lines.indices.filter { isMatch(lines[$0]) }.map { index in
       "\(path):\(index + 1): \(lines[index].drop { $0 == " " })"
@@ -55,7 +55,7 @@ struct SourceFile: Sendable {
   }
 }
 
-/// The package that these tests are of.
+/// The files of the package under test.
 enum SourceTree {
   /// The folder with `Package.swift`.
   static let root = #filePath.split(separator: "/").dropLast(3).reduce("") { "\($0)/\($1)" }
@@ -70,7 +70,7 @@ enum SourceTree {
     swiftFiles.filter { file in folders.contains { file.path.hasPrefix($0 + "/") } }
   }
 
-  /// All pages of documentation, those in the root among them.
+  /// All Markdown pages, including those in the root folder.
   static let pages = files(under: "") { $0.hasSuffix(".md") }
 
   /// The file at `path`; nil if there is none.
@@ -80,12 +80,12 @@ enum SourceTree {
     }
   }
 
-  /// Says whether there is a file or folder at `path`.
+  /// Whether a file or folder exists at `path`.
   static func exists(_ path: String) -> Bool {
     FileManager.default.fileExists(atPath: "\(root)/\(path)")
   }
 
-  /// The files under `folder` that `isWanted` names, hidden folders left out, sorted by path.
+  /// The files under `folder` whose names pass `isWanted`, sorted by path, skipping hidden ones.
   static func files(under folder: String, where isWanted: (String) -> Bool) -> [SourceFile] {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: "\(root)/\(folder)")) ?? []
     return names.sorted().flatMap { name -> [SourceFile] in
@@ -103,9 +103,9 @@ func expectNone(_ places: [String], sourceLocation: SourceLocation = #_sourceLoc
 }
 
 extension StringProtocol {
-  /// Says whether `word` stands here with nothing before or after it that would be part of a word.
+  /// Whether the string contains `word` as a whole word.
   func hasWord(_ word: String) -> Bool {
-    // The C library's search is optimised in a debug build too.
+    // The C library's search is fast even in debug builds.
     guard strstr(String(self), word) != nil else { return false }
     let wanted = Array(word.utf8)
     let bytes = Array(utf8)
@@ -125,7 +125,7 @@ extension StringProtocol {
 }
 
 extension UInt8 {
-  /// Says whether the byte is a letter, a digit, an underscore or part of a longer character.
+  /// Whether the byte is a letter, a digit, an underscore or part of a multibyte character.
   var isWordPart: Bool {
     switch self {
     case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),

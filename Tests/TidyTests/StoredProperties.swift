@@ -1,11 +1,11 @@
-/// How many stored properties a type has, found by the indentation of formatted code.
+/// Counts a type's stored properties, relying on the indentation of formatted code.
 struct StoredProperties {
   let declaration: Substring
   private(set) var count = 0
 
   var isPublicValue: Bool { declaration.hasPrefix("public struct") }
 
-  /// All types that are declared in lines of code, which have neither comments nor literals.
+  /// Finds all types declared in `lines`, whose comments and literals must already be blanked.
   static func all(in lines: [Substring]) -> [StoredProperties] {
     var types: [StoredProperties] = []
     var open: [(type: Int, indentation: Int)] = []

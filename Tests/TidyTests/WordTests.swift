@@ -1,7 +1,7 @@
 import Pacing
 import Testing
 
-/// A file that may do what no other may, and why.
+/// A file that is exempt from a rule, and the reason.
 private struct Exception: Sendable {
   let file: String
   let reason: String
@@ -56,7 +56,7 @@ private struct Exception: Sendable {
   }
 }
 
-/// One seed must give one run in every process, so nothing may depend on what a process draws.
+/// A seed must give the same run in every process, so no code may use per-process randomness.
 @Suite(.computing) struct `Core and Simulation` {
   private var files: [SourceFile] {
     SourceTree.swiftFiles(
@@ -80,13 +80,14 @@ private struct Exception: Sendable {
   @Test(arguments: [".values", ".keys"])
   func `don't walk through a dictionary`(word: String) {
     for file in files {
-      // What is followed by a subscript is an array that happens to have the name.
+      // A subscript after the name indicates an array that happens to have that name.
       expectNone(file.places { $0.hasWord(word) && !$0.contains(word + "[") })
     }
   }
 
-  /// A dictionary or set is found by its declared type; a name that also stands for an ordered
-  /// collection somewhere is left out.
+  /// Dictionaries and sets are recognized by their declared type.
+  ///
+  /// A name is skipped if it is also declared somewhere with another type.
   @Test func `don't loop over a dictionary or set`() {
     let unordered = files.reduce(into: Set<String>()) { $0.formUnion($1.names(declared: true)) }
       .subtracting(files.flatMap { $0.names(declared: false) })
@@ -104,7 +105,7 @@ private struct Exception: Sendable {
 }
 
 extension SourceFile {
-  /// The names that are given an unordered type here, or those that are given another.
+  /// The names declared in this file with an unordered type, or else those with any other type.
   fileprivate func names(declared isUnordered: Bool) -> [String] {
     codeLines.compactMap { line in
       let words = line.split(separator: " ")

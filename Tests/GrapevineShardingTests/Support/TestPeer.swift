@@ -1,7 +1,7 @@
 import GrapevineHashing
 import GrapevineSharding
 
-/// A peer as tests need it.
+/// A minimal peer for tests.
 struct TestPeer: ShardPeer, Equatable {
   var name: String
   var state = PeerState.participant
@@ -13,13 +13,13 @@ struct TestPeer: ShardPeer, Equatable {
     self.weight = weight
   }
 
-  /// Peers of the usual weight that own keys, `node-0` and so on.
+  /// Creates participants with the default weight, named `node-0`, `node-1` and so on.
   static func numbered(_ count: Int) -> [TestPeer] {
     (0..<count).map { TestPeer("node-\($0)") }
   }
 }
 
-/// The algorithms, each with what a test needs to make one.
+/// The sharding algorithms under test.
 enum Algorithm: String, CaseIterable, Sendable {
   case ring256
   case ring512
@@ -60,7 +60,7 @@ func numberedKeys(_ count: Int) -> [ShardKey] {
   (0..<count).map { ShardKey("key-\($0)") }
 }
 
-/// Numbers that a seed gives, the same on every machine.
+/// A seeded random number generator that gives the same sequence on every machine.
 struct TestRandom {
   private var state: UInt64
 

@@ -2,20 +2,20 @@ import Glibc
 import GrapevineSharding
 import Testing
 
-/// What `Vectors/generate.c` printed; it also says what a line means.
+/// The test vectors printed by `Vectors/generate.c`, which also documents their format.
 struct VectorFile {
-  /// A number or a text, and what it becomes.
+  /// An input and its expected result.
   struct Pair<Input> {
     let input: Input
     let result: UInt64
   }
 
-  /// Where a key lies.
+  /// The expected placement of a key.
   struct Place {
     let algorithm: Algorithm
     let key: String
     let nodes: [String]
-    /// The first owners, best first; all of them if there are as many as nodes.
+    /// The leading owners in order of preference, as indices into `nodes`.
     let owners: [Int]
   }
 

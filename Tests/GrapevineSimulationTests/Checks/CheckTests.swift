@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// What the checks find, and what they don't.
+/// Tests that the simulator's checks detect violations and raise no false alarms.
 @Suite(.computing) struct CheckTests {
   @Test(.slow, arguments: Lie.all)
   func `a lie is found by the check whose promise it breaks`(lie: Lie) throws {
@@ -58,7 +58,8 @@ import Testing
     }
     #expect(difference(simulation.packet(.push)) == nil)
     #expect(difference([]) == nil)
-    // It is counted as a heartbeat, not as dropped; one that differs is answered besides.
+    // A valid heartbeat is counted as one, not as a drop; with another fingerprint it is also
+    // answered.
     #expect(difference(simulation.heartbeat(fingerprint: before.fingerprint)) != nil)
     var engine = before
     engine.receive(
@@ -110,17 +111,17 @@ import Testing
     ]
     #expect(StandingCheck.disagreement(of: standings) { $0.merge($1) } == nil)
     let wrong: [(inout MemberStatus, MemberStatus) -> Void] = [
-      // The last word counts.
+      // The last write wins.
       { $0 = $1 },
-      // A higher incarnation does not make up for a weaker verdict.
+      // A higher incarnation doesn't override a more severe state.
       { if $1.verdict >= $0.verdict { $0.merge($1) } },
-      // Accusers are not united.
+      // The sets of suspecting observers aren't merged.
       {
         if ($1.incarnation, $1.verdict.rawValue) > ($0.incarnation, $0.verdict.rawValue) {
           $0 = $1
         }
       },
-      // Each time counts.
+      // The merge isn't idempotent.
       { $0.merge(MemberStatus(incarnation: $0.incarnation + $1.incarnation)) },
     ]
     for (index, merge) in wrong.enumerated() {

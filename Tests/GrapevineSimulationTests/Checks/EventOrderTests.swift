@@ -3,26 +3,25 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// The check of the order of events, by events that are made up.
+/// Tests `EventOrderCheck` with faked events.
 @Suite(.computing) struct EventOrderTests {
-  /// What may be made up of node 1, which node 0 knows and shows alive.
+  /// A faked event about node 1, which node 0 initially lists as live.
   enum Step: String, CaseIterable {
     case joined
     case down
     case up
     case left
     case expired
-    /// A later life takes its place.
+    /// A later instance replaces the first one.
     case replaced
-    /// The same of the later life.
+    /// This step and the following ones concern the later instance.
     case laterJoined
     case laterDown
     case laterUp
     case laterExpired
   }
 
-  /// Whether the steps are found to be out of order, the last of which comes `pause` after the one
-  /// before it.
+  /// Fakes the steps, waiting for `pause` before the last one, and returns any violation.
   private func isViolation(
     _ steps: [Step],
     graveLimit: Int = 4_096,
@@ -40,7 +39,7 @@ import Testing
     let later = simulation.engine(at: 1).localID
     for (index, step) in steps.enumerated() {
       if index == steps.count - 1, pause > .zero {
-        // Nothing happens meanwhile but that time passes.
+        // Pause all nodes, so that only time passes.
         for node in simulation.nodeIndices { simulation.pause(node) }
         try simulation.run(for: pause)
       }
@@ -93,7 +92,7 @@ import Testing
   func `what may not happen to a member is a violation`(steps: [Step]) throws {
     let violation = try #require(try isViolation(steps))
     #expect([EventOrderCheck.name, NameCheck.name].contains(violation.check))
-    // All but the last step are in order, so it is the last that is found.
+    // The steps before the last are valid, so the last one causes the violation.
     #expect(try isViolation(steps.dropLast()) == nil)
   }
 
@@ -123,7 +122,7 @@ import Testing
     let events = simulation.memberEvents(of: 0)
     for event in [.down(id), .expired(id)] as [Event] { #expect(events.contains(event)) }
     #expect(events.last { $0 == .joined(id) || $0 == .expired(id) } == .joined(id))
-    // The same once more is not believed.
+    // The same sequence without a higher incarnation is a violation.
     for event in [.down(id), .expired(id), .joined(id)] as [Event] {
       #expect(simulation.violation == nil)
       simulation.judgesVerdicts = false

@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// The check of ghosts, with no time to lose.
+/// Tests `StaleMemberCheck`, mostly with shortened time limits.
 @Suite(.computing) struct GhostTests {
   private func settled() throws -> Simulation {
     let simulation = Simulation.cluster(5, seed: 73)

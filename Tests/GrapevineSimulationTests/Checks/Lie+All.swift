@@ -129,7 +129,7 @@ extension Lie {
       simulation.pretend(sending: packets, to: target, from: 1, answering: .digest)
     },
     Lie(ExchangeCheck.self, "a stranger gets more than eight times what it sent") { simulation in
-      // Whatever packets are taken apart, these can be.
+      // Use well-formed packets, so that they pass if the codec check samples them.
       var body: [UInt8] = [0]
       for size in [229, 229, 229, 228] {
         let name = String(repeating: "n", count: size)
@@ -157,7 +157,7 @@ extension Lie {
       simulation.pretend(sending: packets, to: simulation.endpoint(of: 2), from: 1)
     },
     Lie(CodecCheck.self, "what is sent is not what is read") { simulation in
-      // A section of key 1 with a field of an unknown tag, which is passed over.
+      // A section for member key 1 with a field of an unknown tag, which the decoder skips.
       let section: [UInt8] = [1, 0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 99, 0, 0, 0]
       let packets = [[UInt8]](repeating: simulation.packet(.delta, body: [0] + section), count: 64)
       simulation.pretend(sending: packets, to: simulation.endpoint(of: 2), from: 1)

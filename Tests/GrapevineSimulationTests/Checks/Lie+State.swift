@@ -39,7 +39,7 @@ extension Lie {
       let former = simulation.engine(at: 2)
       try simulation.set(1, "new", "value")
       try simulation.requireConvergence(within: .seconds(10))
-      // Each time one member is read by chance.
+      // The check samples one random member each time, so repeat.
       for _ in 0..<20 {
         try simulation.run(for: .milliseconds(500))
         simulation.mutate(2) { engine, _ in engine = former }
@@ -56,7 +56,7 @@ extension Lie {
       let former = simulation.engine(at: 2)
       try simulation.run(for: .seconds(60))
       try simulation.verify()
-      // Each time one member is read by chance.
+      // The check samples one random member each time, so repeat.
       for _ in 0..<20 { simulation.mutate(2) { engine, _ in engine = former } }
       if let violation = simulation.violation { throw violation }
     },
@@ -105,7 +105,7 @@ extension Lie {
     },
   ]
 
-  /// Node 3 tells node 2 that node 1 has written nothing up to a version.
+  /// Forges a delta from node 3 to node 2 that advances node 1 to `version` without any entries.
   private static func moveOn(to version: Version, in simulation: Simulation) throws {
     let key = MemberKey(simulation.engine(at: 1).localID)
     var body: [UInt8] = [0]
@@ -197,7 +197,7 @@ extension Lie {
       try simulation.slander(3, MemberStatus(incarnation: 5), at: 2)
     },
     Lie(StandingCheck.self, "a verdict is told that nobody reached") { simulation in
-      // Of one that is known it would be asked itself.
+      // Use an unknown member, because the node would ask a known member directly.
       let late = simulation.add(name: "late")
       try simulation.slander(late, MemberStatus(verdict: .down), at: 2)
     },
@@ -212,7 +212,7 @@ extension Lie {
 }
 
 extension Change {
-  /// Sets `key` to a value that lives for a while.
+  /// Sets `key` to `third` with the given time to live.
   fileprivate static func third(for timeToLive: Duration) -> Change {
     .set(key: "key", value: Array("third".utf8), timeToLive: timeToLive)
   }

@@ -1,7 +1,7 @@
 import GrapevineCore
 import GrapevineSimulation
 
-/// Something that no engine does: planted in a settled cluster, it must be found by its check.
+/// A faked misbehavior that is injected into a settled cluster, where its check must detect it.
 struct Lie: Sendable, CustomStringConvertible {
   let check: String
   let description: String
@@ -17,7 +17,7 @@ struct Lie: Sendable, CustomStringConvertible {
     self.plant = plant
   }
 
-  /// Five nodes that know each other, one of which has written, after some peace.
+  /// Creates five converged nodes that have run for a while without faults; node 1 has two keys.
   static func settledCluster() throws -> Simulation {
     let simulation = Simulation.cluster(5, seed: 61)
     try simulation.requireConvergence(within: .seconds(20))
@@ -28,7 +28,7 @@ struct Lie: Sendable, CustomStringConvertible {
     return simulation
   }
 
-  /// What is found of it; nil for nothing.
+  /// Injects the misbehavior into a new cluster, and returns the resulting violation, if any.
   func violation() throws -> Violation? {
     let simulation = try Self.settledCluster()
     do {
@@ -41,7 +41,7 @@ struct Lie: Sendable, CustomStringConvertible {
 }
 
 extension Simulation {
-  /// A packet that a node might send, up to the body.
+  /// Builds a packet with a valid header from `node`, followed by `body`.
   func packet(_ kind: PacketKind, from node: Int = 1, body: [UInt8] = []) -> [UInt8] {
     var bytes: [UInt8] = []
     PacketHeader(kind: kind, label: 0, sender: MemberKey(engine(at: node).localID))
@@ -49,14 +49,14 @@ extension Simulation {
     return bytes + body
   }
 
-  /// A heartbeat of a node that holds something.
+  /// Builds a scheduled heartbeat from node 1 with the given fingerprint.
   func heartbeat(fingerprint: UInt64) -> [UInt8] {
     var body: [UInt8] = []
     Heartbeat(fingerprint: fingerprint, memberCount: 5, isScheduled: true).write(to: &body)
     return packet(.heartbeat, body: body)
   }
 
-  /// Lets a node be told by push that another has a standing.
+  /// Sends `node` a forged push with a status for `member`, and runs the checks.
   func slander(_ member: Int, _ status: MemberStatus, at node: Int) throws {
     judgesVerdicts = false
     let key = MemberKey(engine(at: member).localID)

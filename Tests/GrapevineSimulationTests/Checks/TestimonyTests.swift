@@ -3,7 +3,7 @@ import Testing
 
 @testable import GrapevineSimulation
 
-/// Which accusations may be told on.
+/// Tests which gossiped suspicions `StatusLog` accepts as genuine.
 struct TestimonyTests {
   private let accuser = MemberKey(MemberID(name: "accuser", generation: 1))
   private let member = MemberKey(MemberID(name: "member", generation: 1))
@@ -19,7 +19,7 @@ struct TestimonyTests {
     #expect(after == [true, true, false])
   }
 
-  // Found by seed 0x434 of an engine that drew otherwise.
+  // Regression test, found by seed 0x434 when the engine used random numbers differently.
   @Test func `of those that nobody saw as many are as were made`() {
     var testimony = Testimony()
     testimony.accusedUnseen(2, by: accuser)

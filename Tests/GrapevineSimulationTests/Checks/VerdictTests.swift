@@ -3,9 +3,9 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// The check of verdicts, by verdicts that are made up.
+/// Tests `FalsePositiveCheck` with faked down events, which only a sufficient fault may excuse.
 @Suite(.computing) struct VerdictTests {
-  /// Eight nodes that know each other, after more than half a minute of peace.
+  /// Creates eight nodes that have converged and then run without faults for 35 seconds.
   private func settled(
     conditions: NetworkConditions = NetworkConditions()
   ) throws -> Simulation {
@@ -15,7 +15,7 @@ import Testing
     return simulation
   }
 
-  /// Whether a verdict of node 0 on node 7 breaks the promise.
+  /// Fakes node 0 declaring `member` down, and returns whether the check reports a violation.
   private func isViolation(_ simulation: Simulation, on member: Int = 7) -> Bool {
     let id = simulation.engine(at: member).localID
     simulation.pretend(.member(.down(id)), at: 0)
@@ -67,7 +67,7 @@ import Testing
     simulation.restart(7, generation: 2)
     simulation.pretend(.member(.down(former)), at: 0)
     #expect(simulation.violation == nil)
-    // The later life itself is not excused by that.
+    // The restart doesn't excuse a down event for the new instance.
     simulation.pretend(.member(.replaced(former, by: simulation.engine(at: 7).localID)), at: 0)
     #expect(isViolation(simulation))
   }
@@ -120,7 +120,7 @@ import Testing
         simulation.isolate([isolated])
         try simulation.run(for: .seconds(1))
         simulation.healAll()
-        // The first moments after a heal are exchanges; none of them says down.
+        // The nodes resynchronize right after the heal, but declare no member down.
         try simulation.run(for: rest)
         #expect(isViolation(simulation) == isBroken, "\(isolated), after \(rest)")
       }
@@ -147,7 +147,7 @@ import Testing
     #expect(isViolation(simulation) == (percent <= 25))
   }
 
-  /// 14 % lost and an eighth not passed on is 24.75 %.
+  /// 14 percent loss combined with an eighth of the pushes not being forwarded is 24.75 percent.
   @Test(arguments: [14, 15] as [UInt64])
   func `pushes that are not passed on are lost as well`(percent: UInt64) throws {
     let simulation = try settled()

@@ -117,7 +117,7 @@ import Testing
     try post.run(atMost: .milliseconds(400)) { post[1].count + post[2].count == 2 }
   }
 
-  /// No packet at all, or no large one.
+  /// The network drops either all datagrams or only the large ones.
   @Test(arguments: [0, 600]) func `Messages pass where packets don't`(sizeLimit: Int) throws {
     let post = try Post(3)
     post.simulation.conditions.datagramSizeLimit = sizeLimit

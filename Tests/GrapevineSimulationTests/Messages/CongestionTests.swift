@@ -3,11 +3,11 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// Thin links, slow members, and more topics than a path has room for.
+/// Congestion control with slow links, slow members, and more topics than a path can carry.
 @Suite(.computing) struct CongestionTests {
   private static let text = Post.text(size: 10_000)
 
-  /// Broadcasts 10 kB every 10 ms; returns the longest time until a healthy member had one.
+  /// Broadcasts 10 kB every 10 ms, and returns the longest delivery delay to a healthy member.
   private func longestDelay(
     _ post: Post,
     healthy: Range<Int>,
@@ -69,12 +69,12 @@ import Testing
     try post.run(atMost: .seconds(1)) { post[2].suffix(4) == ["a", "b", "c", "d"] }
   }
 
-  /// The sender's link, in bytes a second, has a queue of 50 ms.
+  /// `rate` is the sender's bandwidth in bytes per second; its link queues 50 ms of traffic.
   @Test(.slow, arguments: [250_000, 1_250_000], [(2, true), (6, true), (6, false)])
   func `A flood fills a thin link and loses little`(rate: Int, to: (size: Int, isBroadcast: Bool))
     throws
   {
-    // Streams have the kernel's congestion control, which the simulator lacks.
+    // Real streams use the kernel's congestion control, which the simulator lacks.
     let post = try Post(to.size) { $0.outboundStreamLimit = 3 }
     post.simulation.conditions.lineQueueLimit = UInt64(rate / 20 + 4_000)
     post.simulation.conditions.nodeBandwidth = UInt64(rate)

@@ -100,7 +100,7 @@ import Testing
 
   @Test func `No more than a window is sent without an acknowledgement`() throws {
     let post = try Post(2) { $0.messages.window = 40_000 }
-    // The congestion window has to grow beyond it first.
+    // First let the congestion window grow beyond the configured window.
     try post.broadcast([Post.text(size: 500_000)])
     try post.run(for: .milliseconds(200))
     post.simulation.pause(1)

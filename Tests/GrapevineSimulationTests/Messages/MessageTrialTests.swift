@@ -20,7 +20,7 @@ import Testing
     #expect(reports[0] == reports[1])
   }
 
-  /// What a member reports of three broadcasts; a negative number counts missed ones.
+  /// `got` lists a member's deliveries of three broadcasts; a negative number counts missed ones.
   @Test(arguments: [
     ([0, 1, 2], true), ([0, -1, 2], true), ([-3], true), ([0, 1, 1, 2], false), ([0, 2, 1], false),
     ([1, 2], false), ([0, 1], false), ([0, -2, 2], false), ([], false),

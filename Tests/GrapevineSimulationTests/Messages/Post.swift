@@ -2,10 +2,10 @@ import GrapevineCore
 import GrapevineSimulation
 import Testing
 
-/// A simulated cluster whose nodes note their messages, and answer each call with its payload.
+/// A simulated cluster whose nodes record their messages and echo the payload of each question.
 final class Post {
   let simulation: Simulation
-  /// By node what it got, in order; `-3` stands for three missed broadcasts.
+  /// The broadcasts that each node received, in order; `-3` stands for three missed broadcasts.
   private(set) var texts: [Int: [String]] = [:]
   private(set) var answers: [ClusterMessage] = []
   private(set) var failures: [ClusterMessage.Failure] = []

@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// Members that die, one or many, and that they stay dead.
+/// Crashes of one or many members: they are detected, and the members never reappear.
 @Suite(.computing) struct DeathTests {
   @Test(.slow) func `a crash is told once, and forgotten once, and nobody brings the member back`()
     throws
@@ -14,7 +14,7 @@ import Testing
     let id = simulation.engine(at: victim).localID
     simulation.crash(victim)
     try simulation.run(for: .seconds(45))
-    // Two that see the member expire behind a partition, and their own verdicts on the others.
+    // Nodes 1 and 2 are partitioned while the member expires, and declare the others down too.
     let partition = simulation.partition([1, 2], from: Array(3..<count) + [0])
     try simulation.run(for: .seconds(45))
     simulation.heal(partition)
@@ -40,7 +40,7 @@ import Testing
     try simulation.run(for: .seconds(16))
     #expect(simulation.sum(\.packetsOut) - before <= 10 * 16 * 5 / 2)
     simulation.crash(9, .host)
-    // One observer alone must wait for `loneAccuserGrace`.
+    // A single observer must wait for `singleSuspicionGrace`.
     try simulation.run(for: .seconds(count == 1 ? 13 : 3))
     #expect(watch.downs.map(\.node).sorted() == Array(0..<9))
   }
@@ -150,7 +150,7 @@ import Testing
   }
 }
 
-/// Prints a figure and the peak of packets when figures are asked for.
+/// Prints a measurement and the peak packet rate, in full-size runs only.
 func report(_ text: String, _ simulation: Simulation) {
   if Scale.isFull { print("figure:", text, simulation.packetPeak, "packets/s") }
 }

@@ -3,7 +3,7 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// A process that ends on a running host, and what only looks like it.
+/// Fast detection of a process that exits on a running host, and faults that resemble an exit.
 @Suite(.computing) struct ExitTests {
   private static func settled(
     _ count: Int,
@@ -18,7 +18,7 @@ import Testing
     return simulation
   }
 
-  /// How each running node has found out that members are down.
+  /// For each running node, the detection method of each of its down events.
   private static func detections(_ simulation: Simulation) -> [[Detection]] {
     simulation.liveNodes.map { node in
       simulation.events(of: node).compactMap {

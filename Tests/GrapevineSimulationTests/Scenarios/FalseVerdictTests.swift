@@ -3,12 +3,12 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// What must not get a live member called down, and what may but must not last.
+/// Faults that must not get a live member declared down, or may do so only temporarily.
 @Suite(.computing) struct FalseVerdictTests {
   @Test(.slow) func `links that are cut in one direction cost nobody a verdict`() throws {
     let count = Scale.nodeCount
     let (simulation, watch) = try Simulation.settled(count, seed: 1_31)
-    // By turns: one that a member's observers need is among them.
+    // The offset varies, so that some of the cut links lead to an observer.
     for node in 0..<count {
       simulation.partitionOneWay(from: [node], to: [(node + 1 + node % 5) % count])
     }
@@ -73,7 +73,7 @@ import Testing
       let cut = Array(0..<count)
       let ids = Set(cut.map { simulation.engine(at: $0).localID })
       simulation.isolate(cut)
-      // It ends when their verdicts on all others fall due.
+      // The partition ends around the time when the isolated nodes declare all others down.
       let tenths = Scale.pick(20 + 3 * step, full: 20 + step / 3)
       try simulation.run(for: .milliseconds(Int64(100 * tenths)))
       simulation.healAll()
@@ -145,7 +145,7 @@ import Testing
   func `loss gets nobody called down`(percent: UInt64) throws {
     var conditions = NetworkConditions()
     conditions.loss = .percent(percent)
-    // The day of the full size is run without comparing all that is read.
+    // The full-size run lasts a simulated day, so it skips the expensive checks.
     let simulation = Simulation(
       seed: 1_36 + percent,
       conditions: conditions,

@@ -3,20 +3,22 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// Members that only some can reach do not go up and down all the time, and all others come back.
+/// Flap damping: a partly reachable member doesn't flap, and a fully reachable one recovers.
 @Suite(.computing) struct FlapTests {
   private static let minutes = Scale.pick(2, full: 30)
   private static let count = Scale.pick(11, full: 23)
 
-  /// A cluster of which the last node is the one in question.
+  /// Creates a cluster of `count` nodes plus the node under test, which comes last.
   private static func cluster(_ count: Int, seed: UInt64) throws -> (Simulation, Watch) {
     let (simulation, watch) = try Simulation.settled(count + 1, seed: seed)
     simulation.judgesVerdicts = false
     return (simulation, watch)
   }
 
-  /// Demands that each member was told one to three times that the last node is down, and does not
-  /// hold it live now; and that none was told so of others.
+  /// Expects that the last node stays down without flapping.
+  ///
+  /// Every other node must have reported it down one to three times, must not list it as live now,
+  /// and must not have reported any other member down.
   private static func expectCalm(_ simulation: Simulation, _ watch: Watch) {
     let last = simulation.nodeIndices.count - 1
     let id = simulation.engine(at: last).localID
@@ -37,7 +39,7 @@ import Testing
     let cut = simulation.partition([count], from: Array(reaching..<count))
     try simulation.run(for: .seconds(60 * Self.minutes))
     Self.expectCalm(simulation, watch)
-    // Its firewall is mended: it comes back as soon as it finds out.
+    // Once its firewall is fixed, the host recovers as soon as it notices.
     simulation.heal(cut)
     let time = try simulation.time(within: .seconds(20)) { $0.agree(Array(0...count)) }
     #expect(time != nil)
@@ -50,7 +52,7 @@ import Testing
     Self.expectCalm(simulation, watch)
   }
 
-  /// As a rule: with one seed in twenty it is damped, suspected, and not heard in time.
+  /// This fails for about one seed in twenty, where the damped host's refutation comes too late.
   @Test(.slow) func `a host that most can't send to stays live, as they hear it`() throws {
     let (simulation, watch) = try Self.cluster(Self.count, seed: 1_403)
     _ = simulation.partitionOneWay(from: Array(1..<Self.count), to: [Self.count])

@@ -3,9 +3,9 @@ import GrapevineSimulation
 import Pacing
 import Testing
 
-/// Clusters that fall apart, and come together again.
+/// Clusters that are partitioned and then merge again.
 @Suite(.computing) struct SplitTests {
-  /// How many seconds a cluster is apart.
+  /// The durations of the partition, in seconds.
   private static let lengths = Scale.pick(
     [120],
     usual: [30, 120, 1_000],
@@ -32,7 +32,7 @@ import Testing
       try simulation.run(for: .seconds(5))
     }
     let apart = simulation.packetPeak
-    // Neither side has called one of its own down, and each has called all others so.
+    // Each side has declared the whole other side down, and none of its own members.
     for told in watch.downs {
       let member = try #require(
         simulation.nodeIndices.first {
@@ -48,7 +48,7 @@ import Testing
     simulation.heal(partition)
     let time = try simulation.time(within: .seconds(120)) { $0.agree(Array(0..<count)) }
     report("split of \(length): agreed \(text(time)), peak apart \(apart), then", simulation)
-    // A minute is promised. The buried are not to wait until it is their turn to be contacted.
+    // The guarantee is a minute, but expired members shouldn't wait for their turn to be contacted.
     #expect(try #require(time) <= .seconds(10))
     try simulation.run(for: .seconds(20))
     for told in watch.downs {
@@ -82,7 +82,7 @@ import Testing
   {
     var configuration = GossipConfiguration()
     configuration.memberExpiry = .seconds(10)
-    // A day of the default is cut short, as it takes that long to pass.
+    // The default of one day takes too long to simulate, except in full-size runs.
     configuration.graveLifetime = Scale.pick(.seconds(60), full: .seconds(86_400))
     let (simulation, watch) = try Simulation.settled(8, seed: 1_23, configuration: configuration)
     simulation.isolate([7])
@@ -102,7 +102,7 @@ import Testing
     configuration.memberExpiry = .seconds(10)
     let simulation = Simulation(seed: 1_24)
     for index in 0..<8 { simulation.add(name: "node-\(index)", configuration: configuration) }
-    // All know of node 7 since it was joined, and none of them keeps it as a seed.
+    // The nodes join without configuring any seeds.
     for node in 1..<7 { simulation.join(node, to: 0) }
     simulation.join(7, to: 0)
     try simulation.requireConvergence(within: .seconds(20))

@@ -5,7 +5,7 @@ import Testing
 
 /// The packets that one update causes.
 @Suite(.computing) struct UpdatePacketTests {
-  /// The heartbeats of each node in the 100 ms after an update, in which a fifth of a round passes.
+  /// The average number of heartbeats per node in the 100 ms (a fifth of a round) after an update.
   private static func heartbeats(pushRedundancy: Int) throws -> Double {
     var configuration = GossipConfiguration()
     configuration.pushRedundancy = pushRedundancy

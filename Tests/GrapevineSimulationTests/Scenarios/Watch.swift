@@ -2,16 +2,16 @@ import Glibc
 import GrapevineCore
 import GrapevineSimulation
 
-/// The size of scenarios: small ones in every run, those of the specification with `FULL=1`.
+/// Scenario sizes: small by default, and as in the specification with `FULL=1`.
 ///
-/// A debug build takes its time, so it cuts the long ones short; `.ci/run optimized` does not.
+/// Debug builds are slow, so they shorten the long scenarios; `.ci/run optimized` does not.
 enum Scale {
   static let isFull = getenv("FULL") != nil
 
-  /// The number of nodes of a large cluster.
+  /// The number of nodes in a large cluster.
   static let nodeCount = isFull ? 64 : 16
 
-  /// The most packets that a node may send in any second, whatever happens.
+  /// The maximum number of packets that a node may send in any second, under any fault.
   static let packetLimit = 130
 
   static func pick<Value>(_ brief: Value, usual: Value, full: Value) -> Value {
@@ -25,7 +25,7 @@ enum Scale {
   static func pick<Value>(_ small: Value, full: Value) -> Value { isFull ? full : small }
 }
 
-/// What all nodes told of members, without their keys.
+/// Records the member events of all nodes, except key changes.
 final class Watch {
   struct Told {
     let time: Instant
@@ -34,7 +34,7 @@ final class Watch {
   }
 
   private(set) var all: [Told] = []
-  /// By node the members of which it was told that they answer streams only.
+  /// The reports that a member answers only over TCP, each with the reporting node.
   private(set) var streamOnly: [(node: Int, member: MemberID)] = []
 
   init(_ simulation: Simulation) {
@@ -68,7 +68,7 @@ final class Watch {
 }
 
 extension Simulation {
-  /// A cluster that has agreed and known a quarter of a minute of peace.
+  /// Creates a cluster that has converged and then run undisturbed for 15 seconds.
   static func settled(
     _ count: Int,
     seed: UInt64,
@@ -90,12 +90,12 @@ extension Simulation {
     return (simulation, watch)
   }
 
-  /// The most packets that any live node sent within a second since the peaks were reset.
+  /// The highest number of packets that a live node sent in one second since `resetPeaks()`.
   var packetPeak: Int {
     liveNodes.map { traffic(of: $0).packetsPerSecondPeak }.max() ?? 0
   }
 
-  /// Says whether the nodes list exactly each other as live, and the others as down or not at all.
+  /// Whether the nodes have converged and list exactly each other as live.
   func agree(_ nodes: [Int]) -> Bool {
     let live = Set(nodes.map { engine(at: $0).localID })
     return nodes.allSatisfy { node in
@@ -103,9 +103,9 @@ extension Simulation {
     } && isConverged(among: nodes)
   }
 
-  /// Runs in steps of a tenth of a second until `condition` holds.
+  /// Runs in steps of 100 ms until `condition` holds.
   ///
-  /// - Returns: the time that it took; nil if it still did not hold after `limit`.
+  /// - Returns: the elapsed time, or nil if the condition still doesn't hold after `limit`.
   func time(
     within limit: Duration,
     until condition: (Simulation) -> Bool

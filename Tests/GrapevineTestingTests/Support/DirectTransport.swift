@@ -2,7 +2,7 @@ import Grapevine
 import GrapevineTesting
 import GrapevineTransport
 
-/// A program's own transport at its smallest: a dial calls the acceptor at that address.
+/// A minimal custom transport, in which a dial directly calls the acceptor for that address.
 final class DirectTransport: StreamDialer {
   private let acceptors = Locked<[Endpoint: any StreamAcceptor]>([:])
   private let counts = Locked((begun: 0, open: 0))

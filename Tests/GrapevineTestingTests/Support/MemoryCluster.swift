@@ -4,12 +4,12 @@ import GrapevineTesting
 import GrapevineTransport
 import Testing
 
-/// Real nodes on one memory network, with a quick round.
+/// Real nodes on one in-memory network, with a short gossip interval.
 final class MemoryCluster: Sendable {
   let network: MemoryNetwork
   private let started = Locked<[Node]>([])
 
-  /// Starts nodes that have joined the first, and waits until all know all.
+  /// Starts the nodes, joins them to the first one, and waits until all see each other.
   init(
     count: Int,
     on network: MemoryNetwork = MemoryNetwork(),
@@ -25,13 +25,13 @@ final class MemoryCluster: Sendable {
 
   var nodes: [Node] { started.withLock { $0 } }
 
-  /// Says whether every node sees every other live.
+  /// Whether every node sees every other node as live.
   var isWhole: Bool {
     let nodes = nodes
     return nodes.allSatisfy { $0.liveMemberCount == nodes.count }
   }
 
-  /// Starts one more node at the network's next address, unless `adjust` says another.
+  /// Starts another node at the network's next free address, unless `adjust` sets one.
   @discardableResult
   func start(
     _ name: String,
@@ -42,13 +42,13 @@ final class MemoryCluster: Sendable {
     return node
   }
 
-  /// Closes all nodes, which is to be called at the end, so that none ends before.
+  /// Closes all nodes; call it at the end of the test, which also keeps them alive until then.
   func close() {
     for node in nodes { node.close() }
   }
 }
 
-/// Starts a node with a quick round.
+/// Starts a node with a short gossip interval.
 func makeNode(
   _ name: String,
   on network: MemoryNetwork,
@@ -64,7 +64,7 @@ func makeNode(
   return try Node(configuration)
 }
 
-/// Waits until `condition` holds and fails the test if it takes longer than any machine needs.
+/// Waits until `condition` holds, and fails the test after a generous timeout.
 func eventually(
   _ what: Comment,
   sourceLocation: SourceLocation = #_sourceLocation,
@@ -82,7 +82,7 @@ func eventually(
 
 struct TimeIsUp: Error {}
 
-/// The sockets that this process has open.
+/// The number of sockets that this process has open.
 func socketCount() -> Int {
   guard let directory = opendir("/proc/self/fd") else { return 0 }
   defer { closedir(directory) }
