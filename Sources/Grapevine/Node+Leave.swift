@@ -13,7 +13,7 @@ extension Node {
     do {
       try runtime.withEngine { (engine, now) throws(StateError) in
         try engine.beginLeaving(now: now)
-        board.noteChange()
+        board.recordChange()
       }
     } catch {
       throw NodeError(error, name: name)
@@ -56,7 +56,7 @@ extension Node {
       if hub.expectLeaveReport(promise) { engine.leave(now: now) }
     }
     hub.deliver()
-    let report = await promise.value { promise.fulfil(nil) }
+    let report = await promise.value { promise.fulfill(nil) }
     guard let report else { throw Task.isCancelled ? .cancelled(name) : .closed(name) }
     guard !report.asked.isEmpty, report.acknowledged.isEmpty else { return report }
     throw NodeError(
@@ -73,10 +73,13 @@ extension Node {
     try announceLeaving()
     guard runtime.inspectEngine({ engine, _ in engine.livePeerCount > 0 }) else { return }
     // Keep accepting calls briefly, until the announcement has reached the callers.
-    let notice = min(time / 2, runtime.inspectEngine { engine, _ in engine.configuration.interval })
-    await waitUnlessLeft(for: notice)
+    let gracePeriod = min(
+      time / 2,
+      runtime.inspectEngine { engine, _ in engine.configuration.interval }
+    )
+    await waitUnlessLeft(for: gracePeriod)
     setRefusesCalls(true)
-    await waitUnlessLeft(for: time - notice)
+    await waitUnlessLeft(for: time - gracePeriod)
     guard !Task.isCancelled else {
       setRefusesCalls(hub.isLeaving)
       throw .cancelled(name)
@@ -86,7 +89,7 @@ extension Node {
 
   private func waitUnlessLeft(for time: Duration) async {
     await loop.run(atMost: time) { [hub] in
-      await hub.handOvers.wait { hub.isClosed || hub.isLeaving }
+      await hub.drainWaiters.wait { hub.isClosed || hub.isLeaving }
     }
   }
 
@@ -105,7 +108,7 @@ extension Node {
   @discardableResult
   func stop() -> Bool {
     guard hub.beginClosing() else { return false }
-    seedKeeper.stop()
+    seedRefresher.stop()
     runtime.close()
     board.end()
     hub.finishClosing()

@@ -35,7 +35,7 @@ extension Node {
   }
 
   /// Republishes the sealing status whenever the keys change, until the node is closed.
-  func followKeys() {
+  func observeSealingKeys() {
     guard let sealing else { return }
     // The sealer may outlive the node, so it must not retain the node.
     sealing.sealer.observeKeys { [weak runtime, weak hub, weak sealing] in

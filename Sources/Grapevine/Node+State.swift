@@ -124,7 +124,7 @@ extension Node {
   /// - Complexity: O(number of the member's entries).
   public func member(named name: String) -> Member? {
     runtime.inspectEngine { engine, now in engine.member(named: name, now: now) }
-      ?? name.retriedWithoutWhiteSpace { member(named: $0) }
+      ?? name.retryTrimmed { member(named: $0) }
   }
 
   /// The value of a member's key; nil if the member or the key is unknown, or the key deleted.
@@ -142,7 +142,7 @@ extension Node {
   /// key deleted.
   public func entry(of key: String, member name: String) -> Entry? {
     runtime.inspectEngine { engine, _ in engine.entry(key, of: name) }
-      ?? name.retriedWithoutWhiteSpace { entry(of: key, member: $0) }
+      ?? name.retryTrimmed { entry(of: key, member: $0) }
   }
 
   /// The version of a member's state that this node holds; nil if it doesn't know the member.
@@ -150,7 +150,7 @@ extension Node {
   /// A change has arrived once this is at least the version that the write returned on that member.
   public func stateVersion(ofMember name: String) -> Version? {
     runtime.inspectEngine { engine, _ in engine.version(of: name) }
-      ?? name.retriedWithoutWhiteSpace { stateVersion(ofMember: $0) }
+      ?? name.retryTrimmed { stateVersion(ofMember: $0) }
   }
 
   /// The number of members that the node knows, itself included.
@@ -170,7 +170,7 @@ extension String {
   ///
   /// Nodes trim their names, so an untrimmed name read from the same file must still find its
   /// member. Older releases don't trim, so callers try the untrimmed name first.
-  fileprivate func retriedWithoutWhiteSpace<Found>(_ find: (String) -> Found?) -> Found? {
+  fileprivate func retryTrimmed<Found>(_ find: (String) -> Found?) -> Found? {
     let name = trimmed
     return name.hasSameBytes(as: self) ? nil : find(name)
   }

@@ -27,7 +27,7 @@ extension Node.Status: CustomStringConvertible {
     switch self {
     case .active: "active"
     case .left: "left"
-    case .nameTaken(let rival): "name taken by \(rival)"
+    case .nameTaken(let winner): "name taken by \(winner)"
     case .closed: "closed"
     }
   }

@@ -12,7 +12,7 @@ extension Node {
     package let sleepers = Sleepers()
     let sleepersID: ClientID
     let resolver: Resolver
-    private let statusPages = Locked<EventLoop?>(nil)
+    private let statusPageLoop = Locked<EventLoop?>(nil)
 
     /// Starts a loop.
     ///
@@ -34,9 +34,9 @@ extension Node {
 
     /// Returns the event loop for the nodes' status pages, starting it on the first call.
     func pageLoop() throws(SystemError) -> EventLoop {
-      try statusPages.withLock { (known) throws(SystemError) in
-        let loop = if let known { known } else { try EventLoop(name: "grapevine-page") }
-        known = loop
+      try statusPageLoop.withLock { (existing) throws(SystemError) in
+        let loop = if let existing { existing } else { try EventLoop(name: "grapevine-page") }
+        existing = loop
         return loop
       }
     }

@@ -36,7 +36,7 @@ public final class Node: Sendable {
   let ringCache = RingDirectoryCache()
   package let loop: Loop
   let log: NodeLog
-  let seedKeeper: SeedKeeper
+  let seedRefresher: SeedRefresher
   let watcherQueueLimit: Int
   let watcherQueueByteLimit: Int
   let sealing: NodeSealing?
@@ -49,25 +49,25 @@ public final class Node: Sendable {
   /// - Throws: ``NodeError`` with the code `invalidConfiguration`, `addressInUse`,
   ///   `addressUnavailable`, `permissionDenied` or `systemFailure`; it names the value.
   public init(_ configuration: Configuration = Configuration()) throws(NodeError) {
-    let (configuration, changes) = try configuration.checked()
+    let (configuration, trimmedSettings) = try configuration.validated()
     loop = if let shared = configuration.loop { shared } else { try Loop() }
     name = configuration.name ?? Self.randomName()
     watcherQueueLimit = configuration.watcherQueueLimit
     watcherQueueByteLimit = configuration.watcherQueueByteLimit
     log = NodeLog(sink: configuration.logSink, node: name, thread: loop.delivery)
-    seedKeeper = SeedKeeper(
+    seedRefresher = SeedRefresher(
       seeds: configuration.seeds,
       seedAddresses: configuration.seedAddresses,
-      longestPause: configuration.seedInterval,
-      shortestPause: configuration.gossip.interval,
+      maximumInterval: configuration.seedInterval,
+      minimumInterval: configuration.gossip.interval,
       nameLimit: configuration.gossip.seedLimit,
       resolver: loop.resolver,
       log: log
     )
     let journal = configuration.statusPage.isOn ? ChangeJournal() : nil
     statusRoutes = journal.map { StatusRoutes(journal: $0, isReady: configuration.isReady) }
-    hub = NodeHub(name: name, log: log, board: board, journal: journal) { [seedKeeper] in
-      seedKeeper.peerWasLost()
+    hub = NodeHub(name: name, log: log, board: board, journal: journal) { [seedRefresher] in
+      seedRefresher.handlePeerLoss()
     }
     let id = MemberID(
       name: name,
@@ -91,7 +91,7 @@ public final class Node: Sendable {
       sealing: sealing
     )
     hub.messages.start(runtime: runtime)
-    if journal != nil { runtime.withEngine { engine, _ in engine.reportDetails() } }
+    if journal != nil { runtime.withEngine { engine, _ in engine.enableDetails() } }
     do {
       if configuration.statusPage.isOnGossipPort {
         try StatusServer.start(for: self, configuration)
@@ -101,22 +101,22 @@ public final class Node: Sendable {
       throw NodeError(error, value: configuration.bind)
     }
     board.start(runtime: runtime, thread: loop.delivery)
-    followKeys()
+    observeSealingKeys()
     if let rings = hub.rings {
       Task { [runtime, hub, board, loop] in await rings.follow(runtime, hub, board, on: loop) }
     }
     do {
-      try seedKeeper.start(runtime: runtime, hub: hub)
+      try seedRefresher.start(runtime: runtime, hub: hub)
     } catch {
       stop()
       throw NodeError(error, value: name)
     }
-    logStart(configuration, changes)
+    logStart(configuration, trimmedSettings)
   }
 
   private func logStart(
     _ configuration: Configuration,
-    _ changes: [(setting: String, given: String)]
+    _ trimmedSettings: [(setting: String, given: String)]
   ) {
     log.write(
       .info,
@@ -127,7 +127,7 @@ public final class Node: Sendable {
         "sealing": sealing?.mode.rawValue ?? "none",
       ]
     )
-    for (setting, given) in changes {
+    for (setting, given) in trimmedSettings {
       log.write(
         .warning,
         "ignored white space around a setting",

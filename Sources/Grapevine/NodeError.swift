@@ -163,8 +163,8 @@ extension NodeError {
     self.init(
       .invalidConfiguration,
       value: error.value,
-      reason: error.problem.map { "\(error.name) can't be used, as \($0)" }
-        ?? "\(error.name) must be \(error.rule)",
+      reason: error.problem.map { "\(error.currentName) can't be used, as \($0)" }
+        ?? "\(error.currentName) must be \(error.rule)",
       cause: error
     )
   }
@@ -180,7 +180,7 @@ extension NodeError {
       (code, value) = (.invalidChange, key)
     case .tooManyEntries(let limit): (code, value) = (.invalidChange, "\(limit)")
     case .hasLeft: (code, value) = (.left, name)
-    case .nameTaken(let rival): (code, value) = (.nameTaken, rival.description)
+    case .nameTaken(let winner): (code, value) = (.nameTaken, winner.description)
     }
     self.init(code, value: value, reason: error.description, cause: error)
   }

@@ -9,31 +9,31 @@ import Synchronization
 /// lock is held, never in the opposite order.
 final class NodeHub: Sendable {
   /// The progress of the node's leave.
-  private enum Leaving {
-    case notAsked
-    case asked([Promise<LeaveReport?>])
+  private enum LeaveState {
+    case notRequested
+    case inProgress([Promise<LeaveReport?>])
     case done(LeaveReport)
   }
 
   private struct State {
     var subscribers = ObjectList<Subscriber>()
-    var leaving = Leaving.notAsked
+    var leaveState = LeaveState.notRequested
     /// The instance that won a name conflict with this node and keeps the name.
     var successor: MemberID?
     var isClosed = false
     /// Callbacks that `deliver` runs after waking the subscribers.
-    var errands: [@Sendable () -> Void] = []
+    var callbacks: [@Sendable () -> Void] = []
 
     var isLeaving: Bool {
-      if case .notAsked = leaving { false } else { true }
+      if case .notRequested = leaveState { false } else { true }
     }
   }
 
   private let state = Locked(State())
-  private let hasNews = Atomic(false)
+  private let needsDelivery = Atomic(false)
   private let drainOverruns = Atomic(0)
   private let name: String
-  private let peerWasLost: @Sendable () -> Void
+  private let onPeerLost: @Sendable () -> Void
   let log: NodeLog
   let requests: RequestTable
   let messages: MessageRouter
@@ -44,7 +44,7 @@ final class NodeHub: Sendable {
   /// The state of lock rings, for the status page; nil without one.
   let rings: RingMonitor?
   /// Tasks that wait for the drain period to end.
-  let handOvers = Waiters()
+  let drainWaiters = Waiters()
   private let board: PeerBoard
 
   /// Creates the hub of the node `name`.
@@ -55,7 +55,7 @@ final class NodeHub: Sendable {
     log: NodeLog,
     board: PeerBoard,
     journal: ChangeJournal?,
-    peerWasLost: @escaping @Sendable () -> Void
+    onPeerLost: @escaping @Sendable () -> Void
   ) {
     self.name = name
     self.log = log
@@ -65,7 +65,7 @@ final class NodeHub: Sendable {
     self.journal = journal
     rings = journal == nil ? nil : RingMonitor()
     messages = MessageRouter(topics: journal == nil ? nil : TopicTable())
-    self.peerWasLost = peerWasLost
+    self.onPeerLost = onPeerLost
   }
 
   /// Whether the node has been closed.
@@ -95,11 +95,11 @@ final class NodeHub: Sendable {
   }
 
   /// Throws if the node has left, lost its name or been closed.
-  func checkTakesPart(_ name: String) throws(NodeError) {
+  func checkActive(_ name: String) throws(NodeError) {
     switch status {
     case .active: break
     case .left: throw .left(name)
-    case .nameTaken(let rival): throw NodeError(StateError.nameTaken(by: rival), name: name)
+    case .nameTaken(let winner): throw NodeError(StateError.nameTaken(by: winner), name: name)
     case .closed: throw .closed(name)
     }
   }
@@ -134,63 +134,63 @@ extension NodeHub: NodeRuntimeDelegate {
       case .member(let event):
         for subscriber in state.subscribers { subscriber.queue.append(event) }
         views.collect(event)
-        if event.mayLeaveNodeAlone { state.errands.append(peerWasLost) }
-        if event.mayChangePeers { board.noteChange() }
+        if event.mayRemovePeer { state.callbacks.append(onPeerLost) }
+        if event.mayChangePeers { board.recordChange() }
       case .joinFinished(let ticket, _): requests.report(event, on: .join(ticket))
-      case .spreadFinished(let ticket, _): requests.report(event, on: .replication(ticket))
-      case .reachFinished(let ticket, _): requests.report(event, on: .reachability(ticket))
+      case .replicationFinished(let ticket, _): requests.report(event, on: .replication(ticket))
+      case .reachabilityChecked(let ticket, _): requests.report(event, on: .reachability(ticket))
       case .lockGranted(let id, _), .lockLost(let id), .lockQueued(let id):
         requests.report(event, on: .lock(id))
       case .leaveFinished(let asked, let acknowledged):
         let report = LeaveReport(asked: asked, acknowledged: acknowledged)
-        if case .asked(let promises) = state.leaving {
-          for promise in promises { state.errands.append { promise.fulfil(report) } }
+        if case .inProgress(let promises) = state.leaveState {
+          for promise in promises { state.callbacks.append { promise.fulfill(report) } }
         }
-        state.leaving = .done(report)
+        state.leaveState = .done(report)
         views.collectStatus(of: name)
-        board.noteChange()
-      case .superseded(let rival, _):
-        state.successor = rival
-        board.noteChange()
+        board.recordChange()
+      case .superseded(let winner, _):
+        state.successor = winner
+        board.recordChange()
         // Subscribers can still read the events that are already queued.
         let subscribers = state.subscribers
         state.subscribers = ObjectList()
-        state.errands.append { for subscriber in subscribers { subscriber.finish() } }
-        state.errands.append(messages.end)
-        state.errands.append(views.end)
+        state.callbacks.append { for subscriber in subscribers { subscriber.finish() } }
+        state.callbacks.append(messages.end)
+        state.callbacks.append(views.end)
       case .generationRaised:
         views.collectStatus(of: name)
-        board.noteChange()
+        board.recordChange()
       case .detail(.announced(let scope)): rings?.add(scope)
-      case .peerChanged, .moved: board.noteChange()
+      case .peerChanged, .moved: board.recordChange()
       case .answersByStreamOnly, .wasPaused, .stateRefused, .addressShared, .heardButNotReached,
         .damped, .detail, .message:
         break
       }
     }
     log.collect(event)
-    journal?.collect(event, now: now)
-    hasNews.store(true, ordering: .sequentiallyConsistent)
+    journal?.record(event, now: now)
+    needsDelivery.store(true, ordering: .sequentiallyConsistent)
   }
 
   func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {
     guard views.collectOwnChanges(after: version, in: engine) else { return false }
-    hasNews.store(true, ordering: .sequentiallyConsistent)
+    needsDelivery.store(true, ordering: .sequentiallyConsistent)
     return true
   }
 
   func deliver() {
     defer { messages.deliver() }
-    guard hasNews.exchange(false, ordering: .sequentiallyConsistent) else { return }
-    let (subscribers, errands) = state.withLock { state in
-      defer { state.errands = [] }
-      return (state.subscribers.places, state.errands)
+    guard needsDelivery.exchange(false, ordering: .sequentiallyConsistent) else { return }
+    let (subscribers, callbacks) = state.withLock { state in
+      defer { state.callbacks = [] }
+      return (state.subscribers.slots, state.callbacks)
     }
     log.wake()
     board.wake()
     views.deliver()
     for case let subscriber? in subscribers { subscriber.wake() }
-    for errand in errands { errand() }
+    for callback in callbacks { callback() }
     requests.deliver()
   }
 }
@@ -220,14 +220,14 @@ extension NodeHub {
   /// without releasing the engine's lock in between.
   func expectLeaveReport(_ promise: Promise<LeaveReport?>) -> Bool {
     state.withLock { state in
-      defer { hasNews.store(true, ordering: .sequentiallyConsistent) }
-      switch state.leaving {
-      case _ where state.isClosed: state.errands.append { promise.fulfil(nil) }
-      case .done(let report): state.errands.append { promise.fulfil(report) }
-      case .asked(let promises): state.leaving = .asked(promises + [promise])
-      case .notAsked:
-        state.leaving = .asked([promise])
-        state.errands.append { [handOvers] in handOvers.wake() }
+      defer { needsDelivery.store(true, ordering: .sequentiallyConsistent) }
+      switch state.leaveState {
+      case _ where state.isClosed: state.callbacks.append { promise.fulfill(nil) }
+      case .done(let report): state.callbacks.append { promise.fulfill(report) }
+      case .inProgress(let promises): state.leaveState = .inProgress(promises + [promise])
+      case .notRequested:
+        state.leaveState = .inProgress([promise])
+        state.callbacks.append { [drainWaiters] in drainWaiters.wake() }
         return true
       }
       return false
@@ -247,18 +247,18 @@ extension NodeHub {
     let last = state.withLock { state in
       let last = state
       state.subscribers = ObjectList()
-      state.errands = []
-      if case .asked = state.leaving { state.leaving = .notAsked }
+      state.callbacks = []
+      if case .inProgress = state.leaveState { state.leaveState = .notRequested }
       return last
     }
     for subscriber in last.subscribers { subscriber.finish() }
-    for errand in last.errands { errand() }
+    for callback in last.callbacks { callback() }
     requests.end()
     messages.end()
     views.end()
-    handOvers.wake()
-    if case .asked(let promises) = last.leaving {
-      for promise in promises { promise.fulfil(nil) }
+    drainWaiters.wake()
+    if case .inProgress(let promises) = last.leaveState {
+      for promise in promises { promise.fulfill(nil) }
     }
   }
 }
@@ -273,7 +273,7 @@ extension Event {
   }
 
   /// Whether the event can reduce the number of live peers.
-  fileprivate var mayLeaveNodeAlone: Bool {
+  fileprivate var mayRemovePeer: Bool {
     switch self {
     case .left, .down, .expired: true
     case .joined, .leaving, .up, .keySet, .keyDeleted, .replaced, .nameConflict: false

@@ -4,8 +4,8 @@ import GrapevineTransport
 /// An asynchronous engine operation whose result arrives later as an event.
 enum EngineRequest: Hashable, Sendable {
   case join(JoinTicket)
-  case replication(SpreadTicket)
-  case reachability(ReachTicket)
+  case replication(ReplicationTicket)
+  case reachability(ReachabilityTicket)
   case lock(LockID)
 }
 
@@ -16,10 +16,10 @@ enum EngineRequest: Hashable, Sendable {
 final class RequestTable: Sendable {
   /// A callback that receives a request's events, or nil if the node closes or it is replaced.
   final class Handler: Sendable {
-    fileprivate let take: @Sendable (EngineEvent?) -> Void
+    fileprivate let callback: @Sendable (EngineEvent?) -> Void
 
-    init(_ take: @escaping @Sendable (EngineEvent?) -> Void) {
-      self.take = take
+    init(_ callback: @escaping @Sendable (EngineEvent?) -> Void) {
+      self.callback = callback
     }
   }
 
@@ -53,21 +53,21 @@ extension RequestTable {
     let promise = Promise<Result<EngineEvent?, NodeError>>()
     let handler = Handler { event in
       if case .lockQueued? = event { return onQueued() }
-      promise.fulfil(.success(event))
+      promise.fulfill(.success(event))
       if case .lockGranted? = event { return }
       onLoss()
     }
     let request = try runtime.withEngine { (engine, now) throws(NodeError) -> EngineRequest in
       let request = try begin(&engine, now)
-      expect(request, handler)
+      register(request, handler)
       return request
     }
     deliver()
-    let result = await promise.value { [name] in promise.fulfil(.failure(.cancelled(name))) }
+    let result = await promise.value { [name] in promise.fulfill(.failure(.cancelled(name))) }
     if Task.isCancelled {
       // A granted lock stays in the table, so it is released here too.
       let isCancelled = runtime.withEngine { engine, now in
-        guard forget(request, handler) else { return false }
+        guard unregister(request, handler) else { return false }
         engine.cancel(request, now: now)
         return true
       }
@@ -79,16 +79,16 @@ extension RequestTable {
   /// Sets the handler for the events of `request`, replacing any earlier handler.
   ///
   /// Call this under the engine's lock, atomically with starting the request.
-  func expect(_ request: EngineRequest, _ handler: Handler) {
+  func register(_ request: EngineRequest, _ handler: Handler) {
     state.withLock { state in
-      let refused = state.hasEnded ? handler : state.handlers.updateValue(handler, forKey: request)
-      if let refused { state.reports.append((refused, nil)) }
+      let dropped = state.hasEnded ? handler : state.handlers.updateValue(handler, forKey: request)
+      if let dropped { state.reports.append((dropped, nil)) }
     }
   }
 
   /// Removes a request; returns false if `handler` is given and is no longer registered for it.
   @discardableResult
-  func forget(_ request: EngineRequest, _ handler: Handler? = nil) -> Bool {
+  func unregister(_ request: EngineRequest, _ handler: Handler? = nil) -> Bool {
     state.withLock { state in
       guard handler == nil || state.handlers[request] === handler else { return false }
       state.handlers[request] = nil
@@ -115,7 +115,7 @@ extension RequestTable {
       defer { state.reports = [] }
       return state.reports
     }
-    for (handler, event) in reports { handler.take(event) }
+    for (handler, event) in reports { handler.callback(event) }
   }
 
   /// Ends all pending and future requests; call this after closing the runtime.
@@ -134,8 +134,8 @@ extension Engine {
   fileprivate mutating func cancel(_ request: EngineRequest, now: Instant) {
     switch request {
     case .join(let ticket): cancelJoin(ticket, now: now)
-    case .replication(let ticket): cancelSpread(ticket, now: now)
-    case .reachability(let ticket): cancelReach(ticket, now: now)
+    case .replication(let ticket): cancelReplicationWait(ticket, now: now)
+    case .reachability(let ticket): cancelReachabilityCheck(ticket, now: now)
     case .lock(let id): releaseLock(id, now: now)
     }
   }

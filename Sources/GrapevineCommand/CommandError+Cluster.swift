@@ -5,7 +5,7 @@ internal import GrapevineCore
 /// Errors for unknown names, failed joins and name conflicts.
 extension CommandError {
   /// Creates the error for a `word` that is not in `names`, and lists the first ten names.
-  init(_ subject: String = "there is", lacking kind: String, _ word: String, among names: [String])
+  init(_ subject: String = "there is", missing kind: String, _ word: String, among names: [String])
   {
     let list = names.prefix(10).joined(separator: ", ") + (names.count > 10 ? ", …" : "")
     let advice = names.isEmpty ? "it has no \(kind)s" : "the \(kind)s are \(list)"
@@ -19,9 +19,9 @@ extension CommandError {
   }
 
   /// Creates the error for a name conflict; nil unless the node lost its name to another process.
-  init?(nameOf node: Node) {
-    guard case .nameTaken(let rival) = node.status else { return nil }
-    let name = "\(rival)".printable
+  init?(nameConflictOf node: Node) {
+    guard case .nameTaken(let winner) = node.status else { return nil }
+    let name = "\(winner)".printable
     self.init("the live member \(name) has this node's name; choose another with --name")
   }
 }

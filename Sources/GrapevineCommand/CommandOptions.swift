@@ -7,9 +7,9 @@ struct CommandOptions: OptionTarget, Sendable {
   typealias Scope = [Subcommand]
 
   /// The options for the temporary node, if the command joins the cluster.
-  var node = NodeOptions.visitor
+  var node = NodeOptions.temporaryNode
   /// Whether the command joins the cluster.
-  var joins = false
+  var joinsCluster = false
   var isJSON = false
   var timeout: Duration = .seconds(5)
   var states: [String] = []
@@ -18,11 +18,11 @@ struct CommandOptions: OptionTarget, Sendable {
   var recipients: [String] = []
   var ring: String?
   var stopTimeout: Duration = .seconds(10)
-  var leastMemberCount = 1
+  var minimumMemberCount = 1
   /// The positional arguments before `--`.
   var operands: [Argument] = []
   /// The arguments after `--`.
-  var rest: [Argument] = []
+  var trailing: [Argument] = []
 }
 
 extension CommandOptions {
@@ -31,21 +31,23 @@ extension CommandOptions {
   /// - Throws: ``UsageError``, which names the invalid argument and the expected form.
   init(_ arguments: [Argument], of command: Subcommand) throws {
     self.init()
-    let front = Array(arguments.prefix { $0 != "--" })
+    let leading = Array(arguments.prefix { $0 != "--" })
     let names = (command.rawValue, "grapevine \(command) --help")
     var words: [Argument] = []
-    let given = try Option.read(front, by: Self.table(for: command), of: names) { words.append($0) }
+    let given = try Option.parse(leading, using: Self.table(for: command), of: names) {
+      words.append($0)
+    }
     for (option, value) in given { try option.apply(value, to: &self) }
-    (operands, rest) = (words, Array(arguments.dropFirst(front.count + 1)))
+    (operands, trailing) = (words, Array(arguments.dropFirst(leading.count + 1)))
     let nodeOptions = given.map(\.option.name).filter(Self.nodeOptionNames.contains)
-    joins = !Subcommand.queries.contains(command) || !nodeOptions.isEmpty
-    if joins { try node.complete(given: nodeOptions) }
+    joinsCluster = !Subcommand.queries.contains(command) || !nodeOptions.isEmpty
+    if joinsCluster { try node.finalize(given: nodeOptions) }
   }
 
   /// Returns all operands as strings, or throws a usage error if their number is outside `count`.
-  func texts(_ count: ClosedRange<Int>, of command: Subcommand) throws -> [String] {
-    guard count.contains(operands.count + rest.count) else { throw command.usageError }
-    return try (operands + rest).map { try $0.operandText() }
+  func operandTexts(_ count: ClosedRange<Int>, of command: Subcommand) throws -> [String] {
+    guard count.contains(operands.count + trailing.count) else { throw command.usageError }
+    return try (operands + trailing).map { try $0.operandText() }
   }
 
   static func table(for command: Subcommand) -> [Option<Self>] {
@@ -56,32 +58,32 @@ extension CommandOptions {
 
   private static let table: [Row] = [
     Row("--state STATE", "Lists only members in this state. Repeat the option for more states.")
-      .takes(MemberFilter.states.joined(separator: ", "), or: "all") { options, value in
+      .accepts(MemberFilter.states.joined(separator: ", "), default: "all") { options, value in
         let states = try value.text().split(separator: ",").map(String.init)
-        options.states += try Optional(states).taken {
+        options.states += try Optional(states).validated {
           !$0.isEmpty && $0.allSatisfy(MemberFilter.states.contains)
         }
       }
       .repeatable.limited(to: [.members]),
     Row("--key KEY[=VALUE]", "Only members with this key, or value. Repeat it to demand more.")
-      .takes("KEY or KEY=VALUE, such as role=web") {
-        $0.keys.append(try Optional($1.text()).taken { !$0.isEmpty && !$0.hasPrefix("=") })
+      .accepts("KEY or KEY=VALUE, such as role=web") {
+        $0.keys.append(try Optional($1.text()).validated { !$0.isEmpty && !$0.hasPrefix("=") })
       }
       .repeatable.limited(to: [.members, .ask]),
     Row("--to MEMBER", "Asks only this member. Repeat the option for more members.")
-      .takes("a member's name", or: "all") { $0.recipients.append(try $1.text()) }
+      .accepts("a member's name", default: "all") { $0.recipients.append(try $1.text()) }
       .repeatable.limited(to: [.ask]),
     Row("--ring NAME", "Shows only this ring or election, with all its keys.")
-      .takes("the name of a ring or election", or: "all") { $0.ring = try $1.text() }
+      .accepts("the name of a ring or election", default: "all") { $0.ring = try $1.text() }
       .limited(to: [.locks]),
     Row("--min-members N", "Stands for election once so many members are live, itself included.")
-      .count(\.leastMemberCount, 1...100_000).limited(to: [.lead]),
+      .count(\.minimumMemberCount, 1...100_000).limited(to: [.lead]),
     Row("--stop-timeout TIME", "The time between SIGTERM and SIGKILL when COMMAND is stopped.")
       .duration(\.stopTimeout, "0s..24h", "500ms or 30s").limited(to: [.lead]),
     Row("--timeout TIME", "How long to wait for an answer.")
       .duration(\.timeout, "10ms..60min", "500ms or 10s")
       .limited(to: Subcommand.allCases.filter { $0 != .lead }),
-    Row("--json", "Prints one JSON object per line instead of text.").sets(\.isJSON),
+    Row("--json", "Prints one JSON object per line instead of text.").flag(\.isJSON),
   ]
 
   private static let nodeOptionNames = Set(nodeTable.map(\.name))
@@ -92,13 +94,13 @@ extension CommandOptions {
         "--join ADDRESS",
         "Joins the cluster as a node, through this one. Repeat the option for more nodes."
       )
-      .takes(PeerAddress.rule, or: ":7000") {
-        $0.joins.append(AddressArgument.withPort(try AddressArgument.bare($1.text())))
+      .accepts(PeerAddress.rule, default: ":7000") {
+        $0.joinAddresses.append(AddressArgument.withPort(try AddressArgument.normalized($1.text())))
       }
       .repeatable,
-      NodeOptions.bindOption.otherwise { _ in "a free port" },
+      NodeOptions.bindOption.describingDefault { _ in "a free port" },
     ] + NodeOptions.sharedOptions)
-    .map { $0.applied(to: \Self.node).limited(to: Subcommand.joiners) }
+    .map { $0.applied(to: \Self.node).limited(to: Subcommand.joiningCommands) }
 }
 
 extension Subcommand {

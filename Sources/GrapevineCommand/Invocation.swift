@@ -43,7 +43,7 @@ enum Invocation {
       throw UsageError("a command must come before “\(first)”: grapevine --help lists them")
     } else {
       let names = ["node"] + Subcommand.allCases.map(\.rawValue) + ["help"]
-      throw UsageError(no: "command", "\(first)", among: names)
+      throw UsageError(unknown: "command", "\(first)", among: names)
     }
   }
 
@@ -59,12 +59,13 @@ enum Invocation {
 
   private static func run(_ command: Subcommand, _ options: CommandOptions) throws -> CInt {
     switch command {
-    case .lead: return try Lead(options).run()
-    case .broadcast: return try Visit.run(options, Message(options, of: command).broadcast)
-    case .ask: return try Visit.run(options, Message(options, of: command).ask)
+    case .lead: return try LeadCommand(options).run()
+    case .broadcast:
+      return try CommandSession.run(options, MessageCommand(options, of: command).broadcast)
+    case .ask: return try CommandSession.run(options, MessageCommand(options, of: command).ask)
     case .reach:
-      let name = try options.texts(1...1, of: command)[0]
-      return try Visit.run(options) { try await $0.reach(name) }
+      let name = try options.operandTexts(1...1, of: command)[0]
+      return try CommandSession.run(options) { try await $0.reach(name) }
     default: return try Query(command, options).run()
     }
   }

@@ -8,7 +8,7 @@ enum Subcommand: String, CaseIterable, Sendable {
   /// The commands that read a status page.
   static let queries: [Subcommand] = [.members, .watch, .get, .status, .locks, .topics]
   /// The commands that can join the cluster as a node; commands other than queries always join.
-  static let joiners = allCases.filter { $0 != .status && $0 != .topics }
+  static let joiningCommands = allCases.filter { $0 != .status && $0 != .topics }
 
   var usage: String {
     switch self {
@@ -49,7 +49,7 @@ enum Subcommand: String, CaseIterable, Sendable {
 
   var help: String {
     let options = CommandOptions.table(for: self).map {
-      ($0.usage, "\($0.explanation) Default: \($0.standard(CommandOptions())).")
+      ($0.usage, "\($0.explanation) Default: \($0.defaultText(CommandOptions())).")
     }
     let opening = [
       "grapevine \(self): \(summary)", "",
@@ -59,16 +59,16 @@ enum Subcommand: String, CaseIterable, Sendable {
     let lines =
       opening
       + TextLayout.wrapped(explanation, Help.columns) + Help.section("options:", options, 24)
-      + Help.section("exit status:", statuses + [("2", "Wrong arguments.")], 24)
+      + Help.section("exit status:", exitStatuses + [("2", "Wrong arguments.")], 24)
     return lines.joined(separator: "\n")
   }
 
   private var explanation: String {
-    let payload = "TEXT is empty by default; with - it is read from standard input."
+    let payloadHelp = "TEXT is empty by default; with - it is read from standard input."
     return switch self {
-    case .members, .status, .locks, .topics: "Without an address it asks :7000. \(Self.addresses)"
-    case .watch: "If the node goes away, it says so and waits for it. \(Self.addresses)"
-    case .get: "A pipe or file gets the exact bytes of a value. \(Self.addresses)"
+    case .members, .status, .locks, .topics: "Without an address it asks :7000. \(Self.addressHelp)"
+    case .watch: "If the node goes away, it says so and waits for it. \(Self.addressHelp)"
+    case .get: "A pipe or file gets the exact bytes of a value. \(Self.addressHelp)"
     case .lead:
       """
       Joins the cluster, and runs COMMAND while it leads the election NAME. COMMAND gets the \
@@ -76,19 +76,20 @@ enum Subcommand: String, CaseIterable, Sendable {
       stands for election again. When COMMAND ends by itself, grapevine exits, and another host \
       runs it. In a network split, each side has a leader. grapevine prints to standard error.
       """
-    case .broadcast: "Joins the cluster, and waits until all members have the message. \(payload)"
-    case .ask: "Joins the cluster, and asks. grapevine node --on answers. \(payload)"
+    case .broadcast:
+      "Joins the cluster, and waits until all members have the message. \(payloadHelp)"
+    case .ask: "Joins the cluster, and asks. grapevine node --on answers. \(payloadHelp)"
     case .reach: "Joins the cluster, and tries MEMBER by packet, by stream and through relays."
     }
   }
 
-  private static let addresses = """
+  private static let addressHelp = """
     HOST:PORT is the address that a node gossips on, such as web-1:7000 or [::1]:7000, or the URL \
     of its status page, which must be on. :7000 is this machine. Put -- \
     before a word that begins with a hyphen.
     """
 
-  private var statuses: [(String, String)] {
+  private var exitStatuses: [(String, String)] {
     let (success, failure) =
       switch self {
       case .lead: ("", "The node could not join, or another live member has its name.")
@@ -103,10 +104,10 @@ enum Subcommand: String, CaseIterable, Sendable {
       default:
         ("The node answered.", "The node can't be asked, or knows no such member, key or ring.")
       }
-    let own = [
+    let leadStatuses = [
       ("that of COMMAND", "COMMAND ran; 128 plus the signal if one ended it."),
       ("127", "COMMAND was not found."), ("129, 130, 143", "A signal came while it didn't lead."),
     ]
-    return (self == .lead ? own : [("0", success)]) + [("1", failure)]
+    return (self == .lead ? leadStatuses : [("0", success)]) + [("1", failure)]
   }
 }

@@ -153,14 +153,14 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// How many intervals the suspicion of a single observer must last to declare a member down, 1 to
   /// 1,000.
-  public var loneAccuserGrace = 20
+  public var singleSuspicionGrace = 20
 
   /// For how many intervals an observer is slower to suspect a member that refuted its suspicion,
   /// up to 10,000.
   ///
   /// The observer doubles its threshold for that member, so that one bad link does not cause
   /// repeated suspicions.
-  public var cautionSpan = 120
+  public var flapPenaltySpan = 120
 
   /// The largest factor by which a node that runs late raises its own ``suspicionThreshold``, 1 to
   /// 64.
@@ -168,7 +168,7 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// The most concurrent calls of `waitForReplication`, 1 to 1,048,576; a further one fails with
   /// `busy`.
-  public var spreadLimit = 1_024
+  public var replicationWaitLimit = 1_024
 
   /// How long a node acquires no locks after it starts, meets its first peer, or loses its locks to
   /// a pause, 1 ms to 10 min.
@@ -195,10 +195,10 @@ public struct GossipConfiguration: Sendable, Hashable {
   ///
   /// The tombstone keeps outdated state from bringing an expired member back. The effective
   /// lifetime is at least ``memberExpiry``.
-  public var graveLifetime: Duration = .seconds(86_400)
+  public var memberTombstoneLifetime: Duration = .seconds(86_400)
 
   /// The most member tombstones that are kept, 1 to 16,777,216; the oldest is dropped first.
-  public var graveLimit = 4_096
+  public var memberTombstoneLimit = 4_096
 
   /// The most members that a node stores, itself included, 2 to 16,777,216.
   public var memberLimit = 100_000
@@ -241,6 +241,8 @@ public enum PushMode: String, Sendable, Hashable, Codable, CaseIterable {
 /// A setting that is out of its range.
 public struct InvalidConfiguration: Error, Hashable, Sendable, CustomStringConvertible {
   /// The setting's name, such as `gossip.interval`.
+  ///
+  /// A renamed setting keeps its former name here; ``description`` has the current one.
   public let name: String
   /// The value that was given.
   public let value: String
@@ -267,7 +269,7 @@ public struct InvalidConfiguration: Error, Hashable, Sendable, CustomStringConve
   package var reason: String { problem ?? "it must be \(rule)" }
 
   /// The error as a sentence.
-  public var description: String { "\(name) is \(value): \(reason)".printable }
+  public var description: String { "\(currentName) is \(value): \(reason)".printable }
 }
 
 extension InvalidConfiguration {
@@ -344,17 +346,22 @@ extension GossipConfiguration {
     try check("verificationLimit", verificationLimit, 1...1_024)
     try check("relayLimit", relayLimit, 16...65_536)
     try check("suspicionGrace", suspicionGrace, 1...100)
-    try check("loneAccuserGrace", loneAccuserGrace, 1...1_000)
-    try check("cautionSpan", cautionSpan, 0...10_000)
+    try check("singleSuspicionGrace", singleSuspicionGrace, 1...1_000)
+    try check("flapPenaltySpan", flapPenaltySpan, 0...10_000)
     try check("healthLimit", healthLimit, 1...64)
-    try check("spreadLimit", spreadLimit, 1...(1 << 20))
+    try check("replicationWaitLimit", replicationWaitLimit, 1...(1 << 20))
     try check("lockGrace", lockGrace, .milliseconds(1), .seconds(600))
     try check("lockMemoryLimit", lockMemoryLimit, 1...(1 << 24))
     try check("compactThreshold", compactThreshold, 1...(1 << 30))
     try check("tombstoneAge", tombstoneAge, .zero, .seconds(86_400 * 365))
     try check("memberExpiry", memberExpiry, .milliseconds(1), .seconds(86_400 * 365))
-    try check("graveLifetime", graveLifetime, .milliseconds(1), .seconds(86_400 * 365))
-    try check("graveLimit", graveLimit, 1...(1 << 24))
+    try check(
+      "memberTombstoneLifetime",
+      memberTombstoneLifetime,
+      .milliseconds(1),
+      .seconds(86_400 * 365)
+    )
+    try check("memberTombstoneLimit", memberTombstoneLimit, 1...(1 << 24))
     try check("memberLimit", memberLimit, 2...(1 << 24))
     try check("entryLimit", entryLimit, 1...(1 << 30))
     try check("keySizeLimit", keySizeLimit, 1...65_535)
@@ -389,19 +396,20 @@ extension GossipConfiguration {
   private func check(
     _ name: String,
     _ value: Duration,
-    _ least: Duration,
-    _ most: Duration
+    _ minimum: Duration,
+    _ maximum: Duration
   ) throws(InvalidConfiguration) {
-    try check(name, "\(value)", least <= value && value <= most, "\(least) to \(most)")
+    try check(name, "\(value)", minimum <= value && value <= maximum, "\(minimum) to \(maximum)")
   }
 
   private func check(
     _ name: String,
     _ value: String,
-    _ holds: Bool,
+    _ isValid: Bool,
     _ rule: String
   ) throws(InvalidConfiguration) {
-    guard !holds else { return }
-    throw InvalidConfiguration(name: "gossip." + name, value: value, rule: rule)
+    guard !isValid else { return }
+    let name = InvalidConfiguration.stableName(of: "gossip." + name)
+    throw InvalidConfiguration(name: name, value: value, rule: rule)
   }
 }

@@ -186,8 +186,10 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
 extension GossipMetrics.Drops: CustomStringConvertible {
   /// The reasons that occurred with their counts, such as `gap 2, stale 1`, or `none`.
   public var description: String {
-    let told = GossipMetrics.DropReason.allCases.filter { self[$0] > 0 }.map { "\($0) \(self[$0])" }
-    return told.isEmpty ? "none" : told.joined(separator: ", ")
+    let parts = GossipMetrics.DropReason.allCases.filter { self[$0] > 0 }.map {
+      "\($0) \(self[$0])"
+    }
+    return parts.isEmpty ? "none" : parts.joined(separator: ", ")
   }
 }
 

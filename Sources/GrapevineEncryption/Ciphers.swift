@@ -120,10 +120,10 @@
       before sealed: UnsafeRawBufferPointer,
       _ body: (UnsafeRawBufferPointer) -> Result
     ) -> Result {
-      withUnsafeTemporaryAllocation(byteCount: size + sealed.count, alignment: 1) { room in
-        with(number) { nonce in room.copyMemory(from: nonce) }
-        UnsafeMutableRawBufferPointer(rebasing: room[size...]).copyMemory(from: sealed)
-        return body(UnsafeRawBufferPointer(room))
+      withUnsafeTemporaryAllocation(byteCount: size + sealed.count, alignment: 1) { buffer in
+        with(number) { nonce in buffer.copyMemory(from: nonce) }
+        UnsafeMutableRawBufferPointer(rebasing: buffer[size...]).copyMemory(from: sealed)
+        return body(UnsafeRawBufferPointer(buffer))
       }
     }
   }

@@ -30,7 +30,7 @@
       guard var position = try await enqueue() else { return nil }
       onQueued()
       while !position.isFirst {
-        guard await claim.waitForChange(), let next = try await locate() else { return nil }
+        guard await claim.waitForChange(), let next = try await readPosition() else { return nil }
         position = next
       }
       return isActive && claim.hold(epoch: position.revision, onLoss: onLoss)
@@ -41,7 +41,7 @@
     func finish() async {
       while let epoch = claim.epoch, await claim.waitForChange() {
         do {
-          if try await locate()?.revision != epoch { claim.lose() }
+          if try await readPosition()?.revision != epoch { claim.lose() }
         } catch {
           // An error doesn't mean that the lock is lost. Check again until the lease expires.
           claim.requestCheck()
@@ -50,12 +50,12 @@
       lease.forget(claim)
       // Send the plain deletion first, because an etcd that is out of space rejects the barrier
       // write.
-      await insist(on: .delete(claim.key))
+      await retryUntilDone(on: .delete(claim.key))
       guard unansweredWriteCount > 0 else { return }
-      await insist(on: .delete(claim.key, raising: barrier, lease: lease.id))
+      await retryUntilDone(on: .delete(claim.key, raising: barrier, lease: lease.id))
     }
 
-    private func insist(on request: Request<Void>) async {
+    private func retryUntilDone(on request: Request<Void>) async {
       while lease.isValid, (try? await session.attempt(request, under: lease)) == nil {}
     }
 
@@ -85,7 +85,7 @@
       return nil
     }
 
-    private func locate() async throws(EtcdError) -> Position? {
+    private func readPosition() async throws(EtcdError) -> Position? {
       let request = Request.position(of: claim.key, in: claim.queue)
       while isActive {
         if let response = try await session.attempt(request, under: lease) { return response }

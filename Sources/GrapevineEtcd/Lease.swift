@@ -47,7 +47,7 @@
     }
 
     /// Waits until the deadline passes or the lease is ended early, and then ends all its claims.
-    func expire() async {
+    func waitForExpiry() async {
       await race { [self] in
         await state.wait { $0.hasEnded }
       } against: { [self] in

@@ -12,7 +12,7 @@
     private static let requestLimit = 16
     private static let renewalsPerValidity = 4
     /// The retry delay after a permanent error, which needs an operator to fix it.
-    private static let refusalDelay = Duration.seconds(1)
+    private static let permanentErrorDelay = Duration.seconds(1)
 
     let client: Client
     let layout: KeyLayout
@@ -61,7 +61,7 @@
       } catch {
         if error.code == .leaseNotFound { lease.end() }
         guard error.isPermanent else { return nil }
-        await pause(after: error)
+        await backOff(after: error)
         throw error
       }
     }
@@ -75,7 +75,7 @@
     /// Runs until ``close()``, then revokes the lease and disconnects.
     func run() async {
       await withDiscardingTaskGroup { group in
-        group.addTask { await self.keepLeases() }
+        group.addTask { await self.maintainLease() }
         group.addTask { await self.keepWatching() }
         await state.wait { $0.isClosed }
         group.cancelAll()
@@ -93,21 +93,21 @@
           try await client.stream(.watchDeletions(under: layout.prefix)) { self.lease?.receive($0) }
           try? await Task.sleep(for: Client.retryDelay)
         } catch {
-          await pause(after: error)
+          await backOff(after: error)
         }
       }
     }
 
     /// Sleeps after a permanent error; the client already backs off after transient errors.
-    private func pause(after error: EtcdError) async {
-      if error.isPermanent { try? await Task.sleep(for: Self.refusalDelay) }
+    private func backOff(after error: EtcdError) async {
+      if error.isPermanent { try? await Task.sleep(for: Self.permanentErrorDelay) }
     }
   }
 
   // MARK: Leases
 
   extension Session {
-    private func keepLeases() async {
+    private func maintainLease() async {
       while !Task.isCancelled {
         let previous = lease
         guard let lease = await grant() else { continue }
@@ -115,7 +115,7 @@
           // If etcd was down, it still has the previous lease, whose keys block the queues.
           if let previous { group.addTask { await self.revoke(previous) } }
           group.addTask { await self.keepRenewing(lease) }
-          await lease.expire()
+          await lease.waitForExpiry()
           group.cancelAll()
         }
         guard !state.read(\.isClosed) else { return }
@@ -151,7 +151,7 @@
         if isNew {
           client.warn("etcd grants no lease", ["value": error.value, "reason": error.reason])
         }
-        await pause(after: error)
+        await backOff(after: error)
         return nil
       }
     }
@@ -172,7 +172,7 @@
             lease.extend(to: sent + validity)
           }
         } catch {
-          await pause(after: error)
+          await backOff(after: error)
         }
       }
     }

@@ -22,7 +22,7 @@ extension ClusterQuestion where Request: Codable, Answer: Codable {
 extension ClusterQuestion where Request == Void, Answer: Codable {
   /// Creates a question whose request is `()`, and whose answers are JSON or a `ClusterValue`.
   @_disfavoredOverload
-  public init(_ name: String) { self.init(name, request: .nothing, answer: .preferred) }
+  public init(_ name: String) { self.init(name, request: .empty, answer: .preferred) }
 }
 
 extension Data: ClusterValue {

@@ -24,12 +24,12 @@ package struct EvenShares {
     firstCandidate: (_ key: Int, (Int) -> Bool) -> Int?
   ) -> [Int?] {
     var shares = EvenShares(keyCount: keyCount, weights: weights)
-    var owners = (0..<keyCount).map { key in firstHolder(key) { shares.take(for: $0) } }
+    var owners = (0..<keyCount).map { key in firstHolder(key) { shares.assignKey(to: $0) } }
     for key in owners.indices where owners[key] == nil {
       // A sharder's preference order may omit some peers, so fall back to any member with capacity.
       owners[key] =
-        firstCandidate(key) { shares.take(for: $0) }
-        ?? weights.indices.first { shares.take(for: $0) }
+        firstCandidate(key) { shares.assignKey(to: $0) }
+        ?? weights.indices.first { shares.assignKey(to: $0) }
     }
     return owners
   }
@@ -45,7 +45,7 @@ package struct EvenShares {
   }
 
   /// Assigns one more key to a member, or returns false if the member is at capacity.
-  private mutating func take(for member: Int) -> Bool {
+  private mutating func assignKey(to member: Int) -> Bool {
     if shares[member].room > 0 {
       shares[member].room -= 1
     } else {

@@ -4,25 +4,26 @@ import GrapevineCore
 // `evaluate` applies these rules after every change to the key's entry.
 extension HandOver {
   /// The number of members that try an abandoned key one at a time; the rest wait much longer.
-  private static let turnLimit = 8
+  private static let staggeredMemberLimit = 8
   /// The maximum number of keys that a node acquires concurrently.
   ///
   /// Additional acquisitions would only delay each other while their keys have no holder. A slow
   /// acquisition stops counting after one gossip interval.
-  static let moveLimit = 1_024
+  static let acquisitionLimit = 1_024
 
   mutating func change(_ lock: LockID, _ body: (inout KeyEntry, inout Self) -> Void) {
     guard var entry = entries.removeValue(forKey: lock) else { return }
     counts.add(entry, -1)
     body(&entry, &self)
     var alarm = Alarm(now: now)
-    let state = review(&entry, &alarm)
-    if let since = entry.movingSince,
-      entry.hasLock || entry.ticket == nil || alarm.hasPassed(since.advanced(by: timing.turn))
+    let state = evaluate(&entry, &alarm)
+    if let since = entry.acquiringSince,
+      entry.hasLock || entry.ticket == nil
+        || alarm.hasPassed(since.advanced(by: timing.gossipInterval))
     {
-      entry.movingSince = nil
+      entry.acquiringSince = nil
     }
-    announcer.list(lock, as: state)
+    announcer.setState(of: lock, to: state)
     guard !entry.isUnused else { return }
     if alarm.dueAt < entry.timerAt {
       entry.timerAt = alarm.dueAt
@@ -33,39 +34,40 @@ extension HandOver {
   }
 
   /// Advances a key's state as far as possible, and returns the state to announce for it.
-  private mutating func review(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> ListedLock.State {
+  private mutating func evaluate(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> ListedLock.State
+  {
     if entry.isInUse, mustHandOver(&entry, &alarm) { drain(&entry, atMost: timing.drain) }
     if case .draining(_, _, _, let deadline) = entry.stage,
       entry.workCount ?? 0 == 0 || alarm.hasPassed(deadline)
     {
       release(&entry)
     }
-    let isStuck = reviewStragglers(&entry, &alarm)
+    let isStuck = checkStragglers(&entry, &alarm)
     guard !entry.hasLock else { return .held }
 
-    if entry.isStopped, hasWaited(timing.patience, &entry, &alarm) {
-      (entry.isStopped, entry.waitingSince) = (false, nil)
+    if entry.isRecentlyStopped, hasWaited(timing.takeoverTimeout, &entry, &alarm) {
+      (entry.isRecentlyStopped, entry.waitingSince) = (false, nil)
     }
-    let mustTake = phase != .ended && entry.isWanted && mustTake(&entry, &alarm)
+    let wantsLock = phase != .ended && entry.isWanted && shouldAcquire(&entry, &alarm)
     switch entry.stage {
-    case .idle where mustTake: acquire(&entry)
-    case .acquiring(let ticket, _) where !mustTake:
+    case .idle where wantsLock: acquire(&entry)
+    case .acquiring(let ticket, _) where !wantsLock:
       entry.stage = .idle
       actions.append(.cancelAcquisition(ticket))
     case .acquiring(_, isQueued: true): return .queued
     case .idle, .acquiring, .held, .draining: break
     }
-    let declines = (isStuck && !entry.isAwaited) || (entry.isStopped && !isWithdrawn)
+    let declines = (isStuck && !entry.isAwaited) || (entry.isRecentlyStopped && !isWithdrawn)
     return declines ? .declined : .unlisted
   }
 
   private mutating func acquire(_ entry: inout KeyEntry) {
-    guard counts.moving < Self.moveLimit else {
+    guard counts.acquiring < Self.acquisitionLimit else {
       if !entry.isInBacklog { backlog.append(entry.key.lock) }
       entry.isInBacklog = true
       return
     }
-    entry.movingSince = now
+    entry.acquiringSince = now
     lastTicketNumber += 1
     let ticket = LockTicket(lock: entry.key.lock, number: lastTicketNumber)
     entry.stage = .acquiring(ticket, isQueued: false)
@@ -77,48 +79,56 @@ extension HandOver {
   /// It must once the designated holder is queued for the key, or once waiting for that has timed
   /// out.
   private mutating func mustHandOver(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
-    let taker = view.taker(of: entry.key, isHeld: true, waitsForStart: false)
-    guard taker != view.own else {
+    let designated = view.designatedHolder(of: entry.key, isHeld: true, waitsForStart: false)
+    guard designated != view.ownIndex else {
       entry.waitingSince = nil
       return false
     }
-    guard !view.isHandOverDue(entry.key, to: taker), let taker else { return true }
-    if view.directory.state(of: entry.key.lock, at: taker) == .held {
+    guard !view.isHandOverDue(entry.key, to: designated), let designated else { return true }
+    if view.directory.state(of: entry.key.lock, at: designated) == .held {
       // With two holders, such as after a partition, the store may still decide for this node.
-      return hasWaited(timing.turn, &entry, &alarm)
+      return hasWaited(timing.gossipInterval, &entry, &alarm)
     }
     // Without a placement, a lock acquired with `lock` rather than `serve` goes to its owner even
     // if the owner never requests it.
-    let isOwed =
+    let goesToOwner =
       view.rules.placement == nil && entry.serverCount == 0
-      && view.members[taker].header?.isReady == true
-    guard isOwed || view.isLeaving else {
+      && view.members[designated].header?.isReady == true
+    guard goesToOwner || view.isLeaving else {
       entry.waitingSince = nil
       return false
     }
-    return hasWaited(timing.patience, &entry, &alarm)
+    return hasWaited(timing.takeoverTimeout, &entry, &alarm)
   }
 
   /// Returns whether this node should acquire a key.
   ///
   /// It should if it is the designated holder, or if the designated holder has abandoned the key.
-  private mutating func mustTake(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
+  private mutating func shouldAcquire(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
     entry.hasHadHolder = entry.hasHadHolder || view.directory.hasHolder(entry.key.lock)
-    let startEnd = max(startEndsAt, stalledAt.advanced(by: timing.start))
-    let waitsForStart = entry.serverCount > 0 && !entry.hasHadHolder && !alarm.hasPassed(startEnd)
-    let taker = view.taker(of: entry.key, isHeld: false, waitsForStart: waitsForStart)
-    guard taker != view.own, entry.serverCount > 0, view.isAbandoned(entry.key, by: taker) else {
+    let startupEnd = max(startupEndsAt, stalledAt.advanced(by: timing.startupGrace))
+    let waitsForStart = entry.serverCount > 0 && !entry.hasHadHolder && !alarm.hasPassed(startupEnd)
+    let designated = view.designatedHolder(
+      of: entry.key,
+      isHeld: false,
+      waitsForStart: waitsForStart
+    )
+    guard designated != view.ownIndex, entry.serverCount > 0,
+      view.isAbandoned(entry.key, by: designated)
+    else {
       entry.waitingSince = nil
-      return taker == view.own && view.mayAsk
+      return designated == view.ownIndex && view.mayAcquire
     }
     // Restart the wait if the designated holder is still working through a backlog, or if this node
     // stalled and may have missed its announcements.
-    let busyAt = max(stalledAt, taker.flatMap { view.busySince(of: $0) } ?? .zero)
+    let busyAt = max(stalledAt, designated.flatMap { view.lastBulkGain(of: $0) } ?? .zero)
     entry.waitingSince = max(entry.waitingSince ?? now, busyAt)
-    guard hasWaited(timing.patience, &entry, &alarm) else { return false }
-    let rank = view.rank(for: entry.key, limit: Self.turnLimit)
-    let delay = rank < Self.turnLimit ? UInt64(rank) * timing.turn : 5 * timing.patience
-    return hasWaited(timing.patience + delay, &entry, &alarm)
+    guard hasWaited(timing.takeoverTimeout, &entry, &alarm) else { return false }
+    let rank = view.rank(for: entry.key, limit: Self.staggeredMemberLimit)
+    let delay =
+      rank < Self.staggeredMemberLimit
+      ? UInt64(rank) * timing.gossipInterval : 5 * timing.takeoverTimeout
+    return hasWaited(timing.takeoverTimeout + delay, &entry, &alarm)
   }
 
   private func hasWaited(_ time: UInt64, _ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
@@ -128,11 +138,13 @@ extension HandOver {
   }
 
   /// Reports work that has outlasted the drain period, and returns whether any work is stuck.
-  private mutating func reviewStragglers(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
+  private mutating func checkStragglers(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
     var isStuck = false
     for (index, work) in entry.stragglers.enumerated() {
-      if alarm.hasPassed(work.cancelledAt.advanced(by: timing.stuck)) { isStuck = true }
-      guard !work.isReported, alarm.hasPassed(work.cancelledAt.advanced(by: timing.overrun)) else {
+      if alarm.hasPassed(work.cancelledAt.advanced(by: timing.stuckThreshold)) { isStuck = true }
+      guard !work.isReported,
+        alarm.hasPassed(work.cancelledAt.advanced(by: timing.overrunThreshold))
+      else {
         continue
       }
       entry.stragglers[index].isReported = true

@@ -23,7 +23,7 @@ package struct HandOver: Sendable {
   /// The time from which the store can grant locks.
   private var readyAt: Instant
   /// The time until which served keys that never had a holder wait for owners that are starting.
-  private(set) var startEndsAt = Instant.never
+  private(set) var startupEndsAt = Instant.never
   /// Whether the node has stopped serving some keys, and hasn't requested any key since.
   private var hasStopped = false
   /// Whether the node accepts no more keys.
@@ -55,16 +55,16 @@ enum RingPhase {
 
 /// Running counts of the key entries by state.
 struct KeyCounts: Sendable {
-  private(set) var locked = 0
+  private(set) var held = 0
   private(set) var inDemand = 0
   private(set) var stopped = 0
-  private(set) var moving = 0
+  private(set) var acquiring = 0
 
   mutating func add(_ entry: borrowing KeyEntry, _ factor: Int) {
-    if entry.hasLock { locked += factor }
+    if entry.hasLock { held += factor }
     if entry.isInDemand { inDemand += factor }
-    if entry.isStopped { stopped += factor }
-    if entry.movingSince != nil { moving += factor }
+    if entry.isRecentlyStopped { stopped += factor }
+    if entry.acquiringSince != nil { acquiring += factor }
   }
 }
 
@@ -97,8 +97,8 @@ extension HandOver {
   /// Runs the timers that are due; this is the only call that emits announcements.
   package mutating func advance(to now: Instant) {
     tick(now)
-    while let timer = timers.least, timer.dueAt <= self.now {
-      _ = timers.removeLeast()
+    while let timer = timers.min, timer.dueAt <= self.now {
+      _ = timers.popMin()
       guard entries[timer.lock]?.timerAt == timer.dueAt else { continue }
       change(timer.lock) { entry, _ in entry.timerAt = .never }
     }
@@ -119,25 +119,25 @@ extension HandOver {
 
   /// Sets whether any caller is waiting for a key; a grant resets this.
   package mutating func setAwaited(_ isAwaited: Bool, for key: RingKey, now: Instant) {
-    input(now) { ring in
+    withInput(now) { ring in
       if isAwaited { ring.hasStopped = false }
       ring.insert(key)
       ring.change(key.lock) { entry, _ in
         entry.isAwaited = isAwaited
-        if isAwaited { entry.isStopped = false }
+        if isAwaited { entry.isRecentlyStopped = false }
       }
     }
   }
 
   /// Starts serving `keys`, so that each is acquired whenever it is assigned to this node.
   package mutating func startServing(_ keys: [RingKey], now: Instant) {
-    input(now) { ring in
+    withInput(now) { ring in
       ring.hasStopped = false
       for key in keys {
         ring.insert(key)
         ring.change(key.lock) { entry, _ in
           entry.serverCount += 1
-          (entry.isStopped, entry.waitingSince) = (false, nil)
+          (entry.isRecentlyStopped, entry.waitingSince) = (false, nil)
         }
       }
     }
@@ -145,15 +145,15 @@ extension HandOver {
 
   /// Undoes ``startServing(_:now:)``: each key goes to another member once its work has ended.
   package mutating func stopServing(_ keys: [RingKey], now: Instant) {
-    input(now) { ring in
+    withInput(now) { ring in
       ring.hasStopped = true
       for key in keys {
         ring.change(key.lock) { entry, ring in
           entry.serverCount -= 1
           guard entry.serverCount == 0 else { return }
-          entry.isStopped = !entry.isAwaited
+          entry.isRecentlyStopped = !entry.isAwaited
           if !entry.hasLock { entry.waitingSince = nil }
-          ring.drain(&entry, atMost: ring.timing.stop)
+          ring.drain(&entry, atMost: ring.timing.stopDrain)
         }
       }
     }
@@ -166,9 +166,9 @@ extension HandOver {
   package mutating func beginClosing(now: Instant) {
     guard phase == .active else { return }
     phase = .closing
-    input(now) { ring in
+    withInput(now) { ring in
       ring.changeAll { entry, ring in
-        if entry.workCount != nil { ring.drain(&entry, atMost: ring.timing.stop) }
+        if entry.workCount != nil { ring.drain(&entry, atMost: ring.timing.stopDrain) }
       }
     }
   }
@@ -176,7 +176,7 @@ extension HandOver {
   /// Releases all locks, and stops acquiring new ones.
   package mutating func end(now: Instant) {
     phase = .ended
-    input(now) { $0.changeAll { entry, ring in ring.release(&entry) } }
+    withInput(now) { $0.changeAll { entry, ring in ring.release(&entry) } }
   }
 
   /// Releases a lock immediately.
@@ -195,7 +195,7 @@ extension HandOver {
   }
 
   package mutating func endWork(_ ticket: LockTicket, now: Instant) {
-    input(now) { ring in
+    withInput(now) { ring in
       ring.change(ticket.lock) { entry, _ in
         if entry.ticket == ticket {
           entry.workCount? -= 1
@@ -213,7 +213,7 @@ extension HandOver {
 extension HandOver {
   /// Sets the time from which the store can grant locks.
   package mutating func setReady(at time: Instant, now: Instant) {
-    input(now) { $0.readyAt = time }
+    withInput(now) { $0.readyAt = time }
   }
 
   /// Handles the store's report that only other nodes' locks block an acquisition.
@@ -250,12 +250,12 @@ extension HandOver {
   package mutating func nextAction() -> HandOverAction? { actions.next() }
 
   package var nextDeadline: Instant {
-    let deadline = min(timers.least?.dueAt ?? .never, readyAt > now ? readyAt : .never)
-    return phase == .ended ? timers.least?.dueAt ?? .never : min(deadline, announcer.nextDue)
+    let deadline = min(timers.min?.dueAt ?? .never, readyAt > now ? readyAt : .never)
+    return phase == .ended ? timers.min?.dueAt ?? .never : min(deadline, announcer.nextDue)
   }
 
   /// Returns the announcement with which the node joins the ring.
-  package mutating func firstAnnouncement() -> [UInt8] { announcer.whole() }
+  package mutating func firstAnnouncement() -> [UInt8] { announcer.encodeFull() }
 
   /// The keys that the node holds, serves or waits for, in no particular order.
   package var keysInUse: [RingKey] { entries.map(\.value.key) }
@@ -264,12 +264,12 @@ extension HandOver {
   package func isCurrent(_ ticket: LockTicket) -> Bool { entries[ticket.lock]?.ticket == ticket }
 
   /// Returns whether work is still running under a lock that has ended.
-  package func isBusy(_ ticket: LockTicket) -> Bool {
+  package func hasRunningWork(_ ticket: LockTicket) -> Bool {
     entries[ticket.lock]?.stragglers.contains { $0.ticket == ticket } == true
   }
 
   /// Whether the node is about to leave and no longer holds any lock.
-  package var hasHandedOver: Bool { counts.locked == 0 && view.isLeaving }
+  package var hasHandedOver: Bool { counts.held == 0 && view.isLeaving }
 
   /// Returns another member that holds `key`, according to the latest announcements.
   package mutating func otherHolder(of key: RingKey) -> RingMember? {
@@ -281,11 +281,11 @@ extension HandOver {
 
 extension HandOver {
   private mutating func tick(_ time: Instant) {
-    if time.since(timers.least?.dueAt ?? .never) > timing.turn { stalledAt = time }
+    if time.since(timers.min?.dueAt ?? .never) > timing.gossipInterval { stalledAt = time }
     now = max(now, time)
   }
 
-  private mutating func input(_ time: Instant, _ body: (inout Self) -> Void) {
+  private mutating func withInput(_ time: Instant, _ body: (inout Self) -> Void) {
     tick(time)
     body(&self)
     finishInput()
@@ -301,29 +301,29 @@ extension HandOver {
     now: Instant,
     _ body: (inout KeyEntry, inout Self) -> Void
   ) {
-    input(now) { if $0.isCurrent(ticket) { $0.change(ticket.lock, body) } }
+    withInput(now) { if $0.isCurrent(ticket) { $0.change(ticket.lock, body) } }
   }
 
   private mutating func changeAll(_ body: (inout KeyEntry, inout Self) -> Void) {
     for lock in entries.map(\.key).sorted() { change(lock, body) }
   }
 
-  private mutating func reviewAll() { changeAll { _, _ in } }
+  private mutating func evaluateAll() { changeAll { _, _ in } }
 
   /// Starts backlogged acquisitions and updates the announcement header, after any input.
   private mutating func finishInput() {
-    while counts.moving < Self.moveLimit, let lock = backlog.next() {
+    while counts.acquiring < Self.acquisitionLimit, let lock = backlog.next() {
       change(lock) { entry, _ in entry.isInBacklog = false }
     }
     // A node that has stopped serving entirely announces that once, instead of declining each key.
     if isWithdrawn != (phase != .active || (hasStopped && counts.inDemand == 0)) {
       isWithdrawn.toggle()
-      if counts.stopped > 0 { reviewAll() }
+      if counts.stopped > 0 { evaluateAll() }
     }
     let canGrant = readyAt <= now
-    if canGrant, startEndsAt == .never {
-      startEndsAt = now.advanced(by: timing.start)
-      reviewAll()
+    if canGrant, startupEndsAt == .never {
+      startupEndsAt = now.advanced(by: timing.startupGrace)
+      evaluateAll()
     }
     var header = announcer.header
     header.isWithdrawn = isWithdrawn

@@ -31,27 +31,27 @@ package struct HandOverTiming: Sendable {
   /// How long cancelled work keeps its lock when this node stops serving.
   ///
   /// There is no limit if the ring has no drain period.
-  let stop: UInt64
+  let stopDrain: UInt64
   /// How long cancelled work may run before it counts as stuck and other members stand in.
-  let stuck: UInt64
+  let stuckThreshold: UInt64
   /// How long to wait for another member to acquire a key, since it may be new or have crashed.
-  let patience: UInt64
+  let takeoverTimeout: UInt64
   /// How much later than this node the members that started along with it may become ready.
-  let start: UInt64
+  let startupGrace: UInt64
   /// The gossip interval, which also staggers the members that try to acquire an abandoned key.
-  let turn: UInt64
+  let gossipInterval: UInt64
 
   /// Derives the timeouts from a node's settings; `drain` is nil for a ring without a drain period.
   package init(drain: Duration?, _ configuration: GossipConfiguration) {
     let interval = configuration.interval
     self.drain = drain?.wholeNanoseconds ?? 0
-    stop = drain?.wholeNanoseconds ?? .max
-    stuck = (interval * 2).wholeNanoseconds
-    patience = (configuration.lockGrace + interval * 6).wholeNanoseconds
-    start = configuration.lockGrace.wholeNanoseconds
-    turn = interval.wholeNanoseconds
+    stopDrain = drain?.wholeNanoseconds ?? .max
+    stuckThreshold = (interval * 2).wholeNanoseconds
+    takeoverTimeout = (configuration.lockGrace + interval * 6).wholeNanoseconds
+    startupGrace = configuration.lockGrace.wholeNanoseconds
+    gossipInterval = interval.wholeNanoseconds
   }
 
   /// How long cancelled work may run before it is reported, once its lock has ended.
-  var overrun: UInt64 { drain > 0 ? drain : stuck }
+  var overrunThreshold: UInt64 { drain > 0 ? drain : stuckThreshold }
 }

@@ -25,7 +25,7 @@ struct KeyEntry: Sendable {
   /// The number of `serve` calls that include the key.
   var serverCount = 0
   /// Whether the key's last `serve` call ended recently, so that the node declines the key.
-  var isStopped = false
+  var isRecentlyStopped = false
   /// The number of tasks running under the current lock, or nil if it never had any.
   var workCount: Int?
   var stragglers: [Straggler] = []
@@ -34,7 +34,7 @@ struct KeyEntry: Sendable {
   /// When this node started waiting for another member to acquire the key.
   var waitingSince: Instant?
   /// When the current acquisition started, as long as it counts against the acquisition limit.
-  var movingSince: Instant?
+  var acquiringSince: Instant?
   var isInBacklog = false
   /// The time of the earliest timer for this key.
   var timerAt = Instant.never
@@ -70,7 +70,7 @@ struct KeyEntry: Sendable {
   /// A served key must wait for its stragglers, so that its work never runs twice concurrently.
   var isWanted: Bool { isAwaited || (serverCount > 0 && stragglers.isEmpty) }
 
-  var isUnused: Bool { ticket == nil && !isInDemand && !isStopped && stragglers.isEmpty }
+  var isUnused: Bool { ticket == nil && !isInDemand && !isRecentlyStopped && stragglers.isEmpty }
 }
 
 /// Collects the earliest future deadline that a decision depends on.

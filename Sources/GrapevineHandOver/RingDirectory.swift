@@ -32,11 +32,11 @@ package struct RingDirectory: Sendable {
   /// Members that were added or removed contribute no changes.
   mutating func changes(applying snapshot: RingSnapshot) -> [Change] {
     var changes: [Change] = []
-    let former = (lists: lists, memberKeys: memberKeys, indexes: indexes)
+    let previous = (lists: lists, memberKeys: memberKeys, indexes: indexes)
     (members, lists, memberKeys, indexes) = ([], [], [], [:])
     for entries in snapshot.members {
       let key = MemberKey(entries.member.id)
-      let before = former.indexes[key].map { former.lists[$0] }
+      let before = previous.indexes[key].map { previous.lists[$0] }
       let after = (before ?? LockList()).updated(entries)
       indexes[key] = members.count
       members.append(RingMember(entries.member, header: after.header))
@@ -48,8 +48,8 @@ package struct RingDirectory: Sendable {
         holders.add(key, to: after.heldLocks)
       }
     }
-    for (index, key) in former.memberKeys.enumerated() where indexes[key] == nil {
-      for lock in former.lists[index].heldLocks { holders.remove(key, from: lock) }
+    for (index, key) in previous.memberKeys.enumerated() where indexes[key] == nil {
+      for lock in previous.lists[index].heldLocks { holders.remove(key, from: lock) }
     }
     return changes
   }
@@ -129,15 +129,17 @@ private struct LockList: Sendable {
   /// Returns the locks whose state may differ between the two lists, without duplicates.
   func locks(thatMayDifferFrom old: LockList) -> [LockID] {
     var locks: [ListedLock] = []
-    if changesVersion != old.changesVersion { Self.compare(changes, old.changes, into: &locks) }
+    if changesVersion != old.changesVersion {
+      Self.appendDifference(changes, old.changes, into: &locks)
+    }
     if announcedVersion != old.announcedVersion {
-      Self.compare(announced, old.announced, into: &locks)
+      Self.appendDifference(announced, old.announced, into: &locks)
     }
     return locks.sortedByID().map(\.id)
   }
 
   /// Appends the symmetric difference of two sorted lists to `difference`.
-  private static func compare(
+  private static func appendDifference(
     _ first: [ListedLock],
     _ second: [ListedLock],
     into difference: inout [ListedLock]
@@ -159,8 +161,8 @@ private struct HolderIndex: Sendable {
   private(set) var others: [LockID: [MemberKey]] = [:]
 
   mutating func add(_ member: MemberKey, to lock: LockID) {
-    if let former = first.updateValue(member, forKey: lock) {
-      others[lock, default: []].append(former)
+    if let previous = first.updateValue(member, forKey: lock) {
+      others[lock, default: []].append(previous)
     }
   }
 

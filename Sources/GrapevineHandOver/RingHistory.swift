@@ -21,7 +21,7 @@ package struct RingHistory: Sendable {
   private var directory = RingDirectory()
   private var tenures: [LockID: Tenure] = [:]
   /// The number of tenures above which expired vacancies are next removed.
-  private var pruningCount = 0
+  private var pruningThreshold = 0
   /// The ring's name, if a member has announced it.
   package private(set) var name: String?
 
@@ -39,23 +39,23 @@ package struct RingHistory: Sendable {
   ///
   /// - Complexity: O(members + changed locks), or O(locks) if a member was added or removed.
   package mutating func update(_ snapshot: RingSnapshot, of scope: LockScope, now: Instant) {
-    let former = members.map(\.id)
+    let previousIDs = members.map(\.id)
     var changed = directory.changes(applying: snapshot).map(\.lock)
-    if former != members.map(\.id) {
+    if previousIDs != members.map(\.id) {
       changed = tenures.map(\.key) + members.indices.flatMap { directory.locks(at: $0).map(\.id) }
     }
     name = name ?? directory.names.first { LockScope(prefix: $0) == scope }
-    let known = Set(former)
+    let known = Set(previousIDs)
     for lock in changed {
       let last = tenures[lock]?.holder
       // The new holder's announcement can overtake the previous holder's.
       if let index = last.flatMap(directory.index(of:)), isHeld(lock, by: index) { continue }
       let holder = directory.firstHolder(of: lock) { _ in true }.map { members[$0].id }
       guard holder != last else { continue }
-      let isWitnessed = holder.map(known.contains) ?? true
-      tenures[lock] = Tenure(holder: holder, since: isWitnessed ? now : nil)
+      let wasObserved = holder.map(known.contains) ?? true
+      tenures[lock] = Tenure(holder: holder, since: wasObserved ? now : nil)
     }
-    if tenures.count > pruningCount { removeVacancies(now: now) }
+    if tenures.count > pruningThreshold { removeVacancies(now: now) }
   }
 
   /// Returns the listed locks, the recently held locks and the locks in `others`, sorted by ID.
@@ -99,6 +99,6 @@ package struct RingHistory: Sendable {
     if tenures.count(where: { $0.value.holder == nil }) > Self.vacancyLimit {
       tenures = tenures.filter { $0.value.holder != nil }
     }
-    pruningCount = 2 * tenures.count
+    pruningThreshold = 2 * tenures.count
   }
 }

@@ -22,14 +22,20 @@ package struct RingMember: Hashable, Sendable {
   }
 
   /// Returns the member as a peer, with its own role and weight.
-  package func peer<Peer: RingPeer>() -> Peer { seat(hasRoles: true).peer() }
+  package func peer<Peer: RingPeer>() -> Peer { weighted(hasRoles: true).peer() }
 
   /// Returns the member with its effective role and weight.
   ///
   /// If `hasRoles` is false, every member that isn't leaving is a participant of equal weight.
-  func seat(hasRoles: Bool) -> Seat {
+  func weighted(hasRoles: Bool) -> WeightedMember {
     let weight = hasRoles ? weight : 100
     let state: PeerState = weight == nil ? .viewer : isLeaving ? .terminating : .participant
-    return Seat(id: id, address: address, state: state, weight: weight ?? 100, isSelf: isSelf)
+    return WeightedMember(
+      id: id,
+      address: address,
+      state: state,
+      weight: weight ?? 100,
+      isSelf: isSelf
+    )
   }
 }

@@ -9,7 +9,7 @@ package protocol RingPeer: ShardPeer {
 }
 
 /// A ring member with its effective role and weight.
-package struct Seat: RingPeer, Equatable {
+package struct WeightedMember: RingPeer, Equatable {
   package let id: MemberID
   let address: Endpoint
   package let state: PeerState
@@ -35,7 +35,7 @@ package struct Seat: RingPeer, Equatable {
 protocol RingSharder: Sendable {
   var fingerprint: UInt64 { get }
 
-  mutating func replaceSeats(with seats: [Seat])
+  mutating func replaceMembers(with members: [WeightedMember])
   func owner(of key: ShardKey) -> MemberID?
   func forEachOwner(of key: ShardKey, _ body: (MemberID) -> Bool)
 }
@@ -45,8 +45,8 @@ struct SharderAdapter<Peer: RingPeer>: RingSharder {
 
   var fingerprint: UInt64 { sharder.fingerprint }
 
-  mutating func replaceSeats(with seats: [Seat]) {
-    sharder.replacePeers(with: seats.map { $0.peer() as Peer })
+  mutating func replaceMembers(with members: [WeightedMember]) {
+    sharder.replacePeers(with: members.map { $0.peer() as Peer })
   }
 
   func owner(of key: ShardKey) -> MemberID? { try? sharder.owner(of: key, for: .readWrite).id }

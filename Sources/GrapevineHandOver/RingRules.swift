@@ -31,7 +31,7 @@ package struct RingRules: Sendable {
       fingerprint = 0
       return
     }
-    algorithm.replaceSeats(with: [])
+    algorithm.replaceMembers(with: [])
     var bytes: [UInt8] = []
     bytes.appendFixed(algorithm.fingerprint, size: 8)
     for lock in evenKeys.locks { bytes.appendFixed(lock.rawValue, size: 8) }
@@ -57,14 +57,14 @@ package struct RingKey: Sendable {
 /// The keys that are distributed evenly, without duplicates and sorted by lock ID.
 struct EvenKeys: Sendable {
   let locks: [LockID]
-  let places: [ShardKey]
+  let shardKeys: [ShardKey]
   let indexes: [LockID: Int]
 
   init(_ names: [String], prefix: String) {
     let unique = Set(names.map(NameKey.init)).map { RingKey($0.name, prefix: prefix) }
       .sorted { $0.lock < $1.lock }
     locks = unique.map(\.lock)
-    places = unique.map { ShardKey($0.name) }
+    shardKeys = unique.map { ShardKey($0.name) }
     indexes = Dictionary(zip(locks, locks.indices)) { first, _ in first }
   }
 }

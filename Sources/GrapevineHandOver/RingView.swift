@@ -7,7 +7,7 @@ import GrapevineSharding
 /// information agree. Members are identified by their index in ``members``.
 package struct RingView: Sendable {
   /// The keys that an update may have affected, in addition to the individually changed locks.
-  enum Affected {
+  enum AffectedKeys {
     case all
     case ownedBy([Int])
     case none
@@ -18,26 +18,26 @@ package struct RingView: Sendable {
   /// Whether all members use the same placement as this node.
   package private(set) var usesPlacement = false
   /// This node's index, or nil until it appears in the ring.
-  private(set) var own: Int?
+  private(set) var ownIndex: Int?
   /// Whether all members support the extended announcement and its rules.
   private(set) var allAreExtended = true
   /// Whether every member's announcement lists all of its locks.
-  private var allListEverything = true
+  private var allListsAreComplete = true
   /// The members that may own keys, with their effective roles and weights.
-  private var seats: [Seat] = []
+  private var eligibleMembers: [WeightedMember] = []
   /// For each member, whether it can acquire keys now.
   private var isAvailable: [Bool] = []
   /// Whether any participant can acquire keys now.
-  private var hasAvailable = false
+  private var hasAvailableParticipant = false
   /// When each member last announced many newly held keys in one update.
-  private var gainedAt: [MemberID: Instant] = [:]
-  private var owners: Division
+  private var bulkGainTimes: [MemberID: Instant] = [:]
+  private var owners: KeyAssignment
   /// The assignment of keys among the available members, or nil until a key needs a stand-in.
-  private var standIns: Division?
+  private var standIns: KeyAssignment?
 
   package init(_ rules: RingRules) {
     self.rules = rules
-    owners = Self.makeDivision(rules, usesPlacement: false)
+    owners = Self.makeAssignment(rules, usesPlacement: false)
   }
 
   /// The live members, sorted by name.
@@ -47,84 +47,90 @@ package struct RingView: Sendable {
 // MARK: Updates
 
 extension RingView {
-  mutating func update(_ snapshot: RingSnapshot, now: Instant) -> (keys: Affected, locks: [LockID])
-  {
-    let former = members
+  mutating func update(_ snapshot: RingSnapshot, now: Instant) -> (
+    keys: AffectedKeys, locks: [LockID]
+  ) {
+    let previous = members
     let changes = directory.changes(applying: snapshot)
-    recordGains(changes, now: now)
-    guard members == former else {
-      let (formerState, hadStandIns) = (sharedState, standIns != nil)
-      let hasNewOwners = replaceMembers(former: former)
+    recordBulkGains(changes, now: now)
+    guard members == previous else {
+      let (previousFlags, hadStandIns) = (ringWideFlags, standIns != nil)
+      let hasNewOwners = replaceMembers(previous: previous)
       if hasNewOwners { return (.all, []) }
       let moved = owners.apply(changes, directory)
-      let changed = members.indices.filter { members[$0] != former[$0] }
-      let isLocal = !hadStandIns && sharedState == formerState && !changed.contains { $0 == own }
+      let changed = members.indices.filter { members[$0] != previous[$0] }
+      let isLocal =
+        !hadStandIns && ringWideFlags == previousFlags && !changed.contains { $0 == ownIndex }
       return (isLocal ? .ownedBy(changed) : .all, changes.map(\.lock) + moved)
     }
     let moved = owners.apply(changes, directory) + (standIns?.apply(changes, directory) ?? [])
     return (.none, changes.map(\.lock) + moved)
   }
 
-  private mutating func recordGains(_ changes: [RingDirectory.Change], now: Instant) {
-    if gainedAt.count > members.count {
-      gainedAt = gainedAt.filter { directory.index(of: $0.key) != nil }
+  private mutating func recordBulkGains(_ changes: [RingDirectory.Change], now: Instant) {
+    if bulkGainTimes.count > members.count {
+      bulkGainTimes = bulkGainTimes.filter { directory.index(of: $0.key) != nil }
     }
     // The changes are grouped by member.
     let gains = changes.filter { $0.after == .held }.map(\.member)
-    for (first, last) in zip(gains, gains.dropFirst(Self.busyCount - 1)) where first == last {
-      gainedAt[first] = now
+    for (first, last) in zip(gains, gains.dropFirst(Self.bulkGainThreshold - 1)) where first == last
+    {
+      bulkGainTimes[first] = now
     }
   }
 
   /// The number of new keys in one update that shows that a member is working through a backlog.
-  private static let busyCount = 16
+  private static let bulkGainThreshold = 16
 
   /// The flags that affect every key, regardless of its owner.
-  private var sharedState: [Bool] {
-    [allAreExtended, allHavePlacements, allListEverything, hasAvailable] + members.map(\.isLeaving)
+  private var ringWideFlags: [Bool] {
+    [allAreExtended, allHavePlacements, allListsAreComplete, hasAvailableParticipant]
+      + members.map(\.isLeaving)
   }
 
   private var allHavePlacements: Bool { members.allSatisfy { $0.header?.rules ?? 0 != 0 } }
 
   /// Applies a change of the members or their headers, and returns whether owners were recomputed.
-  private mutating func replaceMembers(former: [RingMember]) -> Bool {
-    own = members.firstIndex(where: \.isSelf)
+  private mutating func replaceMembers(previous: [RingMember]) -> Bool {
+    ownIndex = members.firstIndex(where: \.isSelf)
     allAreExtended = members.allSatisfy { $0.header?.isExtended == true }
-    allListEverything = members.allSatisfy { $0.header?.holdsMore == false }
+    allListsAreComplete = members.allSatisfy { $0.header?.isTruncated == false }
     let fingerprints = Set(members.map { $0.header?.rules ?? 0 })
-    var isNewDivision = former.map(\.id) != members.map(\.id)
+    var needsNewAssignment = previous.map(\.id) != members.map(\.id)
     if usesPlacement != (rules.placement != nil && fingerprints == [rules.fingerprint]) {
       usesPlacement.toggle()
-      owners = Self.makeDivision(rules, usesPlacement: usesPlacement)
-      isNewDivision = true
+      owners = Self.makeAssignment(rules, usesPlacement: usesPlacement)
+      needsNewAssignment = true
     }
 
     // A member without a placement ignores roles and readiness, so all other members must too.
     let allHavePlacements = allHavePlacements
     let hasRoles =
       rules.usesRoles && allHavePlacements && members.contains { $0.weight != nil && !$0.isLeaving }
-    let all = members.map { $0.seat(hasRoles: hasRoles) }
+    let all = members.map { $0.weighted(hasRoles: hasRoles) }
     isAvailable = members.map { member in
       (member.header?.isReady == true || !allHavePlacements)
         && !(allAreExtended && member.header?.isWithdrawn == true)
     }
-    hasAvailable = all.indices.contains { isAvailable[$0] && all[$0].state == .participant }
+    hasAvailableParticipant = all.indices.contains {
+      isAvailable[$0] && all[$0].state == .participant
+    }
     standIns = nil
     let owning = all.filter { $0.state != .viewer }
-    guard isNewDivision || owning != seats else { return false }
-    seats = owning
-    owners.replaceSeats(with: seats, in: directory)
+    guard needsNewAssignment || owning != eligibleMembers else { return false }
+    eligibleMembers = owning
+    owners.replaceMembers(with: eligibleMembers, in: directory)
     return true
   }
 
-  private static func makeDivision(
+  private static func makeAssignment(
     _ rules: RingRules,
     usesPlacement: Bool
-  ) -> Division {
+  ) -> KeyAssignment {
     guard usesPlacement, let placement = rules.placement else {
-      return Division(sharder: rules.fallback, evenKeys: EvenKeys([], prefix: rules.prefix))
+      return KeyAssignment(sharder: rules.fallback, evenKeys: EvenKeys([], prefix: rules.prefix))
     }
-    return Division(sharder: placement, evenKeys: rules.evenKeys)
+    return KeyAssignment(sharder: placement, evenKeys: rules.evenKeys)
   }
 }
 
@@ -133,8 +139,8 @@ extension RingView {
 extension RingView {
   /// Returns the member that owns a key, or nil if all members are about to leave.
   package func owner(of key: RingKey) -> Int? {
-    guard !seats.isEmpty else { return nil }
-    return owners.owner(of: key.lock, at: { place(of: key) }, directory)
+    guard !eligibleMembers.isEmpty else { return nil }
+    return owners.owner(of: key.lock, at: { shardKey(for: key) }, directory)
   }
 
   /// Returns the member that should hold a key now: its owner, or another while the owner can't.
@@ -147,13 +153,13 @@ extension RingView {
   ///   - isHeld: Whether this node holds the key, which its announcement may not show yet.
   ///   - waitsForStart: Whether a key without a holder waits for an owner that is starting.
   /// - Returns: The member's index, or nil if all members are about to leave.
-  mutating func taker(of key: RingKey, isHeld: Bool, waitsForStart: Bool) -> Int? {
+  mutating func designatedHolder(of key: RingKey, isHeld: Bool, waitsForStart: Bool) -> Int? {
     guard let owner = owner(of: key) else { return nil }
     let declines = self.declines(key, owner)
-    guard declines || (hasAvailable && !isAvailable[owner]) else { return owner }
+    guard declines || (hasAvailableParticipant && !isAvailable[owner]) else { return owner }
     let isStarting = !declines && members[owner].header?.isWithdrawn != true
-    guard !PlantedFault.lockStandsInAtOnce.isPlanted else { return standIn(for: key) ?? owner }
-    if let holder = isHeld ? own : directory.firstHolder(of: key.lock, where: { _ in true }) {
+    guard !Mutation.lockStandsInImmediately.isEnabled else { return standIn(for: key) ?? owner }
+    if let holder = isHeld ? ownIndex : directory.firstHolder(of: key.lock, where: { _ in true }) {
       guard members[holder].isLeaving else { return holder }
       if isStarting { return owner }
     } else if isStarting, waitsForStart {
@@ -163,25 +169,27 @@ extension RingView {
   }
 
   private mutating func standIn(for key: RingKey) -> Int? {
-    guard hasAvailable else { return nil }
+    guard hasAvailableParticipant else { return nil }
     if standIns == nil {
       standIns = owners
-      standIns?.replacesDecliners = !PlantedFault.lockWaitsForOwner.isPlanted
-      let available = seats.filter { directory.index(of: $0.id).map { isAvailable[$0] } == true }
-      standIns?.replaceSeats(with: available, in: directory)
+      standIns?.reassignsDeclinedKeys = !Mutation.lockWaitsForOwner.isEnabled
+      let available = eligibleMembers.filter {
+        directory.index(of: $0.id).map { isAvailable[$0] } == true
+      }
+      standIns?.replaceMembers(with: available, in: directory)
     }
-    let place = place(of: key)
-    let first = standIns?.owner(of: key.lock, at: { place }, directory)
+    let position = shardKey(for: key)
+    let first = standIns?.owner(of: key.lock, at: { position }, directory)
     if let first, !declines(key, first) { return first }
-    return standIns?.firstCandidate(at: place, directory) { !declines(key, $0) }
+    return standIns?.firstCandidate(at: position, directory) { !declines(key, $0) }
   }
 
   private func declines(_ key: RingKey, _ member: Int) -> Bool {
     directory.state(of: key.lock, at: member) == .declined
-      && !PlantedFault.lockWaitsForOwner.isPlanted
+      && !Mutation.lockWaitsForOwner.isEnabled
   }
 
-  private func place(of key: RingKey) -> ShardKey {
+  private func shardKey(for key: RingKey) -> ShardKey {
     ShardKey(usesPlacement ? key.name : rules.prefix + "/" + key.name)
   }
 }
@@ -189,41 +197,42 @@ extension RingView {
 // MARK: Queries for the hand-over
 
 extension RingView {
-  var isLeaving: Bool { own.map { members[$0].isLeaving } ?? false }
+  var isLeaving: Bool { ownIndex.map { members[$0].isLeaving } ?? false }
 
   /// Whether this node should request locks from its store: it is available, or no participant is.
-  var mayAsk: Bool { own.map { isAvailable[$0] || !hasAvailable } ?? false }
+  var mayAcquire: Bool { ownIndex.map { isAvailable[$0] || !hasAvailableParticipant } ?? false }
 
   /// Returns whether a held key should be released without further waiting.
   ///
   /// This is the case if the designated holder is queued for the key, runs a release that can't
   /// announce that, or doesn't exist.
-  func isHandOverDue(_ key: RingKey, to taker: Int?) -> Bool {
-    guard let taker, members[taker].header != nil else { return true }
-    return directory.state(of: key.lock, at: taker) == .queued
+  func isHandOverDue(_ key: RingKey, to designated: Int?) -> Bool {
+    guard let designated, members[designated].header != nil else { return true }
+    return directory.state(of: key.lock, at: designated) == .queued
   }
 
   /// Returns whether a key is abandoned, and this node is able to acquire it.
   ///
   /// A key is abandoned if it has no holder or only a leaving one, and its designated holder isn't
   /// queued for it.
-  func isAbandoned(_ key: RingKey, by taker: Int?) -> Bool {
-    guard allListEverything, let own, owners.includes(own), members[own].header?.isReady == true,
+  func isAbandoned(_ key: RingKey, by designated: Int?) -> Bool {
+    guard allListsAreComplete, let ownIndex, owners.includes(ownIndex),
+      members[ownIndex].header?.isReady == true,
       directory.firstHolder(of: key.lock, where: { !members[$0].isLeaving }) == nil,
-      !PlantedFault.lockWaitsForOwner.isPlanted
+      !Mutation.lockWaitsForOwner.isEnabled
     else { return false }
-    return taker.map { directory.state(of: key.lock, at: $0) != .queued } ?? true
+    return designated.map { directory.state(of: key.lock, at: $0) != .queued } ?? true
   }
 
   /// Returns when a member last announced many newly held keys in one update.
-  func busySince(of member: Int) -> Instant? { gainedAt[members[member].id] }
+  func lastBulkGain(of member: Int) -> Instant? { bulkGainTimes[members[member].id] }
 
   /// Returns how many members precede this node in a key's preference order, up to `limit`.
   func rank(for key: RingKey, limit: Int) -> Int {
     var rank = 0
-    _ = owners.firstCandidate(at: place(of: key), directory) { member in
-      if member != own { rank += 1 }
-      return member == own || rank == limit
+    _ = owners.firstCandidate(at: shardKey(for: key), directory) { member in
+      if member != ownIndex { rank += 1 }
+      return member == ownIndex || rank == limit
     }
     return rank
   }
@@ -233,12 +242,13 @@ extension RingView {
     // Prefer the owner, since the new holder's announcement can overtake the previous holder's.
     let owner = owner(of: key)
     let listed =
-      directory.firstHolder(of: key.lock) { $0 != own && $0 == owner }
-      ?? directory.firstHolder(of: key.lock) { $0 != own }
-    guard listed == nil, !allListEverything else { return listed }
-    guard let taker = taker(of: key, isHeld: false, waitsForStart: false), taker != own,
-      members[taker].header?.holdsMore ?? true
+      directory.firstHolder(of: key.lock) { $0 != ownIndex && $0 == owner }
+      ?? directory.firstHolder(of: key.lock) { $0 != ownIndex }
+    guard listed == nil, !allListsAreComplete else { return listed }
+    guard let designated = designatedHolder(of: key, isHeld: false, waitsForStart: false),
+      designated != ownIndex,
+      members[designated].header?.isTruncated ?? true
     else { return nil }
-    return taker
+    return designated
   }
 }

@@ -47,21 +47,21 @@ extension XXH64.Stream {
 
   /// The hash of all bytes so far.
   public var value: UInt64 {
-    value(count < 32 ? seed &+ XXH64.prime5 : mergedLanes)
+    finalHash(count < 32 ? seed &+ XXH64.prime5 : mergedLanes)
   }
 
   /// The merged hash state of all complete stripes.
   private var mergedLanes: UInt64 { XXH64.merge(lanes[0], lanes[1], lanes[2], lanes[3]) }
 
   @inline(__always)
-  private func value(_ merged: UInt64) -> UInt64 {
+  private func finalHash(_ merged: UInt64) -> UInt64 {
     var result = merged &+ count
     let rest = Int(truncatingIfNeeded: count & 31)
     if rest >= 8 { result = XXH64.mixWord(result, words[0]) }
     if rest >= 16 { result = XXH64.mixWord(result, words[1]) }
     if rest >= 24 { result = XXH64.mixWord(result, words[2]) }
     guard rest % 8 > 0 else { return XXH64.avalanche(result) }
-    return XXH64.avalanche(XXH64.mixRest(result, words[rest / 8], rest % 8))
+    return XXH64.avalanche(XXH64.mixTail(result, words[rest / 8], rest % 8))
   }
 
   /// Appends the bytes 0, 1, 2, … (`count` in total, wrapping at 256), and adds the hash after each
@@ -74,7 +74,7 @@ extension XXH64.Stream {
     for number in 0..<count {
       append(UInt8(truncatingIfNeeded: number))
       if self.count & 31 == 0 { merged = mergedLanes }
-      values.append(value(merged))
+      values.append(finalHash(merged))
     }
   }
 }

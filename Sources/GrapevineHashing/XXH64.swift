@@ -28,10 +28,10 @@ public enum XXH64 {
   /// Returns the hash of the UTF-8 bytes of `text` followed by `number` as 8 little-endian bytes.
   package static func hash(_ text: String, followedBy number: UInt64) -> UInt64 {
     var text = text
-    return text.withUTF8 { start in
-      withUnsafeTemporaryAllocation(byteCount: start.count + 8, alignment: 8) { bytes in
-        bytes.copyMemory(from: UnsafeRawBufferPointer(start))
-        bytes.storeBytes(of: number.littleEndian, toByteOffset: start.count, as: UInt64.self)
+    return text.withUTF8 { utf8 in
+      withUnsafeTemporaryAllocation(byteCount: utf8.count + 8, alignment: 8) { bytes in
+        bytes.copyMemory(from: UnsafeRawBufferPointer(utf8))
+        bytes.storeBytes(of: number.littleEndian, toByteOffset: utf8.count, as: UInt64.self)
         return hash(UnsafeRawBufferPointer(bytes), seed: 0)
       }
     }
@@ -45,21 +45,21 @@ public enum XXH64 {
     var result = prime5 &+ UInt64(truncatingIfNeeded: count)
     if count >= 8 { result = mixWord(result, first) }
     if count == 16 { return avalanche(mixWord(result, second)) }
-    return avalanche(mixRest(result, count < 8 ? first : second, count & 7))
+    return avalanche(mixTail(result, count < 8 ? first : second, count & 7))
   }
 
   /// Mixes in the final `count` bytes, which must be fewer than 8.
-  static func mixRest(_ result: UInt64, _ word: UInt64, _ count: Int) -> UInt64 {
-    var (result, word, left) = (result, word, count)
-    if left >= 4 {
+  static func mixTail(_ result: UInt64, _ word: UInt64, _ count: Int) -> UInt64 {
+    var (result, word, remaining) = (result, word, count)
+    if remaining >= 4 {
       result = mixHalf(result, word & 0xFFFF_FFFF)
       word >>= 32
-      left -= 4
+      remaining -= 4
     }
-    while left > 0 {
+    while remaining > 0 {
       result = mixByte(result, word & 0xFF)
       word >>= 8
-      left -= 1
+      remaining -= 1
     }
     return result
   }

@@ -102,11 +102,11 @@
       let node = try start()
       defer { node.close() }
       do {
-        try await takePart(node)
+        try await runUntilShutdown(node)
         try await node.leave(handOver: node.shardState == .participant ? handOver : .zero)
       } catch {
         guard Task.isShuttingDownGracefully || Task.isCancelled else { throw error }
-        if Task.isShuttingDownGracefully, Task.isCancelled { await leaveAtOnce(node) }
+        if Task.isShuttingDownGracefully, Task.isCancelled { await leaveAfterCancellation(node) }
         node.writeLog(
           .warning,
           "did not leave as it should",
@@ -117,33 +117,33 @@
 
     /// Leaves within half a second, in a new task, because cancellation aborts every wait in this
     /// one.
-    private func leaveAtOnce(_ node: Node) async {
-      let limit = Task {
+    private func leaveAfterCancellation(_ node: Node) async {
+      let closeTimer = Task {
         try await Task.sleep(for: .milliseconds(500))
         node.close()
       }
       await Task { _ = try? await node.leave() }.value
-      limit.cancel()
+      closeTimer.cancel()
     }
 
     /// Joins and waits for the shutdown; throws if another process takes the node's name.
-    private func takePart(_ node: Node) async throws {
-      let (losses, keeper) = AsyncStream.makeStream(of: NodeError.self)
-      let check: @Sendable () -> Void = {
+    private func runUntilShutdown(_ node: Node) async throws {
+      let (nameErrors, continuation) = AsyncStream.makeStream(of: NodeError.self)
+      let checkName: @Sendable () -> Void = {
         do throws(NodeError) {
           // An empty update, which fails like any other if the node has lost its name.
           try node.update([])
         } catch {
-          if error.code == .nameTaken { keeper.yield(error) }
+          if error.code == .nameTaken { continuation.yield(error) }
         }
       }
-      let token = node.watch(.nameConflict, { _ in check() }, onMissed: { _, _ in check() })
+      let token = node.watch(.nameConflict, { _ in checkName() }, onMissed: { _, _ in checkName() })
       defer { token.cancel() }
       // The node may have lost its name before the watch started.
-      check()
+      checkName()
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
-          for await loss in losses { throw loss }
+          for await nameError in nameErrors { throw nameError }
           throw CancellationError()
         }
         group.addTask {

@@ -22,9 +22,9 @@ extension Sharder {
     var owners = [Peer?](repeating: nil, count: keys.count)
     for index in keys.indices.sorted(by: { (keys[$0], $0) < (keys[$1], $1) }) {
       forEachOwner(of: keys[index], for: operation) { peer in
-        let isTaken = loads[PeerName(peer.name), default: 0].take(below: limit)
-        if isTaken { owners[index] = peer }
-        return !isTaken
+        let isAssigned = loads[PeerName(peer.name), default: 0].increment(ifBelow: limit)
+        if isAssigned { owners[index] = peer }
+        return !isAssigned
       }
     }
     return owners.compactMap(\.self)
@@ -75,7 +75,7 @@ extension Sharder {
 
 extension Int {
   /// Increments the value if it is below `limit`; returns whether it did.
-  fileprivate mutating func take(below limit: Int) -> Bool {
+  fileprivate mutating func increment(ifBelow limit: Int) -> Bool {
     guard self < limit else { return false }
     self += 1
     return true

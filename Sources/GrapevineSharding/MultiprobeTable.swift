@@ -39,11 +39,11 @@ struct MultiprobeTable: PlacementTable {
     var probe = Self.secondKey(of: key)
     let step = Self.secondKey(of: probe)
     var nearest = 0
-    var least = UInt64.max
+    var minDistance = UInt64.max
     for _ in 0..<Self.probeCount {
       let index = nearestToken(to: probe)
       let distance = Self.distance(tokens.tokens[index], probe)
-      if distance < least { (nearest, least) = (index, distance) }
+      if distance < minDistance { (nearest, minDistance) = (index, distance) }
       probe = probe &+ step
     }
     return nearest
@@ -68,12 +68,12 @@ struct MultiprobeTable: PlacementTable {
     let count = max(1, 16 - key.leadingZeroBitCount / 4)
     // Shift the first significant digit into the top four bits.
     let digits = key << UInt64(64 - 4 * count)
-    return XXH64.hash(text(digits >> 32), text(digits & 0xFFFF_FFFF), count: count)
+    return XXH64.hash(hexDigits(digits >> 32), hexDigits(digits & 0xFFFF_FFFF), count: count)
   }
 
   /// Converts 32 bits to eight ASCII hex digits, with the most significant digit in the lowest
   /// byte.
-  private static func text(_ digits: UInt64) -> UInt64 {
+  private static func hexDigits(_ digits: UInt64) -> UInt64 {
     var bytes = (digits | digits << 16) & 0x0000_FFFF_0000_FFFF
     bytes = (bytes | bytes << 8) & 0x00FF_00FF_00FF_00FF
     bytes = (bytes | bytes << 4) & 0x0F0F_0F0F_0F0F_0F0F

@@ -54,9 +54,9 @@ extension HashRing {
     var tally = MoveTally(names: names)
     let comparison = RingComparison(
       before: placement.table(for: operation).tokens,
-      ids: tally.ids(of: names.prefix(placement.peers(for: operation).count)),
+      beforeIDs: tally.ids(of: names.prefix(placement.peers(for: operation).count)),
       after: other.placement.table(for: operation).tokens,
-      otherIDs: tally.ids(of: names.dropFirst(placement.peers(for: operation).count))
+      afterIDs: tally.ids(of: names.dropFirst(placement.peers(for: operation).count))
     )
     var runs: [RingComparison.Run] = []
     comparison.forEachRun { run in
@@ -71,7 +71,7 @@ extension HashRing {
       }
     }
     return OwnershipDifference(
-      moves: tally.moves(of: 18_446_744_073_709_551_616),
+      moves: tally.moves(outOf: 18_446_744_073_709_551_616),
       arcs: runs.map { run in
         OwnershipDifference.Arc(
           range: ShardKey(rawValue: run.first)...ShardKey(rawValue: run.last),
@@ -94,9 +94,9 @@ private struct RingComparison {
   }
 
   let before: TokenTable
-  let ids: [Int]
+  let beforeIDs: [Int]
   let after: TokenTable
-  let otherIDs: [Int]
+  let afterIDs: [Int]
 
   func forEachRun(_ body: (Run) -> Void) {
     var first: UInt64 = 0
@@ -104,8 +104,8 @@ private struct RingComparison {
     while true {
       // Both owners stay the same up to the nearer of the two next tokens.
       let last = min(Self.token(before, index), Self.token(after, otherIndex))
-      let from = Self.owner(before, index, ids)
-      let to = Self.owner(after, otherIndex, otherIDs)
+      let from = Self.owner(before, index, beforeIDs)
+      let to = Self.owner(after, otherIndex, afterIDs)
       if from != to { body(Run(first: first, last: last, from: from, to: to)) }
       guard last < .max else { return }
       first = last + 1
@@ -120,7 +120,7 @@ private struct RingComparison {
 
   /// Returns the ID of the owner of the token at `index`, wrapping to the first token at the end.
   private static func owner(_ tokens: TokenTable, _ index: Int, _ ids: [Int]) -> Int {
-    guard tokens.count > 0 else { return MoveTally.nobody }
+    guard tokens.count > 0 else { return MoveTally.noPeer }
     return ids[Int(tokens.owners[index < tokens.count ? index : 0])]
   }
 }
@@ -142,7 +142,7 @@ extension Sharder {
       let to = tally.id(of: try? other.owner(of: key, for: operation).name)
       if from != to { tally.add(from, to, count: 1) }
     }
-    return OwnershipDifference(moves: tally.moves(of: Double(max(1, keys.count))), arcs: [])
+    return OwnershipDifference(moves: tally.moves(outOf: Double(max(1, keys.count))), arcs: [])
   }
 }
 
@@ -150,7 +150,7 @@ extension Sharder {
 ///
 /// Peer IDs follow the byte order of the names, and `noPeer` sorts before all of them.
 private struct MoveTally {
-  static let nobody = -1
+  static let noPeer = -1
 
   private struct Pair: Hashable {
     let from: Int
@@ -171,7 +171,7 @@ private struct MoveTally {
 
   /// Returns the ID of `name`; nil and unknown names map to `noPeer`.
   func id(of name: String?) -> Int {
-    guard let name else { return Self.nobody }
+    guard let name else { return Self.noPeer }
     var (lower, upper) = (0, names.count)
     while lower < upper {
       let middle = (lower + upper) / 2
@@ -179,21 +179,21 @@ private struct MoveTally {
       if comparison == 0 { return middle }
       if comparison < 0 { lower = middle + 1 } else { upper = middle }
     }
-    return Self.nobody
+    return Self.noPeer
   }
 
-  func name(_ id: Int) -> String? { id == Self.nobody ? nil : names[id] }
+  func name(_ id: Int) -> String? { id == Self.noPeer ? nil : names[id] }
 
   mutating func add(_ from: Int, _ to: Int, count: UInt128) {
     counts[Pair(from: from, to: to), default: 0] += count
   }
 
-  func moves(of whole: Double) -> [OwnershipDifference.Move] {
+  func moves(outOf total: Double) -> [OwnershipDifference.Move] {
     counts.sorted { ($0.key.from, $0.key.to) < ($1.key.from, $1.key.to) }.map { pair, count in
       OwnershipDifference.Move(
         from: name(pair.from),
         to: name(pair.to),
-        share: Double(count) / whole
+        share: Double(count) / total
       )
     }
   }

@@ -68,7 +68,7 @@ extension Placement {
     var roster = Roster(capacity: all.count)
     for peer in all { roster.add(peer.name, peer.state, peer.weight) }
     var readers = all
-    if let order = roster.arrange() { readers = order.map { all[$0] } }
+    if let order = roster.normalize() { readers = order.map { all[$0] } }
     let readTable = Table(roster, settings)
     var writers = readers
     var writeTable = readTable
@@ -159,21 +159,21 @@ extension Placement {
 
   /// Hashes the algorithm's ID and each peer's name, state and normalized weight.
   func fingerprint(algorithm: UInt64) -> UInt64 {
-    let weights = readers.map { Roster.limited(weight: $0.weight) }
+    let weights = readers.map { Roster.clamped(weight: $0.weight) }
     var stream = XXH64.Stream(seed: algorithm)
     for (peer, share) in zip(readers, Table.shares(ofWeights: weights, settings)) {
       let name = peer.name.utf8
-      stream.append(fixed: UInt64(name.count))
+      stream.append(littleEndian: UInt64(name.count))
       stream.append(contentsOf: name)
       stream.append(peer.state.rawValue)
-      stream.append(fixed: UInt64(share))
+      stream.append(littleEndian: UInt64(share))
     }
     return stream.value
   }
 }
 
 extension XXH64.Stream {
-  fileprivate mutating func append(fixed number: UInt64) {
+  fileprivate mutating func append(littleEndian number: UInt64) {
     for shift in stride(from: 0, to: 64, by: 8) {
       append(UInt8(truncatingIfNeeded: number >> UInt64(shift)))
     }

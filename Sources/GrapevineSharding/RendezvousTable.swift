@@ -20,11 +20,11 @@ extension RendezvousTable {
   /// Divides the weights by their greatest common divisor.
   @usableFromInline
   static func shares(ofWeights weights: [Int], _ settings: Void) -> [Int] {
-    let divisor = weights.reduce(0, Self.commonDivisor)
+    let divisor = weights.reduce(0, Self.greatestCommonDivisor)
     return weights.map { $0 / divisor }
   }
 
-  private static func commonDivisor(_ first: Int, _ second: Int) -> Int {
+  private static func greatestCommonDivisor(_ first: Int, _ second: Int) -> Int {
     var (first, second) = (first, second)
     while second != 0 { (first, second) = (second, first % second) }
     return first
@@ -40,23 +40,23 @@ extension RendezvousTable {
 
   private func unweightedOwner(of key: UInt64) -> Int {
     var owner = 0
-    var least = UInt64.max
+    var minScore = UInt64.max
     for index in hashes.indices {
       let score = xorShiftMultiply(key ^ hashes[index])
       // On a tie, the peer whose name sorts first wins.
-      if score < least { (owner, least) = (index, score) }
+      if score < minScore { (owner, minScore) = (index, score) }
     }
     return owner
   }
 
   private func weightedOwner(of key: UInt64) -> Int {
     var owner = 0
-    var least = Double.infinity
+    var minScore = Double.infinity
     for index in hashes.indices {
       let number = xorShiftMultiply(key ^ hashes[index])
-      guard lowerBound(number, index) <= least else { continue }
+      guard lowerBound(number, index) <= minScore else { continue }
       let score = negativeLog(ofComplement: number) / weights[index]
-      if score < least { (owner, least) = (index, score) }
+      if score < minScore { (owner, minScore) = (index, score) }
     }
     return owner
   }
@@ -74,10 +74,10 @@ extension RendezvousTable {
         xorShiftMultiply(key ^ hashes[index])
       }
     } else {
-      Self.forEachOwner(count: hashes.count, body) { (index, most) -> Double in
+      Self.forEachOwner(count: hashes.count, body) { (index, cutoff) -> Double in
         let number = xorShiftMultiply(key ^ hashes[index])
         let bound = lowerBound(number, index)
-        if let most, bound > most { return bound }
+        if let cutoff, bound > cutoff { return bound }
         return negativeLog(ofComplement: number) / weights[index]
       }
     }
@@ -90,7 +90,7 @@ extension RendezvousTable {
   private static func forEachOwner<Score: Comparable>(
     count: Int,
     _ body: (Int) -> Bool,
-    score: (_ index: Int, _ most: Score?) -> Score
+    score: (_ index: Int, _ cutoff: Score?) -> Score
   ) {
     var last: (score: Score, index: Int)?
     // Most callers need few owners, and repeated linear scans are then much faster than sorting.
@@ -133,18 +133,18 @@ func negativeLog(ofComplement number: UInt64) -> Double {
   // to avoid losing precision.
   guard number >= 1 << 62 else {
     let part = Double(number) / 18_446_744_073_709_551_616
-    return 2 * inverseTangent(part / (2 - part))
+    return 2 * artanh(part / (2 - part))
   }
   // 1 − number / 2⁶⁴ = rest / 2⁶⁴, with rest = fraction × 2^(63 − shift), and fraction from 1 to 2.
   let rest = 0 &- number
   let shift = rest.leadingZeroBitCount
   let fraction = Double(rest << UInt64(shift)) / 9_223_372_036_854_775_808
   return Double(shift + 1) * 0.693_147_180_559_945_3
-    - 2 * inverseTangent((fraction - 1) / (fraction + 1))
+    - 2 * artanh((fraction - 1) / (fraction + 1))
 }
 
 /// Computes the inverse hyperbolic tangent by its power series, for arguments from 0 to 1/3.
-private func inverseTangent(_ ratio: Double) -> Double {
+private func artanh(_ ratio: Double) -> Double {
   let square = ratio * ratio
   var sum = 0.0
   var divisor = 35.0

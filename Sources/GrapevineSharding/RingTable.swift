@@ -73,8 +73,8 @@ extension RingTable {
 /// The first 16 are stored inline and searched linearly; beyond that it uses one flag per peer.
 private struct SeenOwners {
   private(set) var count = 0
-  private var first = InlineArray<16, Int>(repeating: -1)
-  private var marks: [Bool] = []
+  private var inlineOwners = InlineArray<16, Int>(repeating: -1)
+  private var isSeen: [Bool] = []
   private let peerCount: Int
 
   init(of peerCount: Int) {
@@ -83,18 +83,18 @@ private struct SeenOwners {
 
   /// Inserts an owner; returns false if it was already in the set.
   mutating func insert(_ owner: Int) -> Bool {
-    if marks.isEmpty {
-      for index in 0..<count where first[index] == owner { return false }
-      guard count == first.count else {
-        first[count] = owner
+    if isSeen.isEmpty {
+      for index in 0..<count where inlineOwners[index] == owner { return false }
+      guard count == inlineOwners.count else {
+        inlineOwners[count] = owner
         count += 1
         return true
       }
-      marks = [Bool](repeating: false, count: peerCount)
-      for index in first.indices { marks[first[index]] = true }
+      isSeen = [Bool](repeating: false, count: peerCount)
+      for index in inlineOwners.indices { isSeen[inlineOwners[index]] = true }
     }
-    guard !marks[owner] else { return false }
-    marks[owner] = true
+    guard !isSeen[owner] else { return false }
+    isSeen[owner] = true
     count += 1
     return true
   }

@@ -13,8 +13,8 @@ struct Roster: Sendable {
 
   private(set) var entries: [Entry] = []
   /// Whether the entries have no viewers and are sorted by name without duplicates.
-  private var isArranged = true
-  private var isUneven = false
+  private var isNormalized = true
+  private var hasNonParticipants = false
 
   /// Creates an empty roster with capacity for this many peers.
   @usableFromInline
@@ -25,7 +25,7 @@ struct Roster: Sendable {
 
 extension Roster {
   /// Clamps a weight to the range 1 to 10,000.
-  static func limited(weight: Int) -> Int { min(max(weight, 1), 10_000) }
+  static func clamped(weight: Int) -> Int { min(max(weight, 1), 10_000) }
 
   var hashes: [UInt64] { entries.map(\.hash) }
 
@@ -34,16 +34,16 @@ extension Roster {
   @usableFromInline
   mutating func add(_ name: String, _ state: PeerState, _ weight: Int) {
     if state == .viewer {
-      isArranged = false
-    } else if isArranged, let last = entries.last, compareBytes(last.name, name) >= 0 {
-      isArranged = false
+      isNormalized = false
+    } else if isNormalized, let last = entries.last, compareBytes(last.name, name) >= 0 {
+      isNormalized = false
     }
-    if state != .participant { isUneven = true }
+    if state != .participant { hasNonParticipants = true }
     entries.append(
       Entry(
         name: name,
         hash: XXH64.hash(name),
-        weight: Int32(Self.limited(weight: weight)),
+        weight: Int32(Self.clamped(weight: weight)),
         state: state
       )
     )
@@ -53,8 +53,8 @@ extension Roster {
   ///
   /// - Returns: The previous indices of the remaining entries; nil if nothing changed.
   @usableFromInline
-  mutating func arrange() -> [Int]? {
-    guard !isArranged else { return nil }
+  mutating func normalize() -> [Int]? {
+    guard !isNormalized else { return nil }
     var order = entries.indices.sorted { first, second in
       let comparison = compareBytes(entries[first].name, entries[second].name)
       return comparison < 0 || (comparison == 0 && first < second)
@@ -68,7 +68,7 @@ extension Roster {
     }
     order.removeAll { entries[$0].state == .viewer }
     keep(order)
-    isArranged = true
+    isNormalized = true
     return order
   }
 
@@ -77,7 +77,7 @@ extension Roster {
   /// - Returns: The previous indices of the remaining entries; nil if none was removed.
   @usableFromInline
   mutating func keepWriters() -> [Int]? {
-    guard isUneven else { return nil }
+    guard hasNonParticipants else { return nil }
     let order = entries.indices.filter { entries[$0].state.isEligible(for: .readWrite) }
     guard order.count < entries.count else { return nil }
     keep(order)

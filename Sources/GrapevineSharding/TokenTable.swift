@@ -27,10 +27,10 @@ struct TokenTable: Sendable {
     var placedOwners = [UInt32](repeating: 0, count: unsorted.count)
     for index in unsorted.indices {
       let bucket = Int(unsorted[index] >> shift)
-      let place = Int(starts[bucket])
+      let position = Int(starts[bucket])
       starts[bucket] += 1
-      placed[place] = unsorted[index]
-      placedOwners[place] = unsortedOwners[index]
+      placed[position] = unsorted[index]
+      placedOwners[position] = unsortedOwners[index]
     }
     tokens = placed
     owners = placedOwners
@@ -54,14 +54,14 @@ struct TokenTable: Sendable {
       }
       for index in start + 1..<end {
         let (token, owner) = (tokens[index], owners[index])
-        var place = index
-        while place > start, tokens[place - 1] > token {
-          tokens[place] = tokens[place - 1]
-          owners[place] = owners[place - 1]
-          place -= 1
+        var position = index
+        while position > start, tokens[position - 1] > token {
+          tokens[position] = tokens[position - 1]
+          owners[position] = owners[position - 1]
+          position -= 1
         }
-        tokens[place] = token
-        owners[place] = owner
+        tokens[position] = token
+        owners[position] = owner
       }
     }
   }

@@ -42,7 +42,7 @@ final class SimulatedNode {
   /// Whether the engine gave up its name to another process.
   @exclusivity(unchecked) var isSuperseded = false
   /// The deadline that the engine reported after its last input.
-  @exclusivity(unchecked) var plannedDeadline = Instant.never
+  @exclusivity(unchecked) var reportedDeadline = Instant.never
   /// The time of the node's current wake-up; any other wake-ups in the heap are stale.
   @exclusivity(unchecked) var wakeTime = UInt64.max
   @exclusivity(unchecked) var streams: [StreamID: StreamHandle] = [:]
@@ -54,8 +54,8 @@ final class SimulatedNode {
   @exclusivity(unchecked) var inbox: [Int] = []
   @exclusivity(unchecked) var inboxSize = 0
   @exclusivity(unchecked) var bandwidth: UInt64?
-  @exclusivity(unchecked) var uplink = Line()
-  @exclusivity(unchecked) var downlink = Line()
+  @exclusivity(unchecked) var uplink = LinkQueue()
+  @exclusivity(unchecked) var downlink = LinkQueue()
   @exclusivity(unchecked) var events = PeekableQueue<ObservedEvent>()
   @exclusivity(unchecked) var missedEventCount = 0
 
@@ -76,10 +76,10 @@ final class SimulatedNode {
 
   /// Calls `body` with the engine, without copying it.
   @inline(__always)
-  func read<Result>(_ body: (Engine) -> Result) -> Result { Self.lend(&engine, to: body) }
+  func read<Result>(_ body: (Engine) -> Result) -> Result { Self.withEngine(&engine, to: body) }
 
   /// Passes the engine as `inout` to avoid a copy.
-  private static func lend<Result>(
+  private static func withEngine<Result>(
     _ engine: inout Engine,
     to body: (Engine) -> Result
   ) -> Result {

@@ -4,29 +4,29 @@ import GrapevineCore
 extension Simulation {
   /// Sends a datagram from a node.
   func transmit(_ bytes: [UInt8], from node: Int, to target: Endpoint) {
-    checks.sent(bytes, from: node, to: target)
+    checks.didSend(bytes, from: node, to: target)
     nodes[node].countPacketOut(at: time)
     nodes[node].traffic.packetBytesOut += bytes.count
-    guard let targetNode = slots[target] else {
-      networkCounters.nobodyThere += 1
-      trace?.packet(at: now, from: Trace.name(node), to: "\(target)", bytes, .nobodyThere)
+    guard let targetNode = nodesByEndpoint[target] else {
+      networkCounters.noReceiver += 1
+      trace?.packet(at: now, from: Trace.name(node), to: "\(target)", bytes, .noReceiver)
       return
     }
-    launch(bytes, from: node, to: target, targetNode)
-    if conditions.duplication.isHit(&random) {
+    transmitCopy(bytes, from: node, to: target, targetNode)
+    if conditions.duplication.sample(&random) {
       networkCounters.duplicated += 1
-      launch(bytes, from: node, to: target, targetNode)
+      transmitCopy(bytes, from: node, to: target, targetNode)
     }
   }
 
-  private func launch(
+  private func transmitCopy(
     _ bytes: [UInt8],
     from node: Int,
     to target: Endpoint,
     _ targetNode: Int
   ) {
-    guard !isCut(node, from: targetNode) else {
-      networkCounters.cut += 1
+    guard !isPartitioned(node, from: targetNode) else {
+      networkCounters.partitioned += 1
       traceDrop(bytes, node, targetNode, .cut)
       return
     }
@@ -36,19 +36,20 @@ extension Simulation {
       traceDrop(bytes, node, targetNode, .tooLarge)
       return
     }
-    guard !(rule?.loss ?? conditions.loss).isHit(&random) else {
+    guard !(rule?.loss ?? conditions.loss).sample(&random) else {
       networkCounters.lost += 1
       traceDrop(bytes, node, targetNode, .lost)
       return
     }
     let size = bytes.count + Traffic.headerSize
-    guard let departure = departure(of: size, from: node, to: targetNode, isBounded: true) else {
+    guard let departure = departureTime(of: size, from: node, to: targetNode, isBounded: true)
+    else {
       networkCounters.queueFull += 1
-      traceDrop(bytes, node, targetNode, .lineFull)
+      traceDrop(bytes, node, targetNode, .queueFull)
       return
     }
-    var delay = (rule?.latency ?? conditions.latency).draw(&random)
-    if conditions.reordering.isHit(&random) {
+    var delay = (rule?.latency ?? conditions.latency).sample(&random)
+    if conditions.reordering.sample(&random) {
       networkCounters.reordered += 1
       delay += 1 + random.below(max(1, conditions.reorderingDelay.wholeNanoseconds))
     }
@@ -59,7 +60,7 @@ extension Simulation {
   /// Returns the time at which `size` bytes have passed the node's uplink and the link to `target`.
   ///
   /// Returns nil if `isBounded` is true and one of the queues is full.
-  func departure(of size: Int, from node: Int, to target: Int, isBounded: Bool) -> UInt64? {
+  func departureTime(of size: Int, from node: Int, to target: Int, isBounded: Bool) -> UInt64? {
     let limit = isBounded ? conditions.lineQueueLimit : nil
     var departure = time
     if let rate = nodes[node].bandwidth ?? conditions.nodeBandwidth {
@@ -72,7 +73,7 @@ extension Simulation {
     let ownRate = rules.isEmpty ? nil : rules[link]?.bandwidth
     if let rate = ownRate ?? conditions.linkBandwidth {
       guard
-        let sent = linkLines[link, default: Line()]
+        let sent = linkQueues[link, default: LinkQueue()]
           .send(size, at: departure, rate: rate, queueLimit: limit)
       else { return nil }
       departure = sent
@@ -94,7 +95,7 @@ extension Simulation {
       let arrival = nodes[node].downlink.send(size, at: time, rate: rate, queueLimit: limit)
     else {
       networkCounters.queueFull += 1
-      traceArrival(packet, .lineFull)
+      traceArrival(packet, .queueFull)
       packets.remove(packet)
       return nil
     }
@@ -108,19 +109,19 @@ extension Simulation {
   func deliver(_ index: Int) -> Int? {
     let node = packets[index].targetNode
     guard nodes[node].endpoint == packets[index].target, nodes[node].state.isAlive else {
-      networkCounters.nobodyThere += 1
-      traceArrival(index, .nobodyThere)
+      networkCounters.noReceiver += 1
+      traceArrival(index, .noReceiver)
       packets.remove(index)
       return nil
     }
     guard nodes[node].state == .running else {
-      keep(index, for: node)
+      buffer(index, for: node)
       return nil
     }
     traceArrival(index, .delivered)
     let source = packets[index].source
-    var bytes = packets.takeBytes(index)
-    absorb(node, code: 2)
+    var bytes = packets.extractBytes(index)
+    hashInput(node, code: 2)
     fingerprint.absorb(bytes)
     nodes[node].traffic.packetsIn += 1
     nodes[node].traffic.packetBytesIn += bytes.count
@@ -132,7 +133,7 @@ extension Simulation {
   }
 
   /// Buffers a datagram for a paused process, or drops it if the receive buffer is full.
-  private func keep(_ packet: Int, for node: Int) {
+  private func buffer(_ packet: Int, for node: Int) {
     let size = packets[packet].bytes.count
     guard nodes[node].inboxSize + size <= conditions.receiveBufferSize else {
       networkCounters.bufferFull += 1
@@ -144,15 +145,15 @@ extension Simulation {
     nodes[node].inboxSize += size
   }
 
-  private func traceDrop(_ bytes: [UInt8], _ source: Int, _ target: Int, _ fate: Trace.Fate) {
-    trace?.packet(at: now, from: Trace.name(source), to: Trace.name(target), bytes, fate)
+  private func traceDrop(_ bytes: [UInt8], _ source: Int, _ target: Int, _ outcome: Trace.Outcome) {
+    trace?.packet(at: now, from: Trace.name(source), to: Trace.name(target), bytes, outcome)
   }
 
-  private func traceArrival(_ index: Int, _ fate: Trace.Fate) {
+  private func traceArrival(_ index: Int, _ outcome: Trace.Outcome) {
     guard let trace else { return }
     let packet = packets[index]
-    let source = slots[packet.source].map(Trace.name) ?? "\(packet.source)"
-    trace.packet(at: now, from: source, to: Trace.name(packet.targetNode), packet.bytes, fate)
+    let source = nodesByEndpoint[packet.source].map(Trace.name) ?? "\(packet.source)"
+    trace.packet(at: now, from: source, to: Trace.name(packet.targetNode), packet.bytes, outcome)
   }
 }
 
@@ -181,7 +182,7 @@ extension Simulation {
     trace?.fault(at: now, nil, "partition \(id.rawValue) heals")
     partitions.removeAll { $0.id == id }
     updateStalls()
-    noteFaults()
+    updateFaultLog()
   }
 
   /// Heals all partitions.
@@ -189,14 +190,14 @@ extension Simulation {
     trace?.fault(at: now, nil, "all partitions heal")
     partitions.removeAll()
     updateStalls()
-    noteFaults()
+    updateFaultLog()
   }
 
   /// Sets the rule for one direction of a link; nil removes it.
   package func setLink(from source: Int, to target: Int, _ rule: LinkRule?) {
-    trace?.fault(at: now, source, "link to \(Trace.name(target)): \(Trace.words(rule))")
+    trace?.fault(at: now, source, "link to \(Trace.name(target)): \(Trace.summary(rule))")
     rules[Link(source: source, target: target)] = rule
-    noteFaults()
+    updateFaultLog()
   }
 
   /// Sets the rule for both directions of a link; nil removes it.
@@ -207,15 +208,15 @@ extension Simulation {
 
   /// Sets the rule for all links to and from a node; nil removes it.
   package func setLinks(of node: Int, _ rule: LinkRule?) {
-    trace?.fault(at: now, node, "all links: \(Trace.words(rule))")
+    trace?.fault(at: now, node, "all links: \(Trace.summary(rule))")
     for other in nodeIndices where other != node {
       rules[Link(source: node, target: other)] = rule
       rules[Link(source: other, target: node)] = rule
     }
-    noteFaults()
+    updateFaultLog()
   }
 
-  func isCut(_ source: Int, from target: Int) -> Bool {
+  func isPartitioned(_ source: Int, from target: Int) -> Bool {
     for partition in partitions where partition.separates(source, from: target) { return true }
     return false
   }
@@ -233,7 +234,7 @@ extension Simulation {
       Partition(id: id, sources: sources, targets: targets, isSymmetric: isSymmetric)
     )
     updateStalls()
-    noteFaults()
+    updateFaultLog()
     return id
   }
 }

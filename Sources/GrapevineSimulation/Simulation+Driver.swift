@@ -10,16 +10,16 @@ extension Simulation {
         datagram.removeAll(keepingCapacity: true)
       }
     } while performStreamActions(node)
-    while let event = nodes[node].engine.nextEvent() { observe(event, at: node) }
+    while let event = nodes[node].engine.nextEvent() { handleEvent(event, at: node) }
     scheduleWake(node)
-    nodes[node].read { checks.took(input, $0, at: node, in: self) }
+    nodes[node].read { checks.didHandle(input, $0, at: node, in: self) }
   }
 
   /// Schedules a wake-up at the engine's deadline, unless an earlier one is already scheduled.
   func scheduleWake(_ node: Int) {
     let deadline = nodes[node].deadline
     fingerprint.absorb(deadline.nanoseconds)
-    nodes[node].plannedDeadline = deadline
+    nodes[node].reportedDeadline = deadline
     let wakeTime = max(time, nodes[node].clock.time(of: deadline))
     guard wakeTime < nodes[node].wakeTime else { return }
     nodes[node].wakeTime = wakeTime
@@ -37,25 +37,25 @@ extension Simulation {
       scheduleWake(node)
       return false
     }
-    absorb(node, code: 1)
+    hashInput(node, code: 1)
     nodes[node].engine.advance(to: reading)
     drive(node, after: .deadline(next: nodes[node].deadline))
     return true
   }
 
   /// Mixes the time, the node and a code for the kind of input into the run's fingerprint.
-  func absorb(_ node: Int, code: UInt64) {
+  func hashInput(_ node: Int, code: UInt64) {
     fingerprint.absorb(time)
     fingerprint.absorb(UInt64(node) << 8 | code)
   }
 
   /// Records the first violation, which the run then throws.
   func fail(_ check: Check.Type, _ node: Int, _ detail: String) {
-    if violation == nil { violation = broken(check, node, detail) }
+    if violation == nil { violation = makeViolation(check, node, detail) }
   }
 
   /// Creates a violation of `check` by a node at the current time.
-  func broken(_ check: Check.Type, _ node: Int, _ detail: String) -> Violation {
+  func makeViolation(_ check: Check.Type, _ node: Int, _ detail: String) -> Violation {
     Violation(
       check: check.name,
       reason: check.reason,
@@ -66,21 +66,22 @@ extension Simulation {
     )
   }
 
-  func observe(_ event: EngineEvent, at node: Int) {
+  func handleEvent(_ event: EngineEvent, at node: Int) {
     let observed = ObservedEvent(time: now, node: node, event: event)
     trace?.event(observed)
     fingerprint.absorb(event)
-    checks.told(event, by: node, in: self)
+    checks.didEmit(event, by: node, in: self)
     switch event {
     // Messages aren't logged: they would retain their payloads and evict member events.
     case .message:
       eventHandler?(observed)
       return
-    case .generationRaised(let id): noteRename(node, to: id)
+    case .generationRaised(let id): recordIdentityChange(node, to: id)
     case .superseded:
       nodes[node].isSuperseded = true
-      noteEnd(node)
-    case .member, .joinFinished, .leaveFinished, .spreadFinished, .reachFinished, .stateRefused,
+      recordEnd(node)
+    case .member, .joinFinished, .leaveFinished, .replicationFinished, .reachabilityChecked,
+      .stateRefused,
       .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail,
       .moved,
       .addressShared, .heardButNotReached, .damped:

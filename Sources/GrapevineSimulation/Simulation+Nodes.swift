@@ -12,8 +12,8 @@ extension Simulation {
   ) -> Int {
     let node = nodes.count
     let endpoint = endpoint ?? freshEndpoint()
-    precondition(!isTaken(endpoint), "a process runs at \(endpoint)")
-    let clock = drawClock()
+    precondition(!isInUse(endpoint), "a process runs at \(endpoint)")
+    let clock = makeRandomClock()
     nodes.append(
       SimulatedNode(
         engine: makeEngine(
@@ -27,7 +27,7 @@ extension Simulation {
         clock: clock
       )
     )
-    namesakes[NameKey(name: name), default: []].append(node)
+    nodesByName[NameKey(name: name), default: []].append(node)
     start(node)
     return node
   }
@@ -36,11 +36,13 @@ extension Simulation {
   package func restart(_ node: Int, generation: UInt64, at endpoint: Endpoint? = nil) {
     precondition(!nodes[node].state.isAlive, "node \(node) runs")
     let endpoint = endpoint ?? nodes[node].endpoint
-    precondition(!isTaken(endpoint), "a process runs at \(endpoint)")
+    precondition(!isInUse(endpoint), "a process runs at \(endpoint)")
     if nodes[node].state == .hostDead { resetStreams(of: node) }
-    formerMetrics.append(nodes[node].engine.node.outbox.metrics)
-    if !quirkSites.isEmpty { formerQuirks.append(nodes[node].engine.quirks) }
-    let clock = drawClock()
+    previousMetrics.append(nodes[node].engine.node.outbox.metrics)
+    if !injectedFaultSites.isEmpty {
+      previousInjectedFaults.append(nodes[node].engine.injectedFaults)
+    }
+    let clock = makeRandomClock()
     nodes[node].clock = clock
     nodes[node].endpoint = endpoint
     nodes[node].engine = makeEngine(
@@ -60,8 +62,8 @@ extension Simulation {
     nodes[node].state = kind == .process ? .dead : .hostDead
     nodes[node].wakeTime = .max
     trace?.process(at: now, node, kind == .host ? "crashes with its host" : "crashes")
-    noteEnd(node)
-    noteFaults()
+    recordEnd(node)
+    updateFaultLog()
     for packet in nodes[node].inbox { packets.remove(packet) }
     nodes[node].inbox.removeAll()
     nodes[node].inboxSize = 0
@@ -74,8 +76,8 @@ extension Simulation {
     nodes[node].state = .paused
     trace?.process(at: now, node, "is paused")
     nodes[node].wakeTime = .max
-    faults.paused(node, at: time)
-    noteFaults()
+    faults.recordPause(node, at: time)
+    updateFaultLog()
   }
 
   /// Resumes a paused process, choosing at random whether timers or buffered input come first.
@@ -84,8 +86,8 @@ extension Simulation {
     nodes[node].state = .running
     trace?.process(at: now, node, "resumes")
     let interval = nodes[node].configuration.interval
-    faults.resumed(node, at: time, limit: VerdictCheck.pauseLimit(interval: interval))
-    noteFaults()
+    faults.recordResume(node, at: time, limit: FalsePositiveCheck.pauseLimit(interval: interval))
+    updateFaultLog()
     let timersComeFirst = random.chance(1, outOf: 2)
     if timersComeFirst { scheduleWake(node) }
     for packet in nodes[node].inbox { heap.push(.delivery(packet: packet), at: time) }
@@ -99,7 +101,7 @@ extension Simulation {
   package func setDrift(_ node: Int, partsPerMillion: Int64) {
     nodes[node].clock.setDrift(partsPerMillion, at: time)
     trace?.fault(at: now, node, "clock drifts by \(partsPerMillion) parts per million")
-    noteFaults()
+    updateFaultLog()
     nodes[node].wakeTime = .max
     if nodes[node].state == .running { scheduleWake(node) }
   }
@@ -107,7 +109,7 @@ extension Simulation {
   /// Limits a node's bandwidth in each direction; nil restores the network-wide limit.
   package func setBandwidth(_ node: Int, bytesPerSecond: UInt64?) {
     nodes[node].bandwidth = bytesPerSecond
-    noteFaults()
+    updateFaultLog()
   }
 
   /// Calls `body` with a running node's engine, then handles the engine's outputs.
@@ -131,23 +133,23 @@ extension Simulation {
     precondition(nodes[node].state == .running, "node \(node) is not running")
     trace?.process(at: now, node, "changes \(changes.count) keys")
     let reading = clockReading(of: node)
-    let former = nodes[node].read { $0.ownVersion }
+    let previous = nodes[node].read { $0.ownVersion }
     do throws(StateError) {
       let version = try nodes[node].engine.update(changes, now: reading)
-      if checking == .everything { ledger.wrote(node, changes, reading: reading) }
+      if checking == .everything { ledger.recordUpdate(node, changes, reading: reading) }
       drive(node, after: .update)
       return version
     } catch {
-      noteRefusal(node, after: former)
+      verifyRejectedUpdate(node, after: previous)
       throw error
     }
   }
 
   /// Checks that a rejected update left the node's own version unchanged.
-  func noteRefusal(_ node: Int, after former: Version) {
+  func verifyRejectedUpdate(_ node: Int, after previous: Version) {
     let version = nodes[node].read { $0.ownVersion }
-    guard version != former else { return }
-    fail(OwnerCheck.self, node, "refused changes, but went from version \(former) to \(version)")
+    guard version != previous else { return }
+    fail(OwnerCheck.self, node, "refused changes, but went from version \(previous) to \(version)")
   }
 
   @discardableResult
@@ -177,16 +179,19 @@ extension Simulation {
   package func leave(_ node: Int) {
     nodes[node].hasLeft = true
     trace?.process(at: now, node, "is told to leave")
-    noteEnd(node)
+    recordEnd(node)
     mutate(node) { engine, now in engine.leave(now: now) }
   }
 
   /// Schedules `body` to run at `time`, as a step of `node` if one is given.
-  package func plan(at time: Instant, for node: Int? = nil, _ body: @escaping (Simulation) -> Void)
-  {
+  package func schedule(
+    at time: Instant,
+    for node: Int? = nil,
+    _ body: @escaping (Simulation) -> Void
+  ) {
     precondition(time >= now, "\(time) is over")
-    heap.push(.plan(plans.count), at: time.nanoseconds)
-    plans.append {
+    heap.push(.action(scheduledActions.count), at: time.nanoseconds)
+    scheduledActions.append {
       body($0)
       return node
     }
@@ -198,12 +203,12 @@ extension Simulation {
     return Endpoint(ipv4: 10 << 24 + addressCount, port: 7_000)
   }
 
-  private func isTaken(_ endpoint: Endpoint) -> Bool {
-    guard let node = slots[endpoint] else { return false }
+  private func isInUse(_ endpoint: Endpoint) -> Bool {
+    guard let node = nodesByEndpoint[endpoint] else { return false }
     return nodes[node].endpoint == endpoint && nodes[node].state.isAlive
   }
 
-  private func drawClock() -> NodeClock {
+  private func makeRandomClock() -> NodeClock {
     NodeClock(startedAt: time, reading: 1_000_000_000 + random.below(1_000_000_000_000))
   }
 
@@ -220,12 +225,14 @@ extension Simulation {
       seed: random.next(),
       now: clock.reading(at: time)
     )
-    if !quirkSites.isEmpty { engine.quirks = Quirks(sites: quirkSites, seed: random.next()) }
+    if !injectedFaultSites.isEmpty {
+      engine.injectedFaults = InjectedFaults(sites: injectedFaultSites, seed: random.next())
+    }
     return engine
   }
 
   private func start(_ node: Int) {
-    slots[nodes[node].endpoint] = node
+    nodesByEndpoint[nodes[node].endpoint] = node
     trace?.process(
       at: now,
       node,
@@ -233,8 +240,8 @@ extension Simulation {
     )
     nodes[node].trafficAtStart = nodes[node].traffic
     nodes[node].wakeTime = .max
-    noteStart(node)
-    checks.started(node, in: self)
+    recordStart(node)
+    checks.didStart(node, in: self)
     drive(node, after: .start)
   }
 }

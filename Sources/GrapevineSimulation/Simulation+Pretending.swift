@@ -4,7 +4,7 @@ package import GrapevineCore
 extension Simulation {
   /// Handles an event as if the node's engine had emitted it.
   package func pretend(_ event: EngineEvent, at node: Int) {
-    observe(event, at: node)
+    handleEvent(event, at: node)
   }
 
   /// Sends packets as if the node's engine had sent them.
@@ -27,14 +27,14 @@ extension Simulation {
 
   /// Applies changes to a node's engine, but reports them to the checks as rejected.
   package func pretend(refusing changes: [Change], at node: Int) throws(StateError) {
-    let former = nodes[node].read { $0.ownVersion }
+    let previous = nodes[node].read { $0.ownVersion }
     _ = try nodes[node].engine.update(changes, now: clockReading(of: node))
-    noteRefusal(node, after: former)
+    verifyRejectedUpdate(node, after: previous)
   }
 
   /// Reports to the checks that `size` bytes are queued on one of the node's streams.
   package func pretend(queueing size: Int, at node: Int) {
-    checks.queued(size, by: node)
+    checks.didQueue(size, by: node)
   }
 
   /// Reports `deadline` to the checks as the engine's next deadline after a wake-up.

@@ -3,18 +3,18 @@ package import GrapevineCore
 // The main loop: advances the clock, processes scheduled events and waits for convergence.
 extension Simulation {
   /// The interval between full inspections, which visit the nodes round robin.
-  private static var wholeCheckInterval: UInt64 { 1_000_000_000 }
+  private static var inspectionInterval: UInt64 { 1_000_000_000 }
 
   /// Advances the clock to the next scheduled event and processes it.
   ///
   /// - Returns: The node whose engine was called, if any.
   @discardableResult
   package func step() throws(Violation) -> Int? {
-    guard let (dueTime, occurrence) = heap.popFirst() else { return nil }
+    guard let (dueTime, event) = heap.popFirst() else { return nil }
     time = dueTime
     stepCount += 1
-    let node = carryOut(occurrence)
-    if checking == .everything, time >= nextWholeCheckTime { checkNextWholly() }
+    let node = dispatch(event)
+    if checking == .everything, time >= nextInspectionTime { inspectNextNode() }
     if let violation { throw violation }
     return node
   }
@@ -65,7 +65,7 @@ extension Simulation {
     among group: [Int]? = nil
   ) throws(Violation) -> Instant {
     guard let time = try runUntilConverged(deadline: now + duration, among: group) else {
-      throw broken(ConvergenceCheck.self, dissent.0, describeDissent())
+      throw makeViolation(ConvergenceCheck.self, divergentPair.0, describeDivergence())
     }
     try verify(among: group)
     return time
@@ -76,21 +76,23 @@ extension Simulation {
   ///
   /// - Complexity: O(1) while the last divergent pair still differs, otherwise O(nodes).
   package func isConverged(among group: [Int]? = nil) -> Bool {
-    if group == nil, isLive(dissent.0), isLive(dissent.1), differ(dissent.0, dissent.1) {
+    if group == nil, isLive(divergentPair.0), isLive(divergentPair.1),
+      differ(divergentPair.0, divergentPair.1)
+    {
       return false
     }
     let candidates = group ?? liveNodes
     guard let first = candidates.first else { return true }
     for other in candidates where differ(first, other) {
-      dissent = (first, other)
+      divergentPair = (first, other)
       return false
     }
     return true
   }
 
   /// Describes how the two nodes in `divergentPair` differ.
-  package func describeDissent() -> String {
-    let (first, second) = dissent
+  package func describeDivergence() -> String {
+    let (first, second) = divergentPair
     guard second < nodes.count else { return "fewer than two nodes" }
     let mine = nodes[first].engine.memberSummaries(now: clockReading(of: first))
     let theirs = nodes[second].engine.memberSummaries(now: clockReading(of: second))
@@ -105,8 +107,8 @@ extension Simulation {
         return "\(names) differ: the first holds \(member), the second \(other)"
       }
       let key = MemberKey(member.id)
-      let standings = [first, second].map { nodes[$0].engine.status(of: key) }
-      if let (one, another) = standings[0].flatMap({ one in standings[1].map { (one, $0) } }),
+      let statuses = [first, second].map { nodes[$0].engine.status(of: key) }
+      if let (one, another) = statuses[0].flatMap({ one in statuses[1].map { (one, $0) } }),
         one != another
       {
         return "\(names) differ: the first has \(member.id) as \(describe(one)), "
@@ -118,7 +120,7 @@ extension Simulation {
   }
 
   private func describe(_ status: MemberStatus) -> String {
-    "\(status.verdict) (incarnation \(status.incarnation), suspected by "
+    "\(status.state) (incarnation \(status.incarnation), suspected by "
       + "\(status.suspectedBy.count))"
   }
 
@@ -129,33 +131,33 @@ extension Simulation {
     for node in nodes.indices where nodes[node].state == .running {
       checks.inspect(node, in: self)
     }
-    if isConverged(among: group) { checks.agreed(group ?? liveNodes) }
+    if isConverged(among: group) { checks.didConverge(group ?? liveNodes) }
     if let violation { throw violation }
   }
 
-  private func carryOut(_ occurrence: Occurrence) -> Int? {
-    switch occurrence {
+  private func dispatch(_ event: ScheduledEvent) -> Int? {
+    switch event {
     case .wake(let node): return wake(node) ? node : nil
     case .arrival(let packet): return packetArrived(packet)
     case .delivery(let packet): return deliver(packet)
-    case .streamPiece(let handle): return pieceArrived(handle)
+    case .streamChunk(let handle): return chunkArrived(handle)
     case .streamAcknowledgement(let handle, let count):
       return acknowledgementArrived(handle, count)
     case .streamTimeout(let handle):
       streamTimedOut(handle)
       return nil
-    case .plan(let index):
-      let body = plans[index]
-      plans[index] = nil
+    case .action(let index):
+      let body = scheduledActions[index]
+      scheduledActions[index] = nil
       return body?(self)
     }
   }
 
-  private func checkNextWholly() {
-    nextWholeCheckTime = time + Self.wholeCheckInterval
+  private func inspectNextNode() {
+    nextInspectionTime = time + Self.inspectionInterval
     guard !nodes.isEmpty else { return }
-    wholeCheckCount += 1
-    let node = wholeCheckCount % nodes.count
+    inspectionCount += 1
+    let node = inspectionCount % nodes.count
     if nodes[node].state == .running { checks.inspect(node, in: self) }
   }
 

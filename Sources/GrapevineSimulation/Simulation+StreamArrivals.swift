@@ -5,36 +5,36 @@ extension Simulation {
   /// Delivers the first in-flight chunk of one direction to its receiver.
   ///
   /// - Returns: The node whose engine was called, if any.
-  func pieceArrived(_ handle: StreamHandle) -> Int? {
+  func chunkArrived(_ handle: StreamHandle) -> Int? {
     guard connections.isCurrent(handle), let connection = connections[handle.connection],
       connection[handle.isForward].scheduledAt == time
     else { return nil }
     connections[handle.connection]?[handle.isForward].scheduledAt = nil
-    guard let piece = connection[handle.isForward].flight.first else { return nil }
-    guard piece.isLocal || connection.stalledSince == nil else { return nil }
+    guard let chunk = connection[handle.isForward].inFlight.first else { return nil }
+    guard chunk.isLocal || connection.stalledSince == nil else { return nil }
     guard let receiver = connection.receiver(handle.isForward) else {
-      return discardPiece(handle)
+      return removeFirstChunk(handle)
     }
     if nodes[receiver].state == .paused,
       connection.target == nodes[receiver].endpoint
         || !handle.isForward
     {
-      answerAsleep(piece, handle)
+      acceptWhilePaused(chunk, handle)
       return nil
     }
-    let called = hand(piece, of: connection, handle, to: receiver)
-    _ = discardPiece(handle)
-    if let called { drive(called, after: .stream) }
-    return called
+    let calledNode = deliverChunk(chunk, of: connection, handle, to: receiver)
+    _ = removeFirstChunk(handle)
+    if let calledNode { drive(calledNode, after: .stream) }
+    return calledNode
   }
 
   /// Removes the first in-flight chunk and schedules the next one.
-  private func discardPiece(_ handle: StreamHandle) -> Int? {
-    _ = connections[handle.connection]?[handle.isForward].flight.popFirst()
-    if let next = connections[handle.connection]?[handle.isForward].flight.first {
-      schedule(handle, at: max(time, next.arrival))
+  private func removeFirstChunk(_ handle: StreamHandle) -> Int? {
+    _ = connections[handle.connection]?[handle.isForward].inFlight.popFirst()
+    if let next = connections[handle.connection]?[handle.isForward].inFlight.first {
+      scheduleChunk(handle, at: max(time, next.arrival))
     } else {
-      sweep(handle)
+      removeIfClosed(handle)
     }
     return nil
   }
@@ -42,40 +42,40 @@ extension Simulation {
   /// Passes a chunk to the receiver's engine.
   ///
   /// - Returns: The receiver, if its engine was called.
-  private func hand(
-    _ piece: Connection.Piece,
+  private func deliverChunk(
+    _ chunk: Connection.Chunk,
     of connection: Connection,
     _ handle: StreamHandle,
     to receiver: Int
   ) -> Int? {
-    if case .connect = piece.content {
-      return connect(connection, handle, to: receiver, isAnswered: piece.isAnswered)
+    if case .connect = chunk.content {
+      return handleConnect(connection, handle, to: receiver, isAccepted: chunk.isAccepted)
     }
-    if case .closed = piece.content {
-      connections[handle.connection]?.forgetSender(!handle.isForward)
+    if case .closed = chunk.content {
+      connections[handle.connection]?.detachSender(!handle.isForward)
       connections[handle.connection]?[!handle.isForward].pending.removeAll()
       connections[handle.connection]?[!handle.isForward].isFinishing = false
     }
     guard let id = connection.receiverStream(handle.isForward) else { return nil }
     let reading = clockReading(of: receiver)
-    switch piece.content {
+    switch chunk.content {
     case .connect: return nil
     case .accepted:
       traceStream(handle, "accepts")
-      absorb(receiver, code: 4)
+      hashInput(receiver, code: 4)
       connections[handle.connection]?.openerIsConnected = true
       nodes[receiver].engine.streamOpened(id, from: connection.source.port, now: reading)
-      _ = pump(handle.reversed)
+      _ = flushStream(handle.reversed)
     case .bytes(let bytes):
       traceStream(handle, "brings", size: bytes.count)
-      absorb(receiver, code: 5)
+      hashInput(receiver, code: 5)
       fingerprint.absorb(bytes)
       nodes[receiver].traffic.streamBytesIn += bytes.count
       nodes[receiver].engine.streamReceived(id, bytes.span, now: reading)
       acknowledge(bytes.count, connection, handle)
     case .closed(let closure):
       traceStream(handle, "\(closure)")
-      absorb(receiver, code: 6)
+      hashInput(receiver, code: 6)
       nodes[receiver].streams[id] = nil
       nodes[receiver].engine.streamClosed(id, closure, now: reading)
     }
@@ -83,11 +83,11 @@ extension Simulation {
   }
 
   /// Handles a connection request at the node that has, or last had, the target address.
-  private func connect(
+  private func handleConnect(
     _ connection: Connection,
     _ handle: StreamHandle,
     to acceptor: Int,
-    isAnswered: Bool
+    isAccepted: Bool
   ) -> Int? {
     guard nodes[acceptor].state == .running, nodes[acceptor].endpoint == connection.target else {
       // A proxy accepts the connection, then closes it because no process is listening.
@@ -95,31 +95,33 @@ extension Simulation {
       if nodes[acceptor].state != .hostDead { sendClosure(closure, handle.reversed) }
       return nil
     }
-    guard connection.openerStream != nil || connection.forward.flight.count > 1 else { return nil }
-    absorb(acceptor, code: 3)
+    guard connection.openerStream != nil || connection.forward.inFlight.count > 1 else {
+      return nil
+    }
+    hashInput(acceptor, code: 3)
     nodes[acceptor].traffic.streamsIn += 1
     let id = nodes[acceptor].engine
-      .streamAccepted(from: connection.seenSource, now: clockReading(of: acceptor))
+      .streamAccepted(from: connection.observedSource, now: clockReading(of: acceptor))
     nodes[acceptor].streams[id] = handle.reversed
     connections[handle.connection]?.acceptorStream = id
     connections[handle.connection]?.acceptorIsConnected = true
-    if !isAnswered { answer(connection, handle) }
+    if !isAccepted { sendAccepted(connection, handle) }
     return acceptor
   }
 
-  private func answer(_ connection: Connection, _ handle: StreamHandle) {
+  private func sendAccepted(_ connection: Connection, _ handle: StreamHandle) {
     guard let acceptor = connection.acceptor else { return }
-    let delay = travelTime(from: acceptor, to: connection.opener, size: 0)
-    launch(.accepted, handle.reversed, after: delay)
+    let delay = transitTime(from: acceptor, to: connection.opener, size: 0)
+    transmitChunk(.accepted, handle.reversed, after: delay)
   }
 
   /// Completes the TCP handshake for a paused process, as its kernel would.
-  private func answerAsleep(_ piece: Connection.Piece, _ handle: StreamHandle) {
-    guard case .connect = piece.content, !piece.isAnswered,
+  private func acceptWhilePaused(_ chunk: Connection.Chunk, _ handle: StreamHandle) {
+    guard case .connect = chunk.content, !chunk.isAccepted,
       let connection = connections[handle.connection]
     else { return }
-    connections[handle.connection]?[handle.isForward].flight.first?.isAnswered = true
-    answer(connection, handle)
+    connections[handle.connection]?[handle.isForward].inFlight.first?.isAccepted = true
+    sendAccepted(connection, handle)
   }
 
   private func acknowledge(_ count: Int, _ connection: Connection, _ handle: StreamHandle) {
@@ -129,7 +131,7 @@ extension Simulation {
     let latency = rules[Link(source: receiver, target: sender)]?.latency ?? conditions.latency
     heap.push(
       .streamAcknowledgement(handle, count: count),
-      at: time + latency.draw(&random)
+      at: time + latency.sample(&random)
     )
   }
 
@@ -139,9 +141,9 @@ extension Simulation {
   func acknowledgementArrived(_ handle: StreamHandle, _ count: Int) -> Int? {
     guard connections.isCurrent(handle) else { return nil }
     connections[handle.connection]?[handle.isForward].unacknowledged -= count
-    guard pump(handle), let sender = connections[handle.connection]?.sender(handle.isForward)
+    guard flushStream(handle), let sender = connections[handle.connection]?.sender(handle.isForward)
     else { return nil }
-    absorb(sender, code: 7)
+    hashInput(sender, code: 7)
     drive(sender, after: .stream)
     return sender
   }
@@ -156,7 +158,7 @@ extension Simulation {
     guard isStalled || (!connection.openerIsConnected && time - connection.openedAt >= limit) else {
       return
     }
-    breakOff(handle, .timedOut)
+    tearDown(handle, .timedOut)
   }
 }
 
@@ -170,7 +172,8 @@ extension Simulation {
   func updateStall(_ index: Int) {
     guard let connection = connections[index], let acceptor = connection.acceptor else { return }
     let isStalled =
-      isCut(connection.opener, from: acceptor) || isCut(acceptor, from: connection.opener)
+      isPartitioned(connection.opener, from: acceptor)
+      || isPartitioned(acceptor, from: connection.opener)
       || hasDeadHost(connection.opener) || hasDeadHost(acceptor)
     guard isStalled != (connection.stalledSince != nil) else { return }
     let handle = StreamHandle(connection: index, serial: connection.serial, isForward: true)
@@ -187,7 +190,7 @@ extension Simulation {
 
   /// Lets a resumed process read its buffered input and write its queued output.
   func resumeStreams(of node: Int) {
-    for outward in directions(from: node) {
+    for outward in outgoingHandles(from: node) {
       reschedule(outward.reversed, 0)
       heap.push(.streamAcknowledgement(outward, count: 0), at: time)
     }
@@ -196,20 +199,20 @@ extension Simulation {
   /// Closes the connections of a process that died.
   func dropStreams(of node: Int, _ kind: CrashKind) {
     nodes[node].streams.removeAll()
-    for outward in directions(from: node) {
+    for outward in outgoingHandles(from: node) {
       let hadStream =
         connections[outward.connection]?.senderStream(outward.isForward) != nil
-      connections[outward.connection]?.forgetSender(outward.isForward)
+      connections[outward.connection]?.detachSender(outward.isForward)
       connections[outward.connection]?[outward.isForward].pending.removeAll()
       connections[outward.connection]?[outward.isForward].isFinishing = false
       if kind == .host {
         updateStall(outward.connection)
       } else if hadStream {
         // The kernel closes a connection gracefully, unless the process left bytes unread.
-        let isRead = connections[outward.connection]?[!outward.isForward].flight.isEmpty == true
+        let isRead = connections[outward.connection]?[!outward.isForward].inFlight.isEmpty == true
         sendClosure(isRead ? .ended : .reset, outward)
       }
-      sweep(outward)
+      removeIfClosed(outward)
     }
   }
 
@@ -219,28 +222,28 @@ extension Simulation {
   package func restartProxy(of node: Int) {
     trace?.fault(at: now, node, "its proxy starts")
     nodes[node].isProxied = true
-    for outward in directions(from: node)
+    for outward in outgoingHandles(from: node)
     where !outward.isForward && connections[outward.connection]?.isProxied == true {
-      breakOff(outward, .ended)
+      tearDown(outward, .ended)
     }
   }
 
   /// Resets all connections of a node, as a restarted host, `ss -K` or a firewall does.
   package func resetStreams(of node: Int) {
-    for outward in directions(from: node) { breakOff(outward, .reset) }
+    for outward in outgoingHandles(from: node) { tearDown(outward, .reset) }
   }
 
   /// Tears down a connection and notifies each end that still exists.
-  func breakOff(_ handle: StreamHandle, _ closure: StreamClosure) {
+  func tearDown(_ handle: StreamHandle, _ closure: StreamClosure) {
     connections[handle.connection]?.stalledSince = nil
     for direction in [handle, handle.reversed] {
       connections[handle.connection]?[direction.isForward] = Connection.Direction()
-      launch(.closed(closure), direction, isLocal: true, after: 0)
+      transmitChunk(.closed(closure), direction, isLocal: true, after: 0)
     }
   }
 
   /// Returns the outgoing direction of each of the node's connections.
-  private func directions(from node: Int) -> [StreamHandle] {
+  private func outgoingHandles(from node: Int) -> [StreamHandle] {
     var found: [StreamHandle] = []
     for index in connections.indices {
       guard let connection = connections[index] else { continue }
@@ -257,8 +260,8 @@ extension Simulation {
 
   private func reschedule(_ handle: StreamHandle, _ delay: UInt64) {
     guard let connection = connections[handle.connection],
-      let piece = connection[handle.isForward].flight.first
+      let chunk = connection[handle.isForward].inFlight.first
     else { return }
-    schedule(handle, at: max(time + delay, piece.arrival))
+    scheduleChunk(handle, at: max(time + delay, chunk.arrival))
   }
 }

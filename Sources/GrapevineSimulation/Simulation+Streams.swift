@@ -3,7 +3,7 @@ import GrapevineCore
 // The sending side of simulated TCP streams: stream actions, flow control and delays.
 extension Simulation {
   /// The maximum size of a chunk; each chunk gets a random size, so that frames arrive split.
-  private static var pieceSizeLimit: Int { 16_384 }
+  private static var chunkSizeLimit: Int { 16_384 }
   /// The payload size of one TCP segment, in bytes.
   private static var segmentSize: Int { 1_448 }
 
@@ -11,24 +11,25 @@ extension Simulation {
   ///
   /// - Returns: Whether the engine was notified of a write, and so may have more output.
   func performStreamActions(_ node: Int) -> Bool {
-    var toldEngine = false
+    var notifiedEngine = false
     while let action = nodes[node].engine.nextStreamAction() {
       switch action {
       case .open(let id, let target): openStream(id, from: node, to: target)
-      case .send(let id, let bytes): toldEngine = send(bytes, on: id, of: node) || toldEngine
+      case .send(let id, let bytes):
+        notifiedEngine = send(bytes, on: id, of: node) || notifiedEngine
       case .finish(let id): finishStream(id, of: node)
       case .abort(let id): abortStream(id, of: node)
-      case .keep: break
+      case .keepOpen: break
       }
     }
-    return toldEngine
+    return notifiedEngine
   }
 
   private func openStream(_ id: StreamID, from node: Int, to target: Endpoint) {
     nodes[node].traffic.streamsOut += 1
     ephemeralPortCount = (ephemeralPortCount + 1) % 28_000
     let source = nodes[node].endpoint.with(port: 32_768 + ephemeralPortCount)
-    let acceptor = slots[target]
+    let acceptor = nodesByEndpoint[target]
     let handle = connections.add { serial in
       Connection(
         serial: serial,
@@ -45,14 +46,19 @@ extension Simulation {
     traceStream(handle, "opens")
     heap.push(.streamTimeout(handle), at: time + conditions.streamTimeout.wholeNanoseconds)
     guard let acceptor else {
-      launch(.closed(.unreachable), handle.reversed, isLocal: true, after: conditions.latency.mean)
+      transmitChunk(
+        .closed(.unreachable),
+        handle.reversed,
+        isLocal: true,
+        after: conditions.latency.mean
+      )
       return
     }
     guard rules[Link(source: node, target: acceptor)]?.rejectsStreams != true else {
-      return launch(.closed(.refused), handle.reversed, isLocal: true, after: 0)
+      return transmitChunk(.closed(.refused), handle.reversed, isLocal: true, after: 0)
     }
     updateStall(handle.connection)
-    launch(.connect, handle, after: travelTime(from: node, to: acceptor, size: 0))
+    transmitChunk(.connect, handle, after: transitTime(from: node, to: acceptor, size: 0))
   }
 
   /// Queues bytes and returns whether the engine was notified that some were written immediately.
@@ -61,8 +67,8 @@ extension Simulation {
     connections[handle.connection]?[handle.isForward].pending.append(contentsOf: bytes)
     let queued = connections[handle.connection]?[handle.isForward].pending.count ?? 0
     nodes[node].traffic.streamQueuePeak = max(nodes[node].traffic.streamQueuePeak, queued)
-    checks.queued(queued, by: node)
-    return pump(handle)
+    checks.didQueue(queued, by: node)
+    return flushStream(handle)
   }
 
   private func finishStream(_ id: StreamID, of node: Int) {
@@ -70,19 +76,19 @@ extension Simulation {
     connections[handle.connection]?[handle.isForward].isFinishing = true
     traceStream(handle, "finishes")
     nodes[node].streams[id] = nil
-    connections[handle.connection]?.forgetSender(handle.isForward)
-    _ = pump(handle)
-    sweep(handle)
+    connections[handle.connection]?.detachSender(handle.isForward)
+    _ = flushStream(handle)
+    removeIfClosed(handle)
   }
 
   private func abortStream(_ id: StreamID, of node: Int) {
     guard let handle = nodes[node].streams[id] else { return }
     traceStream(handle, "aborts")
     nodes[node].streams[id] = nil
-    connections[handle.connection]?.forgetSender(handle.isForward)
+    connections[handle.connection]?.detachSender(handle.isForward)
     connections[handle.connection]?[handle.isForward].pending.removeAll()
     sendClosure(.reset, handle)
-    sweep(handle)
+    removeIfClosed(handle)
   }
 
   /// Sends a close notification to the peer, behind any data in flight.
@@ -91,13 +97,13 @@ extension Simulation {
       let sender = connection.sender(handle.isForward),
       let receiver = connection.receiver(handle.isForward)
     else { return }
-    launch(.closed(closure), handle, after: travelTime(from: sender, to: receiver, size: 0))
+    transmitChunk(.closed(closure), handle, after: transitTime(from: sender, to: receiver, size: 0))
   }
 
   /// Moves as many queued bytes into the network as the peer's window allows.
   ///
   /// - Returns: Whether the sender's engine was notified of the write.
-  func pump(_ handle: StreamHandle) -> Bool {
+  func flushStream(_ handle: StreamHandle) -> Bool {
     guard let connection = connections[handle.connection],
       connection.senderIsConnected(handle.isForward),
       let sender = connection.sender(handle.isForward),
@@ -105,10 +111,10 @@ extension Simulation {
       nodes[sender].state == .running
     else { return false }
     var written = 0
-    while let piece = nextPiece(handle) {
-      written += piece.count
-      let delay = travelTime(from: sender, to: receiver, size: piece.count)
-      launch(.bytes(piece), handle, after: delay)
+    while let chunk = nextChunk(handle) {
+      written += chunk.count
+      let delay = transitTime(from: sender, to: receiver, size: chunk.count)
+      transmitChunk(.bytes(chunk), handle, after: delay)
     }
     if let direction = connections[handle.connection]?[handle.isForward],
       direction.isFinishing, direction.pending.isEmpty
@@ -123,20 +129,20 @@ extension Simulation {
     return true
   }
 
-  private func nextPiece(_ handle: StreamHandle) -> [UInt8]? {
+  private func nextChunk(_ handle: StreamHandle) -> [UInt8]? {
     guard let direction = connections[handle.connection]?[handle.isForward],
       !direction.pending.isEmpty
     else { return nil }
     let window = conditions.streamWindow - direction.unacknowledged
     guard window > 0 else { return nil }
-    let drawn = 1 + Int(random.below(UInt64(Self.pieceSizeLimit)))
-    let size = min(drawn, window, direction.pending.count)
+    let randomSize = 1 + Int(random.below(UInt64(Self.chunkSizeLimit)))
+    let size = min(randomSize, window, direction.pending.count)
     connections[handle.connection]?[handle.isForward].unacknowledged += size
     return connections[handle.connection]?[handle.isForward].pending.popFirst(size)
   }
 
   /// Puts a chunk in flight, behind all earlier chunks.
-  func launch(
+  func transmitChunk(
     _ content: Connection.Content,
     _ handle: StreamHandle,
     isLocal: Bool = false,
@@ -145,21 +151,22 @@ extension Simulation {
     guard let direction = connections[handle.connection]?[handle.isForward] else { return }
     let arrival = max(time + delay, direction.lastArrival)
     connections[handle.connection]?[handle.isForward].lastArrival = arrival
-    connections[handle.connection]?[handle.isForward].flight
-      .append(Connection.Piece(content: content, arrival: arrival, isLocal: isLocal))
-    if direction.scheduledAt == nil, direction.flight.isEmpty {
-      schedule(handle, at: arrival)
+    connections[handle.connection]?[handle.isForward].inFlight
+      .append(Connection.Chunk(content: content, arrival: arrival, isLocal: isLocal))
+    if direction.scheduledAt == nil, direction.inFlight.isEmpty {
+      scheduleChunk(handle, at: arrival)
     }
   }
 
   /// Returns a chunk's transit time, including latency, bandwidth delay and retransmissions.
-  func travelTime(from sender: Int, to receiver: Int, size: Int) -> UInt64 {
+  func transitTime(from sender: Int, to receiver: Int, size: Int) -> UInt64 {
     let rule = rules[Link(source: sender, target: receiver)]
     let loss = rule?.loss ?? conditions.loss
-    let latency = (rule?.latency ?? conditions.latency).draw(&random)
+    let latency = (rule?.latency ?? conditions.latency).sample(&random)
     let segmentCount = max(1, (size + Self.segmentSize - 1) / Self.segmentSize)
     let wireSize = size + segmentCount * 40
-    let departure = departure(of: wireSize, from: sender, to: receiver, isBounded: false) ?? time
+    let departure =
+      departureTime(of: wireSize, from: sender, to: receiver, isBounded: false) ?? time
     var delay = departure - time + latency
     if let rate = nodes[receiver].bandwidth ?? conditions.nodeBandwidth {
       let arrival = nodes[receiver].downlink
@@ -167,35 +174,35 @@ extension Simulation {
       delay = max(delay, (arrival ?? time) - time)
     }
     var isLost = false
-    for _ in 0..<segmentCount where loss.isHit(&random) { isLost = true }
+    for _ in 0..<segmentCount where loss.sample(&random) { isLost = true }
     var timeout = conditions.retransmissionDelay.wholeNanoseconds
     for _ in 0..<6 where isLost {
       delay += timeout
       timeout *= 2
-      isLost = loss.isHit(&random)
+      isLost = loss.sample(&random)
     }
     return delay
   }
 
   /// Traces a stream event from the sender's point of view.
-  func traceStream(_ handle: StreamHandle, _ what: String, size: Int? = nil) {
+  func traceStream(_ handle: StreamHandle, _ text: String, size: Int? = nil) {
     guard let trace, let connection = connections[handle.connection],
       let node = connection.sender(handle.isForward)
     else { return }
     let target = connection.receiver(handle.isForward).map(Trace.name) ?? "\(connection.target)"
-    trace.stream(at: now, node, to: target, size: size, what)
+    trace.stream(at: now, node, to: target, size: size, text)
   }
 
-  func schedule(_ handle: StreamHandle, at time: UInt64) {
+  func scheduleChunk(_ handle: StreamHandle, at time: UInt64) {
     connections[handle.connection]?[handle.isForward].scheduledAt = time
-    heap.push(.streamPiece(handle), at: time)
+    heap.push(.streamChunk(handle), at: time)
   }
 
   /// Removes a connection once both ends have closed it and nothing is in flight.
-  func sweep(_ handle: StreamHandle) {
+  func removeIfClosed(_ handle: StreamHandle) {
     guard let connection = connections[handle.connection],
       connection.openerStream == nil, connection.acceptorStream == nil,
-      connection.forward.flight.isEmpty, connection.backward.flight.isEmpty,
+      connection.forward.inFlight.isEmpty, connection.backward.inFlight.isEmpty,
       !connection.forward.isFinishing, !connection.backward.isFinishing
     else { return }
     connections.remove(handle.connection)

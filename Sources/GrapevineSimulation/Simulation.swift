@@ -11,36 +11,36 @@ package import GrapevineCore
 package final class Simulation {
   package let seed: UInt64
   /// Which checks are enabled.
-  package let checking: Checking
+  package let checking: CheckLevel
   /// The trace that logs each event, or nil if tracing is off.
   package let trace: Trace?
   /// Whether the run fails if a live member is reported as down and no fault explains it.
   ///
   /// ``FalsePositiveCheck`` defines the limits. Runs that exceed them on purpose turn this off.
-  package var judgesVerdicts: Bool
+  package var checksFalsePositives: Bool
   /// The nodes in the fault-free phase, where earlier faults no longer excuse a false positive.
-  package var peaceful: Set<Int> = []
+  package var faultFreeNodes: Set<Int> = []
   /// Whether the run fails if a lock has two holders.
-  package var judgesLocks = true
+  package var checksLocks = true
   /// How many times a lock was granted while another running node held it.
   package var sharedGrantCount = 0
   /// The fault injection sites to enable in engines that start from now on.
-  package var quirkSites: [Quirks.Site] = []
+  package var injectedFaultSites: [InjectedFaults.Site] = []
   /// Called with each event that an engine emits.
   package var eventHandler: ((ObservedEvent) -> Void)?
   /// The maximum number of events logged per node; older events are dropped and counted.
   package var eventLogLimit = 4_096
 
   /// The indices of the nodes that use each name.
-  var namesakes: [NameKey: [Int]] = [:]
+  var nodesByName: [NameKey: [Int]] = [:]
   /// The final metrics of processes that were replaced by a restart.
-  var formerMetrics: [GossipMetrics] = []
+  var previousMetrics: [GossipMetrics] = []
   /// The injected fault counts of processes that were replaced by a restart.
-  var formerQuirks: [Quirks] = []
+  var previousInjectedFaults: [InjectedFaults] = []
   var faults = FaultLog()
   var partitionCount = 0
-  var linkLines: [Link: Line] = [:]
-  var plans: [((Simulation) -> Int?)?] = []
+  var linkQueues: [Link: LinkQueue] = [:]
+  var scheduledActions: [((Simulation) -> Int?)?] = []
   var ephemeralPortCount: UInt16 = 0
   var addressCount: UInt32 = 0
   let checks = Checks()
@@ -49,9 +49,9 @@ package final class Simulation {
   /// The first violation, which the next step throws.
   package var violation: Violation?
   /// The last two nodes found to differ, which the next convergence test compares first.
-  var dissent = (0, 1)
-  var nextWholeCheckTime: UInt64 = 0
-  var wholeCheckCount = 0
+  var divergentPair = (0, 1)
+  var nextInspectionTime: UInt64 = 0
+  var inspectionCount = 0
 
   // Every packet accesses the properties below, and the properties of the nodes and the ledger.
   // They opt out of runtime exclusivity checks, which took a third of the run time.
@@ -60,8 +60,8 @@ package final class Simulation {
   /// The current network conditions.
   @exclusivity(unchecked) package var conditions: NetworkConditions {
     didSet {
-      trace?.fault(at: now, nil, "everywhere: \(Trace.words(conditions))")
-      noteFaults()
+      trace?.fault(at: now, nil, "everywhere: \(Trace.summary(conditions))")
+      updateFaultLog()
     }
   }
   /// Counts of the datagrams that the network dropped, duplicated or reordered.
@@ -80,12 +80,12 @@ package final class Simulation {
   @exclusivity(unchecked) var partitions: [Partition] = []
   @exclusivity(unchecked) var rules: [Link: LinkRule] = [:]
   /// The node that most recently used each address.
-  @exclusivity(unchecked) var slots: [Endpoint: Int] = [:]
+  @exclusivity(unchecked) var nodesByEndpoint: [Endpoint: Int] = [:]
   /// A reusable buffer for the datagram that an engine is sending.
   @exclusivity(unchecked) var datagram: [UInt8] = []
 
   /// Which checks a run enables.
-  package enum Checking: Sendable, Hashable {
+  package enum CheckLevel: Sendable, Hashable {
     /// Only the cheap checks, such as limits, deadlines and false positives, for measurement runs.
     case limits
     /// Every check in ``allChecks``.
@@ -101,17 +101,17 @@ package final class Simulation {
   package init(
     seed: UInt64,
     conditions: NetworkConditions = NetworkConditions(),
-    checking: Checking = .everything,
+    checking: CheckLevel = .everything,
     trace: Trace? = nil
   ) {
     self.seed = seed
     self.checking = checking
     self.trace = trace
-    judgesVerdicts = checking == .everything
+    checksFalsePositives = checking == .everything
     self.conditions = conditions
     random = Xoshiro256(seed: seed)
     ledger = Ledger(seed: seed)
-    checks.begin(in: self)
+    checks.setUp(in: self)
   }
 }
 
@@ -134,27 +134,27 @@ extension Simulation {
   /// Returns the hash of the run so far, including the metrics of all past and current processes.
   func completeFingerprint() -> UInt64 {
     var complete = fingerprint
-    for counters in formerMetrics { complete.absorb(counters) }
+    for counters in previousMetrics { complete.absorb(counters) }
     for node in nodes.indices { complete.absorb(nodes[node].engine.node.outbox.metrics) }
     return complete.value
   }
 
   /// Returns the sum of one metric over all past and current processes.
   package func sum(_ count: (GossipMetrics) -> Int) -> Int {
-    let former = formerMetrics.reduce(0) { $0 + count($1) }
-    return nodes.indices.reduce(former) { $0 + count(nodes[$1].engine.node.outbox.metrics) }
+    let previous = previousMetrics.reduce(0) { $0 + count($1) }
+    return nodes.indices.reduce(previous) { $0 + count(nodes[$1].engine.node.outbox.metrics) }
   }
 
   /// Disables fault injection at `site` in all current and future engines.
-  package func endQuirk(at site: Quirks.Site) {
-    quirkSites.removeAll { $0 == site }
-    for node in nodes.indices { nodes[node].engine.quirks.remove(site) }
+  package func disableInjectedFault(at site: InjectedFaults.Site) {
+    injectedFaultSites.removeAll { $0 == site }
+    for node in nodes.indices { nodes[node].engine.injectedFaults.disable(site) }
   }
 
   /// Returns how often the fault at `site` fired, over all past and current processes.
-  package func quirkCount(at site: Quirks.Site) -> Int {
-    let former = formerQuirks.reduce(0) { $0 + $1.count(of: site) }
-    return nodes.indices.reduce(former) { $0 + nodes[$1].engine.quirks.count(of: site) }
+  package func injectedFaultCount(at site: InjectedFaults.Site) -> Int {
+    let previous = previousInjectedFaults.reduce(0) { $0 + $1.count(of: site) }
+    return nodes.indices.reduce(previous) { $0 + nodes[$1].engine.injectedFaults.count(of: site) }
   }
 
   package func state(of node: Int) -> NodeState { nodes[node].state }

@@ -66,7 +66,7 @@
       guard let node else { return }
       // Read the status first, so that a node that closes during this call is published once more.
       let isClosed = node.status == .closed
-      var gone = meters
+      var staleMeters = meters
       for family in node.metrics.families where isWanted(family.name) {
         for sample in family.samples {
           let key = Key(name: family.name, labels: sample.labels)
@@ -74,15 +74,15 @@
           case .counter: increment(key, to: sample.value)
           case .gauge:
             meter(key).set(sample.value)
-            gone[key] = nil
+            staleMeters[key] = nil
           }
         }
       }
-      for (key, meter) in gone {
+      for (key, meter) in staleMeters {
         meter.destroy()
         meters[key] = nil
       }
-      if isClosed { end() }
+      if isClosed { destroyMetrics() }
     }
 
     /// Publishes regularly until the task is cancelled, and then once more.
@@ -105,8 +105,8 @@
     }
 
     /// Destroys all published metrics and releases the node.
-    private func end() {
-      for known in counters.values { known.counter.destroy() }
+    private func destroyMetrics() {
+      for entry in counters.values { entry.counter.destroy() }
       for meter in meters.values { meter.destroy() }
       counters = [:]
       meters = [:]
@@ -114,11 +114,11 @@
     }
 
     private func increment(_ key: Key, to value: Double) {
-      let known = counters[key]
+      let existing = counters[key]
       let counter =
-        known?.counter
+        existing?.counter
         ?? Counter(label: key.name, dimensions: dimensions(key), factory: factory)
-      let published = known?.published ?? 0
+      let published = existing?.published ?? 0
       // Increment even by zero, so that the backend exports the counter from the start.
       counter.increment(by: Int64(max(0, value - published)))
       counters[key] = (counter, max(value, published))
@@ -132,20 +132,20 @@
     }
 
     private func dimensions(_ key: Key) -> [(String, String)] {
-      (constantLabels + key.labels).map { ($0.name, Self.harmless($0.value)) }
+      (constantLabels + key.labels).map { ($0.name, Self.escaped($0.value)) }
     }
 
-    private static func harmless(_ value: String) -> String {
-      var harmless = ""
+    private static func escaped(_ value: String) -> String {
+      var escaped = ""
       for scalar in value.unicodeScalars {
         switch scalar {
         case "\"", "\\", "%", "\0"..."\u{1F}", "\u{7F}":
           let digits = String(scalar.value, radix: 16, uppercase: true)
-          harmless += digits.utf8.count == 1 ? "%0\(digits)" : "%\(digits)"
-        default: harmless.unicodeScalars.append(scalar)
+          escaped += digits.utf8.count == 1 ? "%0\(digits)" : "%\(digits)"
+        default: escaped.unicodeScalars.append(scalar)
         }
       }
-      return harmless
+      return escaped
     }
   }
 #endif

@@ -20,9 +20,9 @@ public final class VirtualCluster {
   public let seed: UInt64
   let simulation: Simulation
   private let configuration: GossipConfiguration
-  private var numbers: [String: Int] = [:]
+  private var indexByName: [String: Int] = [:]
   private var names: [String] = []
-  private(set) var programs: [VirtualProgram] = []
+  private(set) var handlers: [VirtualHandlers] = []
 
   /// Starts a cluster in which all nodes immediately join the first one.
   ///
@@ -42,10 +42,10 @@ public final class VirtualCluster {
     self.configuration = configuration
     self.network = network
     simulation = Simulation(seed: seed, conditions: try network.conditions(), checking: .limits)
-    simulation.judgesVerdicts = false
+    simulation.checksFalsePositives = false
     simulation.eventHandler = { [unowned self] observed in
       guard case .message(let event) = observed.event else { return }
-      programs[observed.node].take(event, at: observed.node, in: simulation)
+      handlers[observed.node].handle(event, at: observed.node, in: simulation)
     }
     for name in names { try start(name) }
   }
@@ -67,7 +67,7 @@ public final class VirtualCluster {
 extension VirtualCluster {
   /// All nodes, in the order in which they were first started.
   public var nodes: [VirtualNode] {
-    names.indices.map { VirtualNode(name: names[$0], number: $0, cluster: self) }
+    names.indices.map { VirtualNode(name: names[$0], index: $0, cluster: self) }
   }
 
   /// The node with this name.
@@ -75,10 +75,10 @@ extension VirtualCluster {
   /// - Throws: ``VirtualClusterError`` if there is none.
   public subscript(_ name: String) -> VirtualNode {
     get throws(VirtualClusterError) {
-      guard let number = numbers[name] else {
+      guard let index = indexByName[name] else {
         throw VirtualClusterError(.unknownNode, "no node “\(name)” was started; there are \(names)")
       }
-      return VirtualNode(name: name, number: number, cluster: self)
+      return VirtualNode(name: name, index: index, cluster: self)
     }
   }
 
@@ -99,7 +99,7 @@ extension VirtualCluster {
     guard 1...255 ~= name.utf8.count else {
       throw VirtualClusterError(.invalidValue, "a name has 1 to 255 bytes, not \(name.utf8.count)")
     }
-    guard numbers[name] == nil else {
+    guard indexByName[name] == nil else {
       throw VirtualClusterError(.nameInUse, "“\(name)” was started; restart() starts it again")
     }
     var configuration = configuration ?? self.configuration
@@ -110,21 +110,21 @@ extension VirtualCluster {
     }
     // Trim the label, as a real node does.
     configuration.label = configuration.label?.trimmed
-    let known = try seed.map { seed throws(VirtualClusterError) in try self[seed].number }
-    let number = simulation.add(name: name, configuration: configuration)
-    numbers[name] = number
+    let seedIndex = try seed.map { seed throws(VirtualClusterError) in try self[seed].index }
+    let index = simulation.add(name: name, configuration: configuration)
+    indexByName[name] = index
     names.append(name)
-    programs.append(VirtualProgram())
-    if let other = known ?? simulation.liveNodes.first(where: { $0 != number }) {
-      simulation.addSeeds(number, [other])
-      simulation.join(number, to: other)
+    handlers.append(VirtualHandlers())
+    if let other = seedIndex ?? simulation.liveNodes.first(where: { $0 != index }) {
+      simulation.addSeeds(index, [other])
+      simulation.join(index, to: other)
     }
-    return VirtualNode(name: name, number: number, cluster: self)
+    return VirtualNode(name: name, index: index, cluster: self)
   }
 
-  func numbers(of names: [String]) throws(VirtualClusterError) -> [Int] {
+  func indices(of names: [String]) throws(VirtualClusterError) -> [Int] {
     var found: [Int] = []
-    for name in names { found.append(try self[name].number) }
+    for name in names { found.append(try self[name].index) }
     return found
   }
 }
@@ -184,7 +184,7 @@ extension VirtualCluster {
     guard isMet else {
       throw VirtualClusterError(
         .timeIsUp,
-        "after \(duration) the condition does not hold\(dissent)"
+        "after \(duration) the condition does not hold\(divergenceSuffix)"
       )
     }
     return .nanoseconds(Int64(clamping: simulation.now.since(start)))
@@ -206,8 +206,8 @@ extension VirtualCluster {
     }
   }
 
-  private var dissent: String {
-    simulation.isConverged() ? "" : "; " + simulation.describeDissent()
+  private var divergenceSuffix: String {
+    simulation.isConverged() ? "" : "; " + simulation.describeDivergence()
   }
 }
 
@@ -241,16 +241,16 @@ extension VirtualCluster {
     from others: [String]? = nil,
     _ direction: CutDirection = .bothWays
   ) throws(VirtualClusterError) -> Cut {
-    let here = try numbers(of: names)
-    let there =
+    let nearSide = try indices(of: names)
+    let farSide =
       if let others {
-        try numbers(of: others)
+        try indices(of: others)
       } else {
-        simulation.nodeIndices.filter { !here.contains($0) }
+        simulation.nodeIndices.filter { !nearSide.contains($0) }
       }
     switch direction {
-    case .bothWays: return Cut(id: simulation.partition(here, from: there))
-    case .oneWay: return Cut(id: simulation.partitionOneWay(from: here, to: there))
+    case .bothWays: return Cut(id: simulation.partition(nearSide, from: farSide))
+    case .oneWay: return Cut(id: simulation.partitionOneWay(from: nearSide, to: farSide))
     }
   }
 

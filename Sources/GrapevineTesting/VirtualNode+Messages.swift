@@ -7,36 +7,36 @@ public final class VirtualCall {
   public fileprivate(set) var answers: [ClusterMessage] = []
   /// The members that won't answer, each with the reason.
   public fileprivate(set) var unanswered: [ClusterMessage.Failure] = []
-  private let count: Int
+  private let recipientCount: Int
 
-  fileprivate init(count: Int) {
-    self.count = count
+  fileprivate init(recipientCount: Int) {
+    self.recipientCount = recipientCount
   }
 
   /// Whether every recipient has answered or failed.
-  public var isFinished: Bool { answers.count + unanswered.count == count }
+  public var isFinished: Bool { answers.count + unanswered.count == recipientCount }
 }
 
 /// The message handlers and pending calls of a ``VirtualNode``; the handlers survive a restart.
-final class VirtualProgram {
+final class VirtualHandlers {
   fileprivate var listeners: [NameKey: [(ClusterMessage.Notice) -> Void]] = [:]
   fileprivate var responders: [NameKey: (ClusterMessage) throws -> [UInt8]] = [:]
   fileprivate var calls: [CallID: VirtualCall] = [:]
 
   /// Dispatches a message event, running handlers in a separate simulation step so that they can
   /// use the cluster.
-  func take(_ event: MessageEvent, at node: Int, in simulation: Simulation) {
+  func handle(_ event: MessageEvent, at node: Int, in simulation: Simulation) {
     let id = simulation.engine(at: node).localID
-    func tell(_ notice: ClusterMessage.Notice, on topic: String) {
+    func notify(_ notice: ClusterMessage.Notice, on topic: String) {
       for listener in listeners[NameKey(name: topic)] ?? [] {
-        simulation.plan(at: simulation.now, for: node) {
+        simulation.schedule(at: simulation.now, for: node) {
           if $0.state(of: node).isAlive, $0.engine(at: node).localID == id { listener(notice) }
         }
       }
     }
     switch event {
-    case .broadcast(let message): tell(.message(message), on: message.topic)
-    case .missed(let count, let topic, _): tell(.missed(count: count), on: topic)
+    case .broadcast(let message): notify(.message(message), on: message.topic)
+    case .missed(let count, let topic, _): notify(.missed(count: count), on: topic)
     case .call(let call): simulation.respond(to: call, at: node) { self.response(to: call) }
     case .progress: break
     case .outcome(let id, let outcome):
@@ -53,7 +53,7 @@ final class VirtualProgram {
     guard call.isQuestion else {
       guard let listeners = listeners[topic] else { return .noListener }
       for listener in listeners { listener(.message(call.message)) }
-      return .taken
+      return .accepted
     }
     do {
       return try responders[topic].map { .answer(try $0(call.message)) } ?? .noListener
@@ -72,7 +72,7 @@ extension VirtualNode {
     _ handler: @escaping (ClusterMessage) -> Void,
     onMissed: @escaping (_ count: Int) -> Void = { _ in }
   ) {
-    program.listeners[NameKey(name: topic), default: []].append { notice in
+    handlers.listeners[NameKey(name: topic), default: []].append { notice in
       switch notice {
       case .message(let message): handler(message)
       case .missed(let count): onMissed(count)
@@ -85,7 +85,7 @@ extension VirtualNode {
     _ topic: String,
     _ handler: @escaping (ClusterMessage) throws -> some ClusterMessage.Payload
   ) {
-    program.responders[NameKey(name: topic)] = { try handler($0).payloadBytes }
+    handlers.responders[NameKey(name: topic)] = { try handler($0).payloadBytes }
   }
 
   /// Sends a message to all live members, this node included.
@@ -125,9 +125,9 @@ extension VirtualNode {
   }
 
   /// The message counters of the node's current process, excluding the counters of receiver queues.
-  public var messageMetrics: ClusterMessage.Metrics { simulation.engine(at: number).messageMetrics }
+  public var messageMetrics: ClusterMessage.Metrics { simulation.engine(at: index).messageMetrics }
 
-  private var program: VirtualProgram { cluster.programs[number] }
+  private var handlers: VirtualHandlers { cluster.handlers[index] }
 
   private func call(
     _ kind: CallMessage.Kind,
@@ -138,9 +138,9 @@ extension VirtualNode {
   ) throws(VirtualClusterError) -> VirtualCall {
     try withEngine { engine, now in
       let end = now + timeout
-      let begun = try engine.call(kind, bytes, on: topic, to: names, deadline: end, now: now)
-      let call = VirtualCall(count: begun.members.count)
-      if !call.isFinished { program.calls[begun.id] = call }
+      let started = try engine.call(kind, bytes, on: topic, to: names, deadline: end, now: now)
+      let call = VirtualCall(recipientCount: started.members.count)
+      if !call.isFinished { handlers.calls[started.id] = call }
       return call
     }
   }
@@ -150,7 +150,7 @@ extension VirtualNode {
   ) throws(VirtualClusterError) -> Value {
     try requireRunning()
     do {
-      return try simulation.mutate(number) { engine, now in Result { try body(&engine, now) } }
+      return try simulation.mutate(index) { engine, now in Result { try body(&engine, now) } }
         .get()
     } catch {
       throw VirtualClusterError(.invalidValue, "\(name): \(error)")

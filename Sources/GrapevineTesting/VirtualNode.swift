@@ -5,12 +5,12 @@ import GrapevineSimulation
 public struct VirtualNode {
   /// The node's name.
   public let name: String
-  let number: Int
+  let index: Int
   let cluster: VirtualCluster
 
-  init(name: String, number: Int, cluster: VirtualCluster) {
+  init(name: String, index: Int, cluster: VirtualCluster) {
     self.name = name
-    self.number = number
+    self.index = index
     self.cluster = cluster
   }
 
@@ -21,7 +21,7 @@ public struct VirtualNode {
 
 extension VirtualNode {
   /// The node's identity; each restart has a higher generation.
-  public var id: MemberID { simulation.engine(at: number).localID }
+  public var id: MemberID { simulation.engine(at: index).localID }
 
   /// Sets `key` to `value`.
   ///
@@ -49,7 +49,7 @@ extension VirtualNode {
   public func update(_ changes: [Change]) throws(VirtualClusterError) -> Version {
     try requireRunning()
     do {
-      return try simulation.update(number, changes)
+      return try simulation.update(index, changes)
     } catch {
       throw VirtualClusterError(.invalidValue, "\(name): \(error)")
     }
@@ -58,42 +58,42 @@ extension VirtualNode {
   /// All members as this node sees them, itself included, sorted by name.
   ///
   /// For a node that is not running, this is its last view.
-  public var members: [Member] { simulation.members(of: number) }
+  public var members: [Member] { simulation.members(of: index) }
 
   /// The names of the members that this node considers live, itself included, sorted.
   public var liveNames: [String] { members.filter(\.isLive).map(\.name) }
 
   /// Returns this node's view of the member `name`; nil if the member is unknown.
-  public func member(named name: String) -> Member? { simulation.member(named: name, at: number) }
+  public func member(named name: String) -> Member? { simulation.member(named: name, at: index) }
 
   /// Returns the value of `key` of the member `name` as this node sees it; nil if there is none.
   public func text(of key: String, member name: String) -> String? {
-    simulation.engine(at: number).entry(key, of: name)?.text
+    simulation.engine(at: index).entry(key, of: name)?.text
   }
 
   /// The node's latest 4,096 events about other members.
   public var events: [Event] {
-    simulation.events(of: number).compactMap { observed in
+    simulation.events(of: index).compactMap { observed in
       if case .member(let event) = observed.event { event } else { nil }
     }
   }
 
   /// The protocol counters of the node's current process.
-  public var counters: GossipMetrics { simulation.engine(at: number).metrics }
+  public var counters: GossipMetrics { simulation.engine(at: index).metrics }
 }
 
 // MARK: Lifecycle
 
 extension VirtualNode {
   /// Whether the node's process exists, even if it is paused.
-  public var isAlive: Bool { simulation.state(of: number).isAlive }
+  public var isAlive: Bool { simulation.state(of: index).isAlive }
 
   /// Kills the process without notifying other nodes.
   ///
   /// - Throws: ``VirtualClusterError`` if there is no process.
   public func crash() throws(VirtualClusterError) {
     guard isAlive else { throw notRunning() }
-    simulation.crash(number, .process)
+    simulation.crash(index, .process)
   }
 
   /// Kills the process and its host, so connection attempts time out instead of being refused.
@@ -101,7 +101,7 @@ extension VirtualNode {
   /// - Throws: ``VirtualClusterError`` if there is no process.
   public func crashHost() throws(VirtualClusterError) {
     guard isAlive else { throw notRunning() }
-    simulation.crash(number, .host)
+    simulation.crash(index, .host)
   }
 
   /// Restarts the node after a crash, with a higher generation and no state.
@@ -113,10 +113,10 @@ extension VirtualNode {
     guard !isAlive else {
       throw VirtualClusterError(.stillRunning, "“\(name)” runs; crash() it first")
     }
-    simulation.restart(number, generation: id.generation + 1)
-    guard let other = simulation.liveNodes.first(where: { $0 != number }) else { return }
-    simulation.addSeeds(number, [other])
-    simulation.join(number, to: other)
+    simulation.restart(index, generation: id.generation + 1)
+    guard let other = simulation.liveNodes.first(where: { $0 != index }) else { return }
+    simulation.addSeeds(index, [other])
+    simulation.join(index, to: other)
   }
 
   /// Makes the node leave the cluster; its process continues until ``crash()``.
@@ -124,8 +124,8 @@ extension VirtualNode {
   /// - Throws: ``VirtualClusterError`` if the node is not running.
   public func leave() throws(VirtualClusterError) {
     try requireRunning()
-    guard !simulation.hasLeft(number) else { return }
-    simulation.leave(number)
+    guard !simulation.hasLeft(index) else { return }
+    simulation.leave(index)
   }
 
   /// Suspends the process, as `SIGSTOP` does.
@@ -133,25 +133,25 @@ extension VirtualNode {
   /// - Throws: ``VirtualClusterError`` if the node is not running.
   public func pause() throws(VirtualClusterError) {
     try requireRunning()
-    simulation.pause(number)
+    simulation.pause(index)
   }
 
   /// Resumes a paused process.
   ///
   /// - Throws: ``VirtualClusterError`` if the node is not paused.
   public func resume() throws(VirtualClusterError) {
-    guard simulation.state(of: number) == .paused else {
+    guard simulation.state(of: index) == .paused else {
       throw VirtualClusterError(.notPaused, "“\(name)” does not sleep")
     }
-    simulation.resume(number)
+    simulation.resume(index)
   }
 
   func requireRunning() throws(VirtualClusterError) {
-    guard simulation.state(of: number) == .running else { throw notRunning() }
+    guard simulation.state(of: index) == .running else { throw notRunning() }
   }
 
   private func notRunning() -> VirtualClusterError {
-    let state = simulation.state(of: number) == .paused ? "sleeps" : "has crashed"
+    let state = simulation.state(of: index) == .paused ? "sleeps" : "has crashed"
     return VirtualClusterError(.notRunning, "“\(name)” \(state)")
   }
 }

@@ -3,7 +3,7 @@ internal import Glibc
 /// A stream's send queue: byte chunks in FIFO order, of which the first may be partly sent.
 struct ChunkQueue {
   /// The maximum number of chunks per system call; with full frames, that is over 256 KiB.
-  private static let pieceLimit = 16
+  private static let vectorLimit = 16
 
   private var chunks: [[UInt8]] = []
   /// The index of the first unsent chunk; earlier chunks are empty and are removed lazily.
@@ -29,14 +29,14 @@ extension ChunkQueue {
   mutating func removeFirst(_ count: Int) {
     precondition(count <= byteCount, "\(count) bytes went of \(byteCount)")
     byteCount -= count
-    var left = count
-    while left > 0 {
-      let rest = chunks[firstIndex].count - firstOffset
-      guard left >= rest else {
-        firstOffset += left
+    var remaining = count
+    while remaining > 0 {
+      let unsentInChunk = chunks[firstIndex].count - firstOffset
+      guard remaining >= unsentInChunk else {
+        firstOffset += remaining
         break
       }
-      left -= rest
+      remaining -= unsentInChunk
       chunks[firstIndex] = []
       firstIndex += 1
       firstOffset = 0
@@ -47,38 +47,38 @@ extension ChunkQueue {
   }
 
   /// Calls `body` with I/O vectors for the first chunks and with their total size in bytes.
-  func withPieces<Result, Failure: Error>(
+  func withIOVectors<Result, Failure: Error>(
     _ body: (UnsafeMutableBufferPointer<iovec>, Int) throws(Failure) -> Result
   ) throws(Failure) -> Result {
-    var pieces: [iovec] = []
-    pieces.reserveCapacity(Self.pieceLimit)
-    return try withPieces(from: firstIndex, offset: firstOffset, size: 0, &pieces, body)
+    var vectors: [iovec] = []
+    vectors.reserveCapacity(Self.vectorLimit)
+    return try withIOVectors(from: firstIndex, offset: firstOffset, size: 0, &vectors, body)
   }
 
   /// Appends one chunk's I/O vector, then recurses while that chunk's pointer is still valid.
-  private func withPieces<Result, Failure: Error>(
+  private func withIOVectors<Result, Failure: Error>(
     from index: Int,
     offset: Int,
     size: Int,
-    _ pieces: inout [iovec],
+    _ vectors: inout [iovec],
     _ body: (UnsafeMutableBufferPointer<iovec>, Int) throws(Failure) -> Result
   ) throws(Failure) -> Result {
-    guard index < chunks.count, pieces.count < Self.pieceLimit else {
-      return try pieces.withUnsafeMutableBufferPointer { (vectors) throws(Failure) in
-        try body(vectors, size)
+    guard index < chunks.count, vectors.count < Self.vectorLimit else {
+      return try vectors.withUnsafeMutableBufferPointer { (buffer) throws(Failure) in
+        try body(buffer, size)
       }
     }
     return try chunks[index].withUnsafeBufferPointer { (bytes) throws(Failure) in
       let piece = UnsafeRawBufferPointer(bytes)[offset...]
       let start = UnsafeRawBufferPointer(rebasing: piece).baseAddress
-      pieces.append(
+      vectors.append(
         iovec(iov_base: UnsafeMutableRawPointer(mutating: start), iov_len: piece.count)
       )
-      return try withPieces(
+      return try withIOVectors(
         from: index + 1,
         offset: 0,
         size: size + piece.count,
-        &pieces,
+        &vectors,
         body
       )
     }

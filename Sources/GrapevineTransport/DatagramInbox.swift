@@ -15,7 +15,7 @@ package final class DatagramInbox {
   private static let slotStride = slotSize + 64
 
   private let bytes: UnsafeMutablePointer<UInt8>
-  private let pieces: UnsafeMutablePointer<iovec>
+  private let vectors: UnsafeMutablePointer<iovec>
   private let addresses: UnsafeMutablePointer<sockaddr_in6>
   private let messages: UnsafeMutableBufferPointer<grapevine_message>
 
@@ -24,15 +24,15 @@ package final class DatagramInbox {
 
   package init() {
     bytes = .allocate(capacity: Self.capacity * Self.slotStride)
-    pieces = .allocate(capacity: Self.capacity)
+    vectors = .allocate(capacity: Self.capacity)
     addresses = .allocate(capacity: Self.capacity)
     messages = .allocate(capacity: Self.capacity)
     addresses.initialize(repeating: sockaddr_in6(), count: Self.capacity)
     for index in 0..<Self.capacity {
       let slot = iovec(iov_base: bytes + index * Self.slotStride, iov_len: Self.slotSize)
-      (pieces + index).initialize(to: slot)
+      (vectors + index).initialize(to: slot)
       var message = grapevine_message()
-      message.header.msg_iov = pieces + index
+      message.header.msg_iov = vectors + index
       message.header.msg_iovlen = 1
       message.header.msg_name = UnsafeMutableRawPointer(addresses + index)
       messages.initializeElement(at: index, to: message)
@@ -42,7 +42,7 @@ package final class DatagramInbox {
   deinit {
     messages.deallocate()
     addresses.deallocate()
-    pieces.deallocate()
+    vectors.deallocate()
     bytes.deallocate()
   }
 }

@@ -7,7 +7,7 @@ package final class DatagramOutbox {
   /// The maximum number of datagrams per system call.
   package static let batchSize = 64
   /// The largest capacity that an emptied arena keeps, so that a rare large batch frees its memory.
-  private static let keptArenaSize = 256 * 1_024
+  private static let retainedCapacityLimit = 256 * 1_024
 
   /// The bytes of all datagrams, back to back.
   private var arena: [UInt8] = []
@@ -15,19 +15,19 @@ package final class DatagramOutbox {
   private var spareArena: [UInt8] = []
   private var entries: [(destination: Endpoint, end: Int)] = []
 
-  private let pieces: UnsafeMutablePointer<iovec>
+  private let vectors: UnsafeMutablePointer<iovec>
   private let addresses: UnsafeMutablePointer<sockaddr_in6>
   private let messages: UnsafeMutableBufferPointer<grapevine_message>
 
   package init() {
-    pieces = .allocate(capacity: Self.batchSize)
+    vectors = .allocate(capacity: Self.batchSize)
     addresses = .allocate(capacity: Self.batchSize)
     messages = .allocate(capacity: Self.batchSize)
-    pieces.initialize(repeating: iovec(), count: Self.batchSize)
+    vectors.initialize(repeating: iovec(), count: Self.batchSize)
     addresses.initialize(repeating: sockaddr_in6(), count: Self.batchSize)
     for index in 0..<Self.batchSize {
       var message = grapevine_message()
-      message.header.msg_iov = pieces + index
+      message.header.msg_iov = vectors + index
       message.header.msg_iovlen = 1
       message.header.msg_name = UnsafeMutableRawPointer(addresses + index)
       messages.initializeElement(at: index, to: message)
@@ -37,7 +37,7 @@ package final class DatagramOutbox {
   deinit {
     messages.deallocate()
     addresses.deallocate()
-    pieces.deallocate()
+    vectors.deallocate()
   }
 }
 
@@ -74,7 +74,7 @@ extension DatagramOutbox {
       }
       start = end
     }
-    old.removeAll(keepingCapacity: old.capacity <= Self.keptArenaSize)
+    old.removeAll(keepingCapacity: old.capacity <= Self.retainedCapacityLimit)
     spareArena = old
   }
 
@@ -111,7 +111,7 @@ extension DatagramOutbox {
   /// Discards all datagrams.
   package func removeAll() {
     entries.removeAll(keepingCapacity: true)
-    arena.removeAll(keepingCapacity: arena.capacity <= Self.keptArenaSize)
+    arena.removeAll(keepingCapacity: arena.capacity <= Self.retainedCapacityLimit)
   }
 
   private func fillVectors(
@@ -122,8 +122,8 @@ extension DatagramOutbox {
     var start = range.lowerBound == 0 ? 0 : entries[range.lowerBound - 1].end
     for (slot, index) in range.enumerated() {
       let entry = entries[index]
-      pieces[slot].iov_base = bytes.baseAddress.map { UnsafeMutableRawPointer($0 + start) }
-      pieces[slot].iov_len = entry.end - start
+      vectors[slot].iov_base = bytes.baseAddress.map { UnsafeMutableRawPointer($0 + start) }
+      vectors[slot].iov_len = entry.end - start
       messages[slot].header.msg_namelen =
         entry.destination.write(to: addresses + slot, isIPv6: socket.isIPv6)
       start = entry.end
@@ -140,12 +140,12 @@ extension DatagramOutbox {
     do {
       let batch = UnsafeMutableBufferPointer(rebasing: messages[..<count])
       if let sent = try System.send(socket.descriptor, batch) { return sent }
-      metrics.sendsWithoutRoom += count
+      metrics.sendsBufferFull += count
       return count
     } catch {
       // The error applies only to the first datagram; the next call retries the rest.
       metrics.countFailedSend(error)
-      socket.noteFailedSend(error)
+      socket.recordFailedSend(error)
       if error.code == EMSGSIZE { sendInFragments(through: socket, &metrics) }
       return 1
     }
@@ -159,7 +159,7 @@ extension DatagramOutbox {
     defer { socket.setMayFragment(false) }
     do {
       let first = UnsafeMutableBufferPointer(rebasing: messages[..<1])
-      if try System.send(socket.descriptor, first) == nil { metrics.sendsWithoutRoom += 1 }
+      if try System.send(socket.descriptor, first) == nil { metrics.sendsBufferFull += 1 }
     } catch {
       // `sendBatch` has already counted this datagram as too large.
       if error.code != EMSGSIZE { metrics.countFailedSend(error) }

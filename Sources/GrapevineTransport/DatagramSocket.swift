@@ -16,7 +16,7 @@ package final class DatagramSocket: Sendable {
   /// The address that the socket is bound to; the port is never zero.
   package let boundEndpoint: Endpoint
   /// Whether a send has failed with `EPIPE`, the only sign of a shutdown of just the sending side.
-  private let isShutForSending = Atomic<Bool>(false)
+  private let isSendingShutDown = Atomic<Bool>(false)
 
   /// The requested size of the kernel's send and receive buffers; the kernel may grant less.
   private static let kernelBufferSize: CInt = 1 << 20
@@ -27,7 +27,7 @@ package final class DatagramSocket: Sendable {
   /// further datagrams, even if the old one is still open somewhere.
   package init(
     bind endpoint: Endpoint,
-    inPlaceOf old: DatagramSocket? = nil
+    replacing old: DatagramSocket? = nil
   ) throws(SystemError) {
     let descriptor = try System.socket(for: endpoint, type: System.datagramType)
     Self.enlargeBuffers(of: descriptor, isIPv6: endpoint.isIPv6)
@@ -73,11 +73,13 @@ package final class DatagramSocket: Sendable {
   /// a privileged process has set. So the request is tried on a scratch socket first. Errors are
   /// ignored: a small buffer only loses packets in a burst, as any network can.
   private static func enlargeBuffers(of descriptor: borrowing Descriptor, isIPv6: Bool) {
-    guard let trial = try? System.socket(isIPv6: isIPv6, type: System.datagramType) else { return }
+    guard let scratch = try? System.socket(isIPv6: isIPv6, type: System.datagramType) else {
+      return
+    }
     for buffer in [SO_RCVBUF, SO_SNDBUF] {
-      try? System.setOption(trial, SOL_SOCKET, buffer, to: kernelBufferSize)
-      guard let possible = try? System.option(trial, SOL_SOCKET, buffer),
-        let present = try? System.option(descriptor, SOL_SOCKET, buffer), possible > present
+      try? System.setOption(scratch, SOL_SOCKET, buffer, to: kernelBufferSize)
+      guard let granted = try? System.option(scratch, SOL_SOCKET, buffer),
+        let current = try? System.option(descriptor, SOL_SOCKET, buffer), granted > current
       else { continue }
       try? System.setOption(descriptor, SOL_SOCKET, buffer, to: kernelBufferSize)
     }
@@ -100,18 +102,18 @@ extension DatagramSocket {
   }
 
   /// Records a send error that shows that the socket was shut down.
-  func noteFailedSend(_ error: SystemError) {
+  func recordFailedSend(_ error: SystemError) {
     guard error.code == EPIPE else { return }
-    isShutForSending.store(true, ordering: .relaxed)
+    isSendingShutDown.store(true, ordering: .relaxed)
   }
 
   /// Whether the socket still works, that is, has not been shut down or lost its port.
   ///
   /// `ss -K`, or another process with a duplicate of the descriptor, can cause either. A shutdown
   /// of only the sending side goes unnoticed until a send fails.
-  package var isSound: Bool {
+  package var isUsable: Bool {
     guard substitute == nil else { return true }
-    return !isShutForSending.load(ordering: .relaxed) && !System.hasHungUp(descriptor)
+    return !isSendingShutDown.load(ordering: .relaxed) && !System.hasHungUp(descriptor)
       && (try? System.boundEndpoint(of: descriptor)) == boundEndpoint
   }
 }

@@ -22,7 +22,7 @@ extension DeadlineHeap {
       guard deadline != .never else { return }
       nodes.append((deadline, client))
       positions[client] = nodes.count - 1
-      moveUp(nodes.count - 1)
+      siftUp(nodes.count - 1)
       return
     }
     guard deadline != .never else {
@@ -30,8 +30,8 @@ extension DeadlineHeap {
       return
     }
     nodes[position].deadline = deadline
-    moveUp(position)
-    moveDown(position)
+    siftUp(position)
+    siftDown(position)
   }
 
   /// Removes and returns a client whose deadline is at or before `now`; nil if there is none.
@@ -47,11 +47,11 @@ extension DeadlineHeap {
     swapNodes(position, nodes.count - 1)
     positions[nodes.removeLast().client] = nil
     guard position < nodes.count else { return }
-    moveUp(position)
-    moveDown(position)
+    siftUp(position)
+    siftDown(position)
   }
 
-  private mutating func moveUp(_ start: Int) {
+  private mutating func siftUp(_ start: Int) {
     var position = start
     while position > 0 {
       let parent = (position - 1) / 2
@@ -61,7 +61,7 @@ extension DeadlineHeap {
     }
   }
 
-  private mutating func moveDown(_ start: Int) {
+  private mutating func siftDown(_ start: Int) {
     var position = start
     while true {
       let left = 2 * position + 1

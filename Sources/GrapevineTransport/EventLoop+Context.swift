@@ -23,7 +23,7 @@ extension EventLoop {
       var generation: UInt32 = 0
       var owner: (client: any EventLoopClient, id: ClientID, source: UInt64)?
       /// The in-memory stream that supplies the readiness; nil if epoll's own events apply.
-      var end: (any SubstituteStream)?
+      var substituteStream: (any SubstituteStream)?
     }
 
     private struct Client {
@@ -62,21 +62,21 @@ extension EventLoop.Context {
     let index = freeSlots.popLast() ?? slots.count
     if index == slots.count { slots.append(Slot()) }
     let id = RegistrationID(slot: index, generation: slots[index].generation)
-    let told = socket.end == nil ? interest : .readable
+    let epollInterest = socket.substituteStream == nil ? interest : .readable
     do {
-      if socket.isForStreams {
-        try shared.streams.add(socket.rawDescriptor, told, as: id)
+      if socket.isStreamSocket {
+        try shared.streamEpoll.add(socket.rawDescriptor, epollInterest, as: id)
       } else {
-        try shared.epoll.add(socket.rawDescriptor, told, as: id)
+        try shared.epoll.add(socket.rawDescriptor, epollInterest, as: id)
       }
     } catch {
       freeSlots.append(index)
       throw error
     }
     slots[index].owner = (owner, client, source)
-    slots[index].end = socket.end
+    slots[index].substituteStream = socket.substituteStream
     clients[client]?.registrationCount += 1
-    socket.end?.watch(interest)
+    socket.substituteStream?.watch(interest)
     return id
   }
 
@@ -86,10 +86,10 @@ extension EventLoop.Context {
     of socket: some WatchedSocket,
     _ id: RegistrationID
   ) {
-    if let end = socket.end { return end.watch(interest) }
+    if let end = socket.substituteStream { return end.watch(interest) }
     do {
-      if socket.isForStreams {
-        try shared.streams.modify(socket.rawDescriptor, interest, as: id)
+      if socket.isStreamSocket {
+        try shared.streamEpoll.modify(socket.rawDescriptor, interest, as: id)
       } else {
         try shared.epoll.modify(socket.rawDescriptor, interest, as: id)
       }
@@ -104,8 +104,8 @@ extension EventLoop.Context {
       preconditionFailure("\(id) was ended before")
     }
     do {
-      if socket.isForStreams {
-        try shared.streams.remove(socket.rawDescriptor, id)
+      if socket.isStreamSocket {
+        try shared.streamEpoll.remove(socket.rawDescriptor, id)
       } else {
         try shared.epoll.remove(socket.rawDescriptor, id)
       }
@@ -114,7 +114,7 @@ extension EventLoop.Context {
     }
     clients[owner.id]?.registrationCount -= 1
     slots[id.slot].owner = nil
-    slots[id.slot].end = nil
+    slots[id.slot].substituteStream = nil
     slots[id.slot].generation &+= 1
     freeSlots.append(id.slot)
   }
@@ -130,7 +130,7 @@ extension EventLoop.Context {
     do {
       try client.attach(to: self, as: id)
     } catch {
-      forget(id)
+      removeRecord(id)
       throw error
     }
   }
@@ -138,7 +138,7 @@ extension EventLoop.Context {
   func remove(_ id: ClientID) {
     guard let record = clients[id] else { return }
     record.client.detach(from: self)
-    forget(id)
+    removeRecord(id)
   }
 
   func poke(_ id: ClientID) {
@@ -157,11 +157,11 @@ extension EventLoop.Context {
     guard id.slot < slots.count, slots[id.slot].generation == id.generation,
       let owner = slots[id.slot].owner
     else { return }
-    let end = slots[id.slot].end
-    owner.client.ready(owner.source, end?.readiness ?? readiness, in: self)
+    let stream = slots[id.slot].substituteStream
+    owner.client.ready(owner.source, stream?.readiness ?? readiness, in: self)
   }
 
-  private func forget(_ id: ClientID) {
+  private func removeRecord(_ id: ClientID) {
     let record = clients.removeValue(forKey: id)
     deadlines.set(.never, for: id)
     precondition(

@@ -21,7 +21,7 @@ package final class EventLoop: Sendable {
   }
 
   deinit {
-    shared.submit(.ownerLeft)
+    shared.submit(.ownerReleased)
   }
 }
 
@@ -61,12 +61,12 @@ extension EventLoop {
   }
 
   /// Returns an empty outbox from the pool, for use outside the loop's thread.
-  package func takeOutbox() -> DatagramOutbox {
+  package func acquireOutbox() -> DatagramOutbox {
     spareOutboxes.withLock { $0.popLast() } ?? DatagramOutbox()
   }
 
   /// Returns an emptied outbox to the pool.
-  package func giveBack(_ outbox: DatagramOutbox) {
+  package func releaseOutbox(_ outbox: DatagramOutbox) {
     spareOutboxes.withLock { boxes in
       if boxes.count < Self.spareOutboxLimit { boxes.append(outbox) }
     }
@@ -85,7 +85,7 @@ enum LoopCommand: Sendable {
   case add(any EventLoopClient, ClientID, Locked<Result<Void, SystemError>?>)
   case remove(ClientID, Locked<Bool>?)
   case poke(ClientID)
-  case ownerLeft
+  case ownerReleased
 }
 
 extension EventLoop {
@@ -95,12 +95,12 @@ extension EventLoop {
     /// A nested epoll instance for listeners and connections, registered with ``epoll``.
     ///
     /// It is separate so that many busy datagram sockets can't starve the streams.
-    let streams: Epoll
+    let streamEpoll: Epoll
     let timer: Descriptor
     private let wakeUp: Descriptor
     private let commands = Locked<[LoopCommand]>([])
     /// Whether `commands` is non-empty; can be read without the lock.
-    private let isAsked = Atomic<Bool>(false)
+    private let hasPendingCommands = Atomic<Bool>(false)
     /// Whether the thread is blocked or about to block, and so must be woken through `wakeUp`.
     private let isAsleep = Atomic<Bool>(false)
     private let threadID = Atomic<UInt>(0)
@@ -112,12 +112,12 @@ extension EventLoop {
 
     init() throws(SystemError) {
       epoll = try Epoll()
-      streams = try Epoll()
+      streamEpoll = try Epoll()
       timer = try System.makeTimer()
       wakeUp = try System.makeEventCounter()
       try epoll.addSignal(wakeUp, as: Self.wakeUpRegistration)
       try epoll.addSignal(timer, as: Self.timerRegistration)
-      try epoll.add(streams, as: Self.streamsRegistration)
+      try epoll.add(streamEpoll, as: Self.streamsRegistration)
     }
 
     var isCurrent: Bool { threadID.load(ordering: .relaxed) == NativeThread.currentID }
@@ -135,7 +135,7 @@ extension EventLoop {
     func submit(_ command: LoopCommand) {
       commands.withLock {
         $0.append(command)
-        isAsked.store(true, ordering: .relaxed)
+        hasPendingCommands.store(true, ordering: .relaxed)
       }
       guard isAsleep.exchange(false, ordering: .acquiringAndReleasing) else { return }
       do {
@@ -146,13 +146,13 @@ extension EventLoop {
     }
 
     /// Whether commands are pending; a thread always sees the commands that it submitted itself.
-    var hasCommands: Bool { isAsked.load(ordering: .relaxed) }
+    var hasCommands: Bool { hasPendingCommands.load(ordering: .relaxed) }
 
     /// Moves all commands into an empty array by swapping, so that both buffers are reused.
-    func takeCommands(into taken: inout [LoopCommand]) {
+    func drainCommands(into drained: inout [LoopCommand]) {
       commands.withLock {
-        swap(&$0, &taken)
-        isAsked.store(false, ordering: .relaxed)
+        swap(&$0, &drained)
+        hasPendingCommands.store(false, ordering: .relaxed)
       }
     }
 
@@ -167,7 +167,7 @@ extension EventLoop {
       return false
     }
 
-    func wokeUp() {
+    func markAwake() {
       isAsleep.store(false, ordering: .relaxed)
     }
   }

@@ -20,15 +20,15 @@ package struct IPv6AddressTable: Sendable {
   /// All numbers are hexadecimal.
   package init(_ text: String) {
     for line in text.split(separator: "\n") {
-      let words = line.split(separator: " ")
-      guard words.count == 6, words[0].utf8.count == 32,
-        let high = UInt64(words[0].prefix(16), radix: 16),
-        let low = UInt64(words[0].suffix(16), radix: 16),
-        let interface = UInt32(words[1], radix: 16), let flags = UInt8(words[4], radix: 16)
+      let fields = line.split(separator: " ")
+      guard fields.count == 6, fields[0].utf8.count == 32,
+        let high = UInt64(fields[0].prefix(16), radix: 16),
+        let low = UInt64(fields[0].suffix(16), radix: 16),
+        let interface = UInt32(fields[1], radix: 16), let flags = UInt8(fields[4], radix: 16)
       else { continue }
       entries.append(
         Entry(
-          name: String(words[5]),
+          name: String(fields[5]),
           endpoint: Endpoint(ipv6: high, low, scope: interface, port: 0),
           isPreferred: flags & Self.unpreferredFlags == 0
         )

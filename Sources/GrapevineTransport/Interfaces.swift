@@ -113,14 +113,15 @@ package enum Interfaces {
   /// because peers can't tell which link is meant.
   package static func preferredAddress(
     of addresses: [InterfaceAddress],
-    waysOut: WaysOut = WaysOut()
+    defaultRoutes: DefaultRoutes = DefaultRoutes()
   ) -> Endpoint? {
     var best: (endpoint: Endpoint, rank: Int)?
     for address in addresses where address.isUsable {
       let endpoint = address.endpoint
-      let leadsOut = waysOut.contain(address)
-      let rank = 4 * endpoint.reach + (address.isPreferred ? 2 : 0) + (leadsOut ? 1 : 0)
-      if rank > best?.rank ?? -1 || rank == best?.rank && endpoint.reach < 3 {
+      let hasDefaultRoute = defaultRoutes.usesInterface(of: address)
+      let rank =
+        4 * endpoint.reachability + (address.isPreferred ? 2 : 0) + (hasDefaultRoute ? 1 : 0)
+      if rank > best?.rank ?? -1 || rank == best?.rank && endpoint.reachability < 3 {
         best = (endpoint, rank)
       }
     }
@@ -139,18 +140,18 @@ package enum Interfaces {
   ) throws(NoUsableAddress) -> Endpoint {
     var best: Endpoint?
     for name in names {
-      let own = preferredAddress(of: addresses.filter { $0.name == name })
-      if let own, own.reach > best?.reach ?? -1 { best = own }
+      let candidate = preferredAddress(of: addresses.filter { $0.name == name })
+      if let candidate, candidate.reachability > best?.reachability ?? -1 { best = candidate }
     }
     if let best { return best }
     throw NoUsableAddress(
       failures: names.map { name in
-        let own = addresses.filter { $0.name == name }
+        let assigned = addresses.filter { $0.name == name }
         let reason =
-          own.isEmpty
+          assigned.isEmpty
           ? "there is no such interface, or it has no address"
-          : own.contains(where: \.isUp)
-            ? "it has none but \(own.map(\.endpoint.address).joined(separator: " and "))"
+          : assigned.contains(where: \.isUp)
+            ? "it has none but \(assigned.map(\.endpoint.address).joined(separator: " and "))"
             : "it is down"
         return (name, reason)
       }
@@ -168,7 +169,7 @@ extension InterfaceAddress {
 
 extension Endpoint {
   /// The address's rank from 0 to 3: routable beats link-local, and then IPv4 beats IPv6.
-  fileprivate var reach: Int { (isLinkLocal ? 0 : 2) + (isIPv6 ? 0 : 1) }
+  fileprivate var reachability: Int { (isLinkLocal ? 0 : 2) + (isIPv6 ? 0 : 1) }
 }
 
 /// The error that none of the named interfaces has an address that peers can reach.

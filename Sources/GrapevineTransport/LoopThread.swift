@@ -8,7 +8,7 @@ final class LoopThread {
   private let events: UnsafeMutableBufferPointer<epoll_event>
   private let streamEvents: UnsafeMutableBufferPointer<epoll_event>
   /// The number of client callbacks since the streams were last polled.
-  private var callCount = 0
+  private var callbackCount = 0
   private var commands: [LoopCommand] = []
   private var hasOwner = true
   /// The timer's expiry; a timer that is set earlier than needed is not rearmed.
@@ -17,7 +17,7 @@ final class LoopThread {
   /// The maximum number of events per iteration; further events wait for the next one.
   private static let eventLimit = 128
   /// The maximum number of datagram and deadline callbacks between two polls of the streams.
-  private static let callLimit = 32
+  private static let callbackLimit = 32
 
   init(_ shared: EventLoop.Shared) {
     self.shared = shared
@@ -37,7 +37,7 @@ extension LoopThread {
   func run() {
     shared.adoptThread()
     while true {
-      obeyCommands()
+      runCommands()
       guard hasOwner || context.clientCount > 0 else { return }
       let now = MonotonicClock.now()
       fireDeadlines(at: now)
@@ -46,9 +46,9 @@ extension LoopThread {
   }
 
   /// Runs the pending commands; called after every callback, since a callback may remove a client.
-  private func obeyCommands() {
+  private func runCommands() {
     guard shared.hasCommands else { return }
-    shared.takeCommands(into: &commands)
+    shared.drainCommands(into: &commands)
     for command in commands {
       switch command {
       case .add(let client, let id, let reply):
@@ -59,7 +59,7 @@ extension LoopThread {
         reply?.withLockNotifying { $0 = true }
       case .poke(let id):
         context.poke(id)
-      case .ownerLeft:
+      case .ownerReleased:
         hasOwner = false
       }
     }
@@ -74,8 +74,8 @@ extension LoopThread {
   private func fireDeadlines(at now: Instant) {
     for _ in 0..<context.clientCount {
       guard context.fireDeadline(at: now) else { return }
-      obeyCommands()
-      noteCall()
+      runCommands()
+      countCallback()
     }
   }
 
@@ -83,7 +83,7 @@ extension LoopThread {
   private func waitForEvents(now: Instant) -> Int {
     let deadline = context.earliestDeadline
     let isIdle = deadline > now && shared.prepareToSleep()
-    defer { shared.wokeUp() }
+    defer { shared.markAwake() }
     do {
       if isIdle, deadline < armedDeadline || armedDeadline <= now, deadline != .never {
         try System.arm(shared.timer, at: deadline)
@@ -102,29 +102,29 @@ extension LoopThread {
       switch id {
       case EventLoop.Shared.wakeUpRegistration: break
       case EventLoop.Shared.timerRegistration: armedDeadline = .never
-      case EventLoop.Shared.streamsRegistration: handleStreams()
+      case EventLoop.Shared.streamsRegistration: pollStreams()
       default:
         context.dispatch(id, Readiness(event))
-        obeyCommands()
-        noteCall()
+        runCommands()
+        countCallback()
       }
     }
   }
 
   /// Counts a callback, and polls the streams every `callbackLimit` callbacks to avoid starving
   /// them.
-  private func noteCall() {
-    callCount += 1
-    if callCount >= Self.callLimit { handleStreams() }
+  private func countCallback() {
+    callbackCount += 1
+    if callbackCount >= Self.callbackLimit { pollStreams() }
   }
 
-  private func handleStreams() {
-    callCount = 0
+  private func pollStreams() {
+    callbackCount = 0
     do {
-      let count = try shared.streams.wait(into: streamEvents, mayBlock: false)
+      let count = try shared.streamEpoll.wait(into: streamEvents, mayBlock: false)
       for event in streamEvents[..<count] {
         context.dispatch(RegistrationID(rawValue: event.data.u64), Readiness(event))
-        obeyCommands()
+        runCommands()
       }
     } catch {
       preconditionFailure("an event loop can't look at its streams: \(error)")

@@ -26,15 +26,15 @@ package enum NativeThread {
   }
 
   private static func create(_ argument: UnsafeMutableRawPointer) throws(SystemError) {
-    var all = sigset_t()
-    var before = sigset_t()
-    sigfillset(&all)
+    var blocked = sigset_t()
+    var previousMask = sigset_t()
+    sigfillset(&blocked)
     for fault in [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV, SIGSYS, SIGPROF] {
-      sigdelset(&all, fault)
+      sigdelset(&blocked, fault)
     }
     // A new thread inherits the mask.
-    pthread_sigmask(SIG_SETMASK, &all, &before)
-    defer { pthread_sigmask(SIG_SETMASK, &before, nil) }
+    pthread_sigmask(SIG_SETMASK, &blocked, &previousMask)
+    defer { pthread_sigmask(SIG_SETMASK, &previousMask, nil) }
     var thread = pthread_t()
     let code = pthread_create(&thread, nil, runThread, argument)
     guard code == 0 else { throw SystemError(code: code, operation: "pthread_create") }

@@ -51,14 +51,14 @@ package final class Resolver: Sendable {
   private let state = Locked(State())
 
   private struct State {
-    var questions: [Question] = []
+    var requests: [LookupRequest] = []
     var threadCount = 0
-    var nextNumber: UInt64 = 0
+    var lastID: UInt64 = 0
   }
 
-  private struct Question {
+  private struct LookupRequest {
     /// Identifies the request, so that it can be cancelled.
-    var number: UInt64 = 0
+    var id: UInt64 = 0
     let host: String
     let port: UInt16
     let completion: @Sendable (Answer) -> Void
@@ -69,7 +69,7 @@ package final class Resolver: Sendable {
   /// `lookUp` resolves one name on a resolver thread; the default calls getaddrinfo(3).
   package init(
     threadLimit: Int = 4,
-    lookUp: @escaping @Sendable (_ host: String, _ port: UInt16) -> Answer = askSystem
+    lookUp: @escaping @Sendable (_ host: String, _ port: UInt16) -> Answer = systemLookUp
   ) {
     precondition(threadLimit > 0)
     self.threadLimit = threadLimit
@@ -91,7 +91,7 @@ extension Resolver {
       let continuation = pending.withLock { $0.take() }
       continuation?.resume(returning: answer)
     }
-    let queued = Locked<UInt64?>(nil)
+    let requestID = Locked<UInt64?>(nil)
     let answer = await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
         pending.withLock { $0 = continuation }
@@ -99,13 +99,13 @@ extension Resolver {
           finish(.failure(ResolutionError(host: host, reason: .cancelled)))
           return
         }
-        let number = ask(host, port: port, completion: finish)
-        queued.withLock { $0 = number }
-        if Task.isCancelled, let number { withdraw(number) }
+        let id = submit(host, port: port, completion: finish)
+        requestID.withLock { $0 = id }
+        if Task.isCancelled, let id { cancel(id) }
       }
     } onCancel: {
       finish(.failure(ResolutionError(host: host, reason: .cancelled)))
-      if let number = queued.withLock({ $0 }) { withdraw(number) }
+      if let id = requestID.withLock({ $0 }) { cancel(id) }
     }
     return try answer.get()
   }
@@ -119,11 +119,11 @@ extension Resolver {
     port: UInt16,
     completion: @escaping @Sendable (Answer) -> Void
   ) {
-    _ = ask(host, port: port, completion: completion)
+    _ = submit(host, port: port, completion: completion)
   }
 
   /// Starts resolving `host`; returns the request's ID, or nil if `completion` has already run.
-  private func ask(
+  private func submit(
     _ host: String,
     port: UInt16,
     completion: @escaping @Sendable (Answer) -> Void
@@ -137,89 +137,89 @@ extension Resolver {
       completion(.failure(ResolutionError(host: host, reason: .unknownHost)))
       return nil
     }
-    switch admit(Question(host: host, port: port, completion: completion)) {
+    switch enqueue(LookupRequest(host: host, port: port, completion: completion)) {
     case .refused:
       completion(.failure(ResolutionError(host: host, reason: .tooManyRequests)))
       return nil
-    case .queued(let number): return number
-    case .needsThread(let number):
+    case .queued(let id): return id
+    case .needsThread(let id):
       startThread()
-      return number
+      return id
     }
   }
 
-  private enum Admission {
+  private enum EnqueueResult {
     case queued(UInt64)
     case needsThread(UInt64)
     case refused
   }
 
-  private func admit(_ question: Question) -> Admission {
-    var question = question
+  private func enqueue(_ request: LookupRequest) -> EnqueueResult {
+    var request = request
     return state.withLock { state in
-      guard state.questions.count < Self.queueLimit else { return .refused }
-      state.nextNumber += 1
-      question.number = state.nextNumber
-      state.questions.append(question)
-      guard state.threadCount < threadLimit else { return .queued(question.number) }
+      guard state.requests.count < Self.queueLimit else { return .refused }
+      state.lastID += 1
+      request.id = state.lastID
+      state.requests.append(request)
+      guard state.threadCount < threadLimit else { return .queued(request.id) }
       state.threadCount += 1
-      return .needsThread(question.number)
+      return .needsThread(request.id)
     }
   }
 
   /// The number of requests that are waiting for a thread.
-  package var waitingCount: Int { state.withLock { $0.questions.count } }
+  package var waitingCount: Int { state.withLock { $0.requests.count } }
 
   /// Removes a request from the queue, unless a thread has already started it.
-  private func withdraw(_ number: UInt64) {
-    let question: Question? = state.withLock { state in
-      guard let index = state.questions.firstIndex(where: { $0.number == number }) else {
+  private func cancel(_ id: UInt64) {
+    let request: LookupRequest? = state.withLock { state in
+      guard let index = state.requests.firstIndex(where: { $0.id == id }) else {
         return nil
       }
-      return state.questions.remove(at: index)
+      return state.requests.remove(at: index)
     }
     // Releases the completion handler outside the lock.
-    withExtendedLifetime(question) {}
+    withExtendedLifetime(request) {}
   }
 
   private func startThread() {
     do {
       try NativeThread.start(name: "grapevine-names") { [self] in
-        while let question = nextQuestion() {
-          question.completion(lookUp(question.host, question.port))
+        while let request = nextRequest() {
+          request.completion(lookUp(request.host, request.port))
         }
       }
     } catch {
       // If other threads are running, they will serve the queue. Otherwise fail all requests, which
       // would wait forever.
-      let unheard = state.withLock { state -> [Question] in
+      let stranded = state.withLock { state -> [LookupRequest] in
         state.threadCount -= 1
         guard state.threadCount == 0 else { return [] }
-        defer { state.questions = [] }
-        return state.questions
+        defer { state.requests = [] }
+        return state.requests
       }
-      for question in unheard {
-        question.completion(
-          .failure(ResolutionError(host: question.host, reason: .failed("\(error)")))
+      for request in stranded {
+        request.completion(
+          .failure(ResolutionError(host: request.host, reason: .failed("\(error)")))
         )
       }
     }
   }
 
   /// Dequeues the next request; if there is none, returns nil and counts the thread as exited.
-  private func nextQuestion() -> Question? {
+  private func nextRequest() -> LookupRequest? {
     state.withLock { state in
-      guard !state.questions.isEmpty else {
+      guard !state.requests.isEmpty else {
         state.threadCount -= 1
         return nil
       }
-      return state.questions.removeFirst()
+      return state.requests.removeFirst()
     }
   }
 
   /// Looks up a name with getaddrinfo(3), which blocks until the name servers answer or time out.
   @Sendable
-  package static func askSystem(_ host: String, _ port: UInt16) -> Answer {
+  package static func systemLookUp(_ host: String, _ port: UInt16) -> Answer {
     var found: [Endpoint] = []
     let (code, systemCode) = System.addresses(of: host, port: port, into: &found)
     var endpoints: [Endpoint] = []

@@ -27,18 +27,18 @@ package enum Route {
   /// The interfaces that currently have the default routes.
   ///
   /// They are read from `/proc/self/net`, because systemd's `ProcSubset=pid` hides `/proc/net`.
-  package static var waysOut: WaysOut {
+  package static var defaultRoutes: DefaultRoutes {
     func table(_ name: String) -> String {
       (try? System.contents(of: "/proc/self/net/\(name)")) ?? ""
     }
-    return WaysOut(routes: table("route"), ipv6Routes: table("ipv6_route"))
+    return DefaultRoutes(routes: table("route"), ipv6Routes: table("ipv6_route"))
   }
 }
 
 /// The interfaces that have the IPv4 and IPv6 default routes.
 ///
 /// Most peers are reached through these, and not through a container bridge.
-package struct WaysOut: Sendable, Hashable {
+package struct DefaultRoutes: Sendable, Hashable {
   /// The interface of the IPv4 default route; nil if there is none.
   package var ipv4: String?
   /// The interface of the IPv6 default route; nil if there is none.
@@ -68,7 +68,7 @@ package struct WaysOut: Sendable, Hashable {
         let fields = line.split(separator: " ")
         guard fields.count == 10, fields[1] == "00", fields[3] == "00",
           let metric = UInt32(fields[5], radix: 16), let flags = UInt32(fields[8], radix: 16),
-          flags & Self.rejects == 0
+          flags & Self.rejectFlag == 0
         else { return nil }
         return (metric, fields[9])
       }
@@ -76,7 +76,7 @@ package struct WaysOut: Sendable, Hashable {
   }
 
   /// `RTF_REJECT`, which marks the kernel's catch-all IPv6 route for unreachable destinations.
-  private static let rejects: UInt32 = 0x200
+  private static let rejectFlag: UInt32 = 0x200
 
   private typealias DefaultRoute = (metric: UInt32, interface: Substring)
 
@@ -85,7 +85,7 @@ package struct WaysOut: Sendable, Hashable {
   }
 
   /// Returns whether the address's interface has the default route for its address family.
-  func contain(_ address: InterfaceAddress) -> Bool {
+  func usesInterface(of address: InterfaceAddress) -> Bool {
     address.name == (address.endpoint.isIPv6 ? ipv6 : ipv4)
   }
 }

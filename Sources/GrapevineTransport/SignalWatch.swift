@@ -8,28 +8,28 @@ internal import Glibc
 package struct SignalWatch: Sendable {
   private struct Registry {
     var handlers: [CInt: [Int: @Sendable () -> Void]] = [:]
-    var lastNumber = 0
+    var lastID = 0
     var hasThread = false
   }
 
   private static let registry = Locked(Registry())
 
-  private let number: Int
+  private let id: Int
 
   /// Catches `signals` until ``cancel()``; `handler` runs on a thread that all watches share.
   package init(_ signals: Set<CInt>, _ handler: @escaping @Sendable () -> Void) throws(SystemError)
   {
-    number = try Self.registry.withLock { (registry) throws(SystemError) in
+    id = try Self.registry.withLock { (registry) throws(SystemError) in
       if !registry.hasThread, !signals.isEmpty {
         try NativeThread.start(name: "grapevine-sig") { Self.dispatch() }
         registry.hasThread = true
       }
-      registry.lastNumber += 1
+      registry.lastID += 1
       for signal in signals {
         if registry.handlers[signal] == nil { grapevine_catch_signal(signal) }
-        registry.handlers[signal, default: [:]][registry.lastNumber] = handler
+        registry.handlers[signal, default: [:]][registry.lastID] = handler
       }
-      return registry.lastNumber
+      return registry.lastID
     }
   }
 
@@ -37,7 +37,7 @@ package struct SignalWatch: Sendable {
   package func cancel() {
     Self.registry.withLock { registry in
       for signal in registry.handlers.keys {
-        registry.handlers[signal]?[number] = nil
+        registry.handlers[signal]?[id] = nil
         if registry.handlers[signal]?.isEmpty == true { Self.restore(signal, &registry) }
       }
     }

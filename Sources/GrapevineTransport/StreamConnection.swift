@@ -20,7 +20,7 @@ package final class StreamConnection {
     /// This many bytes were read into the buffer.
     case bytes(Int)
     /// No data is available yet.
-    case nothing
+    case wouldBlock
     /// The peer has closed its sending side.
     case ended
   }
@@ -36,7 +36,7 @@ package final class StreamConnection {
     descriptor = try System.socket(isIPv6: endpoint.isIPv6, type: System.streamType)
     substitute = nil
     target = endpoint
-    Self.disableDelay(descriptor)
+    Self.disableNagle(descriptor)
     if let source, !source.isUnspecified, source.isIPv6 == endpoint.isIPv6 {
       // Defers the choice of port to `connect`, so that different destinations can share a port.
       try? System.setOption(
@@ -50,16 +50,16 @@ package final class StreamConnection {
     do {
       _ = try System.connect(descriptor, SocketAddress(endpoint, isIPv6: endpoint.isIPv6))
     } catch {
-      throw error.during("connect \(endpoint)")
+      throw error.withOperation("connect \(endpoint)")
     }
   }
 
   /// Takes ownership of an accepted connection.
   init(_ accepted: consuming AcceptedStream) {
-    descriptor = accepted.takeDescriptor()
+    descriptor = accepted.consumeDescriptor()
     substitute = nil
     target = nil
-    Self.disableDelay(descriptor)
+    Self.disableNagle(descriptor)
   }
 
   package init(
@@ -77,7 +77,7 @@ package final class StreamConnection {
 
   /// Disables Nagle's algorithm: frames are written whole, so it would only delay their last
   /// segment.
-  private static func disableDelay(_ descriptor: borrowing Descriptor) {
+  private static func disableNagle(_ descriptor: borrowing Descriptor) {
     try? System.setOption(descriptor, CInt(IPPROTO_TCP), TCP_NODELAY, to: 1)
   }
 }
@@ -141,17 +141,17 @@ extension StreamConnection {
   package func flush() throws(SystemError) -> Int {
     var total = 0
     while chunks.byteCount > 0 {
-      let (taken, offered) = try chunks.withPieces { pieces, size throws(SystemError) in
+      let (written, offered) = try chunks.withIOVectors { vectors, size throws(SystemError) in
         if let substitute {
-          let bytes = pieces.map { UnsafeRawBufferPointer(start: $0.iov_base, count: $0.iov_len) }
+          let bytes = vectors.map { UnsafeRawBufferPointer(start: $0.iov_base, count: $0.iov_len) }
           return (try substitute.write(bytes), size)
         }
-        return (try System.send(descriptor, pieces) ?? 0, size)
+        return (try System.send(descriptor, vectors) ?? 0, size)
       }
-      chunks.removeFirst(taken)
-      total += taken
+      chunks.removeFirst(written)
+      total += written
       // A short write means that the socket buffer is full.
-      guard taken == offered else { break }
+      guard written == offered else { break }
     }
     return total
   }
@@ -162,7 +162,7 @@ extension StreamConnection {
   ) throws(SystemError) -> ReadOutcome {
     if let substitute { return try substitute.read(into: buffer) }
     guard let count = try System.receive(descriptor, into: UnsafeMutableRawBufferPointer(buffer))
-    else { return .nothing }
+    else { return .wouldBlock }
     return count == 0 ? .ended : .bytes(count)
   }
 

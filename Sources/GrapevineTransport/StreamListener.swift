@@ -22,7 +22,7 @@ package final class StreamListener: Sendable {
     do {
       try System.listen(descriptor, backlog: Self.backlog)
     } catch {
-      throw error.during("listen \(endpoint)")
+      throw error.withOperation("listen \(endpoint)")
     }
     boundEndpoint = try System.boundEndpoint(of: descriptor)
     substitute = nil
@@ -51,7 +51,7 @@ package final class StreamListener: Sendable {
   }
 
   /// Whether the socket is still listening on its address, and has not been shut down.
-  package var isSound: Bool {
+  package var isUsable: Bool {
     guard substitute == nil else { return true }
     return (try? System.option(descriptor, SOL_SOCKET, SO_ACCEPTCONN)) == 1
       && (try? System.boundEndpoint(of: descriptor)) == boundEndpoint

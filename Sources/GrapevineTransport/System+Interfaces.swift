@@ -75,7 +75,7 @@ extension System {
   /// An ID of this process that, unlike a PID, is never reused; nil if the kernel has no pidfds.
   ///
   /// It is the inode number of the descriptor that pidfd_open(2) returns.
-  package static var processNumber: UInt64? {
+  package static var pidfdID: UInt64? {
     guard let raw = try? call("pidfd_open", { grapevine_open_own_process() }) else { return nil }
     let process = Descriptor(rawValue: raw)
     var status = stat()

@@ -43,14 +43,14 @@ extension System {
     let raw = counter.rawValue
     var one: UInt64 = 1
     // Ignore `EAGAIN`: a saturated counter still wakes its reader.
-    _ = try attempt("write") { write(raw, &one, MemoryLayout<UInt64>.size) }
+    _ = try callNonBlocking("write") { write(raw, &one, MemoryLayout<UInt64>.size) }
   }
 
   /// read(2): resets an eventfd to zero.
   package static func clear(_ counter: borrowing Descriptor) throws(SystemError) {
     let raw = counter.rawValue
     var count: UInt64 = 0
-    _ = try attempt("read") { read(raw, &count, MemoryLayout<UInt64>.size) }
+    _ = try callNonBlocking("read") { read(raw, &count, MemoryLayout<UInt64>.size) }
   }
 
   /// fcntl(2) with `F_DUPFD_CLOEXEC`: duplicates a descriptor, closed on exec.

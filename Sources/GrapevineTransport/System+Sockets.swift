@@ -31,9 +31,10 @@ extension System {
   /// Any other kind of descriptor is left untouched.
   static func adopt(_ raw: CInt, type: CInt) throws(SystemError) -> Descriptor {
     let operation = "use descriptor \(raw)"
-    guard let found = socketOption(of: raw, SO_TYPE), let domain = socketOption(of: raw, SO_DOMAIN)
+    guard let actualType = socketOption(of: raw, SO_TYPE),
+      let domain = socketOption(of: raw, SO_DOMAIN)
     else { throw SystemError(code: ENOTSOCK, operation: operation) }
-    guard found == type else { throw SystemError(code: EPROTOTYPE, operation: operation) }
+    guard actualType == type else { throw SystemError(code: EPROTOTYPE, operation: operation) }
     guard domain == AF_INET || domain == AF_INET6 else {
       throw SystemError(code: EAFNOSUPPORT, operation: operation)
     }
@@ -67,7 +68,7 @@ extension System {
     do {
       try call("bind") { address.withPointer { Glibc.bind(raw, $0, $1) } }
     } catch {
-      throw error.during("bind \(endpoint)")
+      throw error.withOperation("bind \(endpoint)")
     }
   }
 
@@ -108,7 +109,7 @@ extension System {
   ) throws(SystemError) -> AcceptedStream? {
     let raw = descriptor.rawValue
     var address = SocketAddress()
-    let accepted = try attempt("accept4") {
+    let accepted = try callNonBlocking("accept4") {
       address.withMutablePointer { grapevine_accept4(raw, $0, $1, socketFlags) }
     }
     guard let accepted else { return nil }
@@ -164,13 +165,13 @@ extension System {
     let raw = descriptor.rawValue
     let flags = CInt(MSG_DONTWAIT)
     do {
-      let count = try attempt("recvmmsg") {
+      let count = try callNonBlocking("recvmmsg") {
         grapevine_recvmmsg(raw, messages.baseAddress, CUnsignedInt(messages.count), flags)
       }
       return count.map { Int($0) }
     } catch {
-      guard error.isRefusal else { throw error }
-      let size = try attempt("recvmsg") { recvmsg(raw, &messages[0].header, flags) }
+      guard error.isCallRejected else { throw error }
+      let size = try callNonBlocking("recvmsg") { recvmsg(raw, &messages[0].header, flags) }
       guard let size else { return nil }
       messages[0].length = CUnsignedInt(size)
       return 1
@@ -188,28 +189,30 @@ extension System {
     let raw = descriptor.rawValue
     let flags = CInt(MSG_DONTWAIT) | CInt(MSG_NOSIGNAL)
     do {
-      let count = try attempt("sendmmsg") {
+      let count = try callNonBlocking("sendmmsg") {
         grapevine_sendmmsg(raw, messages.baseAddress, CUnsignedInt(messages.count), flags)
       }
       return count.map { Int($0) }
     } catch {
       // A firewall rejects packets with the same error codes; in that case the fallback fails too.
-      guard error.isRefusal else { throw error }
-      return try attempt("sendmsg") { sendmsg(raw, &messages[0].header, flags) }.map { _ in 1 }
+      guard error.isCallRejected else { throw error }
+      return try callNonBlocking("sendmsg") { sendmsg(raw, &messages[0].header, flags) }.map { _ in
+        1
+      }
     }
   }
 
   /// sendmsg(2) on a stream: returns the number of bytes sent, or nil if the socket buffer is full.
   static func send(
     _ descriptor: borrowing Descriptor,
-    _ pieces: UnsafeMutableBufferPointer<iovec>
+    _ vectors: UnsafeMutableBufferPointer<iovec>
   ) throws(SystemError) -> Int? {
     let raw = descriptor.rawValue
     var header = msghdr()
-    header.msg_iov = pieces.baseAddress
-    header.msg_iovlen = pieces.count
+    header.msg_iov = vectors.baseAddress
+    header.msg_iovlen = vectors.count
     let flags = CInt(MSG_DONTWAIT) | CInt(MSG_NOSIGNAL)
-    return try attempt("sendmsg") { sendmsg(raw, &header, flags) }
+    return try callNonBlocking("sendmsg") { sendmsg(raw, &header, flags) }
   }
 
   /// recv(2): returns the number of bytes read, zero at end of stream, or nil if it would block.
@@ -218,7 +221,7 @@ extension System {
     into buffer: UnsafeMutableRawBufferPointer
   ) throws(SystemError) -> Int? {
     let raw = descriptor.rawValue
-    return try attempt("recv") {
+    return try callNonBlocking("recv") {
       recv(raw, buffer.baseAddress, buffer.count, CInt(MSG_DONTWAIT))
     }
   }
@@ -241,7 +244,7 @@ package struct AcceptedStream: ~Copyable {
   }
 
   /// Transfers ownership of the descriptor to the caller.
-  consuming func takeDescriptor() -> Descriptor { descriptor }
+  consuming func consumeDescriptor() -> Descriptor { descriptor }
 }
 
 extension System {
@@ -271,10 +274,10 @@ extension System {
 
   /// poll(2): returns whether the socket's receiving side is shut down or an error is pending.
   static func hasHungUp(_ descriptor: borrowing Descriptor) -> Bool {
-    let ends = CShort(EPOLLHUP.rawValue | EPOLLERR.rawValue | EPOLLRDHUP.rawValue)
-    var state = pollfd(fd: descriptor.rawValue, events: ends, revents: 0)
+    let hangUpEvents = CShort(EPOLLHUP.rawValue | EPOLLERR.rawValue | EPOLLRDHUP.rawValue)
+    var state = pollfd(fd: descriptor.rawValue, events: hangUpEvents, revents: 0)
     let count = try? call("poll") { poll(&state, 1, 0) }
-    return count == 1 && state.revents & ends != 0
+    return count == 1 && state.revents & hangUpEvents != 0
   }
 
   /// getsockopt(2) for an integer; returns nil instead of trapping if `raw` is not a socket.

@@ -28,7 +28,7 @@ package enum System {
 
   /// Like `call`, but returns nil if the system call would block.
   @inline(never)
-  static func attempt<Result: BinaryInteger>(
+  static func callNonBlocking<Result: BinaryInteger>(
     _ operation: StaticString,
     _ body: () -> Result
   ) throws(SystemError) -> Result? {

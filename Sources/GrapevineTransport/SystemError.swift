@@ -31,10 +31,10 @@ extension SystemError {
   }
 
   /// Whether the system call itself may be unsupported or blocked by a seccomp filter.
-  var isRefusal: Bool { code == ENOSYS || code == EPERM || code == EACCES }
+  var isCallRejected: Bool { code == ENOSYS || code == EPERM || code == EACCES }
 
   /// Returns the same error with a more specific description of the operation.
-  func during(_ operation: String) -> SystemError {
+  func withOperation(_ operation: String) -> SystemError {
     SystemError(code: code, operation: operation)
   }
 }

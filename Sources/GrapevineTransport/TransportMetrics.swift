@@ -3,7 +3,7 @@ internal import Glibc
 /// Counters for a node's non-fatal socket errors and for its tunnels.
 package struct TransportMetrics: Sendable, Hashable {
   /// Outgoing datagrams dropped because the send buffer was full.
-  package var sendsWithoutRoom = 0
+  package var sendsBufferFull = 0
   /// Outgoing datagrams dropped because the kernel was out of memory (`ENOBUFS`, `ENOMEM`).
   package var sendsWithoutMemory = 0
   /// Sends that failed because an earlier datagram had caused an ICMP "port unreachable".
@@ -18,7 +18,7 @@ package struct TransportMetrics: Sendable, Hashable {
   /// Outgoing datagrams that failed for any other reason.
   package var sendsFailedOtherwise = 0
   /// Sends that failed because the socket had been shut down or destroyed externally.
-  package var sendsAfterEnd = 0
+  package var sendsAfterShutdown = 0
   /// Outgoing packets dropped because their tunnel could not be opened or closed too early.
   package var sendsWithoutTunnel = 0
   /// Received datagrams dropped because they did not fit in the receive buffer.
@@ -32,32 +32,32 @@ package struct TransportMetrics: Sendable, Hashable {
   /// Outbound tunnels that the peer accepted.
   package var tunnelsOpened = 0
   /// Inbound tunnels that this node accepted.
-  package var tunnelsTaken = 0
+  package var tunnelsAccepted = 0
   /// Tunnels that could not be opened, or that the peer aborted or stopped reading.
   package var tunnelsFailed = 0
   /// Tunnels that were evicted in favor of new ones.
-  package var tunnelsDisplaced = 0
+  package var tunnelsEvicted = 0
   /// Inbound tunnels refused because this node uses UDP.
   package var tunnelsUnwanted = 0
   /// Inbound tunnels refused because they violated the protocol.
   package var tunnelsMalformed = 0
   /// Connections closed because they did not complete the tunnel handshake in time.
-  package var tunnelsLate = 0
+  package var tunnelsTimedOut = 0
 
   package init() {}
 }
 
 extension TransportMetrics {
   /// Adds the datagram send failures that `other` has counted.
-  package mutating func addSends(of other: TransportMetrics) {
-    sendsWithoutRoom += other.sendsWithoutRoom
+  package mutating func addSendFailures(of other: TransportMetrics) {
+    sendsBufferFull += other.sendsBufferFull
     sendsWithoutMemory += other.sendsWithoutMemory
     sendsRefused += other.sendsRefused
     sendsUnreachable += other.sendsUnreachable
     sendsTooLarge += other.sendsTooLarge
     sendsForbidden += other.sendsForbidden
     sendsFailedOtherwise += other.sendsFailedOtherwise
-    sendsAfterEnd += other.sendsAfterEnd
+    sendsAfterShutdown += other.sendsAfterShutdown
   }
 
   /// Counts a datagram that was not sent.
@@ -69,7 +69,7 @@ extension TransportMetrics {
       sendsUnreachable += 1
     case EMSGSIZE: sendsTooLarge += 1
     case EPERM, EACCES: sendsForbidden += 1
-    case EPIPE, ECONNABORTED: sendsAfterEnd += 1
+    case EPIPE, ECONNABORTED: sendsAfterShutdown += 1
     default: sendsFailedOtherwise += 1
     }
   }

@@ -3,19 +3,19 @@ package protocol WatchedSocket: AnyObject {
   /// The socket's descriptor, which stays open for the object's lifetime.
   var rawDescriptor: Int32 { get }
   /// Whether it is a listener or connection, which the loop polls separately to avoid starvation.
-  var isForStreams: Bool { get }
+  var isStreamSocket: Bool { get }
   /// The in-memory stream that supplies the readiness; nil if epoll's own events apply.
-  var end: (any SubstituteStream)? { get }
+  var substituteStream: (any SubstituteStream)? { get }
 }
 
 extension WatchedSocket {
-  package var isForStreams: Bool { true }
-  package var end: (any SubstituteStream)? { nil }
+  package var isStreamSocket: Bool { true }
+  package var substituteStream: (any SubstituteStream)? { nil }
 }
 
 extension DatagramSocket: WatchedSocket {
   package var rawDescriptor: Int32 { descriptor.rawValue }
-  package var isForStreams: Bool { false }
+  package var isStreamSocket: Bool { false }
 }
 
 extension StreamListener: WatchedSocket {
@@ -24,5 +24,5 @@ extension StreamListener: WatchedSocket {
 
 extension StreamConnection: WatchedSocket {
   package var rawDescriptor: Int32 { descriptor.rawValue }
-  package var end: (any SubstituteStream)? { substitute }
+  package var substituteStream: (any SubstituteStream)? { substitute }
 }

@@ -11,10 +11,10 @@ import Testing
     guard case .run(let options) = try Command(arguments: ["bench"] + arguments) else {
       throw CommandError("no run")
     }
-    return try Program.measured(options, Progress(isTerminal: false, write: { _ in }))
+    return try Program.measureNested(options, Progress(isTerminal: false, write: { _ in }))
   }
 
-  @Test(.slow) func `every benchmark can be repeated`() throws {
+  @Test(.slow) func `every benchmark runs, and --operations prints its allocations`() throws {
     // A debug build is slow to create 100,000 members; `.ci/run bench` runs those benchmarks.
     for benchmark in Benchmark.all where !benchmark.name.hasSuffix("-100000") {
       try benchmark.prepare()(1)
@@ -26,7 +26,7 @@ import Testing
     }
   }
 
-  @Test func `a family of benchmarks is measured in their order`() throws {
+  @Test func `the benchmarks of a family are measured in order`() throws {
     let outcome = try outcome("--only=wire.heartbeat")
     #expect(outcome.figures.map(\.name) == ["wire.heartbeat.encode", "wire.heartbeat.decode"])
     #expect(outcome.lines.allSatisfy { $0.count <= 90 }, "\(outcome.lines)")
@@ -41,9 +41,9 @@ import Testing
     }
   }
 
-  @Test func `what comes in a second is told in thousands and millions`() throws {
+  @Test func `rates per second are formatted in thousands and millions`() throws {
     let benchmark = Benchmark("test", times: 4, each: (1_000_000, "things")) {
-      { Benchmark.keep($0) }
+      { Benchmark.blackHole($0) }
     }
     let rate = try #require(BenchFigures(measuring: benchmark).rate)
     #expect(rate > 0)
@@ -53,7 +53,7 @@ import Testing
     #expect(Bench.text(rate: 7, of: "things") == "7 things")
   }
 
-  @Test func `names are there once, and none begins another`() {
+  @Test func `benchmark names are unique, and none is also the name of a family`() {
     for benchmark in Benchmark.all {
       #expect(Benchmark.named(benchmark.name).map(\.name) == [benchmark.name])
       #expect(benchmark.operationCount > 0)
@@ -77,21 +77,21 @@ import Testing
     (["--operations=1", "--json=a"], "--operations measures nothing for --json"),
     (["--only=shard", "--record=a"], "--record is for all benchmarks: leave out --only"),
   ])
-  func `what makes no sense is refused`(arguments: [String], answer: String) {
+  func `invalid arguments are rejected with an explanation`(arguments: [String], answer: String) {
     let failure = failure(["bench"] + arguments)
     #expect(failure?.contains(answer) == true, "\(failure ?? "taken")")
   }
 
-  @Test func `a debug build can't be checked`() {
+  @Test func `--check is rejected in a debug build`() {
     let error = #expect(throws: CommandError.self) { try outcome("--check=/nowhere") }
     #expect(error?.description.contains("debug build") == true)
   }
 
-  @Test func `what a thread allocates is counted to the byte`() throws {
+  @Test func `a benchmark's allocations are counted to the byte`() throws {
     let benchmark = Benchmark("test", times: 10) {
       { count in
         for _ in 0..<count {
-          Benchmark.keep([UInt8](unsafeUninitializedCapacity: 968) { $1 = 1 }.count)
+          Benchmark.blackHole([UInt8](unsafeUninitializedCapacity: 968) { $1 = 1 }.count)
         }
       }
     }
@@ -103,7 +103,7 @@ import Testing
 }
 
 @Suite struct AllocationLineTests {
-  @Test func `what was allocated is read from among other lines`() {
+  @Test func `allocation counts are parsed from output that has other lines too`() {
     let made = AllocationCount(count: 12, size: 345)
     let text = "==1== Callgrind\na.bc: 1 allocations, 2 bytes\n\(made.line(of: "a.b"))\n==1==\n"
     #expect(AllocationCount(in: text, of: "a.b") == made)
@@ -115,13 +115,13 @@ import Testing
 }
 
 @Suite(.computing) struct BenchThreadTests {
-  @Test func `what other threads allocate counts where they credit it`() throws {
+  @Test func `allocations on other threads count when they are credited to the benchmark`() throws {
     let benchmark = Benchmark("test", times: 4) {
       { count in
         let thread = try WorkerThread {
           AllocationCount.credit {
             for _ in 0..<count {
-              Benchmark.keep([UInt8](unsafeUninitializedCapacity: 968) { $1 = 1 }.count)
+              Benchmark.blackHole([UInt8](unsafeUninitializedCapacity: 968) { $1 = 1 }.count)
             }
           }
         }
@@ -134,7 +134,7 @@ import Testing
     #expect(allocations >= 1)
   }
 
-  @Test func `what threads, sockets or hash seeds make of it is not counted by callgrind`() {
+  @Test func `the node, sockets and view benchmarks are only timed, not checked`() {
     let timed = Benchmark.all.filter { !$0.isChecked }.map(\.name)
     #expect(timed == ["node", "sockets", "view"].flatMap(Benchmark.named).map(\.name))
   }
@@ -164,65 +164,67 @@ extension Thresholds {
       (nil, 0, "shard.key: instructions could not be counted"),
     ] as [(Double?, Double, String?)]
   )
-  func `two percent more is taken, and a hundredth above is not`(
+  func `a count may exceed its threshold by two percent, and no more`(
     instructions: Double?,
     allocations: Double,
     failure: String?
   ) throws {
-    let verdict = try Thresholds(text: text(limits)).verdict(on: [
+    let verdict = try Thresholds(text: text(limits)).check([
       figures(instructions, allocations)
     ])
     #expect(verdict.failures == (failure.map { [$0] } ?? []))
-    #expect(verdict.notes.isEmpty)
+    #expect(verdict.improvements.isEmpty)
   }
 
-  @Test func `what became better is told and does not fail`() throws {
+  @Test func `an improvement is reported and doesn't fail the check`() throws {
     let thresholds = try Thresholds(text: text(limits))
-    #expect(thresholds.verdict(on: [figures(980, 0)]) == Thresholds.Verdict())
-    let better = thresholds.verdict(on: [figures(979, 0)])
+    #expect(thresholds.check([figures(980, 0)]) == Thresholds.CheckResult())
+    let better = thresholds.check([figures(979, 0)])
     #expect(better.failures.isEmpty)
-    #expect(better.notes == ["shard.key: 979 instructions, less (2.1 %) than 1000"])
+    #expect(better.improvements == ["shard.key: 979 instructions, less (2.1 %) than 1000"])
   }
 
-  @Test func `a benchmark without a threshold fails, and a threshold without a benchmark`() throws {
+  @Test func `a benchmark without a threshold fails, as does a threshold without a benchmark`()
+    throws
+  {
     let other = text(limits).replacing("shard.key", with: "shard.kee")
     #expect(
-      try Thresholds(text: other).verdict(on: [figures(1_000, 0)]).failures == [
+      try Thresholds(text: other).check([figures(1_000, 0)]).failures == [
         "shard.key has no threshold: --record writes it",
         "shard.kee has a threshold, but isn't a checked benchmark",
       ]
     )
   }
 
-  @Test func `what is only timed is neither recorded nor checked`() throws {
+  @Test func `timed-only benchmarks are neither recorded nor checked`() throws {
     let timed = BenchFigures(name: "node.set.threads-8", isChecked: false, time: 5)
     let found = [figures(1_000, 0), timed]
-    #expect(try Thresholds(text: text(limits)).verdict(on: found) == Thresholds.Verdict())
+    #expect(try Thresholds(text: text(limits)).check(found) == Thresholds.CheckResult())
     #expect(try Thresholds.json(found).text.contains("node.set") == false)
     let other = text(limits).replacing("shard.key", with: "node.set.threads-8")
     #expect(
-      try Thresholds(text: other).verdict(on: [timed]).failures == [
+      try Thresholds(text: other).check([timed]).failures == [
         "nothing was checked: these benchmarks are only timed",
         "node.set.threads-8 has a threshold, but isn't a checked benchmark",
       ]
     )
   }
 
-  @Test func `what is recorded is what is checked next`() throws {
+  @Test func `recorded thresholds pass a check with the same results`() throws {
     let found = [figures(1_234.567, 0.5)]
     let text = try Thresholds.json(found).text
     #expect(
       text.contains(#""shard.key": {"instructions": 1234.57, "allocations": 0.5, "bytes": 7}"#)
     )
-    #expect(try Thresholds(text: text).verdict(on: found) == Thresholds.Verdict())
+    #expect(try Thresholds(text: text).check(found) == Thresholds.CheckResult())
     #expect(throws: CommandError.self) { try Thresholds.json([figures(nil, 0)]) }
   }
 
-  @Test func `few allocations in many operations are recorded as some`() throws {
+  @Test func `recorded counts are rounded up, so rare allocations don't become zero`() throws {
     let found = [figures(1_000.001, 4.0 / 1_024)]
     let text = try Thresholds.json(found).text
     #expect(text.contains(#""instructions": 1000.01, "allocations": 0.01, "#))
-    #expect(try Thresholds(text: text).verdict(on: found) == Thresholds.Verdict())
+    #expect(try Thresholds(text: text).check(found) == Thresholds.CheckResult())
   }
 
   @Test(arguments: [
@@ -235,7 +237,7 @@ extension Thresholds {
     (#"K: {"seconds": 1}"#, "“K” has an unknown count “seconds”"),
     (#"K: {"instructions": 1, "bytes": 2}"#, "“K” has no “allocations”"),
   ])
-  func `a file that is wrong is told what is wrong`(short: String, answer: String) {
+  func `an invalid thresholds file is rejected with the reason`(short: String, answer: String) {
     let text =
       short.hasPrefix("K:")
       ? #"{"build": "\#(Thresholds.build)", "K"\#(short.dropFirst())}"# : short
@@ -245,14 +247,14 @@ extension Thresholds {
 }
 
 @Suite struct CallgrindTests {
-  @Test func `the last totals are the count`() {
+  @Test func `the instruction count comes from the last totals line`() {
     let text = "totals: 1\nfn=(2) totals: 5\nfn=a\n+1 7\n\ntotals: 11633778\n"
-    #expect(Callgrind.total(text) == 11_633_778)
-    #expect(Callgrind.total("summary: 5\n") == nil)
-    #expect(Callgrind.total("totals: x\n") == nil)
+    #expect(Callgrind.parseTotal(text) == 11_633_778)
+    #expect(Callgrind.parseTotal("summary: 5\n") == nil)
+    #expect(Callgrind.parseTotal("totals: x\n") == nil)
   }
 
-  @Test func `a program runs without its table of sections`() throws {
+  @Test func `a program still runs after its section table is removed`() throws {
     let folder = try TemporaryFolder()
     let program = "\(folder.path)/true"
     let image = Callgrind.withoutSections(try readBytes("/bin/echo"))
@@ -262,7 +264,8 @@ extension Thresholds {
     #expect(child.output == "one two\n")
   }
 
-  @Test func `a child's end is told, and sees no more than its environment`() throws {
+  @Test func `a child program reports its exit status and sees only the given environment`() throws
+  {
     let script = "echo $ONE$HOME >&2; exit 7"
     let child = try ChildProgram(["/bin/sh", "-c", script], environment: ["ONE=1"])
     #expect(child.wait() == 7)
@@ -276,7 +279,7 @@ extension Thresholds {
     #expect(ChildProgram.find("no-such-program") == nil)
   }
 
-  @Test func `a temporary folder takes its files along`() throws {
+  @Test func `a temporary folder is deleted with its files`() throws {
     func fill() throws -> String {
       let folder = try TemporaryFolder()
       try OutputFile(path: "\(folder.path)/one").write("1")

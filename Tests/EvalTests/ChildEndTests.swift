@@ -23,7 +23,7 @@ import Testing
     return false
   }
 
-  @Test func `a child ends with its parent, however that ends`() throws {
+  @Test func `a child exits when its parent is killed`() throws {
     let folder = try TemporaryFolder()
     let number = "\(folder.path)/number"
     let script = """
@@ -43,7 +43,7 @@ import Testing
     #expect(waits { ProcessMemory.resident(of: child) == 0 })
   }
 
-  @Test func `a child whose parent is gone before it begins ends at once`() throws {
+  @Test func `a child exits immediately if its parent is already gone`() throws {
     let child = try ChildProgram(
       [try NodeTerminal.program, "--help"],
       environment: libraries + ["GRAPEVINE_EVAL_PARENT=0"]
@@ -53,7 +53,7 @@ import Testing
   }
 
   @Test(.slow, arguments: [SIGHUP, SIGINT, SIGTERM])
-  func `a signal leaves neither folders nor processes`(signal: CInt) throws {
+  func `no temporary folder or child process remains after a signal`(signal: CInt) throws {
     let inside = try TemporaryFolder()
     let program = try NodeTerminal.program
     // A test run in the background, or under nohup, ignores some of these signals.
@@ -63,7 +63,7 @@ import Testing
       ],
       environment: libraries + ["TMPDIR=\(inside.path)"]
     )
-    let number = child.number
+    let number = child.pid
     #expect(waits { entries(inside.path).count == 3 && children(of: number).count == 3 })
     let grandchildren = children(of: number)
     #expect(kill(pid_t(number), signal) == 0)

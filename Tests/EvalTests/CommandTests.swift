@@ -4,7 +4,7 @@ import Testing
 @testable import GrapevineCommandLine
 
 @Suite struct CommandTests {
-  @Test func `no argument means propagate with every default`() throws {
+  @Test func `without arguments, eval runs propagate with the defaults`() throws {
     let options = try options()
     #expect(options == Options(scenario: .propagate))
     #expect(options.network == .simulated)
@@ -15,11 +15,11 @@ import Testing
   }
 
   @Test(arguments: [("update", Scenario.propagate), ("discovery", .discover), ("idle", .idle)])
-  func `names and aliases lead to a scenario`(name: String, scenario: Scenario) throws {
+  func `a scenario is selected by its name or an alias`(name: String, scenario: Scenario) throws {
     #expect(try options(name).scenario == scenario)
   }
 
-  @Test func `options stand before or after the scenario, with a blank or an equals sign`() throws {
+  @Test func `options go before or after the scenario, with a space or an equals sign`() throws {
     let options = try options("--nodes", "8", "sync", "--keys=50", "--live", "--network=loopback")
     #expect(options.scenario == .sync)
     #expect(options.nodes == 8)
@@ -28,7 +28,7 @@ import Testing
     #expect(options.network == .loopback)
   }
 
-  @Test func `every option that takes a value puts it into the options`() throws {
+  @Test func `each option with a value is parsed into its field`() throws {
     var expected = Options(scenario: .sync)
     expected.network = .simulated
     expected.givenNodes = 3
@@ -71,13 +71,13 @@ import Testing
     #expect(try options("--network", "loopback", "--loops", "2").loops == 2)
   }
 
-  @Test func `a sync needs two nodes, and 64 when live`() throws {
+  @Test func `sync defaults to two nodes, and to 64 with --live`() throws {
     #expect(try options("sync").nodes == 2)
     #expect(try options("sync", "--live").nodes == 64)
     #expect(try options("sync", "--live", "--nodes", "8").nodes == 8)
   }
 
-  @Test func `idle lasts longer where time is simulated`() throws {
+  @Test func `idle has a longer default duration on the simulated network`() throws {
     #expect(try options("idle").duration == .seconds(30))
     #expect(try options("idle", "--network", "loopback").duration == .seconds(10))
   }
@@ -101,11 +101,14 @@ import Testing
     ("--loops=2", "--loops doesn't apply to the simulated network, only to --network loopback"),
     ("--keys=5", "--keys doesn't apply to propagate, only to sync, throughput"),
   ])
-  func `a wrong argument is answered with what would be right`(argument: String, answer: String) {
+  func `an invalid argument is rejected with a hint at the correct form`(
+    argument: String,
+    answer: String
+  ) {
     #expect(failure([argument])?.contains(answer) == true, "\(failure([argument]) ?? "taken")")
   }
 
-  @Test func `what contradicts itself is refused`() {
+  @Test func `conflicting arguments are rejected`() {
     #expect(failure(["idle", "sync"])?.contains("one scenario") == true)
     #expect(failure(["--nodes=2", "--nodes=3"])?.contains("given twice") == true)
     #expect(failure(["sync", "--live=yes"])?.contains("takes no value") == true)
@@ -116,16 +119,16 @@ import Testing
     #expect(latency?.contains("only to --network simulated") == true)
   }
 
-  @Test func `the defaults that the help names are those of the options`() throws {
+  @Test func `the defaults in the help match the actual defaults`() throws {
     for scenario in Scenario.allCases {
       for option in Options.table where option.scenarios.contains(scenario) {
-        let standard = option.standard(Options(scenario: scenario))
+        let standard = option.defaultText(Options(scenario: scenario))
         // Some defaults are described in prose.
-        guard option.takesValue, !standard.contains(" "), standard != "none" else {
+        guard option.needsValue, !standard.contains(" "), standard != "none" else {
           continue
         }
         var options = Options(scenario: scenario)
-        try option.put(&options, Argument(standard))
+        try option.assign(&options, Argument(standard))
         let plain = Options(scenario: scenario)
         #expect(options.nodes == plain.nodes && options.runs == plain.runs)
         #expect(options.duration == plain.duration && options.keyCount == plain.keyCount)
@@ -139,7 +142,7 @@ import Testing
     }
   }
 
-  @Test func `the first help fits on a screen, names each scenario, and has examples that work`() {
+  @Test func `the overview help fits on a screen, lists each scenario, and has valid examples`() {
     let text = Help.text(nil)
     #expect(text.split(separator: "\n", omittingEmptySubsequences: false).count <= 24)
     for scenario in Scenario.allCases { #expect(text.contains(scenario.rawValue)) }
@@ -149,7 +152,7 @@ import Testing
     }
   }
 
-  @Test func `help is a command, too`() throws {
+  @Test func `help also works as a subcommand`() throws {
     #expect(try Command(arguments: ["help"]) == .help(nil))
     #expect(try Command(arguments: ["help", "all"]) == .fullHelp)
     #expect(try Command(arguments: ["help", "node"]) == .nodeHelp)

@@ -34,7 +34,9 @@ import Testing
     return median
   }
 
-  @Test(.slow) func `it reproduces the documented medians and gives the curve`() throws {
+  @Test(.slow) func `the scenario reproduces the documented medians and reports detection times`()
+    throws
+  {
     let options = options()
     let outcome = try outcome(options)
     #expect(outcome.failures.isEmpty)
@@ -50,13 +52,15 @@ import Testing
     #expect(Evaluation.heading(options).allSatisfy { $0.count <= 80 })
   }
 
-  @Test(.slow) func `one seed gives one outcome, and another seed another`() throws {
+  @Test(.slow) func `the same seed gives the same results, and another seed gives different ones`()
+    throws
+  {
     let first = try outcome(options())
     #expect(try first.figures.map(\.value) == outcome(options()).figures.map(\.value))
     #expect(try first.figures.map(\.value) != outcome(options(seed: 2)).figures.map(\.value))
   }
 
-  @Test(.slow) func `the curve is in proportion to the interval, the documented figures are not`()
+  @Test(.slow) func `detection times scale with the interval, except in the documented cases`()
     throws
   {
     var options = options()
@@ -67,14 +71,14 @@ import Testing
     #expect(usual.figures[1].value == short.figures[1].value)
   }
 
-  @Test func `a median more than a fifth off is a failure`() {
-    #expect(CompareDetection.complaint(80.1, 100, nodes: 8) == nil)
-    #expect(CompareDetection.complaint(119.9, 100, nodes: 8) == nil)
-    #expect(CompareDetection.complaint(79, 100, nodes: 8)?.contains("-21.0 % off") == true)
-    #expect(CompareDetection.complaint(121, 100, nodes: 8)?.contains("21.0 % off") == true)
+  @Test func `a median that deviates by more than 20 percent is a failure`() {
+    #expect(CompareDetection.deviationFailure(80.1, 100, nodes: 8) == nil)
+    #expect(CompareDetection.deviationFailure(119.9, 100, nodes: 8) == nil)
+    #expect(CompareDetection.deviationFailure(79, 100, nodes: 8)?.contains("-21.0 % off") == true)
+    #expect(CompareDetection.deviationFailure(121, 100, nodes: 8)?.contains("21.0 % off") == true)
   }
 
-  @Test func `it takes no option of a network, and no cluster beyond what it can hold`() throws {
+  @Test func `network options and more than 1024 nodes are rejected`() throws {
     #expect(Options(scenario: .compareDetection).nodes == 256)
     for argument in ["--network=simulated", "--loss=0.1", "--latency=5ms", "--loops=2"] {
       #expect(throws: UsageError.self) {

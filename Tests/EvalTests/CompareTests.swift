@@ -9,10 +9,10 @@ import Testing
 /// Tests of the `compare` scenario, which measures several configurations side by side.
 @Suite(.computing, .timeLimit(.minutes(15))) struct CompareTests {
   private func outcome(_ options: Options) throws -> Outcome {
-    try Program.measured(options, Progress(isTerminal: false, write: { _ in }))
+    try Program.measureNested(options, Progress(isTerminal: false, write: { _ in }))
   }
 
-  @Test func `a set is named behind the scenario, and is push if none is`() throws {
+  @Test func `compare and report take an optional operand with a default`() throws {
     #expect(try options("compare").comparison == .push)
     for set in ComparisonSet.allCases {
       #expect(try options("compare", set.rawValue, "--runs=3").comparison == set)
@@ -38,11 +38,14 @@ import Testing
     (["report", "--nodes=1"], "it must be a whole number from 2"),
     (["losses", "compare"], "there is no scenario “losses”"),
   ])
-  func `what can't be compared is refused in a sentence`(arguments: [String], answer: String) {
+  func `invalid arguments of compare and report are rejected with an explanation`(
+    arguments: [String],
+    answer: String
+  ) {
     #expect(failure(arguments)?.contains(answer) == true, "\(failure(arguments) ?? "taken")")
   }
 
-  @Test func `configurations differ in what their set goes through and in nothing else`() throws {
+  @Test func `the configurations of a set differ only in the option that the set varies`() throws {
     var base = try options("compare", "--seed=9")
     base.givenNodes = 32
     for set in ComparisonSet.allCases {
@@ -63,12 +66,12 @@ import Testing
     #expect(ComparisonSet.push.trials(base).map(\.options.push) == [.tree, .off])
   }
 
-  @Test func `large clusters are measured less often, and never more often than asked`() {
+  @Test func `large clusters get fewer runs, and never more than requested`() {
     func runs(_ runs: Int, _ nodes: Int) -> Int {
       let options = Options(scenario: .compare).with {
         ($0.givenRuns, $0.givenNodes) = (runs, nodes)
       }
-      return options.part(.detect).runs
+      return options.forScenario(.detect).runs
     }
     #expect(runs(100, 16) == 100)
     #expect(runs(100, 64) == 100)
@@ -78,7 +81,8 @@ import Testing
     #expect(runs(2, 1_024) == 2)
   }
 
-  @Test(.slow) func `the table has each configuration with what its scenarios find alone`() throws {
+  @Test(.slow)
+  func `each row of the table matches the results of running its scenarios separately`() throws {
     let options = try options("compare", "losses", "--nodes=6", "--runs=2", "--duration=5s")
     let outcome = try outcome(options)
     #expect(outcome.failures.isEmpty)
@@ -109,7 +113,7 @@ import Testing
     }
   }
 
-  @Test func `what goes wrong with one configuration is told with its name`() throws {
+  @Test func `a failure is reported with the name of its configuration`() throws {
     let options = try options("compare", "push")
     var wrong = Outcome()
     wrong.failures = ["live members reported down: 2"]
@@ -122,7 +126,7 @@ import Testing
     #expect(outcome.lines[1].hasPrefix("push on") && outcome.lines[1].hasSuffix("-"))
   }
 
-  @Test func `the arguments that a page prints ask for the same again`() throws {
+  @Test func `the commands printed in a report parse back to the same options`() throws {
     var base = Options(scenario: .report)
     base.givenNodes = 12
     base.givenRuns = 7
@@ -130,7 +134,7 @@ import Testing
     for set in ComparisonSet.allCases {
       for configuration in set.trials(base) {
         for scenario in [Scenario.propagate, .idle, .detect] {
-          let wanted = configuration.options.part(scenario)
+          let wanted = configuration.options.forScenario(scenario)
           guard case .run(let read) = try Command(arguments: wanted.arguments) else { continue }
           #expect(read.nodes == wanted.nodes && read.runs == wanted.runs)
           #expect(read.loss == wanted.loss && read.interval == wanted.interval)

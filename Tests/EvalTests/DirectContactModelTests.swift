@@ -18,7 +18,7 @@ import Testing
     try #require(Percentiles(models.flatMap(\.detectionRounds).map(Double.init))).p50
   }
 
-  @Test func `one seed gives one outcome, and another seed another`() {
+  @Test func `the same seed gives the same results, and another seed gives different ones`() {
     let twice = [models(16, 1..<2, rounds: 200)[0], models(16, 1..<2, rounds: 200)[0]]
     #expect(twice[0].detectionRounds == twice[1].detectionRounds)
     #expect(twice[0].falseDowns == twice[1].falseDowns)
@@ -26,7 +26,7 @@ import Testing
     #expect(twice[0].detectionRounds != other.detectionRounds)
   }
 
-  @Test func `the outcome does not depend on how the rounds are portioned`() {
+  @Test func `running the rounds in several batches gives the same results`() {
     var portioned = DirectContactModel(nodes: 12, seed: 7)
     for rounds in [1, 0, 49, 150] { portioned.run(rounds: rounds) }
     let whole = models(12, 7..<8, rounds: 200)[0]
@@ -37,7 +37,7 @@ import Testing
 
   /// A run of 300 s at 500 ms is 600 rounds.
   @Test(arguments: [(3, 8.8, 20), (8, 37, 10), (32, 148, 3), (64, 283, 2)])
-  func `the medians are those documented of the rule, within a fifth`(
+  func `median detection times are within 20 percent of the documented ones`(
     nodes: Int,
     seconds: Double,
     runs: UInt64
@@ -47,7 +47,7 @@ import Testing
   }
 
   @Test(arguments: [(32, 88), (64, 1278)])
-  func `live nodes are held for down as often as documented, within a fifth`(
+  func `false positives are within 20 percent of the documented counts`(
     nodes: Int,
     documented: Double
   ) {
@@ -62,7 +62,7 @@ import Testing
   ///
   /// On average, one of these gaps has already passed when the node crashes.
   @Test(arguments: [(8, 10), (16, 6), (32, 2), (64, 1)])
-  func `at rest a crash is detected after nine and a half rounds per peer`(
+  func `in the steady state, detecting a crash takes 9.5 rounds per peer`(
     nodes: Int,
     runs: UInt64
   ) throws {
@@ -72,7 +72,7 @@ import Testing
   }
 
   /// Two nodes without contact so far assume a gap of 2 rounds, and 20 such gaps are 40 rounds.
-  @Test func `those who have not met within 40 rounds hold each other for down`() {
+  @Test func `nodes without contact in the first 40 rounds declare each other down`() {
     let early = models(128, 1..<2, rounds: 40)[0]
     #expect(early.falseDownPairs < early.orderedPairs / 10)
     let late = models(128, 1..<2, rounds: 41)[0]
@@ -84,7 +84,7 @@ import Testing
 
   /// Both nodes start an exchange in each round, so gaps alternate between 0 and 1, and 20 mean
   /// gaps are 10 rounds.
-  @Test func `two nodes are as regular as clocks`() {
+  @Test func `with two nodes, the detection time is exact and there are no false positives`() {
     var model = DirectContactModel(nodes: 2, seed: 1)
     #expect(model.detectionRounds == [41])
     model.run(rounds: 25)
@@ -93,7 +93,7 @@ import Testing
     #expect(model.falseDowns == 0)
   }
 
-  @Test func `a lower threshold detects sooner and errs more`() throws {
+  @Test func `a lower threshold detects crashes sooner but has more false positives`() throws {
     var sure = DirectContactModel(nodes: 32, seed: 1)
     var quick = DirectContactModel(nodes: 32, threshold: 8, seed: 1)
     sure.run(rounds: 600)

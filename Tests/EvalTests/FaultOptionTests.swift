@@ -22,7 +22,7 @@ import Testing
     }
   }
 
-  @Test func `each option puts its value into the options`() throws {
+  @Test func `each option is parsed into its field`() throws {
     #expect(try options("detect").kills == [.silence])
     #expect(try options("detect", "--kill=close").kills == [.close])
     #expect(try options("detect", "--kill=both").kills == [.silence, .close])
@@ -38,7 +38,7 @@ import Testing
     #expect(try options("--push=on").push == .tree)
   }
 
-  @Test func `each scenario has its own default of what it shares with others`() throws {
+  @Test func `shared options have a separate default in each scenario`() throws {
     #expect(try options("churn").duration == .seconds(600))
     #expect(try options("churn", "--network=loopback").duration == .seconds(60))
     #expect(try options("throughput").duration == .seconds(20))
@@ -47,7 +47,7 @@ import Testing
     #expect(try options("idle", "--duration=24h").duration == .seconds(86_400))
   }
 
-  @Test func `what is wrong is answered with what would be right`() {
+  @Test func `an invalid argument is rejected with a hint at the correct form`() {
     #expect(failure("detect", "--kill=softly")?.contains("silence, close or both") == true)
     #expect(failure("--push=maybe")?.contains("must be on or off") == true)
     #expect(failure("detect", "--nodes=8", "--victims=8")?.contains("less than the 8") == true)
@@ -59,7 +59,7 @@ import Testing
     #expect(cuts?.contains("only to --network simulated") == true)
   }
 
-  @Test func `sides are numbers of nodes or the first one's share`() {
+  @Test func `a partition shape is a list of node counts or the first side's fraction`() {
     #expect(PartitionShape("32/32")?.sizes(of: 64) == [32, 32])
     #expect(PartitionShape("1/2/3")?.sizes(of: 6) == [1, 2, 3])
     #expect(PartitionShape("32/32")?.sizes(of: 65) == nil)
@@ -74,7 +74,7 @@ import Testing
     }
   }
 
-  @Test func `a heading is broken between conditions only`() throws {
+  @Test func `a heading wraps at 80 columns, and only between conditions`() throws {
     for scenario in Scenario.allCases {
       var options = Options(scenario: scenario)
       options.network = .loopback
@@ -90,13 +90,16 @@ import Testing
     #expect(TextLayout.listed(["one two", "three", "four"], 15) == ["one two, three,", "four"])
   }
 
-  @Test func `a debug build warns of its real times, not of virtual ones`() {
+  @Test func `a debug build warns about real-time measurements, but not simulated ones`() {
     var options = Options(scenario: .propagate)
-    #expect(Evaluation.caveat(options, isOptimized: false).isEmpty)
+    #expect(Evaluation.debugBuildWarning(options, isOptimized: false).isEmpty)
     options.network = .loopback
-    #expect(Evaluation.caveat(options, isOptimized: true).isEmpty)
+    #expect(Evaluation.debugBuildWarning(options, isOptimized: true).isEmpty)
     for timed in [options, Options(scenario: .shard), Options(scenario: .messages)] {
-      #expect(Evaluation.caveat(timed, isOptimized: false).first?.contains("-c release") == true)
+      #expect(
+        Evaluation.debugBuildWarning(timed, isOptimized: false).first?.contains("-c release")
+          == true
+      )
     }
   }
 }

@@ -49,9 +49,9 @@ import Testing
     return value
   }
 
-  @Test func `each kind of kill has times of its own`() throws {
+  @Test func `detection times are reported separately for each kill mode`() throws {
     var options = options(.detect)
-    options.kills = Kill.allCases
+    options.kills = KillMode.allCases
     let outcome = try measure(options)
     #expect(outcome.failures.isEmpty)
     let silence = try #require(median(outcome, "silence_detection_all_ms"))
@@ -61,7 +61,7 @@ import Testing
     #expect(try #require(median(outcome, "detection_first_ms")) <= max(silence, close))
   }
 
-  @Test func `the only survivor of three says that both others are down`() throws {
+  @Test func `the only survivor of three nodes declares both others down`() throws {
     var options = options(.detect, nodes: 3)
     options.victims = 2
     let outcome = try measure(options)
@@ -70,13 +70,13 @@ import Testing
     #expect(try #require(median(outcome, "detection_all_ms")) > 500)
   }
 
-  @Test func `a survivor that hears nothing is a run that did not converge`() throws {
+  @Test func `a run doesn't converge if the survivors never report the crash`() throws {
     var options = options(.detect)
     options.givenRuns = 1
     options.interval = .milliseconds(100)
     // The nodes pause while the cluster is still settling, long before the timeout.
     let outcome = try measure(options) { cluster in
-      cluster.simulation.plan(at: .zero + .seconds(1)) { simulation in
+      cluster.simulation.schedule(at: .zero + .seconds(1)) { simulation in
         for node in 0..<8 { simulation.pause(node) }
       }
     }
@@ -85,11 +85,11 @@ import Testing
     #expect(figure(outcome, "converged") == .number(0))
   }
 
-  @Test func `a member that is called down though it lives is counted`() throws {
+  @Test func `declaring a running member down counts as a false positive`() throws {
     var options = options(.idle)
     options.givenDuration = .seconds(30)
     let outcome = try measure(options) { cluster in
-      cluster.simulation.plan(at: .zero + .seconds(10)) { $0.isolate([7]) }
+      cluster.simulation.schedule(at: .zero + .seconds(10)) { $0.isolate([7]) }
     }
     guard case .integer(let count)? = figure(outcome, "false_down") else { return }
     // Seven nodes declare the isolated node down, and it declares all seven down.
@@ -97,14 +97,14 @@ import Testing
     #expect(outcome.failures.count == 1)
   }
 
-  @Test func `links cut in one direction are no reason to call a member down`() throws {
+  @Test func `one-way link cuts don't get a member declared down`() throws {
     var options = options(.idle)
     options.oneWayCuts = 8
     let outcome = try measure(options)
     #expect(outcome.failures.isEmpty)
   }
 
-  @Test(.slow) func `a split is seen, and is no false report of the own side`() throws {
+  @Test(.slow) func `a partition gets only the other side declared down`() throws {
     var options = options(.partition)
     options.shape = .sides([5, 3])
     var reports = 0
@@ -117,7 +117,9 @@ import Testing
     #expect(try #require(median(outcome, "heal_ms")) > 0)
   }
 
-  @Test(.slow) func `who dies as a split begins is called down once and forgotten by all`() throws {
+  @Test(.slow) func `a node that crashes at a partition is declared down once, then expires`()
+    throws
+  {
     var options = options(.partition)
     options.victims = 1
     options.shape = .sides([6, 2])
@@ -129,19 +131,19 @@ import Testing
     #expect(figure(outcome, "repeated_down") == .integer(0))
   }
 
-  @Test(.slow) func `a split that does not heal is a run that did not converge`() throws {
+  @Test(.slow) func `a partition that doesn't heal is reported as a failure`() throws {
     var options = options(.partition)
     options.givenRuns = 1
     let outcome = try measure(options) { cluster in
       // The scenario heals the existing cuts only once, so keep adding new ones.
       for second in 20..<60 {
-        cluster.simulation.plan(at: .zero + .seconds(second)) { $0.isolate([7]) }
+        cluster.simulation.schedule(at: .zero + .seconds(second)) { $0.isolate([7]) }
       }
     }
     #expect(outcome.failures.contains { $0.contains("did not") })
   }
 
-  @Test(.slow) func `nodes come and go, and every write reaches who lives`() throws {
+  @Test(.slow) func `under churn, every write reaches the live nodes`() throws {
     var options = options(.churn)
     options.givenDuration = .seconds(60)
     let outcome = try measure(options)
@@ -151,7 +153,7 @@ import Testing
     #expect(try #require(median(outcome, "lag_ms")) > 0)
   }
 
-  @Test(.slow) func `one seed gives one outcome of every scenario`() throws {
+  @Test(.slow) func `every fault scenario gives the same results for the same seed`() throws {
     for scenario in [Scenario.detect, .partition, .churn, .throughput] {
       var options = options(scenario)
       options.givenDuration = .seconds(10)
@@ -161,7 +163,7 @@ import Testing
     }
   }
 
-  @Test func `one update in a second is a rate of one`() throws {
+  @Test func `one update in one second is reported as a rate of one`() throws {
     var options = options(.throughput)
     options.givenDuration = .seconds(1)
     options.rate = 1
@@ -170,7 +172,7 @@ import Testing
     #expect(figure(outcome, "updates_per_s") == .number(1))
   }
 
-  @Test func `a rate of which less than nine tenths came about is a failure`() {
+  @Test func `reaching less than 90 percent of the requested rate is a failure`() {
     #expect(Throughput.shortfall(1, 900, in: 10, of: 100) == nil)
     #expect(
       Throughput.shortfall(2, 899, in: 10, of: 100)
@@ -178,7 +180,7 @@ import Testing
     )
   }
 
-  @Test func `without pushes an update takes more than the latency`() throws {
+  @Test func `an update takes over five times as long without pushes`() throws {
     var options = options(.propagate, nodes: 16)
     let pushed = try measure(options)
     options.push = .off
@@ -190,7 +192,7 @@ import Testing
     #expect(try time > 5 * #require(median(pushed, "propagation_ms")))
   }
 
-  @Test func `a write is waited for at those who live, as long as its writer does`() {
+  @Test func `a write stays pending until the live nodes have it or its writer stops`() {
     var lag = WriteLag()
     let cluster = SimulatedCluster(options(.churn), seed: 1)
     for name in ["a", "b", "c"] { _ = cluster.start(name) }
@@ -198,30 +200,30 @@ import Testing
     #expect(lag.pendingCount == 1)
     lag.remove(2)
     #expect(lag.pendingCount == 1)
-    lag.look(at: 1, of: cluster)
+    lag.poll(1, of: cluster)
     #expect(lag.pendingCount == 1 && lag.lags.isEmpty)
     lag.remove(0)
-    #expect(lag.pendingCount == 0 && lag.voidCount == 1 && lag.lags.isEmpty)
+    #expect(lag.pendingCount == 0 && lag.abandonedCount == 1 && lag.lags.isEmpty)
   }
 
-  @Test func `a report is wrong if it comes before the end of whom it is about`() {
+  @Test func `a down report is a false positive unless that instance has already stopped`() {
     let cluster = SimulatedCluster(options(.churn), seed: 1)
     let node = cluster.start("a")
-    var deaths = Deaths()
+    var deaths = StopTimes()
     let member = cluster.id(of: node)
     let early = DownReport(time: .zero, node: 1, member: member)
-    #expect(deaths.wrong([early]).count == 1)
-    deaths.note(node, of: cluster)
-    #expect(deaths.wrong([early]).isEmpty)
+    #expect(deaths.falsePositives(in: [early]).count == 1)
+    deaths.record(node, of: cluster)
+    #expect(deaths.falsePositives(in: [early]).isEmpty)
     let other = DownReport(
       time: .zero,
       node: 1,
       member: MemberID(name: "a", generation: member.generation + 1)
     )
-    #expect(deaths.wrong([early, other]).count == 1)
+    #expect(deaths.falsePositives(in: [early, other]).count == 1)
   }
 
-  @Test func `a peak is what a node sent within a second`() {
+  @Test func `the peak is the most packets that any node sent within one second`() {
     var meter = PeakMeter()
     #expect(meter.peak(of: [0]) == nil)
     for step in 0...40 {

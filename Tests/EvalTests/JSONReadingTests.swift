@@ -5,7 +5,7 @@ import Testing
 @testable import GrapevineCommandLine
 
 @Suite struct JSONReadingTests {
-  @Test func `what is written is read as it was`() throws {
+  @Test func `a value survives writing and parsing`() throws {
     let value = JSON.object([
       ("none", .null), ("yes", .boolean(true)), ("no", .boolean(false)), ("least", .integer(.min)),
       ("seed", .unsigned(.max)), ("share", .number(-0.125)),
@@ -25,11 +25,11 @@ import Testing
     ("18446744073709551616", .number(0x1p64)),
     (#""\u0041\u00e9\ud83d\uDE00\/\b\f\n\r\t""#, .string("Aé😀/\u{8}\u{C}\n\r\t")),
   ])
-  func `each form that JSON has is taken`(text: String, value: JSON) throws {
+  func `whitespace, number formats and escapes are parsed`(text: String, value: JSON) throws {
     #expect(try JSON(text: text) == value)
   }
 
-  @Test func `whole numbers and others are told apart`() throws {
+  @Test func `integers and floating-point numbers are distinguished`() throws {
     guard case .integer(7) = try JSON(text: "7"), case .number(7) = try JSON(text: "7.0") else {
       Issue.record("7 and 7.0 are not what they were")
       return
@@ -55,12 +55,12 @@ import Testing
     (#""\ud83d""#, "half of a surrogate pair"), (#""\udc00""#, "half of a surrogate pair"),
     (#""\ud83d\u0041""#, "half of a surrogate pair"),
   ])
-  func `what is no JSON is told with its place`(text: String, reason: String) {
+  func `invalid JSON is rejected with the position and the reason`(text: String, reason: String) {
     let error = #expect(throws: CommandError.self) { try JSON(text: text) }
     #expect(error?.description.contains(reason) == true, "\(String(describing: error))")
   }
 
-  @Test func `values may be 64 deep and no deeper`() throws {
+  @Test func `values can be nested at most 64 levels deep`() throws {
     func nested(_ depth: Int) -> String {
       String(repeating: "[", count: depth) + String(repeating: "]", count: depth)
     }

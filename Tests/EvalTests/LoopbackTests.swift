@@ -19,18 +19,18 @@ import Testing
     options.length = .seconds(1)
     options.expiry = .milliseconds(200)
     options.rate = 200
-    options.kills = Kill.allCases
+    options.kills = KillMode.allCases
     return options
   }
 
   private func measure(_ options: Options) async throws -> Outcome {
     try await BlockingThread.run {
       let progress = Progress(isTerminal: false, write: { _ in })
-      return try Program.measured(options, progress)
+      return try Program.measureNested(options, progress)
     }
   }
 
-  @Test(arguments: Scenario.ofClusters.filter { $0 != .messages })
+  @Test(arguments: Scenario.withNetwork.filter { $0 != .messages })
   func `each scenario converges although some packets are lost`(scenario: Scenario) async throws {
     var options = options(scenario, nodes: 4)
     options.loss = 0.1
@@ -40,7 +40,7 @@ import Testing
     #expect(outcome.failures.isEmpty)
   }
 
-  @Test func `reports are kept in their order`() async throws {
+  @Test func `down reports are recorded in chronological order`() async throws {
     let options = options(.detect, nodes: 4)
     let times = try await BlockingThread.run {
       let cluster = try LoopbackCluster(options, seed: 1)
@@ -51,7 +51,7 @@ import Testing
     #expect(times.count >= 3 && times == times.sorted())
   }
 
-  @Test func `idle nodes are seen to send, compute and take memory`() async throws {
+  @Test func `idle nodes have nonzero traffic and processor time`() async throws {
     let outcome = try await measure(options(.idle, nodes: 3))
     let names = ["bytes_per_node_per_s", "packets_per_node_per_s", "cpu_s_per_node_per_s"]
     for (name, value) in outcome.figures where names.contains(name) {
@@ -63,7 +63,7 @@ import Testing
     }
   }
 
-  @Test func `a fresh node comes to hold every byte, those of a large value too`() async throws {
+  @Test func `sync transfers all state to a new node, including a large value`() async throws {
     var options = options(.sync, nodes: 3)
     options.bigValueSize = 200_000
     let outcome = try await measure(options)

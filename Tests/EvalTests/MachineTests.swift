@@ -7,7 +7,7 @@ import Testing
 @testable import eval
 
 @Suite struct MachineTests {
-  @Test func `the kernel's counters are found by their names`() {
+  @Test func `UDP and loopback counters are parsed from the kernel's tables`() {
     let snmp = """
       Tcp: RtoAlgorithm OutSegs
       Tcp: 1 77
@@ -37,10 +37,10 @@ import Testing
     #expect(MachineClock.processorTime > .zero)
   }
 
-  @Test func `a file is emptied, or kept where that is asked, until it is written`() throws {
+  @Test func `an output file is truncated when opened, or optionally only when written`() throws {
     let path = "/tmp/grapevine-eval-test-\(MachineClock.now.nanoseconds)"
     try OutputFile(path: path).write("a longer text\n")
-    let file = try OutputFile(path: path, emptied: false)
+    let file = try OutputFile(path: path, truncate: false)
     #expect((try? readFile(path)) == "a longer text\n")
     try file.write("short\n")
     #expect((try? readFile(path)) == "short\n")
@@ -51,14 +51,14 @@ import Testing
     #expect(unlink(path) == 0)
   }
 
-  @Test func `a file that can't be opened is named with the reason`() {
+  @Test func `the error for a file that can't be opened has the path and the reason`() {
     let error = #expect(throws: CommandError.self) {
       _ = try OutputFile(path: "/nowhere/x.json")
     }
     #expect(error?.description == "can't open “/nowhere/x.json”: No such file or directory")
   }
 
-  @Test func `more files than the system allows are refused in words`() throws {
+  @Test func `needing more descriptors than the system allows fails with advice`() throws {
     try DescriptorLimit.require(64)
     let error = #expect(throws: CommandError.self) { try DescriptorLimit.require(1 << 40) }
     #expect(error?.description.contains("fewer --nodes") == true)

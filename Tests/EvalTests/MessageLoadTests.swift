@@ -10,19 +10,19 @@ import Testing
   private func measure(_ given: Options) async throws -> Outcome {
     let small = given.with { ($0.givenNodes, $0.interval) = (4, .milliseconds(100)) }
     return try await BlockingThread.run {
-      try Program.measured(small, Progress(isTerminal: false, write: { _ in }))
+      try Program.measureNested(small, Progress(isTerminal: false, write: { _ in }))
     }
   }
 
   @Test(arguments: ["--loss=0.1", "--tcp-only", "--size=8", "--size=4KiB"])
-  func `all nodes get all broadcasts of a row`(argument: String) async throws {
+  func `every node receives every broadcast of a burst`(argument: String) async throws {
     let outcome = try await measure(options("messages", "--count=200", argument))
     #expect(outcome.failures == [])
     #expect(outcome.json["deliveries"] == 800)
     #expect(outcome.json["broadcast_ms.p99"] != nil)
   }
 
-  @Test func `each probe is taken with the load and without it`() async throws {
+  @Test func `each latency probe is measured with and without load`() async throws {
     let outcome = try await measure(options("messages", "--rate=20", "--duration=1s", "--probes"))
     // Whether the rate is reached depends on the machine.
     #expect(outcome.failures.filter { !$0.hasPrefix("only ") } == [])
@@ -36,26 +36,26 @@ import Testing
 }
 
 @Suite struct MessageLedgerTests {
-  @Test func `a message is timed until the last listener has it`() {
+  @Test func `a message's latency ends when the last listener receives it`() {
     var ledger = Broadcasts.Ledger(listenerCount: 2)
-    let number = ledger.send(at: .zero)
-    ledger.receive(number, by: 1, at: Instant(nanoseconds: 1_000_000))
+    let number = ledger.recordSend(at: .zero)
+    ledger.recordDelivery(number, by: 1, at: Instant(nanoseconds: 1_000_000))
     #expect(ledger.latencies.isEmpty && ledger.missingCount == 1)
-    ledger.receive(number, by: 0, at: Instant(nanoseconds: 5_000_000))
+    ledger.recordDelivery(number, by: 0, at: Instant(nanoseconds: 5_000_000))
     #expect(ledger.latencies == [5] && ledger.missingCount == 0)
   }
 
   @Test(arguments: [[0, 0, 1], [1, 0], [0, nil], [0, 1, 2]] as [[Int?]])
-  func `what comes twice, late, damaged or unsent is wrong`(numbers: [Int?]) {
+  func `a duplicate, reordered, corrupt or unsent message counts as invalid`(numbers: [Int?]) {
     var ledger = Broadcasts.Ledger(listenerCount: 2)
-    for _ in 0..<2 { _ = ledger.send(at: .zero) }
-    for number in numbers { ledger.receive(number, by: 0, at: .zero) }
-    #expect(ledger.wrongCount == 1)
+    for _ in 0..<2 { _ = ledger.recordSend(at: .zero) }
+    for number in numbers { ledger.recordDelivery(number, by: 0, at: .zero) }
+    #expect(ledger.invalidCount == 1)
   }
 }
 
 @Suite struct MessageOptionTests {
-  @Test func `a message may be as large as its limit`() throws {
+  @Test func `--size accepts the maximum payload size`() throws {
     #expect(try options("messages", "--size=1MiB").valueSize == ClusterMessage.payloadSizeLimit)
   }
 
@@ -65,7 +65,10 @@ import Testing
     ("--duration=5s --count=5", "--duration doesn't apply to --count"),
     ("--probes --nodes=3", "at least 4"), ("--network=simulated", "simulate-messages"),
   ])
-  func `what is wrong is answered with what would be right`(line: String, answer: String) {
+  func `an invalid argument is rejected with a hint at the correct form`(
+    line: String,
+    answer: String
+  ) {
     let words = line.split(separator: " ").map(String.init)
     #expect(failure(["messages"] + words)?.contains(answer) == true)
   }

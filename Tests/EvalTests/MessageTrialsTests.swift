@@ -7,7 +7,7 @@ import Testing
 @testable import eval
 
 @Suite(.computing) struct MessageTrialsTests {
-  @Test(.slow) func `the command that repeats a seed runs that seed's trial`() throws {
+  @Test(.slow) func `the replay command for a seed runs that seed's trial`() throws {
     let words = MessageTrials.command(repeating: 3).split(separator: " ").map(String.init)
     let given = try options("simulate-messages", "--seed=3", "--runs=1")
     #expect(try Command(arguments: Array(words[5...])) == .run(given))
@@ -19,7 +19,7 @@ import Testing
   }
 
   @Test(arguments: ["--nodes=5", "--loss=0.1", "--duration=5s"])
-  func `what the seed decides can't be given`(argument: String) {
+  func `options that the seed determines are rejected`(argument: String) {
     #expect(failure(["simulate-messages", argument])?.contains("doesn't apply") == true)
   }
 }

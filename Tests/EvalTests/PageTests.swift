@@ -23,7 +23,7 @@ import Testing
     outcome.figures = [("rss_bytes_per_node", .number(Double(options.nodes) * 1_024))]
     var reach = ReachTimes()
     reach.add([.milliseconds(1), .milliseconds(3)])
-    outcome.reach = reach
+    outcome.reachTimes = reach
     return outcome
   }
 
@@ -34,7 +34,7 @@ import Testing
     seed: UInt64 = 1,
     nodes: Int,
     runs: Int = 1,
-    real: Report.Real = PageTests.invented
+    real: Report.RealRunner = PageTests.invented
   ) throws -> (page: String, outcome: Outcome) {
     let folder = try TemporaryFolder()
     var options = Options(scenario: .report)
@@ -55,7 +55,7 @@ import Testing
     page.split(separator: "\n").filter { !$0.hasPrefix("<dt>") }.joined(separator: "\n")
   }
 
-  @Test(.slow) func `it is well-formed, refers to nothing outside, and has each plot`() throws {
+  @Test(.slow) func `the page is well-formed and self-contained, and has every plot`() throws {
     let (page, outcome) = try Self.usual.get()
     #expect(outcome.failures.isEmpty, "\(outcome.failures)")
     #expect(Markup.complaint(page) == nil)
@@ -75,12 +75,12 @@ import Testing
         #expect(figure.contains(part), "\(part)")
       }
     }
-    #expect(page.contains(Anchor.source))
+    #expect(page.contains(Baseline.source))
     #expect(page.contains("<dt>seed</dt><dd>1</dd>") && page.contains("<dt>kernel</dt>"))
     #expect(page.contains("prefers-color-scheme: dark") && page.contains("@media print"))
   }
 
-  @Test func `each mark of the page has a figure behind it`() throws {
+  @Test func `the plotted points match the measured results`() throws {
     let (page, outcome) = try Self.usual.get()
     guard case .array(let rows)? = outcome.figures.first(where: { $0.name == "losses" })?.value
     else {
@@ -107,7 +107,7 @@ import Testing
     #expect(page.contains("kite (100 ms) · nodes: 64 · bytes/s per node: 29,583</title>"))
   }
 
-  @Test(.slow) func `the same seed gives the same page but for its head, another seed another`()
+  @Test(.slow) func `apart from its metadata, the page is determined by the seed`()
     throws
   {
     let first = try Self.made(nodes: 4)
@@ -115,7 +115,9 @@ import Testing
     #expect(body(try Self.made(seed: 2, nodes: 4).page) != body(first.page))
   }
 
-  @Test(.slow) func `what can't be measured is told on the page, which has all else`() throws {
+  @Test(.slow) func `a failed measurement is reported on the page, which still has every plot`()
+    throws
+  {
     let (page, outcome) = try Self.made(nodes: 16) { _, _ in
       throw CommandError("no sockets <here>")
     }
@@ -125,13 +127,13 @@ import Testing
     #expect(Markup.parts(page, between: "<figure", and: "</figure>").count == Self.names.count)
   }
 
-  @Test(.slow) func `a cluster smaller than every size has a page all the same`() throws {
+  @Test(.slow) func `a cluster below the smallest standard size still gets a page`() throws {
     let (page, outcome) = try Self.made(nodes: 4)
     #expect(outcome.failures.isEmpty)
     #expect(Markup.complaint(page) == nil)
   }
 
-  @Test func `a page that can't be written is told before anything is measured`() {
+  @Test func `an unwritable path fails before anything is measured`() {
     var options = Options(scenario: .report)
     options.pagePath = "/nowhere/page.html"
     let measurement = Measurement(
@@ -149,18 +151,18 @@ import Testing
     }
   }
 
-  @Test func `every style differs from every other in its colour, its dash and its mark`() {
+  @Test func `plot styles differ in color, and also in their dashes or markers`() {
     let systems = System.allCases.map { Plot.Style.of($0) }
-    #expect(Set(systems.map(\.colour)).count == systems.count)
+    #expect(Set(systems.map(\.color)).count == systems.count)
     #expect(Set(systems.map(\.mark)).count == systems.count)
-    #expect(systems.allSatisfy { $0.colour != Plot.Style.ours().colour && !$0.isOurs })
+    #expect(systems.allSatisfy { $0.color != Plot.Style.ours().color && !$0.isOurs })
     let ours = (0..<5).map { Plot.Style.ours($0) }
-    #expect(Set(ours.map(\.colour)).count == 5 && Set(ours.map(\.dash)).count == 5)
+    #expect(Set(ours.map(\.color)).count == 5 && Set(ours.map(\.dash)).count == 5)
   }
 
-  @Test func `a moment is written in UTC`() {
-    #expect(MachineText.date(0) == "1970-01-01 00:00 UTC")
-    #expect(MachineText.date(1_795_300_265) == "2026-11-21 22:31 UTC")
+  @Test func `dates are formatted in UTC`() {
+    #expect(MachineInfo.date(0) == "1970-01-01 00:00 UTC")
+    #expect(MachineInfo.date(1_795_300_265) == "2026-11-21 22:31 UTC")
   }
 }
 

@@ -5,7 +5,7 @@ import Testing
 
 /// Tests of the scales and coordinates of plots.
 @Suite struct PlotTests {
-  @Test func `equal steps of a linear scale are equal lengths`() {
+  @Test func `a linear scale maps equal differences to equal distances`() {
     let scale = Scale(.linear, 0, 25)
     #expect(scale.position(0) == 0)
     #expect(scale.position(5) == 0.2)
@@ -13,14 +13,14 @@ import Testing
     #expect(scale.position(-1) == 0 && scale.position(26) == 1)
   }
 
-  @Test func `equal factors of a logarithmic scale are equal lengths`() {
+  @Test func `a logarithmic scale maps equal ratios to equal distances`() {
     let scale = Scale(.logarithmic, 1, 10_000)
     #expect((scale.position(10) - 0.25).magnitude < 1e-12)
     #expect((scale.position(1_000) - 0.75).magnitude < 1e-12)
     #expect(scale.position(0) == 0 && scale.position(1e9) == 1)
   }
 
-  @Test func `scales hold what they are made for, from round values to round values`() {
+  @Test func `a scale covers its values and has round bounds`() {
     #expect(Scale.decades(of: [2, 51_562]) == Scale(.logarithmic, 1, 100_000))
     #expect(Scale.decades(of: [1, 10]) == Scale(.logarithmic, 1, 10))
     #expect(Scale.decades(of: [100, 100]) == Scale(.logarithmic, 100, 1_000))
@@ -35,7 +35,7 @@ import Testing
     }
   }
 
-  @Test func `a logarithmic axis has its powers of ten, and more where these are few`() {
+  @Test func `a logarithmic axis has ticks at powers of ten, and between them if it is short`() {
     #expect(Scale(.logarithmic, 1, 1_000).ticks == [1, 10, 100, 1_000])
     #expect(Scale(.logarithmic, 1, 10).ticks == [1, 2, 5, 10])
   }
@@ -50,7 +50,7 @@ import Testing
     #expect(PageText.number(1_234_567) == "1,234,567")
   }
 
-  @Test func `markup in a text is no markup in the page`() {
+  @Test func `HTML special characters are escaped`() {
     #expect(PageText.escaped("a < b & \"c\" > d") == "a &lt; b &amp; &quot;c&quot; &gt; d")
   }
 
@@ -58,7 +58,7 @@ import Testing
     Plot(
       name: "probe",
       title: "A title",
-      note: "A note.",
+      caption: "A note.",
       x: Plot.Axis("across", Scale(.linear, 0, 10)),
       y: Plot.Axis("up", Scale(.logarithmic, 1, 10_000)),
       series: series,
@@ -66,7 +66,7 @@ import Testing
     )
   }
 
-  @Test func `a line runs through the places of its values`() {
+  @Test func `a line passes through the coordinates of its points`() {
     let points = [Plot.Point(0, 1), Plot.Point(5, 10), Plot.Point(10, 10_000)]
     let text = plot([.init(name: "one", style: .ours(), shape: .line, points: points)]).svg
     #expect(text.contains("points=\"0,1000 500,750 1000,0\""), "\(text)")
@@ -74,14 +74,14 @@ import Testing
     #expect(text.contains("<title>one · across: 5 · up: 10</title>"))
   }
 
-  @Test func `steps climb where their values are and stay until the next`() {
+  @Test func `a step plot rises at each point and stays level until the next`() {
     let points = [Plot.Point(2, 10), Plot.Point(5, 10_000)]
     let text = plot([.init(name: "one", style: .ours(), shape: .steps, points: points)]).svg
     #expect(text.contains("points=\"200,1000 200,750 500,750 500,0 1000,0\""), "\(text)")
     #expect(!text.contains("<use"))
   }
 
-  @Test func `a range is a bar between its ends, and is told`() {
+  @Test func `a range is drawn as a bar and appears in the tooltip`() {
     let point = Plot.Point(5, 10, label: "here", range: 1...100)
     let text = plot([.init(name: "one", style: .of(.kite), shape: .marks, points: [point])]).svg
     #expect(text.contains("x1=\"50%\" x2=\"50%\" y1=\"100%\" y2=\"50%\""), "\(text)")
@@ -90,11 +90,14 @@ import Testing
     #expect(!text.contains("<polyline"))
   }
 
-  @Test func `shares are of all that waited, and climb at values that were measured`() {
-    let shares = Findings.shares(of: [3, 1, 2, 2], among: 8)
+  @Test func `a cumulative plot shows percentages of all nodes, at up to 200 measured values`() {
+    let shares = Findings.cumulativePoints(of: [3, 1, 2, 2], among: 8)
     #expect(shares == [Plot.Point(1, 12.5), Plot.Point(2, 37.5), Plot.Point(3, 50)])
-    #expect(Findings.shares(of: [], among: 8).isEmpty && Findings.shares(of: [1], among: 0).isEmpty)
-    let many = Findings.shares(of: (1...6_400).map(Double.init), among: 6_400)
+    #expect(
+      Findings.cumulativePoints(of: [], among: 8).isEmpty
+        && Findings.cumulativePoints(of: [1], among: 0).isEmpty
+    )
+    let many = Findings.cumulativePoints(of: (1...6_400).map(Double.init), among: 6_400)
     #expect(many.count == 200)
     #expect(many.last == Plot.Point(6_400, 100))
     #expect(many[99] == Plot.Point(3_200, 50))

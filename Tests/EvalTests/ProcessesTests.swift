@@ -7,7 +7,7 @@ import Testing
 
 /// Tests of the `processes` scenario, which mixes nodes in child processes with in-process nodes.
 @Suite(.slow, .inTurn, .serialized, .timeLimit(.minutes(2))) struct ProcessesTests {
-  @Test func `memory, bytes and the death of a process are found at both intervals`() async throws {
+  @Test func `memory, traffic and crash detection are measured at both intervals`() async throws {
     var options = Options(scenario: .processes)
     options.givenNodes = 6
     options.givenDuration = .seconds(1)
@@ -46,17 +46,17 @@ import Testing
     (10, 46, 50.1, ["at the slow interval a node sends 50.1 bytes/s, more than ckit's 50"]),
     (5, 20, 90, []),
   ])
-  func `bytes are compared where a crash is seen as late as by ckit`(
+  func `traffic is compared with ckit's only if crash detection is about as slow`(
     interval: Int,
     seconds: Double,
     bytes: Double,
     failures: [String]
   ) {
     let figures: JSON = ["detection_all_s": seconds, "bytes_per_node_per_s": bytes]
-    #expect(Processes.comparison(figures, at: .seconds(interval)) == failures)
+    #expect(Processes.ckitFailures(figures, at: .seconds(interval)) == failures)
   }
 
-  @Test func `a process that has ended is not one to kill`() async throws {
+  @Test func `the scenario fails if a process exits before it is killed`() async throws {
     var options = Options(scenario: .processes)
     options.givenNodes = 5
     options.givenDuration = .seconds(1)
@@ -76,7 +76,7 @@ import Testing
     #expect(error?.description.hasPrefix("process-2 ended before it was killed") == true)
   }
 
-  @Test func `there is a node besides the processes, and they are real`() throws {
+  @Test func `the scenario needs the loopback network and at least five nodes`() throws {
     #expect(try options("processes").network == .loopback)
     #expect(try options("processes").nodes == 151)
     #expect(failure(["processes", "--nodes=4"])?.contains("at least 5") == true)

@@ -6,7 +6,7 @@
 extension Measurement {
   /// A measurement of simulated clusters.
   convenience init(options: Options, progress: EvalScenarios.Progress) {
-    self.init(options: options, progress: progress, clusters: Program.cluster)
+    self.init(options: options, progress: progress, clusterFactory: Program.makeCluster)
   }
 }
 
@@ -42,8 +42,8 @@ func failure(of arguments: [Argument]) -> String? {
   do {
     switch try Command(arguments: arguments) {
     case .node(let rest): _ = try NodeOptions(arguments: rest, of: Program.node)
-    case .run(let options) where options.scenario == .bench: try Bench.check(options)
-    case .run(let options) where options.scenario == .simulate: try Simulate.check(options)
+    case .run(let options) where options.scenario == .bench: try Bench.validate(options)
+    case .run(let options) where options.scenario == .simulate: try Simulate.validate(options)
     default: break
     }
     return nil

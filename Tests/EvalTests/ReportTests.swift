@@ -5,7 +5,7 @@ import Testing
 @testable import GrapevineCommandLine
 
 @Suite struct ReportTests {
-  @Test func `percentiles are measured values of the nearest rank`() {
+  @Test func `percentiles use the nearest-rank method`() {
     let hundred = Percentiles((1...100).reversed().map(Double.init))
     #expect(hundred?.p50 == 50)
     #expect(hundred?.p95 == 95)
@@ -19,7 +19,7 @@ import Testing
     #expect(Percentiles([]) == nil)
   }
 
-  @Test func `numbers are rounded to the digits asked for`() {
+  @Test func `numbers are rounded to the requested number of digits`() {
     #expect(NumberText.fixed(1.005, 2) == "1.00")
     #expect(NumberText.fixed(2.5, 0) == "3")
     #expect(NumberText.fixed(0.0625, 3) == "0.063")
@@ -30,7 +30,7 @@ import Testing
     #expect(NumberText.bytes(262_144) == "256.0 KiB")
   }
 
-  @Test func `a table lines its columns up`() {
+  @Test func `a table aligns its columns`() {
     let rows = [["ms", "p50", "max"], ["until all hold it", "9.5", "1200"], ["half", "-", ""]]
     #expect(
       TextTable.lines(rows) == [
@@ -41,18 +41,18 @@ import Testing
     )
   }
 
-  @Test func `text is broken between words`() {
+  @Test func `text wraps between words`() {
     #expect(TextLayout.wrapped("one two  three four", 8) == ["one two", "three", "four"])
     #expect(TextLayout.wrapped("incomprehensible", 4) == ["incomprehensible"])
     #expect(TextLayout.wrapped("", 8).isEmpty)
-    #expect(Measurement.notes([]).isEmpty)
+    #expect(Measurement.problemLines([]).isEmpty)
     #expect(
-      Measurement.notes(["a", "b", "c", "d", "e"])
+      Measurement.problemLines(["a", "b", "c", "d", "e"])
         == ["problems during the runs: a; b; c; and 2 more"]
     )
   }
 
-  @Test func `the plot climbs to all of them at its right end`() {
+  @Test func `the text plot reaches 100 percent at its right edge`() {
     let lines = SharePlot.lines((1...64).map { Double($0) * 10 }, of: 64)
     #expect(lines.count == 12)
     #expect(lines.allSatisfy { $0.count <= 80 })
@@ -61,7 +61,7 @@ import Testing
     #expect(lines[11].hasSuffix("640.0 ms"))
   }
 
-  @Test func `what was never reached keeps the plot low`() {
+  @Test func `nodes that were never reached keep the text plot below 100 percent`() {
     let lines = SharePlot.lines([1, 2], of: 4)
     #expect(!lines[0].contains("█"))
     #expect(lines[5].hasSuffix("█"))
@@ -69,7 +69,7 @@ import Testing
     #expect(SharePlot.lines([0, 0], of: 2)[0].hasSuffix("█"))
   }
 
-  @Test func `JSON keeps its order and escapes what it must`() {
+  @Test func `JSON output preserves member order and escapes strings`() {
     let value = JSON.object([
       ("scenario", .string("a\"b\\c\n\u{1}é")),
       ("nodes", .integer(64)),
@@ -112,7 +112,7 @@ import Testing
     #expect(screen.text == "\r\u{1B}[Kthree\r\u{1B}[K")
   }
 
-  @Test func `progress that is no terminal's is a line now and then`() {
+  @Test func `without a terminal, progress prints a line every ten seconds`() {
     let screen = Screen()
     let progress = Progress(isTerminal: false, clock: { screen.now }, write: screen.write)
     for second in 0...13 {

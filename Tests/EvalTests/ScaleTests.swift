@@ -14,10 +14,12 @@ import Testing
     #expect(model.figures(of: nodes)["propagation_ms.p50"] == Double(hops))
   }
 
-  @Test(.slow) func `sizes are measured beside what is reckoned, and agree with it`() throws {
+  @Test(.slow) func `the measured traffic of each size is within 5 percent of the prediction`()
+    throws
+  {
     let options = try options("scale", "--nodes=100", "--runs=1")
     let progress = Progress(isTerminal: false, write: { _ in })
-    let outcome = try Program.measured(options, progress)
+    let outcome = try Program.measureNested(options, progress)
     #expect(outcome.failures.isEmpty, "\(outcome.failures)")
     #expect(outcome.lines.count { $0.hasPrefix("  predicted") } == 2)
     #expect(outcome.lines.contains { $0.hasPrefix("64 ") })
@@ -53,7 +55,7 @@ import Testing
   }
 
   // Sizes are stubbed: real ones need a separate process, because parallel tests allocate too.
-  @Test func `what a member takes beyond its own bytes is shared out among its entries`() throws {
+  @Test func `a member's memory above that of an empty member is divided among its keys`() throws {
     var costs = Outcome()
     MemberCost.report([0, 4], to: &costs) { $0 == 0 ? 160 : 360 }
     #expect(
@@ -78,14 +80,14 @@ import Testing
     (64, [64]), (99, [64, 99]), (100, [64, 100]), (500, [64, 100, 500]),
     (1_000, [64, 100, 1_000]), (10_000, [64, 100, 1_000, 10_000]),
   ])
-  func `the number that is asked for is measured, and the usual ones below`(
+  func `the requested size is measured, as are the standard sizes below it`(
     nodes: Int,
     sizes: [Int]
   ) {
     #expect(ScaleSweep.sizes(upTo: nodes) == sizes)
   }
 
-  @Test func `sizes that are not measured are refused in a sentence`() {
+  @Test func `unsupported sizes and options are rejected with an explanation`() {
     #expect(failure(["scale", "--nodes=63"])?.contains("for scale it must be at least 64") == true)
     #expect(failure(["scale", "--nodes=10001"])?.contains("at most 10000") == true)
     #expect(failure(["scale", "--network=loopback"])?.contains("doesn't apply to scale") == true)

@@ -97,7 +97,7 @@ import Testing
       ),
     ]
   )
-  func `each scenario converges and has exactly its figures`(
+  func `each scenario converges and reports exactly the expected fields`(
     scenario: Scenario,
     fields: [String]
   ) throws {
@@ -112,7 +112,7 @@ import Testing
     #expect(members.last?.value == .array([]))
   }
 
-  @Test func `bytes of streams at rest are a failure where nothing has to go by them`() {
+  @Test func `stream traffic in an idle cluster is a failure, except with loss or TCP only`() {
     var options = options(.idle)
     var traffic = TrafficCount(packets: 10, packetBytes: 720, streamBytes: 10)
     #expect(Idle.streamFailures(traffic, options).isEmpty)
@@ -121,11 +121,12 @@ import Testing
     options.loss = 0.01
     #expect(Idle.streamFailures(traffic, options).isEmpty)
     options.loss = 0
-    options.hasStreamsOnly = true
+    options.isTCPOnly = true
     #expect(Idle.streamFailures(traffic, options).isEmpty)
   }
 
-  @Test func `one seed gives one outcome, and another seed another`() throws {
+  @Test func `the same seed gives the same results, and another seed gives different ones`() throws
+  {
     var options = options(.propagate)
     let first = try Evaluation.measure(measurement(options))
     let second = try Evaluation.measure(measurement(options))
@@ -135,7 +136,9 @@ import Testing
     #expect(first.figures.map(\.value) != other.figures.map(\.value))
   }
 
-  @Test func `an update reaches all within a few intervals, and costs something`() throws {
+  @Test func `an update reaches all nodes within a few intervals, and its traffic is counted`()
+    throws
+  {
     let outcome = try Evaluation.measure(measurement(options(.propagate)))
     #expect(number(outcome, "converged") == 1)
     let time = try #require(median(outcome, "propagation_ms"))
@@ -144,7 +147,7 @@ import Testing
     #expect(try #require(number(outcome, "bytes_per_update")) > 0)
   }
 
-  @Test func `latency is what the packets of a run take`() throws {
+  @Test func `--latency delays the traffic of a run`() throws {
     var options = options(.sync)
     options.keyCount = 1
     options.latency = .milliseconds(40) ... .milliseconds(40)
@@ -152,7 +155,9 @@ import Testing
     #expect(time >= 80)
   }
 
-  @Test(.slow) func `a live sync brings all keys, one of them large, to all nodes`() throws {
+  @Test(.slow) func `a live sync replicates all keys, including a large value, to all nodes`()
+    throws
+  {
     var options = options(.sync)
     options.isLive = true
     options.givenNodes = 4
@@ -171,8 +176,8 @@ import Testing
     ) { options, seed in
       let cluster = SimulatedCluster(options, seed: seed)
       // Startup and the idle measurement take under 60 s; the first run times out 40 s later.
-      cluster.simulation.plan(at: .zero + .seconds(20)) { $0.isolate([7]) }
-      cluster.simulation.plan(at: .zero + .seconds(75)) { $0.healAll() }
+      cluster.simulation.schedule(at: .zero + .seconds(20)) { $0.isolate([7]) }
+      cluster.simulation.schedule(at: .zero + .seconds(75)) { $0.healAll() }
       return cluster
     }
     let outcome = try Evaluation.measure(measurement)
@@ -196,19 +201,19 @@ import Testing
     #expect(first.size == 10 * 5 + 9 * 13 + 1_000)
   }
 
-  @Test func `times of runs that did not converge do not count as times`() {
+  @Test func `runs that didn't converge are excluded from the completion times`() {
     var times = ReachTimes()
     times.add([.milliseconds(4), .milliseconds(1), nil, .milliseconds(2)])
     times.add([.milliseconds(4), .milliseconds(1), .milliseconds(9), .milliseconds(2)])
     times.add([nil, nil, nil, .milliseconds(2)])
     #expect(times.completions == [9])
-    #expect(times.halves == [2, 2])
-    #expect(times.verdict == "runs that converged: 1 of 3")
+    #expect(times.halfwayTimes == [2, 2])
+    #expect(times.convergenceLine == "runs that converged: 1 of 3")
   }
 
-  @Test func `names sort as numbers do`() {
-    #expect(Measurement.name(7, of: 64) == "node-07")
-    #expect(Measurement.name(7, of: 8) == "node-7")
-    #expect(Measurement.name(0, of: 1) == "node-0")
+  @Test func `node names are zero-padded so that they sort numerically`() {
+    #expect(Measurement.nodeName(7, of: 64) == "node-07")
+    #expect(Measurement.nodeName(7, of: 8) == "node-7")
+    #expect(Measurement.nodeName(0, of: 1) == "node-0")
   }
 }

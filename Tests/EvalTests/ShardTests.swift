@@ -11,7 +11,7 @@ struct ShardTests {
     guard case .run(let options) = try Command(arguments: ["shard"] + arguments) else {
       throw CommandError("no run")
     }
-    return try Program.measured(options, Progress(isTerminal: false, write: { _ in }))
+    return try Program.measureNested(options, Progress(isTerminal: false, write: { _ in }))
   }
 
   /// Returns the number at a path of JSON member names.
@@ -28,7 +28,9 @@ struct ShardTests {
     }
   }
 
-  @Test(.slow) func `it gives balance, movement, speed and memory of each algorithm`() throws {
+  @Test(.slow) func `the scenario reports balance, movement, speed and memory for each algorithm`()
+    throws
+  {
     let outcome = try outcome("--nodes=20", "--keys=5000", "--tokens=64,256")
     #expect(outcome.failures.isEmpty)
     #expect(outcome.lines.allSatisfy { $0.count <= 80 }, "\(outcome.lines)")
@@ -53,7 +55,7 @@ struct ShardTests {
     #expect(try figure(outcome, "ring 256", "memory_bytes") == 20 * 256 * 12 + 8_193 * 4)
   }
 
-  @Test(.slow) func `weights are taken in turn, and shares are beside them`() throws {
+  @Test(.slow) func `weights are assigned round-robin, and shares are relative to them`() throws {
     let outcome = try outcome("--nodes=9", "--keys=9000", "--weights=100,200,300")
     for name in ["ring 256", "rendezvous"] {
       #expect(try (0.7..<1.3).contains(figure(outcome, name, "share_min")))
@@ -64,7 +66,7 @@ struct ShardTests {
     #expect(try figure(outcome, "multiprobe", "share_max") > 1.3)
   }
 
-  @Test func `an algorithm can be named, and two nodes are enough`() throws {
+  @Test func `--algorithm selects one algorithm, and two nodes are enough`() throws {
     let ring = try outcome("--algorithm=ring", "--nodes=2", "--keys=10", "--tokens=1")
     #expect(ring.figures.map(\.name) == ["ring 1"])
     for name in ["rendezvous", "multiprobe"] {
@@ -78,11 +80,11 @@ struct ShardTests {
     "--weights=0", "--weights=10001", "--weights=1,x", "--loss=0.1", "--interval=1s", "--runs=2",
     "--network=loopback", "--value-size=1",
   ])
-  func `what makes no sense is refused`(argument: String) {
+  func `invalid arguments are rejected`(argument: String) {
     #expect(throws: UsageError.self) { try Command(arguments: ["shard", argument]) }
   }
 
-  @Test func `the heading names the conditions`() {
+  @Test func `the heading lists the parameters of the run`() {
     var options = Options(scenario: .shard)
     #expect(Evaluation.heading(options).last == "100 nodes, 100000 keys, weight 100, seed 1")
     options.weights = [100, 300]

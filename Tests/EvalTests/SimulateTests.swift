@@ -23,14 +23,14 @@ import Testing
   }
 
   /// Makes short runs; every third seed gets no time to converge, and so fails like a real run.
-  private static let hasty: Campaign.SwarmMaker = { seed, _ in
+  private static let hasty: Campaign.SwarmFactory = { seed, _ in
     var options = Swarm.Options()
     options.nodeCount = 2
     options.nameLimit = 2
     options.conditions.latency = .fixed(.milliseconds(100))
     options.configuration.memberExpiry = .seconds(1)
     options.safetyDuration = .milliseconds(100)
-    if seed % 3 == 2 { options.healDuration = .zero }
+    if seed % 3 == 2 { options.convergenceDuration = .zero }
     return Swarm(seed: seed, options: options)
   }
 
@@ -40,11 +40,11 @@ import Testing
 
   // MARK: Arguments
 
-  @Test func `locks name the most nodes that a trial draws`() {
+  @Test func `the locks scenario reports the maximum node count of its trials`() {
     #expect(Options(scenario: .locks).nodes == LockTrial.nodeLimit)
   }
 
-  @Test func `seeds are numbers, in either way of writing, or names of commits`() throws {
+  @Test func `a seed is a decimal number, a hexadecimal number or a full commit hash`() throws {
     #expect(try options().seed == 0)
     #expect(try options("--seed=17").seed == 17)
     #expect(try options("--seed=0xfF").seed == 255)
@@ -56,14 +56,14 @@ import Testing
     #expect(failure("--seed", commit.dropLast() + "G")?.contains("a full commit hash") == true)
   }
 
-  @Test func `many seeds begin at a fresh one unless one is given`() throws {
+  @Test func `--seeds starts at a random seed unless --seed is given`() throws {
     #expect(Simulate.withFirstSeed(try options("--seeds=9", "--seed=0")).seed == 0)
     #expect(Simulate.withFirstSeed(try options()).seed == 0)
     let drawn = Set(try (0..<8).map { _ in Simulate.withFirstSeed(try options("--seeds=9")).seed })
     #expect(drawn.count > 1)
   }
 
-  @Test func `the options of a campaign put their values into the options`() throws {
+  @Test func `the options of a campaign are parsed into their fields`() throws {
     let given = try options(
       "--seeds=50",
       "--jobs=3",
@@ -78,7 +78,7 @@ import Testing
     #expect(try options("--list-faults").listsFaults)
   }
 
-  @Test func `what makes no sense is answered with what would`() {
+  @Test func `an invalid argument is rejected with a hint at the correct form`() {
     #expect(failure("--trace", "--seeds=2")?.contains("for one seed") == true)
     #expect(failure("--seeds=0")?.contains("from 1 to") == true)
     #expect(failure("--nodes=0")?.contains("for simulate 1 to 1000") == true)
@@ -88,20 +88,20 @@ import Testing
     #expect(failure("--interval=1s")?.contains("doesn't apply to simulate") == true)
   }
 
-  @Test func `a build that can't plant faults says which one can`() {
+  @Test func `--fault names the required trait in a build without mutations`() {
     let answer = failure("--fault=never-judge")
-    if Simulate.canPlantFaults {
+    if Simulate.supportsMutations {
       #expect(answer == nil)
     } else {
       #expect(answer?.contains("--traits PlantedFaults") == true)
     }
   }
 
-  @Test func `a seed is replayed with the options that were given`() throws {
+  @Test func `the replay command keeps the options that affect the run`() throws {
     let start = "swift run -c release eval simulate --seed 0x2a"
-    #expect(Simulate.replay(42, try options("--seeds=9", "--jobs=2")) == start)
+    #expect(Simulate.replayCommand(42, try options("--seeds=9", "--jobs=2")) == start)
     let narrowed = try options("--nodes=5", "--duration=1500ms")
-    #expect(Simulate.replay(42, narrowed) == start + " --nodes 5 --duration 1500ms")
+    #expect(Simulate.replayCommand(42, narrowed) == start + " --nodes 5 --duration 1500ms")
     guard case .run(let again) = try Command(arguments: ["simulate", "--seed", "0x2a"]) else {
       return
     }
@@ -110,7 +110,7 @@ import Testing
 
   // MARK: Campaigns
 
-  @Test(.slow) func `what comes of seeds does not depend on the number of threads`() throws {
+  @Test(.slow) func `a campaign's results don't depend on the number of threads`() throws {
     let one = try options("--seeds=8", "--nodes=4", "--duration=2s", "--jobs=1")
     let three = try options("--seeds=8", "--nodes=4", "--duration=2s", "--jobs=3")
     let later = try options("--seeds=8", "--nodes=4", "--duration=2s", "--seed=8")
@@ -121,7 +121,7 @@ import Testing
     #expect(try Campaign(later).run(silent()).fingerprint != first.fingerprint)
   }
 
-  @Test(.slow) func `the failure that is told is the smallest seed's, and ends the campaign`()
+  @Test(.slow) func `a campaign stops at a failure and reports the lowest failing seed`()
     throws
   {
     let given = try options("--seeds=300", "--jobs=3")
@@ -132,48 +132,50 @@ import Testing
     let all = try options("--seeds=12", "--jobs=3", "--keep-going")
     let whole = try Campaign(all, swarms: Self.hasty).run(silent())
     #expect(whole.seedCount == 8 && whole.failures.count == 4)
-    let text = Simulate.lines(whole, all, TimeTaken(wall: 1, processor: 1)).joined(separator: "\n")
+    let text = Simulate.lines(whole, all, ElapsedTime(wall: 1, processor: 1)).joined(
+      separator: "\n"
+    )
     #expect(text.contains("failed: seed 0x2 did not converge:"))
     #expect(text.contains("still pending:\n  node "))
     #expect(text.contains("\n  swift run -c release eval simulate --seed 0x2\n"))
   }
 
-  @Test func `the exit status tells apart what went wrong`() throws {
+  @Test func `the exit status distinguishes non-convergence from a broken invariant`() throws {
     let given = try options("--seeds=3")
     var tally = try Campaign(given, swarms: Self.hasty).run(silent())
-    #expect(Simulate.status(tally, given) == 1)
+    #expect(Simulate.exitStatus(tally, given) == 1)
     let missed = try #require(tally.firstFailure)
     let broken = Swarm.Failure(
       kind: .brokenInvariant,
       violation: missed.failure.violation,
       pending: []
     )
-    tally.failures.append(Tally.Failed(index: 1, seed: 1, failure: broken))
-    #expect(Simulate.status(tally, given) == 3)
-    #expect(Simulate.status(Tally(), given) == 0)
+    tally.failures.append(Tally.FailedRun(index: 1, seed: 1, failure: broken))
+    #expect(Simulate.exitStatus(tally, given) == 3)
+    #expect(Simulate.exitStatus(Tally(), given) == 0)
   }
 
-  @Test func `a rare path that fifty seeds never took is a failure, unless they were narrowed`()
+  @Test func `a rare path that fifty seeds never hit is a failure, unless options limit the runs`()
     throws
   {
     var tally = Tally()
-    tally.seedCount = Simulate.smokeCount - 1
+    tally.seedCount = Simulate.coverageSeedCount - 1
     let given = try options("--seeds=200")
-    #expect(Simulate.status(tally, given) == 0)
-    tally.seedCount = Simulate.smokeCount
-    #expect(Simulate.status(tally, given) == 4)
-    let text = Simulate.lines(tally, given, TimeTaken(wall: 1, processor: 1))
+    #expect(Simulate.exitStatus(tally, given) == 0)
+    tally.seedCount = Simulate.coverageSeedCount
+    #expect(Simulate.exitStatus(tally, given) == 4)
+    let text = Simulate.lines(tally, given, ElapsedTime(wall: 1, processor: 1))
     #expect(text.contains { $0.hasPrefix("  snapshot taken: ") })
-    #expect(Simulate.status(tally, try options("--seeds=200", "--nodes=3")) == 0)
-    #expect(Simulate.status(tally, try options("--seeds=200", "--duration=1s")) == 0)
+    #expect(Simulate.exitStatus(tally, try options("--seeds=200", "--nodes=3")) == 0)
+    #expect(Simulate.exitStatus(tally, try options("--seeds=200", "--duration=1s")) == 0)
     tally.counts = tally.counts.map { _ in 1 }
-    #expect(Simulate.status(tally, given) == 0)
+    #expect(Simulate.exitStatus(tally, given) == 0)
   }
 }
 
 // MARK: Single seeds
 extension SimulateTests {
-  @Test func `the seed and all that it draws are told first`() throws {
+  @Test func `the heading shows the seed and the parameters generated from it`() throws {
     let lines = Simulate.heading(try options("--seed=0x2A"))
     #expect(lines.first?.hasSuffix(" 0x2a") == true)
     for name in ["nodeCount", "configuration.interval", "conditions.loss", "faults.crash"] {
@@ -181,11 +183,11 @@ extension SimulateTests {
     }
   }
 
-  @Test func `a trace has its columns in the same places`() throws {
+  @Test func `the columns of a trace are aligned`() throws {
     let lines = Lines()
     var swarm = Swarm(
       seed: 1,
-      options: Swarm.drawOptions(1, nodeCount: 4, safetyDuration: .seconds(3))
+      options: Swarm.randomOptions(1, nodeCount: 4, safetyDuration: .seconds(3))
     )
     swarm.trace = Trace { lines.add($0) }
     _ = try swarm.run()
@@ -200,7 +202,7 @@ extension SimulateTests {
     #expect(lines.all.contains { $0.contains("  heartbeat     → n") && $0.hasSuffix(" delivered") })
   }
 
-  @Test(.slow) func `a trap ends the process by its signal, and the seed is told before`()
+  @Test(.slow) func `a trap prints the seed and its replay command before the process dies`()
     async throws
   {
     #if arch(x86_64)
@@ -217,7 +219,7 @@ extension SimulateTests {
       options.givenSeeds = 4
       options.givenJobs = 2
       options.givenDuration = .seconds(1)
-      let trapping: Campaign.SwarmMaker = { seed, options in
+      let trapping: Campaign.SwarmFactory = { seed, options in
         precondition(seed != 2, "planted")
         return Campaign.swarm(seed, options)
       }

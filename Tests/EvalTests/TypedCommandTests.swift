@@ -15,13 +15,13 @@ import Testing
   }
 
   @Test(arguments: ["--name", "--label", "--bind", "--join", "--advertise", "--state"])
-  func `a node's text that is not UTF-8 is refused by its option`(name: String) {
+  func `a node option that isn't UTF-8 is rejected with the option's name`(name: String) {
     let answer = "\(name) is “M\\xfcller”: it must be UTF-8"
     #expect(failure(of: ["node", latin("\(name)=M", "ller")]) == answer)
     #expect(failure(of: ["node", Argument(name), latin("M", "ller")]) == answer)
   }
 
-  @Test func `a scenario's text that is not UTF-8 is refused`() {
+  @Test func `a scenario argument that isn't UTF-8 is rejected`() {
     let file = failure(of: [latin("--json=M", ".json")])
     #expect(file == "--json is “M\\xfc.json”: it must be UTF-8")
     let page = failure(of: ["report", latin("M", ".html")])
@@ -29,11 +29,11 @@ import Testing
     #expect(failure(of: [latin("--k", "=1")])?.hasPrefix("eval has no option “--k\\xfc”") == true)
   }
 
-  @Test func `a value that a node says has any bytes, and its key is text`() throws {
+  @Test func `--set accepts arbitrary bytes in the value, but only UTF-8 in the key`() throws {
     let options = try nodeOptions([latin("--set=city=M", "nchen"), latin("--set=x=", "=")])
-    #expect(options.settings.map(\.key) == ["city", "x"])
-    #expect(options.settings[0].value == Array("M".utf8) + [0xFC] + Array("nchen".utf8))
-    #expect(options.settings[1].value == [0xFC, UInt8(ascii: "=")])
+    #expect(options.initialKeys.map(\.key) == ["city", "x"])
+    #expect(options.initialKeys[0].value == Array("M".utf8) + [0xFC] + Array("nchen".utf8))
+    #expect(options.initialKeys[1].value == [0xFC, UInt8(ascii: "=")])
     let key = failure(of: ["node", latin("--set=h", "te=1")])
     #expect(key?.hasPrefix("--set is “h\\xfcte=1”: it must be KEY=VALUE") == true)
   }
@@ -56,7 +56,7 @@ import Testing
     ("shard", "--tokens=128, 256", "(did you mean 128,256?)"),
     ("shard", "--weights=5,0", "such as 100 or 100,100,300"),
   ])
-  func `a number that can be read in two ways is refused`(
+  func `an ambiguous number is rejected`(
     scenario: String,
     argument: String,
     end: String
@@ -65,7 +65,7 @@ import Testing
     #expect(failure?.hasSuffix(end) == true, "\(failure ?? "taken")")
   }
 
-  @Test func `commas between groups of three digits are read`() throws {
+  @Test func `commas are accepted as thousands separators`() throws {
     #expect(try options("--nodes=2,500").nodes == 2_500)
     #expect(try options("sync", "--keys=1,000,000").keyCount == 1_000_000)
     #expect(try options("sync", "--keys=9", "--value-size=1,024KiB").valueSize == 1_048_576)
@@ -89,7 +89,7 @@ import Testing
     (["node", "--bind=x\r"], "--bind is “x\\r”"), (["node", "--join=1.2.3\r"], "“1.2.3\\r”"),
     (["node", "--set=a\u{1B}[2J\r"], "--set is “a\\u{1b}[2J\\r”"),
   ])
-  func `a terminal shows the whole answer to a script with Windows line ends`(
+  func `errors escape the carriage returns from a script with Windows line endings`(
     arguments: [String],
     answer: String
   ) throws {
@@ -102,7 +102,7 @@ import Testing
     "–json", "—json", "––json", "‑‑json", "−−json", "--json\u{A0}", "\u{A0}--json", " --json",
     "--json\u{A0}x", "-json", "—json=x",
   ])
-  func `an option that was pasted is recognized`(argument: String) {
+  func `an option with wrong dashes or stray spaces gets the right suggestion`(argument: String) {
     for arguments in [[argument], ["idle", argument], ["node", argument]] {
       let failure = failure(arguments)
       #expect(failure?.contains("(did you mean --json?)") == true, "\(failure ?? "taken")")
@@ -110,23 +110,22 @@ import Testing
     #expect(failure(["––value–size=1"])?.contains("(did you mean --value-size?)") == true)
   }
 
-  @Test func `an option is no other one's value`() {
+  @Test func `an option isn't consumed as the value of the previous option`() {
     #expect(failure(["sync", "--json", "--live"])?.hasPrefix("--json needs a value") == true)
     #expect(throws: Never.self) { try options("sync", "--json=--live") }
   }
 
-  @Test func `a node is given its name and label as they were typed, and addresses trimmed`() throws
-  {
+  @Test func `the name and label are passed on verbatim, and join addresses are trimmed`() throws {
     let options = try nodeOptions([
       "--name= web-1\r\n", "--label=prod\n", "--join=10.0.0.7 ", "--join=\tb:7000\r",
     ])
     #expect(options.configuration.name == " web-1\r\n")
     #expect(options.configuration.gossip.label == "prod\n")
-    #expect(options.joins == ["10.0.0.7", "b:7000"])
+    #expect(options.joinAddresses == ["10.0.0.7", "b:7000"])
   }
 
-  @Test func `a random port is one with white space around it, too`() throws {
+  @Test func `port 0 is recognized as random despite surrounding whitespace`() throws {
     let options = try nodeOptions(["--bind=:0\r"])
-    #expect(options.name == "\(ProcessIdentity.hostName)-\(ProcessIdentity.number)")
+    #expect(options.name == "\(ProcessIdentity.hostName)-\(ProcessIdentity.pid)")
   }
 }

@@ -14,11 +14,11 @@ import Testing
   }
 
   @Test(arguments: ["", "ms", "5", "5 ms", "-5ms", "5d", "1e3ms", "infs", "nans", "1.2.3s", "٥ms"])
-  func `what is no duration is refused`(text: String) {
+  func `an invalid duration is rejected`(text: String) {
     #expect(ValueText.duration(text) == nil)
   }
 
-  @Test func `a range has two ends in order, or one`() {
+  @Test func `a range is one duration, or two in ascending order`() {
     #expect(ValueText.durations("1ms..5ms") == .milliseconds(1) ... .milliseconds(5))
     #expect(ValueText.durations("3ms") == .milliseconds(3) ... .milliseconds(3))
     for text in ["5ms..1ms", "..5ms", "1ms..", "1ms..2ms..3ms", "1..5ms", ""] {
@@ -26,13 +26,13 @@ import Testing
     }
   }
 
-  @Test func `durations are printed as they are read`() {
+  @Test func `durations are printed in the format that is parsed`() {
     for text in ["500ms", "2s", "1500ms", "2min", "24h", "0ms", "0.25ms", "1ms..5ms"] {
       #expect(ValueText.durations(text).map { ValueText.text($0) } == text)
     }
   }
 
-  @Test func `sizes and counts take only digits and a unit`() throws {
+  @Test func `sizes, counts and seeds reject signs, unknown units and overflow`() throws {
     #expect(try ValueText.size("4096") == 4_096)
     #expect(try ValueText.size("64KiB") == 65_536)
     #expect(try ValueText.size("1MiB") == 1_048_576)
@@ -54,14 +54,14 @@ import Testing
   }
 
   @Test(arguments: ["2,5", "0,5", "0,500", "1,00", "1,0000", "1000,000", ",500", "5,", "1,,000"])
-  func `commas elsewhere are not passed over`(text: String) {
+  func `misplaced commas are rejected`(text: String) {
     #expect(throws: ValueProblem.self) { try ValueText.count(text) }
     #expect(throws: ValueProblem.self) { try ValueText.size("\(text)KiB") }
     #expect(throws: ValueProblem.self) { try ValueText.seed(text) }
     #expect(ValueText.decimal(text) == nil)
   }
 
-  @Test func `the nearest word is suggested, and none that is far`() {
+  @Test func `the nearest word is suggested only if it is close`() {
     #expect(Suggestion.distance("kitten", "sitting") == 3)
     #expect(Suggestion.distance("", "abc") == 3)
     #expect(Suggestion.nearest(to: "synk", among: Scenario.allNames) == "sync")

@@ -4,7 +4,7 @@ import Testing
 @testable import GrapevineCommandLine
 
 @Suite struct VersionTests {
-  @Test func `the version is that of the latest changes, with the wire format`() throws {
+  @Test func `the version matches the changelog, and its text includes the wire format`() throws {
     let root = #filePath.split(separator: "/").dropLast(3).reduce("") { "\($0)/\($1)" }
     let changes = try readFile("\(root)/CHANGELOG.md").split(separator: "\n")
     let latest = try #require(changes.first { $0.hasPrefix("## ") }).dropFirst(3)
@@ -13,7 +13,7 @@ import Testing
   }
 
   @Test(arguments: [["--version"], ["idle", "--version"], ["node", "--version"]])
-  func `it is asked for by an option`(arguments: [String]) throws {
+  func `--version works with any command and takes no value`(arguments: [String]) throws {
     #expect(try Command(arguments: arguments) == .version)
     let answer = failure(Array(arguments.dropLast()) + ["--version=1"])
     #expect(answer == "--version takes no value")

@@ -21,7 +21,7 @@ struct ReplayTests {
   ///
   /// If that process crashes, each input is replayed in its own process to find the cause.
   @Test(.slow, arguments: FuzzTarget.allCases)
-  func `no input that was kept breaks anything`(target: FuzzTarget) async {
+  func `no saved input crashes its fuzz target`(target: FuzzTarget) async {
     let paths = Self.inputs("Corpus", target) + Self.inputs("Crashes", target)
     guard await !Self.areHarmless(paths, target.rawValue) else { return }
     for path in paths where await !Self.areHarmless([path], target.rawValue) {
@@ -43,11 +43,11 @@ struct ReplayTests {
   }
 
   @Test(arguments: FuzzTarget.allCases)
-  func `there are inputs for each target`(target: FuzzTarget) {
+  func `every fuzz target has at least 20 corpus inputs`(target: FuzzTarget) {
     #expect(Self.inputs("Corpus", target).count >= 20)
   }
 
-  @Test func `what was found once is kept`() {
+  @Test func `the saved crash inputs are present`() {
     #expect(!FuzzTarget.allCases.flatMap { Self.inputs("Crashes", $0) }.isEmpty)
   }
 }

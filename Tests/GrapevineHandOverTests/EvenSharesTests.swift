@@ -12,7 +12,9 @@ struct EvenSharesTests {
   }
 
   @Test(arguments: 0..<200 as Range<UInt64>)
-  func `shares are fair, moves are fewest, and no move changes the plan`(seed: UInt64) throws {
+  func `the plan gives fair shares with the fewest moves, and is stable while keys move`(
+    seed: UInt64
+  ) throws {
     var random = Xoshiro256(seed: seed)
     // The last member is about to leave.
     let weights =

@@ -24,7 +24,7 @@ private struct LoneMember {
       now: now
     )
     handOver = HandOver(
-      rules: try RingRules(prefix: "ring", fallback: HashRing<Seat>(tokensPerNode: 8)),
+      rules: try RingRules(prefix: "ring", fallback: HashRing<WeightedMember>(tokensPerNode: 8)),
       timing: HandOverTiming(drain: .seconds(3), configuration),
       valueSizeLimit: configuration.valueSizeLimit,
       readyAt: .zero,
@@ -83,7 +83,7 @@ private struct LoneMember {
 struct HandOverTests {
   private let names = (0..<500).map { "key-\($0)" }
 
-  @Test func `one more key is announced without the others`() throws {
+  @Test func `an additional key is announced without repeating the other keys`() throws {
     var member = try LoneMember()
     member.lock(names)
     member.announcedSizes = []
@@ -92,7 +92,10 @@ struct HandOverTests {
   }
 
   @Test(arguments: [3, 1_000_000], [600, 1 << 20])
-  func `the entries list the held keys after any changes`(entryLimit: Int, size: Int) throws {
+  func `the node's entries list its held keys after any sequence of locks and unlocks`(
+    entryLimit: Int,
+    size: Int
+  ) throws {
     var configuration = GossipConfiguration()
     (configuration.entryLimit, configuration.valueSizeLimit) = (entryLimit - 2, size)
     var member = try LoneMember(configuration)

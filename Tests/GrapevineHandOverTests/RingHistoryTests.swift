@@ -29,7 +29,7 @@ private struct FollowedRing {
 }
 
 struct RingHistoryTests {
-  @Test func `a lock has a time only if its holder was seen to get it`() throws {
+  @Test func `a lock has a timestamp only if the history observed its acquisition`() throws {
     var ring = try FollowedRing()
     ring.hold(0..<1)
     ring.hold(0..<2)
@@ -50,14 +50,14 @@ struct RingHistoryTests {
     #expect(ring.locks.isEmpty)
   }
 
-  @Test func `a flood of released locks is forgotten early`() throws {
+  @Test func `released locks are dropped early when there are too many`() throws {
     var ring = try FollowedRing()
     for round in 0..<12 as Range<UInt64> { ring.hold(round * 4_000..<(round + 1) * 4_000) }
     #expect(ring.locks.count { !$0.holders.isEmpty } == 4_000)
     #expect(ring.locks.count <= 2 * (4_000 + 16_384))
   }
 
-  @Test func `only the name whose hash the ring has counts`() throws {
+  @Test func `an announced ring name is accepted only if it matches the ring's hash`() throws {
     var ring = try FollowedRing()
     ring.hold(0..<1, name: "forged")
     #expect(ring.history.name == nil)

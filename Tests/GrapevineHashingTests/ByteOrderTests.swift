@@ -2,7 +2,7 @@ import GrapevineHashing
 import Testing
 
 struct ByteOrderTests {
-  @Test func `texts compare by their bytes, as arrays of them do`() {
+  @Test func `strings compare in the lexicographic order of their UTF-8 bytes`() {
     var texts = ["", "a", "b", "ab", "\u{E9}", "e\u{301}", "\u{FFFF}", "\u{10000}", "\0", "a\0"]
     for length in [7, 8, 9, 15, 16, 17, 40] {
       for place in 0..<length {

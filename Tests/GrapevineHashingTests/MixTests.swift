@@ -15,18 +15,18 @@ import Testing
     }
   }
 
-  @Test func `leaves zero as it is, so callers add a constant first`() {
+  @Test func `maps zero to zero, so callers add a constant first`() {
     #expect(mix64(0) == 0)
     #expect(mix64(0, 0) != 0)
   }
 
-  @Test func `can be undone, so no two words collide`() {
+  @Test func `is invertible, so no two words collide`() {
     for word in (0..<1_000).map({ UInt64($0) &* 0xD6E8_FEB8_6659_FD93 }) {
       #expect(unmix64(mix64(word)) == word)
     }
   }
 
-  @Test func `tells the order of two words`() {
+  @Test func `depends on the order of two words`() {
     #expect(mix64(1, 2) != mix64(2, 1))
     #expect(mix64(1, 2) == mix64(mix64(0x9E37_79B9_7F4A_7C16) ^ 2))
   }

@@ -4,10 +4,10 @@ import Testing
 /// The expected values come from `siphash13` in PyPI's siphash24 package.
 ///
 /// The first one also appears in Rust's tests.
-@Suite struct `SipHash-1-3 hashes` {
+@Suite struct `SipHash-1-3` {
   private let function = SipHash(key0: 0x0706_0504_0302_0100, key1: 0x0F0E_0D0C_0B0A_0908)
 
-  @Test func `every length from 0 to 63 as the reference does`() {
+  @Test func `matches the reference for every length from 0 to 63`() {
     let bytes = (0..<64).map { UInt8($0) }
     #expect(hashes.count == bytes.count)
     for (length, expected) in hashes.enumerated() {
@@ -15,18 +15,18 @@ import Testing
     }
   }
 
-  @Test func `a range of a span as the same bytes alone`() {
+  @Test func `hashes a range of a span like the same bytes on their own`() {
     for length in 0..<64 {
       let bytes = [0xFF, 0xFF] + (0..<length).map { UInt8($0) } + [0xFF]
       #expect(function.hash(bytes.span, 2..<(2 + length)) == hashes[length], "\(length) bytes")
     }
   }
 
-  @Test func `with the zero key as Python 3.11 does when its hash seed is 0`() {
+  @Test func `with a zero key matches Python 3.11 with hash seed 0`() {
     #expect(SipHash(key0: 0, key1: 0).hash(Array("abc".utf8), count: 3) == 0xC03B_C3A0_0426_30F2)
   }
 
-  @Test func `differently under each half of the key`() {
+  @Test func `depends on both halves of the key`() {
     let bytes = Array("web-1".utf8)
     let hashes = [(0, 0), (0, 1), (1, 0), (1, 1)].map { low, high in
       SipHash(key0: low, key1: high).hash(bytes, count: bytes.count)

@@ -2,17 +2,17 @@ import GrapevineHashing
 import Testing
 
 /// The expected values come from the C reference implementation (0.8), via its Python binding.
-@Suite struct `XXH64 hashes` {
+@Suite struct `XXH64 hashing` {
   @Test(arguments: [
     ("", 0xEF46_DB37_51D8_E999),
     ("a", 0xD24E_C4F1_A98C_6E5B),
     ("abc", 0x44BC_2CF5_AD77_0999),
   ])
-  func `text as published`(text: String, expected: UInt64) {
+  func `matches the published hashes of short strings`(text: String, expected: UInt64) {
     #expect(XXH64.hash(text.utf8) == expected)
   }
 
-  @Test func `every length from 0 to 100 as the reference does`() {
+  @Test func `matches the reference for every length from 0 to 100`() {
     #expect(unseeded.count == 101)
     for (length, expected) in unseeded.enumerated() {
       #expect(XXH64.hash(message(length)) == expected, "\(length) bytes")
@@ -20,14 +20,14 @@ import Testing
   }
 
   @Test(arguments: seeded)
-  func `with a seed as the reference does`(seed: UInt64, hashes: [UInt64]) {
+  func `matches the reference with a seed`(seed: UInt64, hashes: [UInt64]) {
     #expect(hashes.count == lengths.count)
     for (length, expected) in zip(lengths, hashes) {
       #expect(XXH64.hash(message(length), seed: seed) == expected, "\(length) bytes")
     }
   }
 
-  @Test func `bytes the same however they are stored`() {
+  @Test func `gives the same hash for any sequence type`() {
     for length in lengths {
       let bytes = message(length)
       let padded = [0xFF] + bytes + [0xFF]
@@ -37,7 +37,7 @@ import Testing
     }
   }
 
-  @Test func `up to 16 bytes of two words as the same bytes`() {
+  @Test func `hashes up to 16 bytes packed in two words like the same bytes in an array`() {
     for length in 0...16 {
       // Bytes beyond `count` must be ignored.
       let words = [0, 8].map { offset in
@@ -48,7 +48,7 @@ import Testing
     }
   }
 
-  @Test func `a stream after each of the bytes from 0 on`() {
+  @Test func `gives a stream's intermediate hash after each appended counter byte`() {
     for length in [0, 5, 31, 32, 40] {
       var stream = XXH64.Stream()
       stream.append(contentsOf: message(length))

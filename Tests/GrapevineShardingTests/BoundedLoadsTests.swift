@@ -20,7 +20,7 @@ struct BoundedLoadsTests {
   }
 
   @Test(arguments: Algorithm.allCases)
-  func `a key is with its best owner that has room`(algorithm: Algorithm) throws {
+  func `a key goes to its most preferred owner that has capacity`(algorithm: Algorithm) throws {
     let sharder = try algorithm.sharder(TestPeer.numbered(8))
     let keys = numberedKeys(400)
     let owners = try sharder.owners(ofAll: keys, for: .read, percentOfAverage: 110)
@@ -46,7 +46,7 @@ struct BoundedLoadsTests {
     #expect(others.map(\.name) == shuffled.map { known[$0] })
   }
 
-  @Test func `a key that is there often counts as often`() throws {
+  @Test func `a repeated key adds to the load each time it occurs`() throws {
     let ring = try Algorithm.ring256.sharder(TestPeer.numbered(4))
     let keys = Array(repeating: ShardKey("hot"), count: 100)
     let owners = try ring.owners(ofAll: keys, for: .read, percentOfAverage: 120)
@@ -56,7 +56,7 @@ struct BoundedLoadsTests {
   }
 
   @Test(arguments: Algorithm.allCases)
-  func `keys that come one by one find room below the bound`(algorithm: Algorithm) throws {
+  func `keys that are placed one at a time stay within the bound`(algorithm: Algorithm) throws {
     let sharder = try algorithm.sharder(TestPeer.numbered(6))
     var loads: [String: Int] = [:]
     for (total, key) in numberedKeys(600).enumerated() {
@@ -74,7 +74,7 @@ struct BoundedLoadsTests {
     #expect(loads.values.max() ?? 0 <= 125)
   }
 
-  @Test func `loads that do not fit the sum trap nobody`() throws {
+  @Test func `a total load that contradicts the peers' loads doesn't trap`() throws {
     let sharder = try Algorithm.rendezvous.sharder(TestPeer.numbered(3))
     let key = ShardKey("some-key")
     for total in [.min, -1, 0, .max] {
@@ -89,7 +89,9 @@ struct BoundedLoadsTests {
   }
 
   @Test(arguments: Algorithm.allCases)
-  func `a bound below the average, and nobody to own, are errors`(algorithm: Algorithm) throws {
+  func `a bound below the average throws, and so does having no eligible peer`(algorithm: Algorithm)
+    throws
+  {
     let sharder = try algorithm.sharder(TestPeer.numbered(3))
     let keys = numberedKeys(3)
     for percent in [.min, -1, 0, 99] {

@@ -47,7 +47,8 @@ struct DifferenceTests {
     #expect((difference.movedShare - total / 0x1p64).magnitude < 1e-12)
   }
 
-  @Test func `a ring's difference is that of its owners, key by key`() throws {
+  @Test func `the difference of two rings matches a key-by-key comparison of their owners`() throws
+  {
     let peers = TestPeer.numbered(12)
     try check(ring(16, peers), ring(16, Array(peers.dropLast())))
     try check(ring(16, Array(peers.dropFirst(3))), ring(16, Array(peers.dropLast(3))))
@@ -61,7 +62,9 @@ struct DifferenceTests {
     try check(ring(16, peers), ring(16, leaving))
   }
 
-  @Test func `all changes hands where all peers are others, and nothing where none is`() throws {
+  @Test func `all keys move when all peers are replaced, and none when the peers are unchanged`()
+    throws
+  {
     let (first, second) = (try ring(256, [TestPeer("a")]), try ring(256, [TestPeer("b")]))
     let all = first.difference(to: second, for: .read)
     #expect(all.movedShare == 1)
@@ -81,7 +84,9 @@ struct DifferenceTests {
   private static let ideal = 1.0 / 101
 
   @Test(arguments: [256, 512])
-  func `a node added to a hundred takes its share of a ring, and from each`(tokens: Int) throws {
+  func `a node added to a ring of 100 gets a fair share, taken from almost all others`(tokens: Int)
+    throws
+  {
     let peers = TestPeer.numbered(100)
     let (before, after) = (try ring(tokens, peers), try ring(tokens, peers + [TestPeer("new")]))
     let difference = before.difference(to: after, for: .readWrite)
@@ -96,7 +101,7 @@ struct DifferenceTests {
     )
   }
 
-  @Test func `a node added to a hundred takes its share by rendezvous`() throws {
+  @Test func `a node added to 100 gets a fair share with rendezvous hashing`() throws {
     var before = Rendezvous<TestPeer>()
     before.replacePeers(with: TestPeer.numbered(100))
     var after = before
@@ -112,7 +117,7 @@ struct DifferenceTests {
   }
 
   /// A new token is closer to some probes, but doesn't change the distance of any other token.
-  @Test(.slow) func `by probes no key moves between two that stay`() throws {
+  @Test(.slow) func `multiprobe moves no key between two unchanged peers`() throws {
     for count in [1, 2, 10, 100] {
       var before = Multiprobe<TestPeer>()
       before.replacePeers(with: TestPeer.numbered(count))
@@ -126,7 +131,7 @@ struct DifferenceTests {
     }
   }
 
-  @Test func `names count by their bytes, and nobody is no empty name`() throws {
+  @Test func `names are compared by their bytes, and an empty name differs from no owner`() throws {
     let (composed, decomposed) = (TestPeer("\u{E9}"), TestPeer("e\u{301}"))
     let difference = try ring(8, [composed]).difference(to: ring(8, [decomposed]), for: .read)
     #expect(difference.movedShare == 1)

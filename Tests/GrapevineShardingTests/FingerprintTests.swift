@@ -4,7 +4,9 @@ import Testing
 /// Tests the fingerprint, which two nodes compare to confirm that they place keys identically.
 struct FingerprintTests {
   @Test(arguments: Algorithm.allCases)
-  func `all that placement depends on changes it`(algorithm: Algorithm) throws {
+  func `the fingerprint changes with the peers' names, states and weights`(algorithm: Algorithm)
+    throws
+  {
     let peers = [TestPeer("a"), TestPeer("b"), TestPeer("c")]
     var others: [[TestPeer]] = [
       [], [peers[0]], [peers[0], peers[1]], peers + [TestPeer("d")],
@@ -21,7 +23,7 @@ struct FingerprintTests {
   }
 
   @Test(arguments: Algorithm.allCases)
-  func `the order of peers and who is a viewer do not`(algorithm: Algorithm) throws {
+  func `the fingerprint ignores viewers and the order of peers`(algorithm: Algorithm) throws {
     let peers = TestPeer.numbered(20)
     let expected = try algorithm.sharder(peers).fingerprint
     var random = TestRandom(seed: 11)
@@ -29,14 +31,14 @@ struct FingerprintTests {
     #expect(try algorithm.sharder(others).fingerprint == expected)
   }
 
-  @Test func `no two algorithms have the same, nor two numbers of tokens`() throws {
+  @Test func `the fingerprint differs between algorithms and between token counts`() throws {
     for peers in [[], TestPeer.numbered(5)] {
       let fingerprints = try Algorithm.allCases.map { try $0.sharder(peers).fingerprint }
       #expect(Set(fingerprints).count == 4)
     }
   }
 
-  @Test func `it is the same in every process and on every machine`() throws {
+  @Test func `the fingerprint is the same in every process and on every machine`() throws {
     let peers = [TestPeer("node-a"), TestPeer("node-b", weight: 50), TestPeer("node-c")]
     let fingerprints = try Algorithm.allCases.map { try $0.sharder(peers).fingerprint }
     #expect(

@@ -13,7 +13,7 @@ struct ModelTests {
   }
 
   @Test(.slow, arguments: 1...60 as ClosedRange<UInt64>)
-  func `a ring places as its model`(seed: UInt64) throws {
+  func `a hash ring places keys like its reference model`(seed: UInt64) throws {
     let drawn = Drawn(seed: seed)
     let tokensPerNode = [1, 7, 256, 300][Int(seed % 4)]
     var tokens: [(token: UInt64, peer: TestPeer)] = []
@@ -37,7 +37,7 @@ struct ModelTests {
   }
 
   @Test(.slow, arguments: 1...200 as ClosedRange<UInt64>)
-  func `rendezvous places as its model`(seed: UInt64) throws {
+  func `rendezvous hashing places keys like its reference model`(seed: UInt64) throws {
     let drawn = Drawn(seed: seed)
     try drawn.check(Rendezvous<TestPeer>()) { key in
       let weights = Set(drawn.eligible.map(\.weight))
@@ -52,7 +52,7 @@ struct ModelTests {
   }
 
   @Test(.slow, arguments: 1...200 as ClosedRange<UInt64>)
-  func `multiprobe places as its model`(seed: UInt64) throws {
+  func `multiprobe places keys like its reference model`(seed: UInt64) throws {
     let drawn = Drawn(seed: seed)
     let tokens = drawn.eligible.map { (token: XXH64.hash($0.name), peer: $0) }
       .sorted { $0.token < $1.token }

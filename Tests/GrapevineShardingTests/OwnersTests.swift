@@ -6,7 +6,7 @@ import Testing
 /// Properties that all sharding algorithms share.
 struct OwnersTests {
   @Test(.slow, arguments: [Algorithm.ring256, .ring512, .rendezvous])
-  func `the second owner is promoted when the first one goes`(algorithm: Algorithm) throws {
+  func `the second owner is promoted when the first is removed`(algorithm: Algorithm) throws {
     let peers = TestPeer.numbered(12)
     let all = try algorithm.sharder(peers)
     for key in numberedKeys(200) {
@@ -17,7 +17,9 @@ struct OwnersTests {
   }
 
   /// The nearest token to the key's other probes can belong to any peer.
-  @Test func `by probes the second owner is promoted, or another peer`() throws {
+  @Test func `multiprobe only sometimes promotes the second owner when the first is removed`()
+    throws
+  {
     let peers = TestPeer.numbered(3)
     let all = try Algorithm.multiprobe.sharder(peers)
     var promotions = 0
@@ -30,7 +32,7 @@ struct OwnersTests {
   }
 
   @Test(.slow, arguments: Algorithm.allCases)
-  func `the third owner becomes second when the second one goes`(algorithm: Algorithm) throws {
+  func `the third owner becomes second when the second is removed`(algorithm: Algorithm) throws {
     let peers = TestPeer.numbered(12)
     let all = try algorithm.sharder(peers)
     for key in numberedKeys(200) {
@@ -41,7 +43,7 @@ struct OwnersTests {
   }
 
   @Test(arguments: Algorithm.allCases, [1, 2, 15, 16, 17, 18, 40])
-  func `all peers own a key if as many are asked for, and fewer are the first of them`(
+  func `the full owner list has every peer once, and shorter lists are prefixes of it`(
     algorithm: Algorithm,
     count: Int
   ) throws {
@@ -61,7 +63,7 @@ struct OwnersTests {
   }
 
   @Test(.slow, arguments: Algorithm.allCases)
-  func `ten nodes have even shares of 100,000 keys, within a quarter`(
+  func `ten nodes share 100,000 keys evenly, within 25 percent`(
     algorithm: Algorithm
   ) throws {
     let sharder = try algorithm.sharder(TestPeer.numbered(10))
@@ -72,7 +74,7 @@ struct OwnersTests {
   }
 
   @Test(arguments: Algorithm.allCases)
-  func `viewers own nothing, and who terminates owns for reads alone`(
+  func `viewers own no keys, and terminating peers own keys only for reads`(
     algorithm: Algorithm
   ) throws {
     let states: [PeerState] = [.participant, .viewer, .terminating]
@@ -96,7 +98,7 @@ struct OwnersTests {
   }
 
   @Test(arguments: Algorithm.allCases)
-  func `too few peers, and a number below zero, are errors that say so`(
+  func `asking for too many owners or a negative count throws a descriptive error`(
     algorithm: Algorithm
   ) throws {
     let key = ShardKey("some-key")
@@ -129,7 +131,7 @@ struct OwnersTests {
     #expect(throws: ShardingError.negativeCount(.min)) { try none.names(key, .min) }
   }
 
-  @Test func `a ring takes 1 token a node up to its limit`() throws {
+  @Test func `a ring accepts only token counts from 1 to its limit`() throws {
     let limit = HashRing<TestPeer>.tokenLimit
     for count in [1, 2, limit] {
       var ring = try HashRing<TestPeer>(tokensPerNode: count)
@@ -164,7 +166,7 @@ struct OwnersTests {
   }
 
   @Test(arguments: Algorithm.allCases)
-  func `of several peers with one name the first counts`(algorithm: Algorithm) throws {
+  func `the first of several peers with the same name wins`(algorithm: Algorithm) throws {
     let peers = TestPeer.numbered(5)
     let more = peers + [TestPeer("node-3", .terminating), TestPeer("node-1", weight: 900)]
     let sharder = try algorithm.sharder(more)
@@ -176,7 +178,7 @@ struct OwnersTests {
   }
 
   @Test(arguments: Algorithm.allCases)
-  func `names that are canonically the same but have other bytes are two`(
+  func `canonically equivalent names with different bytes are different peers`(
     algorithm: Algorithm
   ) throws {
     let (composed, decomposed) = ("\u{E9}", "e\u{301}")
@@ -188,7 +190,7 @@ struct OwnersTests {
   }
 
   @Test(arguments: Algorithm.allCases)
-  func `a copy goes on as it was`(algorithm: Algorithm) throws {
+  func `a copy is unaffected by changes to the original`(algorithm: Algorithm) throws {
     var sharder = try algorithm.sharder(TestPeer.numbered(10))
     let copy = sharder
     let before = try numberedKeys(50).map { try copy.name($0) }

@@ -4,7 +4,8 @@ import Testing
 
 /// Tests the states that determine whether a member owns keys.
 struct PeerStateTests {
-  @Test func `a viewer becomes a participant, and that terminates; nothing else`() {
+  @Test func `the only valid transitions are viewer to participant and participant to terminating`()
+  {
     for from in PeerState.allCases {
       for to in PeerState.allCases {
         let isLegal =
@@ -21,12 +22,12 @@ struct PeerStateTests {
     #expect(error.description == "invalid transition from participant to viewer")
   }
 
-  @Test func `who owns for whom`() {
+  @Test func `participants own keys for reads and writes, and terminating peers for reads only`() {
     #expect(PeerState.allCases.map { $0.isEligible(for: .read) } == [false, true, true])
     #expect(PeerState.allCases.map { $0.isEligible(for: .readWrite) } == [false, true, false])
   }
 
-  @Test func `its number and its name are ckit's`() throws {
+  @Test func `raw values, names and JSON encoding match ckit's`() throws {
     #expect(PeerState.allCases.map(\.rawValue) == [0, 1, 2])
     #expect(PeerState.allCases.map(\.description) == ["viewer", "participant", "terminating"])
     #expect(PeerState.allCases.map { PeerState($0.description) } == PeerState.allCases)

@@ -13,7 +13,7 @@ struct ShardKeyTests {
     #expect(ShardKey(bytes: Array(name.utf8)).rawValue == value)
   }
 
-  @Test func `a builder takes pieces of any size, is read repeatedly, and begins anew`() {
+  @Test func `a key builder accepts chunks of any size, and can be read repeatedly and reset`() {
     let bytes = (0..<200).map { UInt8(truncatingIfNeeded: $0 &* 37) }
     for piece in [1, 3, 7, 8, 31, 32, 33, 64, 200] {
       var builder = ShardKey.Builder()

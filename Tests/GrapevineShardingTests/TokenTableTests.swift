@@ -22,7 +22,7 @@ struct TokenTableTests {
     }
   }
 
-  @Test func `tokens are sorted and found, however many there are`() {
+  @Test func `tokens are sorted and found at any table size`() {
     var random = TestRandom(seed: 1)
     for count in [0, 1, 2, 3, 4, 5, 31, 32, 33, 63, 64, 65, 1_000, 4_096, 4_097, 20_000] {
       check((0..<count).map { _ in random.next() })
@@ -37,7 +37,7 @@ struct TokenTableTests {
     }
   }
 
-  @Test func `tokens that lie close together are sorted and found`() {
+  @Test func `tightly clustered tokens are sorted and found`() {
     var random = TestRandom(seed: 2)
     check((0..<5_000).map { _ in 0x1234_5678_0000_0000 + random.next() % 3_000 })
     check((0..<5_000).map { UInt64($0) })

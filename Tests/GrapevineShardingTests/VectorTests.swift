@@ -7,7 +7,7 @@ import Testing
 
 /// Tests that placement matches ckit's `shard` package.
 struct VectorTests {
-  @Test func `keys are those of the generator`() throws {
+  @Test func `key hashes match the test vectors`() throws {
     let vectors = try VectorFile()
     #expect(Set(vectors.keys.map(\.input.utf8.count)).isSuperset(of: 0...100))
     for vector in vectors.keys {
@@ -18,7 +18,7 @@ struct VectorTests {
     }
   }
 
-  @Test func `scores and second keys are those of the generator`() throws {
+  @Test func `scores and second keys match the test vectors`() throws {
     let vectors = try VectorFile()
     #expect(vectors.scores.count >= 130)
     for vector in vectors.scores {
@@ -31,7 +31,7 @@ struct VectorTests {
   }
 
   @Test(.slow, arguments: Algorithm.allCases)
-  func `owners are those of the generator`(algorithm: Algorithm) throws {
+  func `owners match the test vectors`(algorithm: Algorithm) throws {
     let places = try VectorFile().places.filter { $0.algorithm == algorithm }
     #expect(places.count >= 1_000)
     #expect(Set(places.map(\.nodes.count)).isSuperset(of: 1...60))
@@ -59,7 +59,7 @@ struct VectorTests {
       (.rendezvous, ["cab", "cab", "bca", "bca"]), (.multiprobe, ["cba", "bac", "acb", "cba"]),
     ] as [(Algorithm, [String])]
   )
-  func `owners among three nodes are those of ckit`(
+  func `owners among three nodes match ckit's`(
     algorithm: Algorithm,
     expected: [String]
   ) throws {
@@ -69,12 +69,12 @@ struct VectorTests {
     }
   }
 
-  @Test func `the example of ckit's documentation holds`() throws {
+  @Test func `the example in ckit's documentation gives the same owner`() throws {
     let ring = try Algorithm.ring256.sharder([TestPeer("node-a"), TestPeer("node-b")])
     #expect(try ring.name(ShardKey("example-key")) == "node-b")
   }
 
-  @Test func `the steps of a score and of a second key are ckit's`() {
+  @Test func `the score and second-key functions match ckit's`() {
     #expect(xorShiftMultiply(1) == 0x47E4_CE4B_896C_DD1D)
     let key = ShardKey("some-key").rawValue
     #expect(MultiprobeTable.secondKey(of: key) == 0x4270_F324_02C9_70C4)

@@ -19,7 +19,7 @@ struct WeightTests {
     return counts
   }
 
-  @Test func `shares by rendezvous are in proportion to the weights`() throws {
+  @Test func `rendezvous shares are proportional to the weights`() throws {
     let weights = [25, 50, 100, 100, 200, 325]
     let peers = weights.enumerated().map { TestPeer("node-\($0)", weight: $1) }
     let counts = try counts(Algorithm.rendezvous.sharder(peers), numberedKeys(80_000))
@@ -30,7 +30,7 @@ struct WeightTests {
     }
   }
 
-  @Test func `tokens on a ring are in proportion to the weights`() throws {
+  @Test func `a ring's token counts are proportional to the weights`() throws {
     #expect(
       RingTable.tokenCounts([100, 50, 200, 1, 10_000], 256, limit: .max) == [
         256, 128, 512, 2, 25_600,
@@ -43,7 +43,7 @@ struct WeightTests {
     #expect((0.72...0.78).contains(Double(heavy) / 40_000), "\(heavy)")
   }
 
-  @Test func `a ring's tokens have a limit, below which their proportions stay`() {
+  @Test func `a ring scales token counts down proportionally to stay within its limit`() {
     #expect(RingTable.tokenCounts([100, 100, 200], 256, limit: 1_024) == [256, 256, 512])
     #expect(RingTable.tokenCounts([100, 100, 200], 256, limit: 1_023) == [128, 128, 256])
     #expect(RingTable.tokenCounts([1, 10_000], 256, limit: 100) == [1, 50])
@@ -54,7 +54,7 @@ struct WeightTests {
   }
 
   @Test(.slow, arguments: weighted, [(100, 250), (100, 99), (100, 1), (300, 100), (1, 10_000)])
-  func `another weight of one peer moves keys from it or to it alone`(
+  func `changing one peer's weight moves keys only to or from that peer`(
     algorithm: Algorithm,
     weights: (before: Int, after: Int)
   ) throws {
@@ -73,7 +73,7 @@ struct WeightTests {
   }
 
   @Test(arguments: [Algorithm.rendezvous, .multiprobe], [1, 50, 300])
-  func `weights that are all the same place as the usual ones`(
+  func `equal weights give the same placement as the default weight`(
     algorithm: Algorithm,
     weight: Int
   ) throws {
@@ -86,7 +86,7 @@ struct WeightTests {
   }
 
   /// At half the weight, a peer gets the first 256 of its 512 tokens.
-  @Test func `a ring with weights that are all the same is one with other tokens`() throws {
+  @Test func `halving all weights on a ring is the same as halving its token count`() throws {
     let usual = try Algorithm.ring256.sharder(TestPeer.numbered(20))
     let half = try Algorithm.ring512.sharder(
       TestPeer.numbered(20).map { TestPeer($0.name, weight: 50) }
@@ -94,7 +94,7 @@ struct WeightTests {
     for key in numberedKeys(500) { #expect(try usual.names(key, 5) == half.names(key, 5)) }
   }
 
-  @Test func `a weight beyond the limits counts as the limit`() throws {
+  @Test func `an out-of-range weight is clamped`() throws {
     for algorithm in Self.weighted {
       for (beyond, limit) in [(0, 1), (.min, 1), (10_001, 10_000), (.max, 10_000)] {
         let others = TestPeer.numbered(3)
@@ -106,7 +106,7 @@ struct WeightTests {
     }
   }
 
-  @Test func `probes take no notice of weights`() throws {
+  @Test func `multiprobe ignores weights`() throws {
     let usual = try Algorithm.multiprobe.sharder(TestPeer.numbered(9))
     let other = try Algorithm.multiprobe.sharder(
       TestPeer.numbered(9).enumerated().map { TestPeer($1.name, weight: 10 + $0) }
@@ -116,11 +116,11 @@ struct WeightTests {
   }
 
   @Test(arguments: logarithms)
-  func `the logarithm is right in all but its last bits`(number: UInt64, expected: Double) {
+  func `the logarithm is accurate to 4 ulps`(number: UInt64, expected: Double) {
     #expect((negativeLog(ofComplement: number) - expected).magnitude <= 4 * expected.ulp)
   }
 
-  @Test func `the logarithm grows with the number`() {
+  @Test func `the logarithm is monotonically increasing`() {
     var random = TestRandom(seed: 7)
     let numbers = (0..<20_000).map { _ in random.next() >> UInt64(random.below(60)) }.sorted()
     for (number, next) in zip(numbers, numbers.dropFirst()) where next - number > next >> 48 {

@@ -5,7 +5,7 @@ import Testing
 
 /// Convergence in the specification's hard scenarios, in which other systems fail.
 @Suite(.computing) struct ConvergenceTests {
-  @Test(.slow) func `sixty-four nodes that join through one come to know all`() throws {
+  @Test(.slow) func `64 nodes that join through one node converge`() throws {
     let simulation = Simulation.cluster(64, seed: 31)
     try simulation.requireConvergence(within: .seconds(30))
     #expect(simulation.engine(at: 63).memberCount == 64)
@@ -15,7 +15,8 @@ import Testing
   }
 
   @Test(.slow, arguments: [1_400, 5_000, 100_000, 1_048_576])
-  func `an entry larger than a packet arrives, and holds nothing else up`(size: Int) throws {
+  func `an entry larger than a packet replicates, and doesn't block later entries`(size: Int) throws
+  {
     let simulation = Simulation.cluster(4, seed: 32)
     try simulation.requireConvergence(within: .seconds(10))
     let value = (0..<size).map { UInt8(truncatingIfNeeded: $0 &* 31) }
@@ -48,7 +49,7 @@ import Testing
     #expect(simulation.networkCounters.tooLarge > 0)
   }
 
-  @Test func `a black hole between two nodes alone is gone round or bridged`() throws {
+  @Test func `two nodes converge although their link drops every packet over 600 bytes`() throws {
     let simulation = Simulation.cluster(2, seed: 34)
     simulation.setLink(between: 0, and: 1, LinkRule(datagramSizeLimit: 600))
     try simulation.requireConvergence(within: .seconds(30))
@@ -56,7 +57,7 @@ import Testing
     try simulation.requireConvergence(within: .seconds(60))
   }
 
-  @Test(.slow) func `a fifth of the packets twice and out of order changes nothing in the end`()
+  @Test(.slow) func `nodes converge with 20 percent packet duplication and reordering`()
     throws
   {
     var conditions = NetworkConditions()
@@ -88,7 +89,7 @@ import Testing
     #expect(simulation.networkCounters.reordered > 0)
   }
 
-  @Test func `loss of a quarter of the packets delays, and no more`() throws {
+  @Test func `nodes converge with 25 percent packet loss`() throws {
     var conditions = NetworkConditions()
     conditions.loss = .percent(25)
     let simulation = Simulation.cluster(8, seed: 36, conditions: conditions)
@@ -100,7 +101,7 @@ import Testing
     try simulation.requireConvergence(within: .seconds(30))
   }
 
-  @Test func `both sides of a partition write, and agree once it heals`() throws {
+  @Test func `both sides of a partition write, and converge once it heals`() throws {
     let simulation = Simulation.cluster(6, seed: 37)
     try simulation.requireConvergence(within: .seconds(10))
     simulation.partition([0, 1, 2], from: [3, 4, 5])
@@ -149,7 +150,9 @@ import Testing
   }
   /// Each case orders the member keys differently, and streams send members in that order.
   @Test(.slow, arguments: Scale.pick(0..<1, usual: 0..<2, full: 0..<2))
-  func `one with much state keeps nobody waiting for what others say`(turn: Int) throws {
+  func `a member with a large state doesn't delay a joiner's copy of the other members`(turn: Int)
+    throws
+  {
     let simulation = Simulation(seed: 39 + UInt64(turn))
     for index in 0..<8 { simulation.add(name: "turn-\(turn)-\(index)") }
     for node in 1..<8 { simulation.join(node, to: 0) }

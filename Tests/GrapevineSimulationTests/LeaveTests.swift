@@ -12,10 +12,10 @@ import Testing
     return nil
   }
 
-  @Test(.slow) func `each leave is acknowledged while many come and go`() throws {
+  @Test(.slow) func `every leave is acknowledged while many nodes join and leave`() throws {
     let stayers = 0..<5
     let simulation = Simulation.cluster(stayers.count, seed: 93)
-    simulation.judgesVerdicts = false
+    simulation.checksFalsePositives = false
     try simulation.requireConvergence(within: .seconds(10))
     for batch in 0..<5 {
       let guests = (0..<25).map { index in

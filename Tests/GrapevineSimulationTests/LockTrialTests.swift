@@ -14,14 +14,14 @@ private let seeds: Range<UInt64> = {
 
 @Suite(.computing) struct LockTrialTests {
   @Test(arguments: seeds)
-  func `with crashes and loss no lock ever has two holders`(seed: UInt64) throws {
+  func `no lock ever has two holders under crashes and packet loss`(seed: UInt64) throws {
     var trial = LockTrial(.init(seed: seed))
     let report = try trial.run()
     #expect(report.sharedGrants == 0 && report.grants > 0)
   }
 
   @Test(.slow, arguments: seeds)
-  func `of all that want a lock at once one holds it`(seed: UInt64) throws {
+  func `only one node gets a lock that many claim at the same time`(seed: UInt64) throws {
     var trial = LockTrial(.init(seed: seed, isContended: true))
     let report = try trial.run()
     #expect(report.sharedGrants == 0 && report.grants > 0)
@@ -29,7 +29,7 @@ private let seeds: Range<UInt64> = {
 
   /// With seed 409, a holder is paused when the partition heals.
   @Test(arguments: Array(seeds) + [409])
-  func `after a split each lock comes to one holder`(seed: UInt64) throws {
+  func `each lock settles on one holder after a partition heals`(seed: UInt64) throws {
     var trial = LockTrial(.init(seed: seed, hasSplits: true))
     let report = try trial.run()
     #expect(report.settledAfter <= LockTrial.settlingLimit)

@@ -12,14 +12,16 @@ import Testing
     configuration.suspicionGrace = grace
     configuration.lockMemoryLimit = memory
     let simulation = Simulation(seed: 1)
-    simulation.judgesVerdicts = false
+    simulation.checksFalsePositives = false
     for _ in 0..<count { simulation.addMember(configuration) }
     try simulation.run(for: .seconds(5))
     return simulation
   }
 
   @Test(.slow, arguments: [1, 3], [false, true])
-  func `members that join and crash delay no lock for a second`(size: Int, crash: Bool) throws {
+  func `members that join and crash delay a lock by less than a second`(size: Int, crash: Bool)
+    throws
+  {
     let simulation = try cluster(size)
     for _ in 0..<8 {
       try simulation.claim(lock, at: 0, for: .milliseconds(400))
@@ -42,7 +44,7 @@ import Testing
     #expect(simulation.holders(of: lock) == [0])
   }
 
-  @Test func `members that agree and then crash don't starve a claim`() throws {
+  @Test func `members that accept a claim and then crash don't starve it`() throws {
     let simulation = try cluster(2)
     for round in 0..<12 {
       let newcomer = simulation.addMember()
@@ -55,7 +57,9 @@ import Testing
   }
 
   @Test(arguments: [1, 100])
-  func `a silent holder is waited for, however many locks are remembered`(memory: Int) throws {
+  func `a claim waits for an unresponsive holder, whatever the lock memory limit`(memory: Int)
+    throws
+  {
     let simulation = try cluster(3, memory: memory)
     for id in [LockID(rawValue: 1), lock, LockID(rawValue: 2)] { try simulation.claim(id, at: 1) }
     // Make another member, not the holder, the last one to have claimed the lock.
@@ -69,7 +73,7 @@ import Testing
     #expect(simulation.holders(of: lock) == [0])
   }
 
-  @Test func `a member that was passed over learns who holds the lock`() throws {
+  @Test func `a member that a claim skipped later learns who holds the lock`() throws {
     let simulation = try cluster(3)
     _ = simulation.isolate([1])
     try simulation.claim(lock, at: 0, for: .milliseconds(900))
@@ -80,7 +84,10 @@ import Testing
     #expect(simulation.holders(of: lock) == [0])
   }
 
-  @Test func `a queued claim gets the lock at once, even beside a crashed member`() throws {
+  @Test
+  func `a queued claim is granted immediately on release, even if another member has crashed`()
+    throws
+  {
     let simulation = try cluster(3)
     try simulation.claim(lock, at: 0)
     simulation.crash(2)
@@ -90,7 +97,7 @@ import Testing
     #expect(simulation.holders(of: lock) == [1])
   }
 
-  @Test func `a newcomer's promise to the next holder doesn't end the present lock`() throws {
+  @Test func `a holder keeps its lock when a new member accepts a waiting claim`() throws {
     let simulation = try cluster(2)
     try simulation.claim(lock, at: 1)
     try simulation.claim(lock, at: 0)
@@ -111,7 +118,9 @@ import Testing
     #expect(simulation.holders(of: lock) == [0])
   }
 
-  @Test func `a node that has worked alone passes over nobody when it joins`() throws {
+  @Test func `a node that used locks on its own doesn't skip a paused holder after it joins`()
+    throws
+  {
     let simulation = try cluster(2)
     let loner = simulation.add(name: "loner", generation: 9_000)
     try simulation.claim(lock, at: 1)
@@ -123,7 +132,7 @@ import Testing
     #expect(simulation.holders(of: lock) == [1])
   }
 
-  @Test func `a paused node knows of its loss before any input`() throws {
+  @Test func `a paused holder sees that its lock has expired before it handles any input`() throws {
     let simulation = try cluster(2)
     try simulation.claim(lock, at: 0)
     let (engine, now) = simulation.read(0) { ($0, $1) }
@@ -133,8 +142,9 @@ import Testing
   }
 
   @Test(arguments: [true, false])
-  func `a long grace protects a lock through a pause if every member has it`(allHaveIt: Bool) throws
-  {
+  func `a lock survives a pause only if every member has a long enough grace period`(
+    allHaveIt: Bool
+  ) throws {
     let simulation = try cluster(2, grace: 10)
     if !allHaveIt { simulation.addMember() }
     try simulation.claim(lock, at: 0, for: .seconds(1))
@@ -145,7 +155,9 @@ import Testing
     #expect(simulation.holders(of: lock) == [])
   }
 
-  @Test func `a newcomer with a short grace waits for a paused holder with a long one`() throws {
+  @Test func `a new member with a short grace period waits for a paused holder with a long one`()
+    throws
+  {
     let simulation = try cluster(3, grace: 20)
     try simulation.claim(lock, at: 1)
     simulation.pause(1)
@@ -157,8 +169,7 @@ import Testing
   }
 
   @Test(arguments: [3_000, 6_000])
-  func `a newcomer that asks before anyone suspects the paused holder waits too`(pause: Int) throws
-  {
+  func `a new member waits for a paused holder that no member suspects yet`(pause: Int) throws {
     let simulation = try cluster(3, grace: 20)
     try simulation.claim(lock, at: 1)
     simulation.pause(1)
@@ -170,7 +181,9 @@ import Testing
     #expect(simulation.holders(of: lock) == [1])
   }
 
-  @Test func `a second process gets a paused holder's name only after its locks have ended`() throws
+  @Test
+  func `a duplicate of a paused holder takes over its name only after its locks have expired`()
+    throws
   {
     let simulation = try cluster(2, grace: 10)
     try simulation.claim(lock, at: 1)
@@ -182,7 +195,7 @@ import Testing
     #expect(simulation.holders(of: lock) == [0])
   }
 
-  @Test func `a lone node that was paused gets its lock again at once`() throws {
+  @Test func `a single node gets a lock immediately after a pause`() throws {
     let simulation = try cluster(1)
     simulation.pause(0)
     try simulation.run(for: .seconds(2))
@@ -192,12 +205,14 @@ import Testing
   }
 
   @Test(arguments: [true, false])
-  func `a holder keeps its lock when a member returns, unless that one held it`(wasTaken: Bool)
+  func `a holder keeps its lock when a partitioned member returns, unless that member held it`(
+    wasTaken: Bool
+  )
     throws
   {
     let simulation = try cluster(3)
     try simulation.claim(lock, at: 0)
-    simulation.judgesLocks = false
+    simulation.checksLocks = false
     _ = simulation.isolate([2])
     try simulation.run(for: .seconds(8))
     if wasTaken {
@@ -209,7 +224,7 @@ import Testing
     #expect(simulation.holders(of: lock) == (wasTaken ? [] : [0]))
   }
 
-  @Test func `a claim that never reached the holder costs it nothing later`() throws {
+  @Test func `a holder keeps its lock despite an abandoned claim that never reached it`() throws {
     let simulation = try cluster(3)
     try simulation.claim(lock, at: 0)
     _ = simulation.isolate([0])
@@ -221,7 +236,7 @@ import Testing
     #expect(simulation.holders(of: lock) == [0])
   }
 
-  @Test func `a claim that was given up costs the holder nothing after the claimant's death`()
+  @Test func `a holder keeps its lock when a member abandons a claim and then crashes`()
     throws
   {
     let simulation = try cluster(4)
@@ -240,7 +255,7 @@ import Testing
   }
 
   @Test(arguments: [true, false])
-  func `a holder gives way to a dead claimant only if that may have missed its refusal`(
+  func `a holder loses its lock only if a crashed claimant may have missed its refusal`(
     wasDeaf: Bool
   ) throws {
     let simulation = try cluster(3)
@@ -253,7 +268,10 @@ import Testing
     #expect(simulation.holders(of: lock) == (wasDeaf ? [] : [0]))
   }
 
-  @Test func `a holder learns of a claim by a deaf node that took it for dead and died`() throws {
+  @Test
+  func `a holder loses its lock if a node that declared it down claimed the lock and crashed`()
+    throws
+  {
     let simulation = try cluster(7)
     let others = Array(0..<6)
     let locks = others.map { LockID(rawValue: UInt64($0)) }
@@ -264,7 +282,7 @@ import Testing
       try simulation.run(for: .milliseconds(1))
       down = others.filter { node in
         let key = simulation.read(node) { engine, _ in engine.ownKey }
-        return simulation.read(6) { engine, _ in engine.status(of: key)?.verdict == .down }
+        return simulation.read(6) { engine, _ in engine.status(of: key)?.state == .down }
       }
     }
     let holder = try #require(down.first)
@@ -274,9 +292,9 @@ import Testing
     #expect(others.filter { simulation.holders(of: locks[$0]).isEmpty } == [holder])
   }
 
-  @Test func `a new claim doesn't hide a crashed holder's epoch from the other side`() throws {
+  @Test func `a new claim doesn't hide a crashed holder's epoch when a partition heals`() throws {
     let simulation = try cluster(3)
-    simulation.judgesLocks = false
+    simulation.checksLocks = false
     try simulation.claim(lock, at: 2)
     _ = simulation.isolate([2])
     try simulation.run(for: .seconds(4))
@@ -291,7 +309,7 @@ import Testing
     #expect(simulation.holders(of: lock) == [])
   }
 
-  @Test func `a late refusal of the claim by a member that was passed over ends no lock`() throws {
+  @Test func `a holder keeps its lock when a skipped member refuses the claim late`() throws {
     let simulation = try cluster(3, grace: 10)
     simulation.pause(2)
     try simulation.claim(lock, at: 0, for: .seconds(1))
@@ -304,7 +322,7 @@ import Testing
   }
 
   @Test(arguments: [0, 30, 100])
-  func `a crashed member delays a claim by the silence limit and no more`(offset: Int) throws {
+  func `a crashed member delays a claim by exactly the silence limit`(offset: Int) throws {
     let simulation = try cluster(3)
     simulation.crash(2)
     try simulation.claim(LockID(rawValue: 1), at: 0, for: .milliseconds(offset))

@@ -27,7 +27,10 @@ import Testing
     }
   }
 
-  @Test func `a clock that stepped back does no harm when the old life is dead`() throws {
+  @Test
+  func `a node that restarts with a lower generation raises it above its previous instance's`()
+    throws
+  {
     let simulation = Simulation(seed: 52)
     for (index, name) in ["a", "b", "c"].enumerated() {
       simulation.add(name: name, generation: 100)
@@ -54,7 +57,8 @@ import Testing
   }
 
   @Test(arguments: [99, 100, 101] as [UInt64])
-  func `of two live processes of one name exactly one goes on`(generation: UInt64) throws {
+  func `exactly one of two running processes with the same name survives`(generation: UInt64) throws
+  {
     let simulation = Simulation(seed: 53)
     for (index, name) in ["a", "b", "twin"].enumerated() {
       simulation.add(name: name, generation: 100)
@@ -99,7 +103,9 @@ import Testing
     try simulation.requireConvergence(within: .seconds(5), among: [0, 1, survivor])
   }
 
-  @Test func `two clusters that both hold a name merge into one that shows it once`() throws {
+  @Test func `when two clusters with the same member name merge, the higher generation survives`()
+    throws
+  {
     let simulation = Simulation(seed: 54)
     for (name, generation) in [("a", 1), ("twin", 10), ("b", 1), ("twin", 20)] as [(String, UInt64)]
     {
@@ -118,7 +124,9 @@ import Testing
     #expect(simulation.member(named: "twin", at: 0)?.generation == 20)
   }
 
-  @Test func `clusters of different labels, or of none, never merge`() throws {
+  @Test func `clusters with different labels never merge, nor do labeled and unlabeled ones`()
+    throws
+  {
     let simulation = Simulation(seed: 55)
     for (index, label) in ["red", "red", "blue", "blue", nil, nil].enumerated() {
       var configuration = GossipConfiguration()
@@ -146,7 +154,8 @@ import Testing
     }
   }
 
-  @Test func `a member that leaves is seen to leave by all, expires, and never returns`() throws {
+  @Test func `a member that leaves is reported as left by all, expires, and never returns`() throws
+  {
     var configuration = GossipConfiguration()
     configuration.memberExpiry = .seconds(10)
     let simulation = Simulation.cluster(6, seed: 56, configuration: configuration)
@@ -191,7 +200,7 @@ import Testing
   }
 
   /// The notified members may have crashed too recently for anyone to have noticed.
-  @Test func `a leave waits for the silent as long as a stream may take, and no longer`() throws {
+  @Test func `a leave waits for unresponsive members no longer than the stream timeout`() throws {
     let simulation = Simulation.cluster(4, seed: 59)
     try simulation.requireConvergence(within: .seconds(10))
     for node in [1, 2] { simulation.crash(node, .host) }
@@ -210,7 +219,7 @@ import Testing
     #expect(time <= GossipConfiguration().streamTimeout.wholeNanoseconds)
   }
 
-  @Test func `a member that left during a partition does not live on behind it`() throws {
+  @Test func `a member that left during a partition does not reappear after it heals`() throws {
     var configuration = GossipConfiguration()
     configuration.memberExpiry = .seconds(5)
     let simulation = Simulation.cluster(4, seed: 57, configuration: configuration)
@@ -229,7 +238,7 @@ import Testing
     #expect(simulation.member(named: "node-2", at: 3)?.isLive != true)
   }
 
-  @Test func `a name that left may come back with a later life`() throws {
+  @Test func `a member that left can rejoin with a higher generation`() throws {
     let simulation = Simulation.cluster(4, seed: 58)
     try simulation.requireConvergence(within: .seconds(10))
     simulation.leave(3)

@@ -5,7 +5,7 @@ import Testing
 
 /// The simulated network's effects on engines, tested from the outside.
 @Suite(.computing) struct NetworkTests {
-  @Test func `a join to a dead process is refused, to a dead host times out`() throws {
+  @Test func `a join is refused by a crashed process, and times out on a crashed host`() throws {
     let simulation = Simulation.cluster(3, seed: 11)
     try simulation.requireConvergence(within: .seconds(10))
     simulation.crash(1, .process)
@@ -21,7 +21,7 @@ import Testing
     #expect(simulation.outcome(of: lost, at: newcomer) == .failed(.unreachable))
   }
 
-  @Test func `a join across a partition times out, and works after it`() throws {
+  @Test func `a join times out across a partition, and succeeds after it heals`() throws {
     let simulation = Simulation(seed: 12)
     for name in ["a", "b"] { simulation.add(name: name) }
     simulation.partition([0], from: [1])
@@ -38,17 +38,18 @@ import Testing
     #expect(simulation.engine(at: 0).memberCount == 2)
   }
 
-  @Test func `nodes agree where the way is cut in one direction only`() throws {
+  @Test func `nodes converge when a link is cut in one direction`() throws {
     let simulation = Simulation.cluster(4, seed: 13)
     try simulation.requireConvergence(within: .seconds(10))
     simulation.partitionOneWay(from: [0], to: [1])
     try simulation.set(0, "key", "value")
     try simulation.set(1, "key", "value")
     try simulation.requireConvergence(within: .seconds(30))
-    #expect(simulation.networkCounters.cut > 0)
+    #expect(simulation.networkCounters.partitioned > 0)
   }
 
-  @Test func `a paused process catches up, and what its buffer can't hold is dropped`() throws {
+  @Test func `a paused process drops packets when its buffer is full, and catches up later`() throws
+  {
     var conditions = NetworkConditions()
     conditions.receiveBufferSize = 2_000
     let simulation = Simulation.cluster(4, seed: 14, conditions: conditions)
@@ -65,7 +66,7 @@ import Testing
     try simulation.requireConvergence(within: .seconds(10))
   }
 
-  @Test func `clocks that drift apart change nothing but the pace`() throws {
+  @Test func `nodes converge despite clock drift, and a faster clock sends more packets`() throws {
     let simulation = Simulation.cluster(5, seed: 15)
     for node in simulation.nodeIndices {
       simulation.setDrift(node, partsPerMillion: Int64(node - 2) * 40_000)
@@ -78,7 +79,7 @@ import Testing
     #expect(gained[0] < gained[4])
   }
 
-  @Test func `a slow line passes no more than it can`() throws {
+  @Test func `a slow link doesn't exceed its bandwidth`() throws {
     let simulation = Simulation.cluster(3, seed: 16)
     try simulation.requireConvergence(within: .seconds(10))
     simulation.setBandwidth(2, bytesPerSecond: 20_000)
@@ -98,7 +99,7 @@ import Testing
     #expect(Double(bytes) <= 20_000 * Double(end.since(begin)) / 1e9 + 1_500)
   }
 
-  @Test func `a stream survives a short cut, and breaks in a long one`() throws {
+  @Test func `a stream survives a short partition, and breaks in a long one`() throws {
     for (cut, breaks) in [(Duration.seconds(2), false), (.seconds(20), true)] {
       let simulation = Simulation.cluster(2, seed: 17)
       try simulation.requireConvergence(within: .seconds(10))
@@ -118,7 +119,7 @@ import Testing
     }
   }
 
-  @Test func `equal seeds give equal runs, and other seeds others`() throws {
+  @Test func `the same seed gives the same run, and another seed gives a different one`() throws {
     func run(_ seed: UInt64) throws -> UInt64 {
       var conditions = NetworkConditions()
       conditions.latency = .exponential(floor: .microseconds(200), mean: .milliseconds(3))
@@ -136,7 +137,9 @@ import Testing
     #expect(try run(19) != first)
   }
 
-  @Test func `peaks tell a burst from rest, and begin anew when told to`() throws {
+  @Test func `the peak packet rate distinguishes a burst from idle traffic, and can be reset`()
+    throws
+  {
     let simulation = Simulation.cluster(8, seed: 21)
     try simulation.requireConvergence(within: .seconds(10))
     try simulation.run(for: .seconds(5))
@@ -158,8 +161,8 @@ import Testing
     #expect(simulation.traffic(of: 3).packetsPerSecondPeak >= busy)
   }
 
-  @Test func `what is verified on the way does not change the run`() throws {
-    func run(_ checking: Simulation.Checking) throws -> UInt64 {
+  @Test func `the check level does not change the run`() throws {
+    func run(_ checking: Simulation.CheckLevel) throws -> UInt64 {
       let simulation = Simulation(seed: 20, checking: checking)
       for name in ["a", "b", "c"] { simulation.add(name: name) }
       for node in 1...2 { simulation.join(node, to: 0) }

@@ -4,7 +4,7 @@ import Pacing
 import Testing
 
 @Suite(.computing) struct PartsTests {
-  @Test func `the heap gives the earliest first and equal times in the order of insertion`() {
+  @Test func `the event heap pops the earliest event first, and ties in insertion order`() {
     var random = Xoshiro256(seed: 1)
     var heap = EventHeap()
     var expected: [(time: UInt64, node: Int)] = []
@@ -26,7 +26,7 @@ import Testing
   }
 
   @Test(arguments: [0, 1, -1, 317, -50_000, 49_999] as [Int64])
-  func `a drifting clock shows a reading at its time and not a nanosecond before`(drift: Int64) {
+  func `a drifting clock reaches a reading exactly at the time computed for it`(drift: Int64) {
     var random = Xoshiro256(seed: 2)
     var clock = NodeClock(startedAt: 5_000, reading: 77)
     clock.setDrift(drift, at: 6_000)
@@ -39,21 +39,21 @@ import Testing
     #expect(clock.time(of: .never) == .max)
   }
 
-  @Test func `a clock that drifts by a thousandth gains a second in a thousand`() {
+  @Test func `a clock with a drift of 1,000 ppm gains one second in 1,000 seconds`() {
     var clock = NodeClock(startedAt: 0, reading: 0)
     clock.setDrift(1_000, at: 0)
     let reading = clock.reading(at: 1_000_000_000_000)
     #expect(reading.nanoseconds == 1_001_000_000_000)
   }
 
-  @Test func `latencies keep to their bounds and means`() {
+  @Test func `sampled latencies have the configured bounds and means`() {
     var random = Xoshiro256(seed: 3)
     let uniform = Latency.uniform(.milliseconds(1)...(.milliseconds(5)))
     let exponential = Latency.exponential(floor: .milliseconds(1), mean: .milliseconds(4))
     var sums: (uniform: UInt64, exponential: UInt64) = (0, 0)
     for _ in 0..<20_000 {
-      let first = uniform.draw(&random)
-      let second = exponential.draw(&random)
+      let first = uniform.sample(&random)
+      let second = exponential.sample(&random)
       #expect(first >= 1_000_000 && first <= 5_000_000)
       #expect(second >= 1_000_000)
       sums.uniform += first
@@ -61,20 +61,20 @@ import Testing
     }
     #expect((2_970_000...3_030_000).contains(sums.uniform / 20_000))
     #expect((4_900_000...5_100_000).contains(sums.exponential / 20_000))
-    #expect(Latency.fixed(.milliseconds(7)).draw(&random) == 7_000_000)
+    #expect(Latency.fixed(.milliseconds(7)).sample(&random) == 7_000_000)
   }
 
-  @Test func `a share that is never drawn takes nothing from the generator`() {
+  @Test func `sampling a probability of zero consumes no random number`() {
     var random = Xoshiro256(seed: 4)
     let before = random
-    #expect(!Ratio.never.isHit(&random))
+    #expect(!Ratio.never.sample(&random))
     #expect(random == before)
-    #expect(Ratio.always.isHit(&random))
+    #expect(Ratio.always.sample(&random))
     #expect(Ratio(0.25) == Ratio(250_000_000, outOf: 1_000_000_000))
   }
 
-  @Test func `a line sends one thing after the other and refuses what its queue can't hold`() {
-    var line = Line()
+  @Test func `a link transmits packets one at a time, and drops them when its queue is full`() {
+    var line = LinkQueue()
     // 1,000 bytes per second is one byte per millisecond.
     #expect(line.send(100, at: 0, rate: 1_000, queueLimit: 150) == 100_000_000)
     #expect(line.send(100, at: 0, rate: 1_000, queueLimit: 150) == 200_000_000)
@@ -83,7 +83,7 @@ import Testing
     #expect(line.send(10, at: 900_000_000, rate: 1_000, queueLimit: 150) == 910_000_000)
   }
 
-  @Test func `bytes leave the queue in the order in which they came, however they are cut`() {
+  @Test func `a byte queue preserves order for any chunk sizes`() {
     var random = Xoshiro256(seed: 5)
     var queue = PeekableQueue<UInt8>()
     var (added, taken): ([UInt8], [UInt8]) = ([], [])
@@ -98,7 +98,7 @@ import Testing
     #expect(queue.isEmpty)
   }
 
-  @Test func `the rate counts any second, wherever it begins`() {
+  @Test func `the packet rate is counted over a sliding one-second window`() {
     var rate = PacketRate()
     let tenth: UInt64 = 100_000_000
     // Send 40 packets within 100 ms, across a boundary between whole seconds.
@@ -113,7 +113,7 @@ import Testing
     #expect(rate.count(at: 1_000 * tenth) == 1)
   }
 
-  @Test func `a queue keeps its order over many turns`() {
+  @Test func `a queue preserves order over many interleaved appends and pops`() {
     var queue = PeekableQueue<Int>()
     var next = 0
     for value in 0..<1_000 {

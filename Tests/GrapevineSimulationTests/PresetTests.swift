@@ -15,7 +15,9 @@ import Testing
     var broadcastSeconds = 0.0
   }
 
-  @Test func `lan is the default`() { #expect(GossipConfiguration.lan == GossipConfiguration()) }
+  @Test func `lan is the default preset`() {
+    #expect(GossipConfiguration.lan == GossipConfiguration())
+  }
 
   @Test(
     .slow,
@@ -24,8 +26,11 @@ import Testing
       ("lan", 100, [120, 2.8, 2.5, 2.7]), ("wan", 100, [60, 8.5, 7, 1.55]),
     ]
   )
-  func `A preset has its figures, within a fifth`(name: String, latency: Int, told: [Double]) throws
-  {
+  func `A preset matches its documented figures within 20 percent`(
+    name: String,
+    latency: Int,
+    told: [Double]
+  ) throws {
     let preset = try #require(["local": GossipConfiguration.local, "lan": .lan, "wan": .wan][name])
     let figures = try measure(preset, latency: .milliseconds(latency))
     let found = [
@@ -35,26 +40,26 @@ import Testing
   }
 
   private func measure(_ preset: GossipConfiguration, latency: Duration) throws -> Figures {
-    func settled() throws -> Post {
-      let post = try Post(6) { $0 = preset }
-      post.simulation.conditions.latency = .fixed(latency)
-      try post.run(for: preset.interval * 30)
-      return post
+    func settled() throws -> MessageCluster {
+      let cluster = try MessageCluster(6) { $0 = preset }
+      cluster.simulation.conditions.latency = .fixed(latency)
+      try cluster.run(for: preset.interval * 30)
+      return cluster
     }
-    let post = try settled()
-    let simulation = post.simulation
+    let cluster = try settled()
+    let simulation = cluster.simulation
     func seconds(until isDone: (Int) -> Bool) throws -> Double {
       let start = simulation.now
-      try post.run(atMost: .seconds(60)) { simulation.liveNodes.allSatisfy(isDone) }
+      try cluster.run(atMost: .seconds(60)) { simulation.liveNodes.allSatisfy(isDone) }
       return Double(simulation.now.since(start)) / 1e9
     }
     var bytes: Int { simulation.sum { $0.packetBytesOut + Traffic.headerSize * $0.packetsOut } }
     var figures = Figures()
     let (before, time) = (bytes, preset.interval * 32)
-    try post.run(for: time)
+    try cluster.run(for: time)
     figures.idleBytes = Double(bytes - before) / 6 / (time / .seconds(1))
-    try post.broadcast([Post.text(size: 500_000)])
-    figures.broadcastSeconds = try seconds { !post[$0].isEmpty }
+    try cluster.broadcast([MessageCluster.text(size: 500_000)])
+    figures.broadcastSeconds = try seconds { !cluster[$0].isEmpty }
     simulation.crash(5)
     figures.crashSeconds = try seconds { simulation.engine(at: $0).liveMemberCount == 5 }
     for step in 4...30 {

@@ -19,14 +19,16 @@ private let seeds: Range<UInt64> = {
 /// Fully randomized simulations, with one test case per seed so that a failure names its seed.
 @Suite(.computing) struct SwarmTests {
   @Test(.slow, arguments: seeds)
-  func `whatever a seed draws, peace brings accord`(seed: UInt64) throws {
+  func `a cluster with random settings and faults converges once the faults stop`(seed: UInt64)
+    throws
+  {
     let swarm = Swarm(seed: seed)
     let report = try swarm.run()
     #expect(report.processCount >= swarm.options.nodeCount)
     #expect(report.duration > swarm.options.safetyDuration)
   }
 
-  @Test(.slow) func `a seed draws the same run again, and a trace changes nothing`() throws {
+  @Test(.slow) func `the same seed gives the same run, with or without tracing`() throws {
     let lines = LineCount()
     for seed in Scale.pick(100..<101, usual: 100..<104, full: 100..<104) as Range<UInt64> {
       var swarm = brief(seed)
@@ -37,20 +39,20 @@ private let seeds: Range<UInt64> = {
     #expect(lines.count > 1_000)
   }
 
-  @Test func `a rare path has a name of its own`() {
-    #expect(Set(Sometimes.all.map(\.name)).count == Sometimes.all.count)
-    #expect(Sometimes.all.count > 40)
+  @Test func `every coverage counter has a unique name`() {
+    #expect(Set(CoverageCounter.all.map(\.name)).count == CoverageCounter.all.count)
+    #expect(CoverageCounter.all.count > 40)
   }
 
   /// The swarm doesn't exercise locks or messages, which have their own trials.
-  @Test func `every limit of a node is drawn by some seed`() {
+  @Test func `every setting except those of locks and messages is randomized by some seed`() {
     func values(_ configuration: GossipConfiguration) -> [(name: String, text: String)] {
       Mirror(reflecting: configuration).children.map { ($0.label ?? "", "\($0.value)") }
     }
     let usual = values(GossipConfiguration())
     var undrawn = Set(usual.map(\.name))
     for seed in 0..<400 as Range<UInt64> {
-      let drawn = values(Swarm.drawOptions(seed).configuration)
+      let drawn = values(Swarm.randomOptions(seed).configuration)
       for (value, other) in zip(drawn, usual) where value.text != other.text {
         undrawn.remove(value.name)
       }

@@ -28,7 +28,7 @@ import Testing
     }
   }
 
-  @Test func `State and questions of any size go over a program's transport`() async throws {
+  @Test func `Large state and large questions travel over a custom transport`() async throws {
     let nodes = try await cluster(of: 3) { $0.gossip.suspicionGrace = 100 }
     defer { for node in nodes { node.close() } }
     let large = (0..<300_000).map { UInt8(truncatingIfNeeded: $0 / 7) }
@@ -40,11 +40,11 @@ import Testing
 
     let question = ClusterQuestion<[UInt8], [UInt8]>("reverse")
     _ = try nodes[1].answer(question) { bytes, _ in bytes.reversed() }
-    let answer = try await nodes[0].ask(question, large, to: "node-2", timeout: patience)
+    let answer = try await nodes[0].ask(question, large, to: "node-2", timeout: testTimeout)
     #expect(answer == large.reversed())
   }
 
-  @Test func `A leave is acknowledged, a crash is found, and no dial outlives its node`()
+  @Test func `A leave is acknowledged, a crash is detected, and no dial outlives its node`()
     async throws
   {
     let nodes = try await cluster(of: 3)
@@ -74,7 +74,8 @@ import Testing
     try await eventually("it knows all") { late.liveMemberCount == 3 }
   }
 
-  @Test func `A failing dial is logged once for each reason, in 300 characters`() async throws {
+  @Test func `A failing dial is logged once per reason, truncated to 300 characters`() async throws
+  {
     struct Refusing: StreamAcceptor, Error, CustomStringConvertible {
       let description = String(repeating: "x", count: 1_000)
       func accept(_ stream: ByteStream, from source: Endpoint?) throws { throw self }
@@ -91,7 +92,7 @@ import Testing
     #expect(log.reasons.withLock { $0 } == ["NobodyListens()", String(repeating: "x", count: 300)])
   }
 
-  @Test func `Failures are remembered for 1,024 addresses`() {
+  @Test func `Dial failures are remembered for up to 1,024 addresses`() {
     var failures = DialFailures()
     func isLogged(_ number: UInt32) -> Bool {
       failures.record(CancellationError(), at: Endpoint(ipv4: number, port: 443)) != nil
@@ -100,7 +101,7 @@ import Testing
     #expect([1, 1_024, 1_025, 1].map(isLogged) == [false, false, true, true])
   }
 
-  @Test func `Beyond 1,024 waiting streams a node is busy`() async throws {
+  @Test func `A node rejects a stream as busy when 1,024 are already waiting`() async throws {
     let node = try transport.start(1)
     // From now on, its event loop accepts no streams.
     node.fallSilent()
@@ -125,11 +126,11 @@ import Testing
   @Test func `A dialer's idle streams stay open for five minutes`() {
     var configuration = Node.Configuration()
     configuration.dialer = transport
-    #expect(configuration.usedTunnelLimits?.idleTime == .seconds(300))
-    #expect(configuration.usedTunnelLimits?.inboundIdleTime == .seconds(600))
+    #expect(configuration.effectiveTunnelLimits?.idleTime == .seconds(300))
+    #expect(configuration.effectiveTunnelLimits?.inboundIdleTime == .seconds(600))
   }
 
-  @Test func `Settings that need a port are refused`() async throws {
+  @Test func `Invalid combinations of a dialer and other settings are refused`() async throws {
     let port = #expect(throws: NodeError.self) { try transport.start(1) { $0.bind = ":0" } }
     #expect(port?.description.contains("your server") == true)
     let page = #expect(throws: NodeError.self) { try transport.start(1) { $0.statusPage = .local } }
@@ -142,7 +143,7 @@ import Testing
     #expect(error?.code == .invalidConfiguration)
   }
 
-  @Test func `The program can serve the status page`() throws {
+  @Test func `An application can serve the embedded status page itself`() throws {
     let node = try transport.start(1) { $0.statusPage = .embedded }
     let off = try transport.start(2)
     defer { for node in [node, off] { node.close() } }

@@ -22,15 +22,17 @@ import Testing
   {
     let leaders = try await cluster.until(
       cluster.nodes.map { $0.leader(of: "cron")?.name },
-      timeout: patience
+      timeout: testTimeout
     ) {
       $0[0] != nil && $0[0] != former && Set($0 + [names.last]).count == 1
     }
     return try #require(leaders[0])
   }
 
-  @Test func `The leader stays while members come, go and change their roles`() async throws {
-    try await withTestCluster(size: 1, configure: calm) { cluster in
+  @Test func `The leader stays the same while members join, leave and change shard state`()
+    async throws
+  {
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
       stand(in: cluster)
       #expect(try await agreedLeader(in: cluster) == "node-1")
       for number in 2...6 {
@@ -46,13 +48,13 @@ import Testing
   }
 
   @Test func `A leader that announces its leave hands over, and its call returns`() async throws {
-    try await withTestCluster(size: 2, configure: calm) { cluster in
+    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
       let (first, second) = (cluster.nodes[0], cluster.nodes[1])
       var leaders = second.leaders(of: "cron").makeAsyncIterator()
       #expect(await leaders.next() == .some(nil))
-      async let leading: Void = first.lead("cron") { _ in try await Task.sleep(for: patience) }
+      async let leading: Void = first.lead("cron") { _ in try await Task.sleep(for: testTimeout) }
       #expect(await leaders.next()??.name == "node-1")
-      async let standing: Void = second.lead("cron") { _ in try await Task.sleep(for: patience) }
+      async let standing: Void = second.lead("cron") { _ in try await Task.sleep(for: testTimeout) }
       try first.announceLeaving()
       try await leading
       while let leader = await leaders.next(), leader?.name != "node-2" { #expect(leader == nil) }
@@ -64,7 +66,7 @@ import Testing
   }
 
   @Test func `A leader resigns when its work returns or throws`() async throws {
-    try await withTestCluster(size: 1, configure: calm) { cluster in
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
       let node = cluster.nodes[0]
       try await node.lead("cron") { lock in terms.withLock { $0.append(("", lock.epoch)) } }
       #expect(node.leader(of: "cron") == nil)
@@ -78,7 +80,7 @@ import Testing
     }
   }
 
-  @Test func `A crash gives a new leader with a higher epoch`() async throws {
+  @Test func `After the leader crashes, a new one takes over with a higher epoch`() async throws {
     try await withTestCluster(size: 3) { cluster in
       stand(in: cluster)
       let first = try await agreedLeader(in: cluster)
@@ -89,15 +91,20 @@ import Testing
     }
   }
 
-  @Test func `Each side of a split has a leader, and one remains after it`() async throws {
+  @Test func `Each side of a partition has a leader, and only one remains after it heals`()
+    async throws
+  {
     try await withTestCluster(size: 3) { cluster in
       stand(in: cluster)
       let first = try cluster.node(named: try await agreedLeader(in: cluster))
       cluster.cut([first])
       func leaders() -> Set<String?> { Set(cluster.nodes.map { $0.leader(of: "cron")?.name }) }
-      try await cluster.until(leaders(), timeout: patience) { $0.count == 2 && !$0.contains(nil) }
+      try await cluster.until(leaders(), timeout: testTimeout) {
+        $0.count == 2 && !$0.contains(nil)
+      }
       cluster.heal()
-      try await cluster.until(cluster.nodes.map { $0.metrics.heldLockCount }, timeout: patience) {
+      try await cluster.until(cluster.nodes.map { $0.metrics.heldLockCount }, timeout: testTimeout)
+      {
         $0.sorted() == [0, 0, 1] && leaders().count == 1
       }
     }

@@ -3,7 +3,7 @@ import Testing
 
 /// Tests in-memory connections, using the two ends of a pipe.
 struct MemoryConnectionTests {
-  @Test func `what is written at one end is read at the other, in order, and then the end`()
+  @Test func `data written at one end is read at the other in order, followed by end of stream`()
     async throws
   {
     let (local, remote) = try MemoryConnection.pipe()
@@ -17,7 +17,7 @@ struct MemoryConnectionTests {
     #expect(try await remote.read() == nil)
   }
 
-  @Test func `both directions are apart`() async throws {
+  @Test func `the two directions are independent`() async throws {
     let (local, remote) = try MemoryConnection.pipe()
     try await local.write(text("ping"))
     try await remote.write(text("pong"))
@@ -29,7 +29,7 @@ struct MemoryConnectionTests {
     remote.close()
   }
 
-  @Test(arguments: [1, 2, 1_024]) func `a full buffer pushes back`(size: Int) async throws {
+  @Test(arguments: [1, 2, 1_024]) func `a full buffer blocks the writer`(size: Int) async throws {
     let (local, remote) = try MemoryConnection.pipe(bufferSize: size)
     let bytes = [UInt8]((0..<size * 3).map { UInt8(truncatingIfNeeded: $0) })
     // The write fills the buffer exactly, and then times out.
@@ -51,7 +51,7 @@ struct MemoryConnectionTests {
     #expect(read == bytes)
   }
 
-  @Test func `a megabyte goes through a kilobyte`() async throws {
+  @Test func `a megabyte passes through a one-kilobyte buffer`() async throws {
     let (local, remote) = try MemoryConnection.pipe()
     let bytes = [UInt8]((0..<1 << 20).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ $0 >> 8) })
     async let writing: Void = {
@@ -64,7 +64,7 @@ struct MemoryConnectionTests {
     #expect(read == bytes)
   }
 
-  @Test func `the writer of a closed connection is told`() async throws {
+  @Test func `writing to a closed connection throws`() async throws {
     let (local, remote) = try MemoryConnection.pipe(bufferSize: 4)
     try await local.write(text("full"))
     async let blocked = code { try await local.write(text("more")) }
@@ -77,7 +77,7 @@ struct MemoryConnectionTests {
     #expect(await code { _ = try await remote.read() } == .closed)
   }
 
-  @Test func `closing wakes those who wait at the same end`() async throws {
+  @Test func `closing an end fails its blocked reads and writes`() async throws {
     let (local, remote) = try MemoryConnection.pipe(bufferSize: 1)
     try await local.write([1])
     async let reading = code { _ = try await local.read() }
@@ -89,7 +89,7 @@ struct MemoryConnectionTests {
     #expect(try await remote.read() == [1])
   }
 
-  @Test func `an end that nobody holds is closed`() async throws {
+  @Test func `an end closes when it is deallocated`() async throws {
     var local: MemoryConnection?
     let remote: MemoryConnection
     (local, remote) = try MemoryConnection.pipe()
@@ -99,7 +99,7 @@ struct MemoryConnectionTests {
     #expect(try await remote.read() == nil)
   }
 
-  @Test func `a deadline that has passed fails every call until it is set anew`() async throws {
+  @Test func `an expired deadline fails every call until it is changed`() async throws {
     let (local, remote) = try MemoryConnection.pipe()
     try await remote.write([1])
     local.readDeadline = .now
@@ -114,7 +114,7 @@ struct MemoryConnectionTests {
     #expect(try await remote.read() == [2])
   }
 
-  @Test func `a deadline wakes who waits, when it comes and when it is set`() async throws {
+  @Test func `a blocked call fails when its deadline passes or is set to now`() async throws {
     let (local, remote) = try MemoryConnection.pipe(bufferSize: 1)
     try await local.write([1])
     local.readDeadline = .now + .milliseconds(10)
@@ -131,7 +131,7 @@ struct MemoryConnectionTests {
     #expect(try await remote.read() == [1])
   }
 
-  @Test func `a task that is cancelled stops waiting, and the next one gets its turn`()
+  @Test func `a cancelled task stops waiting, and the next waiter proceeds`()
     async throws
   {
     let (local, remote) = try MemoryConnection.pipe(bufferSize: 1)
@@ -155,7 +155,7 @@ struct MemoryConnectionTests {
     remote.close()
   }
 
-  @Test func `the bytes of a write stay together`() async throws {
+  @Test func `concurrent writes are not interleaved`() async throws {
     let (local, remote) = try MemoryConnection.pipe(bufferSize: 3)
     let all = await withTaskGroup(of: Void.self) { group in
       for writer in UInt8(1)...8 {
@@ -176,7 +176,9 @@ struct MemoryConnectionTests {
     #expect(seen.sorted() == Array(1...8))
   }
 
-  @Test func `sizes that can't be are refused in words`() async throws {
+  @Test func `a zero buffer size or read size throws, and an empty write sends nothing`()
+    async throws
+  {
     #expect(await code { _ = try MemoryConnection.pipe(bufferSize: 0) } == .invalidValue)
     let (local, remote) = try MemoryConnection.pipe()
     #expect(await code { _ = try await local.read(atMost: 0) } == .invalidValue)

@@ -6,7 +6,7 @@ import Testing
 struct MemoryListenerTests {
   private let network = MemoryNetwork()
 
-  @Test func `dialling waits until it is accepted`() async throws {
+  @Test func `a dial waits until it is accepted`() async throws {
     let listener = try network.listen(on: "10.0.0.9:80")
     #expect(listener.address.description == "10.0.0.9:80")
     let dialling = Task { try await network.dial("10.0.0.9:80", from: "10.0.0.1") }
@@ -28,7 +28,7 @@ struct MemoryListenerTests {
     #expect(try await client.read() == nil)
   }
 
-  @Test func `who waits longest is accepted first, and who gave up never`() async throws {
+  @Test func `a cancelled dial is never accepted, and the next one in line is`() async throws {
     let listener = try network.listen(on: ":80")
     let first = Task { try await listener.dial() }
     try await eventually("it waits") { listener.waitingCount == 1 }
@@ -42,7 +42,7 @@ struct MemoryListenerTests {
     #expect(listener.waitingCount == 0)
   }
 
-  @Test func `many dial and many accept at a time, and each finds one`() async throws {
+  @Test func `concurrent dials and accepts all pair up`() async throws {
     let listener = try network.listen(on: ":0", bufferSize: 2)
     let echoed = try await withThrowingTaskGroup(of: UInt8?.self) { group in
       for number in UInt8(1)...50 {
@@ -63,7 +63,7 @@ struct MemoryListenerTests {
     #expect(echoed.sorted() == Array(1...50))
   }
 
-  @Test func `closing a listener is told to all who wait, and leaves connections alone`()
+  @Test func `closing a listener fails pending accepts and dials, but keeps its connections open`()
     async throws
   {
     let listener = try network.listen(on: "10.0.0.9:80")
@@ -89,7 +89,7 @@ struct MemoryListenerTests {
     #expect(await late.value == .serverClosed)
   }
 
-  @Test func `a listener that nobody holds is closed`() async throws {
+  @Test func `a listener closes when it is deallocated`() async throws {
     var listener: MemoryListener? = try network.listen(on: "10.0.0.9:80")
     #expect(await code { _ = try network.listen(on: "10.0.0.9:80") } == .addressInUse)
     #expect(listener != nil)
@@ -98,7 +98,7 @@ struct MemoryListenerTests {
     _ = try network.listen(on: "10.0.0.9:80")
   }
 
-  @Test func `across a cut dialling waits, and bytes arrive once it is healed`() async throws {
+  @Test func `a partition delays dials and data until it heals`() async throws {
     let listener = try network.listen(on: "10.0.0.9:80", bufferSize: 4)
     let cut = try network.cut(["10.0.0.9"], from: ["10.0.0.1"])
     let dialling = Task { try await network.dial("10.0.0.9:80", from: "10.0.0.1") }
@@ -126,7 +126,8 @@ struct MemoryListenerTests {
     #expect(try await client.read() == nil)
   }
 
-  @Test func `who gives up across a cut is not there when it is healed`() async throws {
+  @Test func `a dial that times out during a partition is not queued after it heals`() async throws
+  {
     let listener = try network.listen(on: "10.0.0.9:80")
     try network.cut(["10.0.0.9:80"])
     #expect(
@@ -137,7 +138,7 @@ struct MemoryListenerTests {
     #expect(listener.waitingCount == 0)
   }
 
-  @Test func `more than a thousand who wait are refused`() async throws {
+  @Test func `a listener refuses dials when 1,024 are already pending`() async throws {
     let listener = try network.listen(on: "10.0.0.9:80")
     let tasks = (0..<1_024).map { _ in Task { await code { _ = try await listener.dial() } } }
     try await eventually("all wait") { listener.waitingCount == 1_024 }
@@ -152,7 +153,9 @@ struct MemoryListenerTests {
     for task in tasks { _ = await task.value }
   }
 
-  @Test func `a node accepts who dials, and a stranger is shown the door`() async throws {
+  @Test func `a node accepts a connection, and resets it if the peer speaks another protocol`()
+    async throws
+  {
     let node = try makeNode("node", on: network)
     defer { node.close() }
     let connection = try await network.dial("\(node.address)")
@@ -163,7 +166,7 @@ struct MemoryListenerTests {
   }
 
   @Test(arguments: ["", "80", "10.0.0.9", "10.0.0.9:x", "host:80", "10.0.0.9:0", "0.0.0.0:80"])
-  func `what is no address is refused in words`(address: String) async throws {
+  func `an invalid address throws a descriptive error`(address: String) async throws {
     #expect(await code { _ = try await network.dial(address) } == .invalidAddress)
     guard !address.hasSuffix(":0"), !address.hasPrefix("0.") else { return }
     let error = #expect(throws: MemoryNetworkError.self) { try network.listen(on: address) }

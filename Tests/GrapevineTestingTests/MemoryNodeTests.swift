@@ -6,7 +6,7 @@ import Testing
 
 /// Real nodes on an in-memory network.
 @Suite(.inTurn, .serialized) struct MemoryNodeTests {
-  @Test func `eight nodes come together, and a change reaches all`() async throws {
+  @Test func `eight nodes form a cluster, and a change reaches all of them`() async throws {
     let cluster = try await MemoryCluster(count: 8)
     defer { cluster.close() }
     let nodes = cluster.nodes
@@ -20,7 +20,9 @@ import Testing
   }
 
   @Test(arguments: [("127.0.0.1:0", "200"), ("10.9.9.9:0", "403")])
-  func `a local status page answers loopback alone`(source: String, code: String) async throws {
+  func `a local status page answers only loopback clients`(source: String, code: String)
+    async throws
+  {
     let cluster = try await MemoryCluster(count: 1) { $0.statusPage = .local }
     defer { cluster.close() }
     let address = cluster.nodes[0].address.description
@@ -29,7 +31,7 @@ import Testing
     #expect(try await connection.read(atMost: 12) == Array("HTTP/1.1 \(code)".utf8))
   }
 
-  @Test func `a node that is closed goes down, and its address refuses`() async throws {
+  @Test func `a closed node is declared down, and its address refuses connections`() async throws {
     let cluster = try await MemoryCluster(count: 8)
     defer { cluster.close() }
     let (first, last) = (cluster.nodes[0], cluster.nodes[7])
@@ -54,7 +56,7 @@ import Testing
     }
   }
 
-  @Test func `a node that leaves is seen to have left`() async throws {
+  @Test func `all members report a node that leaves as left`() async throws {
     let cluster = try await MemoryCluster(count: 4)
     defer { cluster.close() }
     _ = try await cluster.nodes[3].leave(handOver: .zero)
@@ -63,7 +65,7 @@ import Testing
     }
   }
 
-  @Test func `a split is noticed on both sides, and heals`() async throws {
+  @Test func `both sides detect a partition, and converge after it heals`() async throws {
     let cluster = try await MemoryCluster(count: 8)
     defer { cluster.close() }
     let nodes = cluster.nodes
@@ -83,7 +85,7 @@ import Testing
     }
   }
 
-  @Test func `a cut can be of one pair, and one way`() async throws {
+  @Test func `updates bypass a one-way cut between two nodes`() async throws {
     let cluster = try await MemoryCluster(count: 3)
     defer { cluster.close() }
     let (first, second) = (cluster.nodes[0], cluster.nodes[1])
@@ -99,7 +101,7 @@ import Testing
     cluster.network.healAll()
   }
 
-  @Test func `a value that no datagram holds goes by a stream`() async throws {
+  @Test func `a value too large for a datagram replicates over a stream`() async throws {
     let cluster = try await MemoryCluster(count: 3) { $0.gossip.valueSizeLimit = 1 << 20 }
     defer { cluster.close() }
     let value = [UInt8]((0..<600_000).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ $0 >> 8) })
@@ -109,7 +111,7 @@ import Testing
     }
   }
 
-  @Test func `nodes without UDP come together by streams alone`() async throws {
+  @Test func `nodes without UDP form a cluster using only streams`() async throws {
     let cluster = try await MemoryCluster(count: 4) { $0.transport = .streams }
     defer { cluster.close() }
     let cut = try cluster.network.cut([cluster.nodes[3].address.description])
@@ -120,7 +122,7 @@ import Testing
     #expect(counters.delivered + counters.cutOff + counters.unclaimed == 0)
   }
 
-  @Test func `two networks with the same addresses don't meet`() async throws {
+  @Test func `two networks with the same addresses are isolated from each other`() async throws {
     let first = try await MemoryCluster(count: 3)
     defer { first.close() }
     let second = try await MemoryCluster(count: 2)
@@ -135,7 +137,7 @@ import Testing
     }
   }
 
-  @Test(.slow) func `64 nodes on one loop come together`() async throws {
+  @Test(.slow) func `64 nodes on one event loop form a cluster`() async throws {
     let loop = try Node.Loop()
     let cluster = try await MemoryCluster(count: 64) {
       $0.loop = loop
@@ -145,7 +147,7 @@ import Testing
     for node in cluster.nodes { #expect(node.memberCount == 64) }
   }
 
-  @Test func `a node has no socket of the machine`() throws {
+  @Test func `an in-memory node opens no real sockets`() throws {
     let network = MemoryNetwork()
     let before = socketCount()
     let nodes = try (0..<8).map { try makeNode("node-\($0)", on: network) }
@@ -155,7 +157,10 @@ import Testing
     #expect(after < before + 16)
   }
 
-  @Test func `addresses are given out, kept apart, and refused in words`() throws {
+  @Test
+  func `the network assigns unique addresses, and rejects conflicts with a descriptive error`()
+    throws
+  {
     let network = MemoryNetwork()
     func start(_ bind: String) throws -> Node {
       try makeNode("node", on: network) { $0.bind = bind }

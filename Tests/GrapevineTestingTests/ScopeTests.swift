@@ -12,14 +12,16 @@ import Testing
     var configuration = Node.Configuration(name: "scoped")
     configuration.use(cluster.network)
     configuration.logSink = nil
-    calm(&configuration)
+    tolerateStalls(&configuration)
     return configuration
   }
 
   @Test(arguments: Ending.allCases, [true, false])
-  func `The node drains, leaves and ends its handlers`(ending: Ending, isService: Bool) async throws
-  {
-    try await withTestCluster(size: 1, configure: calm) { cluster in
+  func `The node drains, leaves and stops its handlers however the scope ends`(
+    ending: Ending,
+    isService: Bool
+  ) async throws {
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
       let (other, configuration) = (cluster.nodes[0], configuration(in: cluster))
       let events = other.events()
       let state = Locked<(node: Node?, isHandling: Bool)>((nil, false))
@@ -27,14 +29,14 @@ import Testing
         try await node.join([other.address.description])
         try node.receive("t") { _ in
           state.withLock { $0.isHandling = true }
-          try? await Task.sleep(for: patience)
+          try? await Task.sleep(for: testTimeout)
           state.withLock { $0.isHandling = false }
         }
         try node.broadcast("t", "")
-        try await cluster.until(timeout: patience) { state.withLock { $0.isHandling } }
+        try await cluster.until(timeout: testTimeout) { state.withLock { $0.isHandling } }
         state.withLock { $0.node = node }
         if ending == .throwing { throw JoinFailure.busy }
-        if ending == .cancellation { try await Task.sleep(for: patience) }
+        if ending == .cancellation { try await Task.sleep(for: testTimeout) }
       }
       let task = Task {
         isService
@@ -43,7 +45,7 @@ import Testing
           }
           : try await withNode(configuration, drain: .milliseconds(20), body)
       }
-      let node = try await cluster.until(state.withLock { $0.node }, timeout: patience) {
+      let node = try await cluster.until(state.withLock { $0.node }, timeout: testTimeout) {
         $0 != nil
       }
       if ending == .cancellation { task.cancel() }
@@ -67,7 +69,8 @@ import Testing
       configuration.name = "node-1"
       configuration.seedAddresses = [cluster.nodes[1].address.description]
       let service = Task { [configuration] in
-        try await withNode(configuration, leavingOn: []) { _ in try await Task.sleep(for: patience)
+        try await withNode(configuration, leavingOn: []) { _ in
+          try await Task.sleep(for: testTimeout)
         }
       }
       let error = await #expect(throws: NodeError.self) { try await service.value }

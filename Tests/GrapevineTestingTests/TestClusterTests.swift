@@ -4,9 +4,9 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct TestClusterTests {
-  @Test func `A wait that fails says what it saw`() async throws {
+  @Test func `A wait that times out reports the last value and each node's state`() async throws {
     let error = await #expect(throws: TestClusterError.self) {
-      try await withTestCluster(size: 2, configure: calm) { cluster in
+      try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
         try cluster.nodes[0].set("role", "web\u{1B}")
         try await cluster.until(cluster.nodes.count, timeout: .zero, file: "f", line: 7) { $0 == 3 }
       }
@@ -20,11 +20,11 @@ import Testing
     )
   }
 
-  @Test func `A program's error ends a wait, and names the node`() async throws {
+  @Test func `An error in a node's program fails the wait, and names the node`() async throws {
     let error = await #expect(throws: TestClusterError.self) {
       try await withTestCluster(size: 1) { cluster in
         cluster.run { _ in throw JoinFailure.busy }
-        try await cluster.until(timeout: patience) { false }
+        try await cluster.until(timeout: testTimeout) { false }
       }
     }
     #expect(error?.description.hasPrefix("the program on node-1 threw") == true)
@@ -36,12 +36,12 @@ import Testing
       let key = ClusterKey<UInt64>("generation")
       cluster.run { try $0.set(key, $0.id.generation) }
       let (view, crashed) = (cluster.nodes[0].view(of: key), cluster.nodes[1])
-      try await cluster.until(view.current.count, timeout: patience) { $0 == 2 }
+      try await cluster.until(view.current.count, timeout: testTimeout) { $0 == 2 }
       cluster.crash(crashed)
       #expect(throws: TestClusterError.self) { try cluster.node(named: "node-2") }
-      try await cluster.until(view.current.count, timeout: patience) { $0 == 1 }
+      try await cluster.until(view.current.count, timeout: testTimeout) { $0 == 1 }
       try await cluster.add(named: "node-2")
-      try await cluster.until(view.current.values, timeout: patience) {
+      try await cluster.until(view.current.values, timeout: testTimeout) {
         $0.count == 2 && $0[1] > crashed.id.generation
       }
     }

@@ -52,19 +52,19 @@ import Testing
     }
   }
 
-  @Test func `A sound transport passes`() async throws {
-    try await check(nil, timeout: patience)
+  @Test func `A correct transport passes the check`() async throws {
+    try await check(nil, timeout: testTimeout)
   }
 
   @Test(.slow, .serialized, arguments: Mistake.allCases)
-  func `A mistake is found`(mistake: Mistake) async {
+  func `A faulty transport fails the rule that it breaks`(mistake: Mistake) async {
     let error = await #expect(throws: TransportCheckError.self) {
       try await check(mistake, timeout: .seconds(15))
     }
     #expect(error?.rule.contains(mistake.rawValue) == true, "\(error?.description ?? "")")
   }
 
-  @Test func `A server that runs no checks doesn't pass`() async {
+  @Test func `The check fails if the server closure never runs it`() async {
     await #expect(throws: TransportCheckError.self) {
       try await checkTransport(DirectTransport()) { _, _ in }
     }

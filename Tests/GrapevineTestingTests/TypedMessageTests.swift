@@ -16,7 +16,9 @@ import Testing
 
   private static func key<Value: Codable>(for value: Value) -> ClusterKey<Value> { ClusterKey("k") }
 
-  @Test func `Each type has its encoding, whichever initializer makes the key`() async throws {
+  @Test func `Each type keeps its own encoding when its key is created in generic code`()
+    async throws
+  {
     try await withTestCluster(size: 1) { cluster in
       let node = cluster.nodes[0]
       func check<Value: Codable & Equatable & Sendable>(_ value: Value, _ text: String) throws {
@@ -38,32 +40,34 @@ import Testing
     }
   }
 
-  @Test func `Bytes that are no value of a type throw`() {
+  @Test func `Decoding bytes that are invalid for the type throws`() {
     #expect(throws: NodeError.self) { try String(clusterBytes: [0xFF]) }
     #expect(throws: NodeError.self) { try UInt8(clusterBytes: Array("256".utf8)) }
     #expect(throws: NodeError.self) { try Role(clusterBytes: Array("db".utf8)) }
   }
 
-  @Test func `A receiver skips a message that doesn't decode, and goes on`() async throws {
-    try await withTestCluster(size: 2, configure: calm) { cluster in
+  @Test func `A receiver skips a message that doesn't decode, and handles later ones`() async throws
+  {
+    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
       let (a, b, topic) = (cluster.nodes[0], cluster.nodes[1], ClusterTopic<Instance>("t"))
       let seen = Locked<[String]>([])
       try b.receive(topic) { value, sender in
         seen.withLock { $0.append("\(sender.name) \(value.url)") }
       }
-      try await a.send("t", "{", to: "node-2", timeout: patience)
-      try await a.send(topic, Instance(url: "sent"), to: "node-2", timeout: patience)
+      try await a.send("t", "{", to: "node-2", timeout: testTimeout)
+      try await a.send(topic, Instance(url: "sent"), to: "node-2", timeout: testTimeout)
       try a.broadcast(topic, Instance(url: "broadcast"))
-      try await cluster.until(seen.withLock { $0 }, timeout: patience) {
+      try await cluster.until(seen.withLock { $0 }, timeout: testTimeout) {
         $0 == ["node-1 sent", "node-1 broadcast"]
       }
       #expect(b.metrics.undecodableValueCount == 1)
     }
   }
 
-  @Test func `A question to one member returns its answer, or says why there is none`() async throws
+  @Test func `A question to one member returns its answer, or throws the reason for the failure`()
+    async throws
   {
-    try await withTestCluster(size: 2, configure: calm) { cluster in
+    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
       let (a, b) = (cluster.nodes[0], cluster.nodes[1])
       let double = ClusterQuestion<Int, Int>("q")
       func failure<Request, Answer>(
@@ -71,24 +75,24 @@ import Testing
         _ request: Request
       ) async -> ClusterMessage.Failure.Reason? {
         let error = await #expect(throws: NodeError.self) {
-          _ = try await a.ask(question, request, to: "node-2", timeout: patience)
+          _ = try await a.ask(question, request, to: "node-2", timeout: testTimeout)
         }
         return error?.callFailure?.reason
       }
       #expect(await failure(double, 1) == .noListener)
       try b.answer(double) { number, _ in 2 * number }
-      #expect(try await a.ask(double, 21, to: "node-2", timeout: patience) == 42)
+      #expect(try await a.ask(double, 21, to: "node-2", timeout: testTimeout) == 42)
       #expect(await failure(ClusterQuestion<String, Int>("q"), "one") == .handlerFailed)
       #expect(await failure(ClusterQuestion<Int, Bool>("q"), 1) == .invalidAnswer)
     }
   }
 
   @Test func `A question to many lists an answer that doesn't decode as missing`() async throws {
-    try await withTestCluster(size: 3, configure: calm) { cluster in
+    try await withTestCluster(size: 3, configure: tolerateStalls) { cluster in
       let (nodes, question) = (cluster.nodes, ClusterQuestion<Void, Instance>("q"))
       try nodes[0].answer(question) { _, _ in Instance(url: "x") }
       try nodes[1].answer("q") { _ in "an older format" }
-      let answers = try await nodes[0].ask(question, (), timeout: patience)
+      let answers = try await nodes[0].ask(question, (), timeout: testTimeout)
       var seen: [String] = []
       for await (sender, instance) in answers { seen.append("\(sender.name) \(instance.url)") }
       #expect(seen == ["node-1 x"])

@@ -12,7 +12,9 @@ import Testing
   private static let prefix = ClusterKey<Int>("k/")
 
   @Test(.slow, arguments: 1...8 as ClosedRange<UInt64>)
-  func `The last element of each sequence is what the members hold`(seed: UInt64) async throws {
+  func `The last snapshot of every view matches the members' current keys`(seed: UInt64)
+    async throws
+  {
     let latest = Locked<[String: [String]]>([:])
     try await withTestCluster(size: 3, configure: { $0.gossip.tombstoneAge = .seconds(1) }) {
       cluster in
@@ -34,7 +36,7 @@ import Testing
           }
         }
       }
-      var random = Dice(seed: seed)
+      var random = SeededRandom(seed: seed)
       var model = Model(uniqueKeysWithValues: cluster.nodes.map { ($0.name, [:]) })
       for _ in 0..<6 {
         for _ in 0..<40 { try await act(in: cluster, &model, &random) }
@@ -42,7 +44,7 @@ import Testing
         for node in cluster.nodes {
           for (pause, isPrefix) in [(0, true), (0, false), (30, true), (30, false)] {
             let (name, expected) = ("\(node.id) \(pause) \(isPrefix)", lines(of: model, isPrefix))
-            try await cluster.until(latest.withLock { $0[name] }, timeout: patience) {
+            try await cluster.until(latest.withLock { $0[name] }, timeout: testTimeout) {
               $0 == expected
             }
           }
@@ -51,7 +53,8 @@ import Testing
     }
   }
 
-  private func act(in cluster: TestCluster, _ model: inout Model, _ random: inout Dice) async throws
+  private func act(in cluster: TestCluster, _ model: inout Model, _ random: inout SeededRandom)
+    async throws
   {
     let nodes = cluster.nodes
     let node = nodes[random.below(nodes.count)]

@@ -5,20 +5,20 @@ import Pacing
 import Testing
 
 /// A timeout that is long enough even on a busy machine.
-let patience = Duration.seconds(120)
+let testTimeout = Duration.seconds(120)
 
 /// Relaxes failure detection, so that a busy machine causes no down members or lost locks.
-@Sendable func calm(_ configuration: inout Node.Configuration) {
+@Sendable func tolerateStalls(_ configuration: inout Node.Configuration) {
   configuration.gossip.interval = .milliseconds(100)
   configuration.gossip.suspicionGrace = 100
-  configuration.gossip.loneAccuserGrace = 1_000
+  configuration.gossip.singleSuspicionGrace = 1_000
 }
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct ViewTests {
   private let load = ClusterKey<Int>("load")
   private let users = ClusterKey<String>("user/")
 
-  @Test func `A view has the node's own changes at once`() async throws {
+  @Test func `A view reflects the node's own changes immediately`() async throws {
     try await withTestCluster(size: 1) { cluster in
       let node = cluster.nodes[0]
       try node.set(load, 1)
@@ -32,7 +32,7 @@ let patience = Duration.seconds(120)
     }
   }
 
-  @Test func `A loop begins with the present, sees a key expire, and ends with the node`()
+  @Test func `A view yields the current snapshot, then a key's expiry, and ends with the node`()
     async throws
   {
     try await withTestCluster(size: 1) { cluster in
@@ -47,13 +47,15 @@ let patience = Duration.seconds(120)
     }
   }
 
-  @Test func `A member leaves all views when it announces that it leaves`() async throws {
-    try await withTestCluster(size: 3, configure: calm) { cluster in
+  @Test func `A member is removed from all views when it announces that it is leaving`()
+    async throws
+  {
+    try await withTestCluster(size: 3, configure: tolerateStalls) { cluster in
       let nodes = cluster.nodes
       for (index, node) in nodes.enumerated() { try node.set(load, index) }
       let views = nodes.map { $0.view(of: load) }
       for view in views {
-        try await cluster.until(view.current.values, timeout: patience) { $0 == [0, 1, 2] }
+        try await cluster.until(view.current.values, timeout: testTimeout) { $0 == [0, 1, 2] }
       }
       try nodes[1].announceLeaving()
       #expect(views[1].current.values == [0, 2])
@@ -68,12 +70,12 @@ let patience = Duration.seconds(120)
       let online = first.view(withPrefix: users)
       try first.set(users["bob"], "phone")
       for name in ["bob", "eve"] { try last.set(users[name], "desk") }
-      try await cluster.until(online.current, timeout: patience) { $0.count == 3 }
+      try await cluster.until(online.current, timeout: testTimeout) { $0.count == 3 }
       cluster.cut([last])
-      let apart = try await cluster.until(online.current, timeout: patience) { $0.count == 1 }
+      let apart = try await cluster.until(online.current, timeout: testTimeout) { $0.count == 1 }
       #expect(apart.keys == ["bob"] && apart["eve"].isEmpty)
       cluster.heal()
-      let whole = try await cluster.until(online.current, timeout: patience) { $0.count == 3 }
+      let whole = try await cluster.until(online.current, timeout: testTimeout) { $0.count == 3 }
       #expect(whole.keys == ["bob", "eve"])
       #expect(whole["bob"].map(\.member.name) == ["node-1", "node-3"])
       #expect(whole.changes(since: apart).added.map(\.key) == ["bob", "eve"])
@@ -90,13 +92,13 @@ let patience = Duration.seconds(120)
         #expect(view.current.values == expected)
       }
       #expect(node.metrics.undecodableValueCount == 2)
-      try await cluster.until(sink.lines, timeout: patience) { !$0.isEmpty }
+      try await cluster.until(sink.lines, timeout: testTimeout) { !$0.isEmpty }
       #expect(sink.lines.count == 1 && sink.lines[0].contains("“one”: it is not a valid Int"))
     }
   }
 
   @Test(arguments: [1_024, 1_025])
-  func `A view that nobody reads misses nothing`(count: Int) async throws {
+  func `A view reports every change after a long time without reads`(count: Int) async throws {
     try await withTestCluster(size: 1) { cluster in
       let node = cluster.nodes[0]
       for name in ["kept", "gone"] { try node.set(users[name], "") }
@@ -109,11 +111,11 @@ let patience = Duration.seconds(120)
     }
   }
 
-  @Test func `Snapshots agree with a dictionary through random changes`() async throws {
+  @Test func `Snapshots match a dictionary model under random changes`() async throws {
     try await withTestCluster(size: 1) { cluster in
       let (node, numbers) = (cluster.nodes[0], ClusterKey<Int>("n/"))
       let view = node.view(withPrefix: numbers)
-      var random = Dice(seed: 1)
+      var random = SeededRandom(seed: 1)
       var model: [String: Int] = [:]
       for round in 0..<40 {
         let (snapshotBefore, before) = (view.current, model)
@@ -146,7 +148,7 @@ final class WarningSink: LogSink {
 }
 
 /// A seeded random number generator.
-struct Dice {
+struct SeededRandom {
   var seed: UInt64
 
   mutating func below(_ bound: Int) -> Int {

@@ -3,7 +3,7 @@ import Testing
 
 /// Uses a virtual-time cluster the way an application's own tests would.
 struct VirtualClusterTests {
-  @Test func `a cluster comes together, and a change reaches all`() throws {
+  @Test func `a cluster converges, and a change replicates`() throws {
     let cluster = try VirtualCluster(["a", "b", "c", "d"])
     let time = try cluster.converge()
     #expect(time > .zero && time < .seconds(5) && cluster.elapsed == time)
@@ -16,7 +16,7 @@ struct VirtualClusterTests {
     #expect(try cluster["d"].counters.entriesIn >= 2)
   }
 
-  @Test func `a label from a file is the same as one without its line end`() throws {
+  @Test func `a trailing newline in a label is ignored`() throws {
     var configuration = GossipConfiguration()
     configuration.label = "production"
     let cluster = try VirtualCluster(["a"], configuration: configuration)
@@ -26,7 +26,7 @@ struct VirtualClusterTests {
     #expect(try cluster["a"].liveNames == ["a", "b"])
   }
 
-  @Test func `a crash is told as down, a leave as left, a restart as replaced`() throws {
+  @Test func `a crash is reported as down, a leave as left, and a restart as replaced`() throws {
     let cluster = try VirtualCluster(["a", "b", "c", "d"])
     try cluster.converge()
     let (a, b, c) = (try cluster["a"], try cluster["b"], try cluster["c"])
@@ -44,7 +44,7 @@ struct VirtualClusterTests {
     #expect(a.events.contains(.left(c.id)) && !a.events.contains(.down(c.id)))
   }
 
-  @Test func `a split is noticed on both sides, and heals`() throws {
+  @Test func `both sides detect a partition, and converge after it heals`() throws {
     let cluster = try VirtualCluster(["a", "b", "c", "d"])
     try cluster.converge()
     let cut = try cluster.cut(["a", "b"])
@@ -62,7 +62,7 @@ struct VirtualClusterTests {
     cluster.healAll()
   }
 
-  @Test func `one that sleeps is down, and comes up again`() throws {
+  @Test func `a paused node is declared down, and is up again after it resumes`() throws {
     let cluster = try VirtualCluster(["a", "b", "c"])
     try cluster.converge()
     let (a, b) = (try cluster["a"], try cluster["b"])
@@ -73,7 +73,7 @@ struct VirtualClusterTests {
     #expect(a.events.contains(.up(b.id)))
   }
 
-  @Test func `one seed gives one run, and another one another`() throws {
+  @Test func `the same seed gives the same run, and another seed gives a different one`() throws {
     func run(_ seed: UInt64) throws -> [Duration] {
       let network = VirtualNetwork(loss: 0.1, duplication: 0.1, reordering: 0.1)
       let cluster = try VirtualCluster(["a", "b", "c", "d"], seed: seed, network: network)
@@ -86,7 +86,7 @@ struct VirtualClusterTests {
     #expect(try run(7) != run(8))
   }
 
-  @Test func `what does not come to hold says how the nodes differ`() throws {
+  @Test func `a wait that times out reports how the nodes differ`() throws {
     let cluster = try VirtualCluster(["a", "b"])
     try cluster.converge()
     try cluster.cut(["a"])
@@ -100,7 +100,7 @@ struct VirtualClusterTests {
     #expect(throws: Mine.self) { try cluster.run(atMost: .seconds(1)) { _ in throw Mine() } }
   }
 
-  @Test func `what can't be done is a typed error`() throws {
+  @Test func `invalid operations throw typed errors`() throws {
     let cluster = try VirtualCluster(["a"])
     func code(_ body: () throws -> Void) -> VirtualClusterError.Code? {
       do {

@@ -12,7 +12,7 @@ import Testing
   }
 
   @Test(arguments: [false, true])
-  func `a node works on the sockets that it is given`(isListening: Bool) async throws {
+  func `a node runs on the pre-bound sockets that it is given`(isListening: Bool) async throws {
     let (datagrams, listener) = try bindSocketPair()
     if isListening { try #require(listen(listener, 5) == 0) }
     let sockets = BoundSockets(datagrams: datagrams, listener: listener)
@@ -32,7 +32,7 @@ import Testing
     #expect(again?.code == .invalidConfiguration && again?.value == "\(sockets)")
   }
 
-  @Test func `a configuration that is not valid leaves its sockets alone`() throws {
+  @Test func `an invalid configuration leaves its sockets open`() throws {
     let (datagrams, listener) = try bindSocketPair()
     let sockets = BoundSockets(datagrams: datagrams, listener: listener)
     let nodes = [node(datagrams), node(listener)]
@@ -47,7 +47,7 @@ import Testing
     try makeNode { $0.sockets = sockets }.close()
   }
 
-  @Test func `sockets that won't do are named, and closed`() throws {
+  @Test func `unusable sockets are named in the error and closed`() throws {
     func fails(_ sockets: BoundSockets, _ reason: String) {
       let error = #expect(throws: NodeError.self) { try makeNode { $0.sockets = sockets } }
       #expect(error?.value == "\(sockets)")
@@ -79,7 +79,7 @@ import Testing
     fails(nothing, "these sockets were given to a node before")
   }
 
-  @Test func `a TCP socket alone is enough for a node that sends nothing by UDP`() async throws {
+  @Test func `a TCP socket alone is enough for a TCP-only node`() async throws {
     let (datagrams, listener) = try bindSocketPair()
     let identity = node(datagrams)
     let alone = BoundSockets(listener: listener)
@@ -107,7 +107,7 @@ import Testing
     sockets.map { PassedSocket(descriptor: $0.raw, name: $0.name) }
   }
 
-  @Test func `the only pair on one port is the one that is meant`() throws {
+  @Test func `the only UDP and TCP pair that shares a port is chosen`() throws {
     let own = try bindSocketPair()
     let other = try bindSocket(SOCK_STREAM, port: 0).raw
     defer { for raw in [own.datagrams, own.listener, other] { close(raw) } }
@@ -123,7 +123,9 @@ import Testing
     #expect(try BoundSockets.fromSystemd(named: "any") == nil)
   }
 
-  @Test func `a listener alone is taken only if nothing else was passed`() throws {
+  @Test func `a lone listener is chosen only if it is the only socket or is named grapevine`()
+    throws
+  {
     let listener = try bindSocket(SOCK_STREAM, port: 0).raw
     let local = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0)
     defer { for raw in [listener, local] { close(raw) } }
@@ -138,7 +140,7 @@ import Testing
   }
 
   /// An example is a web server that accepts HTTP over both TCP and UDP.
-  @Test func `sockets of another name are another service's`() throws {
+  @Test func `sockets named for another service are chosen only on request`() throws {
     let web = try bindSocketPair()
     defer { for raw in [web.datagrams, web.listener] { close(raw) } }
     try #require(listen(web.listener, 5) == 0)
@@ -152,7 +154,7 @@ import Testing
     #expect(try BoundSockets.choose(among: all, named: "web").listener == web.listener)
   }
 
-  @Test func `a listener that is not on the port of the UDP socket is never taken`() throws {
+  @Test func `a listener on a different port than the UDP socket is never chosen`() throws {
     let datagrams = try bindSocket(SOCK_DGRAM, port: 0)
     let other = try bindSocket(SOCK_STREAM, port: 0)
     let local = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0)
@@ -169,7 +171,7 @@ import Testing
     #expect(error?.reason.contains("`FileDescriptorName=grapevine`") == true)
   }
 
-  @Test func `of several pairs a name tells which is meant`() throws {
+  @Test func `the descriptor name selects one of several socket pairs`() throws {
     let pairs = [try bindSocketPair(), try bindSocketPair()]
     defer { for pair in pairs { _ = (close(pair.datagrams), close(pair.listener)) } }
     for pair in pairs { try #require(listen(pair.listener, 5) == 0) }

@@ -20,7 +20,7 @@ import Testing
     #expect(queue.missed == 0)
   }
 
-  @Test func `It holds its limit and misses the next`() {
+  @Test func `A full queue drops the next element and counts it as missed`() {
     var queue = BoundedQueue<Int>(limit: 10)
     for element in 0..<10 { queue.append(element) }
     #expect(queue.count == 10)
@@ -30,21 +30,21 @@ import Testing
     #expect(queue.missed == 1)
   }
 
-  @Test func `After one was missed all are until that was told`() {
+  @Test func `After an overflow, elements are dropped until the missed count is read`() {
     var queue = BoundedQueue<Int>(limit: 2)
     for element in 0..<3 { queue.append(element) }
     #expect(queue.popFirst() == 0)
     queue.append(3)
     #expect(queue.popFirst() == 1)
     #expect(queue.popFirst() == nil)
-    #expect(queue.hasNews)
-    #expect(queue.takeMissed() == 2)
-    #expect(!queue.hasNews)
+    #expect(queue.hasPending)
+    #expect(queue.resetMissed() == 2)
+    #expect(!queue.hasPending)
     queue.append(4)
     #expect(queue.popFirst() == 4)
   }
 
-  @Test func `An element that was taken is not kept`() {
+  @Test func `A popped element is not retained`() {
     final class Element {}
     var queue = BoundedQueue<Element>(limit: 100)
     weak var element: Element?

@@ -32,7 +32,7 @@ import Testing
     try expectRoundTrip(LogLevel.allCases)
   }
 
-  @Test func `Public values print themselves`() {
+  @Test func `Public values have readable descriptions`() {
     let id = MemberID(name: "b", generation: 7)
     #expect(Notice.event(.left(id)).description == "b#7 left")
     #expect(Notice.missed(count: 3, members: []).description == "3 events missed; 0 members known")

@@ -3,7 +3,7 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay) struct ConfigurationTests {
-  @Test func `The defaults are those of the design`() throws {
+  @Test func `The default configuration is valid and has the expected values`() throws {
     let configuration = Node.Configuration()
     try configuration.validate()
     #expect(configuration.bind == ":7000")
@@ -29,7 +29,7 @@ import Testing
       ":7000", ":0", "127.0.0.1:0", "[::]:7000", "[::1]:7000", "0.0.0.0:65535", " :7000\n",
       "127.0.0.1:7000 ",
     ])
-  func `A bind address is a port or an address with one`(_ bind: String) {
+  func `A bind address is a port with an optional IP address`(_ bind: String) {
     var configuration = Node.Configuration()
     configuration.bind = bind
     #expect(throws: Never.self) { try configuration.validate() }
@@ -40,7 +40,7 @@ import Testing
       "", " ", "7000", ":", ":65536", ":-1", ":x", "127.0.0.1", "::1:7000", "[::1]", "::1",
       "localhost:7000", "256.0.0.1:7000",
     ])
-  func `A bind address that does not parse is named`(_ bind: String) {
+  func `A malformed bind address is named in the error`(_ bind: String) {
     let error = #expect(throws: NodeError.self) { try makeNode { $0.bind = bind } }
     #expect(error?.code == .invalidConfiguration)
     #expect(error?.value == bind)
@@ -52,14 +52,14 @@ import Testing
   @Test(arguments: [
     "", "web", "web:7000", "10.0.0.1:0", "0.0.0.0", "[::1", "10.0.0.1:x", "fe80::1",
   ])
-  func `An advertised address that does not parse is named`(_ advertise: String) {
+  func `A malformed advertised address is named in the error`(_ advertise: String) {
     let error = #expect(throws: NodeError.self) { try makeNode { $0.advertise = advertise } }
     #expect(error?.code == .invalidConfiguration)
     #expect((error?.cause as? InvalidConfiguration)?.name == "advertise")
     #expect(error?.value == advertise)
   }
 
-  @Test func `A listed seed that is no address is named`() {
+  @Test func `A malformed seed address is named in the error`() {
     let error = #expect(throws: NodeError.self) {
       try makeNode { $0.seedAddresses = ["web-1:7000", "web-2:"] }
     }
@@ -68,7 +68,7 @@ import Testing
     #expect(error?.value == "web-2:")
   }
 
-  @Test func `Interfaces without a usable address are named, with the reason of each`() {
+  @Test func `The error explains why each listed interface has no usable address`() {
     let error = #expect(throws: NodeError.self) {
       try makeNode {
         $0.bind = ":0"
@@ -94,7 +94,7 @@ import Testing
     }
   }
 
-  @Test func `A name that is not given is nine random letters and digits`() throws {
+  @Test func `The default name is nine random letters and digits`() throws {
     let nodes = [try makeNode(), try makeNode()]
     let characters = "abcdefghijklmnopqrstuvwxyz0123456789"
     for node in nodes {
@@ -104,21 +104,21 @@ import Testing
     #expect(nodes[0].id.name != nodes[1].id.name)
   }
 
-  @Test func `The generation is the one given or the time`() throws {
+  @Test func `The generation is the configured value, or the current time by default`() throws {
     #expect(try makeNode { $0.generation = 7 }.id.generation == 7)
     // Between 2025 and 2100, in milliseconds.
     #expect((1_735_689_600_000...4_102_444_800_000).contains(try makeNode().id.generation))
   }
 
   @Test(arguments: [0, -1, 1 << 24 + 1])
-  func `A watcher's queue that is no queue is refused`(_ limit: Int) {
+  func `A watcher queue limit that is out of range is rejected`(_ limit: Int) {
     let error = #expect(throws: NodeError.self) { try makeNode { $0.watcherQueueLimit = limit } }
     #expect(error?.code == .invalidConfiguration)
     #expect(error?.value == "\(limit)")
   }
 
   @Test(arguments: [0, -1, 1 << 40 + 1])
-  func `A watcher's queue for no bytes is refused`(_ limit: Int) {
+  func `A watcher queue byte limit that is out of range is rejected`(_ limit: Int) {
     let error = #expect(throws: NodeError.self) {
       try makeNode { $0.watcherQueueByteLimit = limit }
     }
@@ -126,14 +126,14 @@ import Testing
     #expect(error?.value == "\(limit)")
   }
 
-  @Test func `A setting of the protocol that breaks its rule is named`() {
+  @Test func `An invalid gossip setting is named in the error`() {
     let error = #expect(throws: NodeError.self) { try makeNode { $0.gossip.burst = 65 } }
     #expect(error?.code == .invalidConfiguration)
     #expect((error?.cause as? InvalidConfiguration)?.name == "gossip.burst")
     #expect(error?.description.contains("65") == true)
   }
 
-  @Test func `A port in use is named`() throws {
+  @Test func `A port in use is named in the error`() throws {
     let first = try makeNode()
     let address = first.address.description
     let error = #expect(throws: NodeError.self) { try makeNode { $0.bind = address } }
@@ -143,8 +143,8 @@ import Testing
     try first.set("key", "value")
   }
 
-  @Test func `A port in use by TCP alone is named`() throws {
-    let peer = StrangePeer(.silent)
+  @Test func `A port in use only for TCP is named in the error`() throws {
+    let peer = FakePeer(.silent)
     let error = #expect(throws: NodeError.self) { try makeNode { $0.bind = peer.address } }
     #expect(error?.code == .addressInUse)
     #expect(error?.value == peer.address)
@@ -156,7 +156,7 @@ import Testing
     #expect(error?.value == "198.51.100.1:0")
   }
 
-  @Test func `The port that the system chose can be asked and is free again after close`() throws {
+  @Test func `A node reports its ephemeral port and frees it on close`() throws {
     let first = try makeNode()
     #expect(first.address.port != 0)
     #expect(first.localMember.address == first.address)
@@ -165,7 +165,7 @@ import Testing
     #expect(second.address == first.address)
   }
 
-  @Test func `The advertised address is the one given`() throws {
+  @Test func `A node advertises the configured address`() throws {
     let bare = try makeNode { $0.advertise = "192.0.2.7" }
     #expect(bare.address.address == "192.0.2.7")
     #expect(bare.address.port != 0)
@@ -175,7 +175,7 @@ import Testing
   }
 
   @Test(arguments: [":0", "0.0.0.0:0", "[::]:0"])
-  func `Bound to all addresses a node advertises one of them`(_ bind: String) throws {
+  func `A node bound to a wildcard address advertises a specific one`(_ bind: String) throws {
     let node = try makeNode { $0.bind = bind }
     #expect(!node.address.isUnspecified)
     #expect(node.address.port != 0)

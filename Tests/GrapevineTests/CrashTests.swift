@@ -5,7 +5,7 @@ import Testing
 
 /// Tests the events that watchers receive when nodes crash or restart.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct CrashTests {
-  @Test func `Others say that a node that ends without a word is down`() async throws {
+  @Test func `The other members declare a crashed node down`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
     let recorders = nodes.map { node in
       let recorder = Recorder()
@@ -26,7 +26,7 @@ import Testing
     #expect(recorders[2].events == [])
   }
 
-  @Test func `Of two nodes the survivor says down like any other`() async throws {
+  @Test func `In a cluster of two, the survivor declares the crashed node down`() async throws {
     let nodes = try await makeCluster("a", "b")
     let heard = Locked<[MemberID]>([])
     nodes[0].watch(.down) { member in heard.withLock { $0.append(member) } }
@@ -35,7 +35,7 @@ import Testing
     try await eventually("it says so", within: .seconds(10)) { heard.withLock { $0 } == [id] }
   }
 
-  @Test(.slow) func `One that is down expires, and its keys stay until then`() async throws {
+  @Test(.slow) func `A down member keeps its keys until it expires`() async throws {
     let nodes = try await makeCluster("a", "b") { $0.gossip.memberExpiry = .seconds(4) }
     let recorder = Recorder()
     nodes[0].watch(recorder)
@@ -103,7 +103,7 @@ import Testing
     #expect(nodes[..<2].allSatisfy { $0.memberCount == 3 && $0.liveMemberCount == 3 })
   }
 
-  @Test(.slow) func `A hundred restarts show as a hundred lives`()
+  @Test(.slow) func `A hundred restarts show as a hundred successive instances`()
     async throws
   {
     let a = try makeNode("a")

@@ -4,7 +4,7 @@ import GrapevineTransport
 import Testing
 
 struct DeliveryThreadTests {
-  @Test func `Who asks while no thread can be made is told with later news`() {
+  @Test func `Deliveries requested while the thread fails to start run at their next wake-up`() {
     let news = Locked<[String: Int]>([:])
     let other = Locked<Delivery?>(nil)
     let attemptCount = Locked(0)
@@ -20,7 +20,7 @@ struct DeliveryThreadTests {
     }
     defer { thread.stop() }
     func makeDelivery(_ name: String) -> Delivery {
-      Delivery(thread: thread, hasNews: { news.withLock { $0[name, default: 0] > 0 } }) {
+      Delivery(thread: thread, hasPending: { news.withLock { $0[name, default: 0] > 0 } }) {
         news.withLockNotifying { news in
           guard news[name, default: 0] > 0 else { return false }
           news[name] = 0

@@ -15,7 +15,7 @@ import Testing
     #expect(await iterator.next() == .event(.keySet(nodes[1].id, entry)))
   }
 
-  @Test func `A stream that is waited for wakes up`() async throws {
+  @Test func `A reader waiting on a stream wakes up for each event`() async throws {
     let nodes = try await makeCluster("a", "b")
     let events = nodes[0].events()
     let reader = Task {
@@ -34,7 +34,7 @@ import Testing
     #expect(await reader.value == ["first", "second", "last"])
   }
 
-  @Test func `A stream ends after what came before close`() async throws {
+  @Test func `A stream delivers the events from before close and then ends`() async throws {
     let nodes = try await makeCluster("a", "b")
     let events = nodes[0].events()
     let waiting = nodes[0].events()
@@ -57,7 +57,7 @@ import Testing
     #expect(await reader.value)
   }
 
-  @Test func `A stream that is not read says how much it missed`() async throws {
+  @Test func `A slow reader gets the number of missed events and a fresh snapshot`() async throws {
     let limit = 8
     let nodes = try await makeCluster("a", "b") { $0.watcherQueueLimit = limit }
     let events = nodes[0].events()
@@ -81,7 +81,7 @@ import Testing
     #expect(Mirror(events.members, notices).repetitions == [])
   }
 
-  @Test func `Each stream has all events`() async throws {
+  @Test func `Each stream receives all events`() async throws {
     let nodes = try await makeCluster("a", "b")
     let streams = [nodes[0].events(), nodes[0].events()]
     try nodes[1].set("key", "value")
@@ -104,7 +104,7 @@ import Testing
     #expect(sum == 100)
   }
 
-  @Test func `A sequence that is kept does not keep what a closed node knew`() async throws {
+  @Test func `An event stream doesn't retain the state of a closed node`() async throws {
     let nodes = try await makeCluster("a", "b")
     var stream = nodes[0].events().makeAsyncIterator()
     let (_, token) = nodes[0].watch(Recorder())

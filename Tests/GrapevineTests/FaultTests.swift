@@ -14,7 +14,9 @@ import Testing
     }
   }
 
-  @Test func `A silent node neither answers nor refuses, a closed one refuses`() async throws {
+  @Test func `Joining a silenced node times out, and joining a closed node is refused`()
+    async throws
+  {
     let silent = try makeNode("silent")
     let other = try makeNode("other") { $0.gossip.streamTimeout = .milliseconds(300) }
     silent.fallSilent()
@@ -29,7 +31,9 @@ import Testing
     #expect(reason == .notJoined(.refused))
   }
 
-  @Test func `A silent node can be read, sends nothing, and gives its address back`() async throws {
+  @Test func `A silenced node stays readable, sends nothing, and frees its port on close`()
+    async throws
+  {
     let nodes = try await makeCluster("a", "b")
     nodes[0].fallSilent()
     let sent = nodes[0].metrics.packetsOut
@@ -45,7 +49,9 @@ import Testing
     #expect(try await next.join([nodes[1].address.description]) == ["b"])
   }
 
-  @Test func `What is out of reach gets no packet until it is in reach again`() async throws {
+  @Test func `An address marked unreachable gets no packets until the mark is cleared`()
+    async throws
+  {
     let nodes = try await makeCluster("a", "b")
     nodes[0].setUnreachable([nodes[1].address])
     nodes[1].setUnreachable([nodes[0].address])
@@ -57,7 +63,7 @@ import Testing
     try await eventually("b hears of it") { nodes[1].text(of: "key", member: "a") == "value" }
   }
 
-  @Test func `A lost packet leaves no byte in the box`() {
+  @Test func `A dropped packet leaves no bytes in the outbox`() {
     let (near, far) = (Endpoint(ipv4: 1, port: 1), Endpoint(ipv4: 2, port: 1))
     var loss: SendLoss? = SendLoss()
     loss?.unreachable = [far]
@@ -80,7 +86,7 @@ import Testing
     #expect(sent == [[1, 1], [3, 3], [5, 5]])
   }
 
-  @Test func `Connecting to what is out of reach takes the stream's time`() async throws {
+  @Test func `Joining an address marked unreachable times out`() async throws {
     let target = try makeNode("target")
     let node = try makeNode("node") { $0.gossip.streamTimeout = .milliseconds(300) }
     node.setUnreachable([target.address])

@@ -10,7 +10,7 @@ import Testing
   /// The driver's limit.
   private static let limit = 64
 
-  @Test func `Of finished streams whose rest nobody reads only as many as the limit stay open`()
+  @Test func `The number of finished streams that stay open with unread data is limited`()
     async throws
   {
     let node = try makeNode("node") { $0.gossip.streamTimeout = .seconds(600) }

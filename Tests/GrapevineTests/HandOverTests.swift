@@ -7,7 +7,8 @@ import Testing
   /// A duration longer than any test, so a wait never ends by timing out.
   private let endless = Duration.seconds(3_600)
 
-  @Test func `Others see who is about to leave, and it goes on`() async throws {
+  @Test func `A node that announces its leave is shown as leaving and keeps working`() async throws
+  {
     let nodes = try await makeCluster("a", "b", "c")
     #expect(nodes.allSatisfy { $0.member(named: "c")?.isLeaving == false })
     let recorder = Recorder()
@@ -35,7 +36,7 @@ import Testing
     #expect(recorder.events.last?.description == "\(id) set key=handed over@2")
   }
 
-  @Test func `During the hand-over writes are possible, after it they are not`() async throws {
+  @Test func `Writes succeed during the drain period and fail after it`() async throws {
     let nodes = try await makeCluster("a", "b")
     let leaving = Task { try await nodes[1].leave(handOver: .milliseconds(300)) }
     try await eventually("a sees it") { nodes[0].member(named: "b")?.isLeaving == true }
@@ -52,20 +53,20 @@ import Testing
     #expect(announcement?.code == .left)
   }
 
-  @Test func `It lasts as long as it was asked to`() async throws {
+  @Test func `Leaving waits for the whole drain period`() async throws {
     let nodes = try await makeCluster("a", "b")
     let start = ContinuousClock.now
     try await nodes[1].leave(handOver: .milliseconds(200))
     #expect(start.duration(to: .now) >= .milliseconds(200))
   }
 
-  @Test func `Alone there is nobody to hand over to`() async throws {
+  @Test func `A node without peers skips the drain period`() async throws {
     let node = try makeNode()
     #expect(try await node.leave(handOver: endless) == LeaveReport(asked: [], acknowledged: []))
     #expect(node.localMember.hasLeft)
   }
 
-  @Test func `One that is cancelled has not left`() async throws {
+  @Test func `A node whose drain period is cancelled has not left`() async throws {
     let nodes = try await makeCluster("a", "b")
     let leaving = Task { try await nodes[1].leave(handOver: endless) }
     try await eventually("a sees it") { nodes[0].member(named: "b")?.isLeaving == true }
@@ -78,7 +79,8 @@ import Testing
     #expect(try await nodes[1].leave().acknowledged == [nodes[0].id])
   }
 
-  @Test func `A call that does not wait ends the wait of others`() async throws {
+  @Test func `A leave without a drain period ends the drain period of earlier calls`() async throws
+  {
     let nodes = try await makeCluster("a", "b")
     let waiting = (0..<2).map { _ in Task { try await nodes[1].leave(handOver: endless) } }
     try await eventually("a sees it") { nodes[0].member(named: "b")?.isLeaving == true }
@@ -87,7 +89,7 @@ import Testing
     for task in waiting { #expect(try await task.value == report) }
   }
 
-  @Test func `Closing ends it`() async throws {
+  @Test func `Closing the node ends the drain period with an error`() async throws {
     let nodes = try await makeCluster("a", "b")
     let leaving = Task { try await nodes[1].leave(handOver: endless) }
     try await eventually("a sees it") { nodes[0].member(named: "b")?.isLeaving == true }

@@ -20,7 +20,7 @@ import Testing
     }
   }
 
-  @Test func `A name is followed where it leads later`() async throws {
+  @Test func `A node joins addresses that are later added to a host name`() async throws {
     let islands = [try makeNode("a"), try makeNode("b")]
     let asker = try makeAsker("asker")
     names.set("cluster.test", islands[0])
@@ -34,7 +34,7 @@ import Testing
     }
   }
 
-  @Test func `A name that led nowhere when it was given is remembered`() async throws {
+  @Test func `A host name that failed to resolve during a join is retried`() async throws {
     let asker = try makeAsker("asker")
     let error = await #expect(throws: NodeError.self) { try await asker.join(["later.test"]) }
     #expect(error?.code == .joinFailed)
@@ -43,7 +43,7 @@ import Testing
     try await eventually("they find each other") { asker.member(named: "a")?.isLive == true }
   }
 
-  @Test(.ipv6) func `All addresses of a name are tried, of both families`() async throws {
+  @Test(.ipv6) func `All IPv4 and IPv6 addresses of a host name are tried`() async throws {
     let four = try makeNode("four")
     let six = try makeNode("six") { $0.bind = "[::1]:0" }
     let asker = try makeAsker("asker") { $0.bind = ":0" }
@@ -51,7 +51,7 @@ import Testing
     #expect(try await asker.join(["both.test"]).sorted() == ["four", "six"])
   }
 
-  @Test func `Islands that each have members grow together by a seed's name`() async throws {
+  @Test func `Separate clusters merge through a seed name that lists both`() async throws {
     let first = try await makeCluster("a", "b")
     let second = try await makeCluster("c", "d")
     names.set("cluster.test", first[0], first[1], second[0], second[1])
@@ -62,7 +62,7 @@ import Testing
     }
   }
 
-  @Test func `One whose only peer crashed asks its seeds at once`() async throws {
+  @Test func `A node resolves its seeds immediately when its only peer crashes`() async throws {
     let peers = [try makeNode("a"), try makeNode("b")]
     names.set("cluster.test", peers[0])
     let asker = try makeAsker("asker") {
@@ -78,7 +78,8 @@ import Testing
     try await eventually("it finds b") { asker.member(named: "b")?.isLive == true }
   }
 
-  @Test func `One that crashed and came back elsewhere is found by its name`() async throws {
+  @Test func `A node that restarts at another address is found through its host name`() async throws
+  {
     let asker = try makeAsker("asker")
     let first = try makeNode("web")
     names.set("web.test", first)
@@ -98,7 +99,7 @@ import Testing
     #expect(recorder.events == [.down(old), .replaced(old, by: second.id)])
   }
 
-  @Test func `One that left asks no more`() async throws {
+  @Test func `A node that has left stops resolving its seeds`() async throws {
     let a = try makeNode("a")
     names.set("cluster.test", a)
     let asker = try makeAsker("asker") { $0.seeds = { ["cluster.test"] } }
@@ -112,7 +113,7 @@ import Testing
   }
 
   @Test(arguments: [Duration.zero, .milliseconds(9), .seconds(86_401)])
-  func `An interval out of its range is refused`(_ interval: Duration) {
+  func `A seed interval that is out of range is rejected`(_ interval: Duration) {
     let error = #expect(throws: NodeError.self) { try makeNode { $0.seedInterval = interval } }
     #expect(error?.code == .invalidConfiguration)
     #expect(error?.reason.contains("seedInterval") == true)

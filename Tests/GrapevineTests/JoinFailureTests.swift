@@ -4,8 +4,8 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct JoinFailureTests {
-  @Test func `A closed port refuses`() async throws {
-    let peer = StrangePeer(.closed)
+  @Test func `Joining a closed port fails as refused`() async throws {
+    let peer = FakePeer(.closed)
     let node = try makeNode()
     let failure = try await onlyFailure(of: node, joining: peer.address)
     #expect(failure.address == peer.address)
@@ -13,8 +13,8 @@ import Testing
     #expect(failure.reason == .notJoined(.refused))
   }
 
-  @Test func `A port that says nothing costs the stream's time`() async throws {
-    let peer = StrangePeer(.silent)
+  @Test func `Joining a port that never answers fails after the stream timeout`() async throws {
+    let peer = FakePeer(.silent)
     let node = try makeNode { $0.gossip.streamTimeout = .milliseconds(300) }
     let start = ContinuousClock.now
     let failure = try await onlyFailure(of: node, joining: peer.address)
@@ -23,8 +23,10 @@ import Testing
   }
 
   @Test(arguments: ["HTTP/1.1 400 Bad Request\r\n\r\n", "\0\0\0\0\0\0\0\0", "\u{ff}\u{7f}garbage"])
-  func `A port that answers garbage is told apart`(_ answer: String) async throws {
-    let peer = StrangePeer(.silent)
+  func `A port that answers garbage is reported as not being a Grapevine node`(_ answer: String)
+    async throws
+  {
+    let peer = FakePeer(.silent)
     let gate = Gate()
     defer { gate.open() }
     try NativeThread.start(name: "strange") {
@@ -35,7 +37,7 @@ import Testing
     #expect(failure.reason == .notJoined(.notGrapevine))
   }
 
-  @Test func `A name that does not resolve is named`() async throws {
+  @Test func `A host name that doesn't resolve is named in the error`() async throws {
     let failure = try await onlyFailure(of: try makeNode(), joining: "no-such-host.invalid")
     #expect(failure.address == "no-such-host.invalid")
     #expect(failure.endpoint == nil)
@@ -45,7 +47,7 @@ import Testing
     }
   }
 
-  @Test func `An address that does not parse is named`() async throws {
+  @Test func `A malformed address is named in the error`() async throws {
     let failure = try await onlyFailure(of: try makeNode(), joining: "not an address")
     #expect(failure.address == "not an address")
     #expect(failure.endpoint == nil)
@@ -53,16 +55,16 @@ import Testing
     #expect(failure.description.contains("not an address"))
   }
 
-  @Test func `One that fails does not discard one that succeeds`() async throws {
-    let peer = StrangePeer(.closed)
+  @Test func `A join succeeds if one address works and the others fail`() async throws {
+    let peer = FakePeer(.closed)
     let a = try makeNode("a")
     let b = try makeNode("b")
     let addresses = [peer.address, "no address", a.address.description, "no-such-host.invalid"]
     #expect(try await b.join(addresses) == ["a"])
   }
 
-  @Test func `Where none succeeds each has its reason`() async throws {
-    let peer = StrangePeer(.closed)
+  @Test func `If all addresses fail, the error lists each of them`() async throws {
+    let peer = FakePeer(.closed)
     let node = try makeNode()
     let addresses = ["no address", peer.address, "no-such-host.invalid"]
     let error = await #expect(throws: NodeError.self) { try await node.join(addresses) }
@@ -71,8 +73,9 @@ import Testing
     for address in addresses { #expect(error?.description.contains(address) == true) }
   }
 
-  @Test func `A deadline ends the wait and keeps what was joined`() async throws {
-    let peer = StrangePeer(.silent)
+  @Test func `A timeout ends a join, which still succeeds if one address was joined`() async throws
+  {
+    let peer = FakePeer(.silent)
     let a = try makeNode("a")
     let b = try makeNode("b") { $0.gossip.streamTimeout = .seconds(60) }
     let error = await #expect(throws: NodeError.self) {
@@ -84,8 +87,8 @@ import Testing
     #expect(try await b.join(addresses, timeout: .seconds(2)) == ["a"])
   }
 
-  @Test func `Cancelling the task ends the wait`() async throws {
-    let peer = StrangePeer(.silent)
+  @Test func `Cancelling the task ends a pending join`() async throws {
+    let peer = FakePeer(.silent)
     let node = try makeNode { $0.gossip.streamTimeout = .seconds(60) }
     let task = Task { try await node.join([peer.address]) }
     try await eventually("the stream is opened") { node.metrics.streamsOut > 0 }
@@ -95,8 +98,8 @@ import Testing
     try node.set("still", "working")
   }
 
-  @Test func `Closing the node ends the wait`() async throws {
-    let peer = StrangePeer(.silent)
+  @Test func `Closing the node ends a pending join`() async throws {
+    let peer = FakePeer(.silent)
     let node = try makeNode { $0.gossip.streamTimeout = .seconds(60) }
     let task = Task { try await node.join([peer.address]) }
     try await eventually("the stream is opened") { node.metrics.streamsOut > 0 }

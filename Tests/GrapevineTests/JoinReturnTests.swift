@@ -17,10 +17,11 @@ import Testing
     }
   }
 
-  @Test func `It waits for a moment after the first success, not for a silent address`()
+  @Test
+  func `A join returns shortly after its first success, without waiting for a silent address`()
     async throws
   {
-    let silent = StrangePeer(.silent)
+    let silent = FakePeer(.silent)
     let names = NameServer()
     let loop = try names.makeLoop()
     let nodes = try ["a", "b"].map { try makeNode($0) }
@@ -33,7 +34,7 @@ import Testing
     #expect(start.duration(to: .now) >= Node.joinGracePeriod)
   }
 
-  @Test func `It goes on with the other addresses`() async throws {
+  @Test func `A join keeps trying the remaining addresses after it returns`() async throws {
     let gate = Gate()
     let late = try makeNode("late")
     let address = late.address
@@ -51,8 +52,8 @@ import Testing
     try await eventually("it joins the other too") { new.member(named: "late")?.isLive == true }
   }
 
-  @Test func `An address that fails later is in the log`() async throws {
-    let silent = StrangePeer(.silent)
+  @Test func `An address that fails after the join has returned is logged`() async throws {
+    let silent = FakePeer(.silent)
     let sink = RecordingSink()
     let seed = try makeNode("seed")
     let new = try makeNode("new") {
@@ -65,8 +66,8 @@ import Testing
     #expect(fields == [silent.address, "\(JoinFailure.timedOut)"])
   }
 
-  @Test func `What goes on does not hold the node, and ends with it`() async throws {
-    let silent = StrangePeer(.silent)
+  @Test func `Background join attempts don't retain the node and end with it`() async throws {
+    let silent = FakePeer(.silent)
     let sink = RecordingSink()
     let seed = try makeNode("seed")
     weak var runtime: NodeRuntime?
@@ -83,8 +84,8 @@ import Testing
     #expect(sink.records("could not join").isEmpty)
   }
 
-  @Test func `Leaving ends what goes on`() async throws {
-    let silent = StrangePeer(.silent)
+  @Test func `Leaving cancels background join attempts`() async throws {
+    let silent = FakePeer(.silent)
     let sink = RecordingSink()
     let seed = try makeNode("seed")
     let new = try makePatientNode("new") { $0.logSink = sink }
@@ -98,7 +99,9 @@ import Testing
 
 /// Tests how a cluster's first node starts from the same address list as all other nodes.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct FirstNodeTests {
-  @Test func `It starts alone from the same addresses, and is found by the next`() async throws {
+  @Test func `The first node starts alone from the shared address list and finds the next one`()
+    async throws
+  {
     let sink = RecordingSink()
     let addresses = ["127.0.0.41:7000", "127.0.0.42:7000", "no-such-host.invalid"]
     let first = try makeNode("first") {
@@ -120,22 +123,23 @@ import Testing
   }
 
   @Test(.ipv6, arguments: ["127.0.0.1", "127.0.0.43", "localhost", "[::1]"])
-  func `Its own address is found however it is written`(host: String) async throws {
-    let closed = StrangePeer(.closed)
+  func `A node recognizes its own address in any notation`(host: String) async throws {
+    let closed = FakePeer(.closed)
     let node = try makeNode { $0.bind = ":0" }
     let addresses = [closed.address, "\(host):\(node.address.port)"]
     #expect(try await node.join(addresses) == [])
     #expect(node.memberCount == 1)
   }
 
-  @Test func `A deadline ends its wait for a silent address`() async throws {
-    let silent = StrangePeer(.silent)
+  @Test func `A node starts alone when the join timeout expires on a silent address`() async throws
+  {
+    let silent = FakePeer(.silent)
     let node = try makeNode { $0.gossip.streamTimeout = .seconds(600) }
     let addresses = [silent.address, node.address.description]
     #expect(try await node.join(addresses, timeout: .milliseconds(300)) == [])
   }
 
-  @Test func `A node that refuses it is an error all the same`() async throws {
+  @Test func `A node doesn't start alone if a peer rejects its label`() async throws {
     let other = try makeNode("other") { $0.gossip.label = "other" }
     let node = try makeNode("node")
     let error = await #expect(throws: NodeError.self) {
@@ -144,7 +148,7 @@ import Testing
     #expect(error?.failures.map(\.reason) == [.notJoined(.wrongLabel)])
   }
 
-  @Test func `So is one that has no room for it`() async throws {
+  @Test func `A node doesn't start alone if a peer is at its member limit`() async throws {
     let others = try await makeCluster("a", "b") { $0.gossip.memberLimit = 2 }
     let node = try makeNode("node")
     let error = await #expect(throws: NodeError.self) {
@@ -153,7 +157,7 @@ import Testing
     #expect(error?.code == .joinFailed && error?.failures.map(\.memberLimit) == [2])
   }
 
-  @Test func `So is a text that is no address`() async throws {
+  @Test func `A node doesn't start alone if an address is malformed`() async throws {
     let node = try makeNode()
     let error = await #expect(throws: NodeError.self) {
       try await node.join([node.address.description, "no address"])

@@ -27,7 +27,7 @@ import Testing
     #expect(b.metrics.streamsOut > 0)
   }
 
-  @Test func `Three nodes find each other through one`() async throws {
+  @Test func `Three nodes find each other through one seed`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
     for node in nodes { try node.set("name", node.id.name) }
     try await eventually("all have all keys") {
@@ -53,7 +53,7 @@ import Testing
     try await eventually("b has the key") { nodes[1].text(of: "key", member: "a") == "value" }
   }
 
-  @Test(.ipv6) func `A node on all addresses takes IPv4 and IPv6`() async throws {
+  @Test(.ipv6) func `A node bound to all addresses accepts IPv4 and IPv6`() async throws {
     let all = try makeNode("all") { $0.bind = ":0" }
     let four = try makeNode("four")
     let six = try makeNode("six") { $0.bind = "[::1]:0" }
@@ -67,7 +67,7 @@ import Testing
     #expect(try await b.join(["localhost:\(a.address.port)"]) == ["a"])
   }
 
-  @Test func `Joining again and twice at once is fine`() async throws {
+  @Test func `Repeated and concurrent joins succeed`() async throws {
     let a = try makeNode("a")
     let b = try makeNode("b")
     let address = a.address.description
@@ -78,7 +78,7 @@ import Testing
     #expect(try await [first, second] == [["a"], ["a"]])
   }
 
-  @Test func `No address and one's own give an empty result`() async throws {
+  @Test func `Joining no addresses or only the node's own returns an empty result`() async throws {
     let node = try makeNode { $0.bind = ":0" }
     let port = node.address.port
     #expect(try await node.join([]) == [])
@@ -89,7 +89,7 @@ import Testing
     #expect(node.memberCount == 1)
   }
 
-  @Test func `A later life of a name takes the place of the earlier`() async throws {
+  @Test func `A newer instance of a name replaces the previous one`() async throws {
     let a = try makeNode("a")
     let recorder = Recorder()
     a.watch(recorder)
@@ -116,7 +116,7 @@ import Testing
     }
   }
 
-  @Test func `A name that a live node has is not to be had`() async throws {
+  @Test func `Joining under the name of a live member fails`() async throws {
     let nodes = try await makeCluster("a", "b")
     let first = Recorder()
     nodes[1].watch(first)
@@ -175,7 +175,7 @@ import Testing
     #expect(b.memberCount == 1)
   }
 
-  @Test func `Nodes with one label merge`() async throws {
+  @Test func `Nodes with the same label merge`() async throws {
     let nodes = try await makeCluster("a", "b") { $0.gossip.label = "one" }
     for node in nodes { #expect(node.members.map(\.name) == ["a", "b"]) }
   }

@@ -5,7 +5,7 @@ import Testing
 
 /// Tests watching a subset of keys, and waiting for keys.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct KeyWatchTests {
-  @Test func `keys with a prefix are told, set and deleted, and no others`() async throws {
+  @Test func `a prefix watcher receives changes only for matching keys`() async throws {
     let nodes = try await makeCluster("a", "b")
     let changes = Locked<[KeyChange]>([])
     nodes[0].watch(.keys(withPrefix: "web/")) { change in changes.withLock { $0.append(change) } }
@@ -27,7 +27,7 @@ import Testing
     #expect(Set(told.map(\.key)).isSubset(of: ["web/1", "web/", "web/end"]))
   }
 
-  @Test func `a member is waited for until it is live and has the keys`() async throws {
+  @Test func `waiting for keys returns once the member is live and has all of them`() async throws {
     let a = try makeNode("a")
     async let ready = a.waitForKeys(["port", "role"], of: "b")
     let b = try makeNode("b")
@@ -44,7 +44,7 @@ import Testing
     #expect(try await b.waitForKeys(["role"], of: "b", timeout: .zero).isSelf)
   }
 
-  @Test func `what is missing when the time is over is said`() async throws {
+  @Test func `a failed wait for keys reports what is missing or why it ended`() async throws {
     let nodes = try await makeCluster("a", "b")
     func reason(_ keys: Set<String>, _ name: String) async -> String? {
       let error = await #expect(throws: NodeError.self) {

@@ -3,13 +3,15 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LeaveTests {
-  @Test func `Alone a node leaves at once`() async throws {
+  @Test func `A node without peers leaves immediately`() async throws {
     let node = try makeNode()
     #expect(try await node.leave() == LeaveReport(asked: [], acknowledged: []))
     #expect(node.localMember.hasLeft)
   }
 
-  @Test func `The report says who was asked and who acknowledged`() async throws {
+  @Test func `The leave report lists the members that were asked and that acknowledged`()
+    async throws
+  {
     let nodes = try await makeCluster("a", "b", "c")
     let report = try await nodes[2].leave()
     #expect(report.asked.sorted() == [nodes[0].id, nodes[1].id])
@@ -23,7 +25,7 @@ import Testing
     #expect(nodes[0].liveMemberCount == 2)
   }
 
-  @Test func `Of many members at most three are asked`() async throws {
+  @Test func `A leaving node asks at most three members to acknowledge`() async throws {
     let nodes = try await makeCluster("a", "b", "c", "d", "e")
     let report = try await nodes[4].leave()
     #expect(report.asked.count == 3)
@@ -32,7 +34,7 @@ import Testing
     }
   }
 
-  @Test func `A second call gives the same report`() async throws {
+  @Test func `Leaving twice returns the same report`() async throws {
     let nodes = try await makeCluster("a", "b")
     async let first = nodes[1].leave()
     async let second = nodes[1].leave()
@@ -41,7 +43,7 @@ import Testing
     #expect(try await nodes[1].leave() == reports[0])
   }
 
-  @Test func `After it the state can't change and nobody is joined`() async throws {
+  @Test func `Writes and joins fail after leaving`() async throws {
     let nodes = try await makeCluster("a", "b")
     try await nodes[1].leave()
     for change in [Change.set("key", to: "value"), .delete(key: "key")] {
@@ -56,7 +58,7 @@ import Testing
     #expect(nodes[1].memberCount == 2)
   }
 
-  @Test func `It throws if nobody acknowledges`() async throws {
+  @Test func `Leaving throws if no member acknowledges`() async throws {
     let nodes = try await makeCluster("a", "b")
     nodes[0].close()
     let error = await #expect(throws: NodeError.self) { try await nodes[1].leave() }
@@ -65,7 +67,7 @@ import Testing
     #expect(nodes[1].localMember.hasLeft)
   }
 
-  @Test func `One who left is forgotten after its time`() async throws {
+  @Test func `A member that has left is removed after the expiry time`() async throws {
     let nodes = try await makeCluster("a", "b") { $0.gossip.memberExpiry = .milliseconds(300) }
     let recorder = Recorder()
     nodes[0].watch(recorder)
@@ -77,7 +79,8 @@ import Testing
 }
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct CloseTests {
-  @Test func `Closing twice is harmless, also to a node that has the port by then`() async throws {
+  @Test func `Closing twice is harmless, even after another node has bound the port`() async throws
+  {
     let node = try makeNode("a")
     let address = node.address.description
     node.close()
@@ -89,7 +92,7 @@ import Testing
     #expect(successor.members.map(\.name) == ["b", "c"])
   }
 
-  @Test func `After it writes throw and reads give what was known`() async throws {
+  @Test func `After close, writes throw and reads return the last known state`() async throws {
     let nodes = try await makeCluster("a", "b")
     try nodes[1].set("key", "value")
     nodes[1].close()
@@ -111,7 +114,7 @@ import Testing
     #expect(await iterator.next() == nil)
   }
 
-  @Test func `A node that is let go of stops by itself`() async throws {
+  @Test func `A node stops when its last reference is released`() async throws {
     var node: Node? = try makeMortalNode()
     let address = try #require(node?.address.description)
     weak let watched = node

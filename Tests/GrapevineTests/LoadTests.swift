@@ -6,7 +6,7 @@ import Testing
 /// Tests a node with many watchers and waits, and at its member limit.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LoadTests {
   /// Would exceed the time limit if each cancellation scanned all remaining entries.
-  @Test(.slow) func `Fifty thousand watchers and observers are cancelled, the oldest first`()
+  @Test(.slow) func `Cancelling 50,000 watchers and observers, oldest first, is fast`()
     async throws
   {
     let node = try makeNode("a")
@@ -37,7 +37,7 @@ import Testing
     #expect(calls.withLock { $0.cancelled } == 0)
   }
 
-  @Test func `A wait that is over leaves no timer behind`() async throws {
+  @Test func `A finished wait leaves no timer behind`() async throws {
     let node = try makeNode("a") { $0.gossip.lockGrace = .milliseconds(50) }
     let sleepers = node.loop.sleepers
     for _ in 0..<1_000 { try await node.waitForSize(1) }
@@ -54,7 +54,7 @@ import Testing
     try await eventually("no timer is left") { sleepers.count == 0 }
   }
 
-  @Test func `A wait ends when its time is over`() async throws {
+  @Test func `A wait ends on timeout or cancellation`() async throws {
     let node = try makeNode()
     let error = await #expect(throws: NodeError.self) {
       try await node.waitForSize(2, timeout: .milliseconds(20))
@@ -66,7 +66,8 @@ import Testing
     await #expect(throws: NodeError.self) { try await waiting.value }
   }
 
-  @Test func `Who joins a node that has no room is told of the limit`() async throws {
+  @Test func `Joining a full cluster fails with an error that names the member limit`() async throws
+  {
     let nodes = try await makeCluster("a", "b") { $0.gossip.memberLimit = 2 }
     let late = try makeNode("c")
     let error = await #expect(throws: NodeError.self) {

@@ -31,7 +31,7 @@ import Testing
     }
   }
 
-  @Test func `A node says what it does`() async throws {
+  @Test func `A node logs its start, its close, and member and key changes`() async throws {
     let sink = Sink()
     let a = try makeNode("a") {
       $0.logSink = sink
@@ -57,7 +57,7 @@ import Testing
     #expect(joined.description == "info a: member joined member=\(b.id)")
   }
 
-  @Test func `It tells of crashes, restarts and what is odd about a network`() async throws {
+  @Test func `A node logs crashes, restarts, announced leaves and lost packets`() async throws {
     let sink = Sink(.info)
     let a = try makeNode("a") { $0.logSink = sink }
     let others = try ["b", "c"].map { try makeNode($0) }
@@ -83,7 +83,7 @@ import Testing
     #expect(a.member(named: "mute")?.isLive == true)
   }
 
-  @Test func `What is refused for want of a seal is told, less and less often`() async throws {
+  @Test func `Rejected plaintext packets are logged with exponential back-off`() async throws {
     let sink = Sink(.info)
     let sealed = try makeNode("a") {
       $0.logSink = sink
@@ -107,7 +107,7 @@ import Testing
     #expect(plain.memberCount == 1)
   }
 
-  @Test func `An address that was tried in vain has one record`() async throws {
+  @Test func `A failed join logs one record per address, at debug level for seeds`() async throws {
     let gone = try makeNode("gone")
     let address = gone.address.description
     gone.close()
@@ -141,7 +141,7 @@ import Testing
     #expect(record.fields[0].value == address && record.fields[1].value != "")
   }
 
-  @Test func `A sink gets no more than it wants`() async throws {
+  @Test func `A sink receives no records below its minimum level`() async throws {
     let sink = Sink(.error)
     let a = try makeNode { $0.logSink = sink }
     let b = try makeNode()
@@ -150,7 +150,9 @@ import Testing
     #expect(sink.records == [])
   }
 
-  @Test func `A sink that sleeps delays nobody and is told what it missed`() async throws {
+  @Test func `A blocked sink doesn't delay gossip and learns that records were dropped`()
+    async throws
+  {
     let gate = Gate()
     let sink = Sink { gate.pass() }
     let a = try makeNode("a") { $0.logSink = sink }

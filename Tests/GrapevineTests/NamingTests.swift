@@ -9,11 +9,20 @@ import Testing
     #expect("\(node)" == "web-1 at \(node.address)")
   }
 
-  @Test func `Former names do what the new ones do`() async throws {
+  @Test func `Deprecated names behave like their replacements`() async throws {
     let node = try makeNode("web-1")
     defer { node.close() }
     let program: any FormerProgram = Program()
     try await program.run(node)
+  }
+
+  @Test func `An error keeps the former name of a setting, and prints the current one`() {
+    var configuration = Node.Configuration()
+    configuration.gossip.memberTombstoneLimit = 0
+    let error = #expect(throws: InvalidConfiguration.self) { try configuration.validate() }
+    #expect(error?.name == "gossip.graveLimit")
+    let nodeError = #expect(throws: NodeError.self) { try Node(configuration) }
+    #expect(nodeError?.reason == "gossip.memberTombstoneLimit must be 1 to 16777216")
   }
 }
 
@@ -35,5 +44,14 @@ private struct Program: FormerProgram {
     #expect(node.state == .participant && node.localMember.state == .participant)
     #expect(NodeError.Code.spreadIncomplete == .replicationIncomplete)
     #expect(NodeError.Code.replicationIncomplete.description == "spreadIncomplete")
+
+    var former = GossipConfiguration()
+    (former.graveLifetime, former.graveLimit) = (.seconds(1), 2)
+    (former.loneAccuserGrace, former.cautionSpan, former.spreadLimit) = (3, 4, 5)
+    #expect(former.memberTombstoneLifetime == .seconds(1) && former.memberTombstoneLimit == 2)
+    #expect(former.singleSuspicionGrace == 3 && former.flapPenaltySpan == 4)
+    #expect(former.replicationWaitLimit == 5)
+    #expect(former.graveLifetime == .seconds(1) && former.graveLimit == 2)
+    #expect((former.loneAccuserGrace, former.cautionSpan, former.spreadLimit) == (3, 4, 5))
   }
 }

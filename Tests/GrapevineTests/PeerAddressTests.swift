@@ -31,7 +31,9 @@ import Testing
       "[::1", "::1]", "[]", "[::1]80", "0.0.0.0:80", "[::]:80", "::g", "fe80::1%eth0",
       String(repeating: "a", count: 254),
     ])
-  func `What is neither is refused, and told what it lacks`(_ text: String) throws {
+  func `Text that is neither an address nor a host name is rejected with a reason`(_ text: String)
+    throws
+  {
     #expect(PeerAddress(text, defaultPort: 7_000) == nil)
     let problem = try #require(PeerAddress.problem(with: text))
     #expect(problem.contains(" must be ") || problem.contains(" must have "), "\(problem)")
@@ -53,7 +55,10 @@ import Testing
       ("web-1:7000, web-2:7000", "it has more than one word"),
       ("a\u{1b}b", "“\\u{1b}” can't be in a host name"),
     ])
-  func `What is wrong with an address is named`(_ text: String, _ problem: String) throws {
+  func `The problem description says what is wrong with an address`(
+    _ text: String,
+    _ problem: String
+  ) throws {
     #expect(try #require(PeerAddress.problem(with: text)).hasPrefix(problem))
   }
 
@@ -61,7 +66,7 @@ import Testing
     arguments: [
       " 10.1.2.3:80", "10.1.2.3:80\r\n", "\u{feff}10.1.2.3:80", "\t10.1.2.3:80\u{a0}",
     ])
-  func `White space at the ends makes no difference`(_ text: String) {
+  func `Leading and trailing white space is ignored`(_ text: String) {
     #expect(PeerAddress.problem(with: text) == nil)
     #expect(PeerAddress(text, defaultPort: 7_000) == PeerAddress("10.1.2.3:80", defaultPort: 1))
   }

@@ -5,7 +5,7 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct SeedTests {
-  @Test func `A node asks its seeds at the start`() async throws {
+  @Test func `A node contacts its seeds at startup`() async throws {
     let a = try makeNode("a")
     let address = a.address.description
     let b = try makeNode("b") { $0.seeds = { ["not an address", address] } }
@@ -14,7 +14,7 @@ import Testing
     }
   }
 
-  @Test func `Listed seeds are used, and those that a closure gives beside them`() async throws {
+  @Test func `A node uses both its static seeds and those from the seed closure`() async throws {
     let nodes = try ["a", "b"].map { try makeNode($0) }
     let addresses = nodes.map(\.address.description)
     let c = try makeNode("c") { $0.seedAddresses = [addresses[0]] }
@@ -27,8 +27,8 @@ import Testing
     try await eventually("it finds both") { d.liveMemberCount == 4 }
   }
 
-  @Test func `What is listed stays, whatever the closure gives`() async throws {
-    let (listed, left, next) = (StrangePeer(.silent), StrangePeer(.silent), StrangePeer(.silent))
+  @Test func `Static seeds are kept when the seed closure's result changes`() async throws {
+    let (listed, left, next) = (FakePeer(.silent), FakePeer(.silent), FakePeer(.silent))
     let addresses = Locked([left.address])
     let node = try makeNode {
       $0.seedAddresses = [listed.address]
@@ -44,7 +44,7 @@ import Testing
     try await eventually("one is forgotten") { seeds() == [listed.address, next.address] }
   }
 
-  @Test func `A seed with another label is a warning, once`() async throws {
+  @Test func `A seed with a different label is logged as a warning only once`() async throws {
     let other = try makeNode("other") { $0.gossip.label = "other" }
     let address = other.address.description
     let sink = RecordingSink()
@@ -58,7 +58,7 @@ import Testing
     #expect(records.dropFirst().allSatisfy { $0.level == .debug })
   }
 
-  @Test func `Alone it asks again`() async throws {
+  @Test func `A node without peers keeps calling its seed closure`() async throws {
     let addresses = Locked<[String]>([])
     let askedCount = Locked(0)
     let b = try makeNode("b") {
@@ -73,7 +73,7 @@ import Testing
     try await eventually("they find each other") { b.liveMemberCount == 2 }
   }
 
-  @Test func `One that is alone again asks soon`() async throws {
+  @Test func `A node that loses its last peer soon retries its seeds`() async throws {
     let addresses = Locked<[String]>([])
     let a = try makeNode("a")
     let first = try makeNode("first")
@@ -89,11 +89,11 @@ import Testing
     }
   }
 
-  @Test func `An address that the seeds lead to no more is forgotten, but for a given one`()
+  @Test func `An address that the seeds no longer list is dropped unless it was passed to join`()
     async throws
   {
     // These peers accept connections but never read from them.
-    let (left, given, stays) = (StrangePeer(.silent), StrangePeer(.silent), StrangePeer(.silent))
+    let (left, given, stays) = (FakePeer(.silent), FakePeer(.silent), FakePeer(.silent))
     let addresses = Locked([left.address, given.address, stays.address])
     let askedInVain = Locked(0)
     let node = try makeNode {
@@ -119,7 +119,7 @@ import Testing
   }
 
   @Test(arguments: [true, false])
-  func `What a name leads to no more is forgotten, whatever others lead to`(
+  func `An address that a host name no longer resolves to is dropped despite failing seeds`(
     hasOtherName: Bool
   ) async throws {
     let names = NameServer()
@@ -132,7 +132,7 @@ import Testing
       $0.seedInterval = .milliseconds(50)
       $0.gossip.streamTimeout = .milliseconds(100)
     }
-    let (left, stays) = (StrangePeer(.silent), StrangePeer(.silent))
+    let (left, stays) = (FakePeer(.silent), FakePeer(.silent))
     func seeds() -> Set<String> {
       Set(node.runtime.inspectEngine { engine, _ in engine.seedEndpoints.map(\.description) })
     }
@@ -161,7 +161,7 @@ import Testing
     #expect(node.memberCount == 1)
   }
 
-  @Test func `A seed that is an address does not wait for one that is a name`() async throws {
+  @Test func `A seed address is contacted without waiting for a slow DNS lookup`() async throws {
     let gate = Gate()
     defer { gate.open() }
     let isAnswered = Locked(false)
@@ -182,7 +182,7 @@ import Testing
     #expect(!isAnswered.withLock { $0 })
   }
 
-  @Test func `Seeds that take their time delay nobody`() async throws {
+  @Test func `A blocking seed closure doesn't delay gossip`() async throws {
     let gate = Gate()
     let a = try makeNode("a") {
       $0.seeds = {
@@ -199,7 +199,7 @@ import Testing
     gate.open()
   }
 
-  @Test func `Seeds are not asked any more after close`() async throws {
+  @Test func `The seed closure isn't called after close`() async throws {
     let askedCount = Locked(0)
     let node = try makeNode {
       $0.seeds = {

@@ -29,7 +29,7 @@ import Testing
     #expect(recorder.events.filter { if case .joined = $0 { true } else { false } }.count == 23)
   }
 
-  @Test func `A node that closes leaves the others of its loop alone`() async throws {
+  @Test func `Closing a node doesn't affect the other nodes on its loop`() async throws {
     let loop = try Node.Loop()
     let nodes = try await makeCluster("a", "b", "c") { $0.loop = loop }
     nodes[0].close()
@@ -37,7 +37,7 @@ import Testing
     try await eventually("the others go on") { nodes[2].text(of: "key", member: "b") == "value" }
   }
 
-  @Test func `A loop goes on for as long as a node needs it`() async throws {
+  @Test func `A loop keeps running as long as a node uses it`() async throws {
     let nodes: [Node]
     do {
       let loop = try Node.Loop()

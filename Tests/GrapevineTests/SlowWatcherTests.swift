@@ -4,7 +4,9 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct SlowWatcherTests {
-  @Test func `A watcher that sleeps delays nobody and is told what it missed`() async throws {
+  @Test func `A blocked watcher doesn't delay gossip and learns how many events it missed`()
+    async throws
+  {
     let limit = 8
     let nodes = try await makeCluster("a", "b") { $0.watcherQueueLimit = limit }
     let gate = Gate()
@@ -37,7 +39,7 @@ import Testing
     #expect(Mirror(before, recorder.notices).repetitions == [])
   }
 
-  @Test func `A closure that sleeps is told what it missed`() async throws {
+  @Test func `A blocked watcher closure learns how many events it missed`() async throws {
     let nodes = try await makeCluster("a", "b") { $0.watcherQueueLimit = 2 }
     let gate = Gate()
     let keys = Locked<[String]>([])
@@ -61,7 +63,7 @@ import Testing
   }
 
   /// Each event has a 1-byte key and a 99-byte value, so a limit of 299 is one byte short of three.
-  @Test func `What waits for a watcher is bounded in bytes, to the byte`() async throws {
+  @Test func `A watcher's queue enforces its byte limit exactly`() async throws {
     for (limit, waiting) in [(200, 2), (299, 2), (300, 3)] {
       let nodes = try await makeCluster("a", "b") { $0.watcherQueueByteLimit = limit }
       let gate = Gate()
@@ -89,7 +91,7 @@ import Testing
     }
   }
 
-  @Test func `A watcher that sleeps does not delay other loops`() async throws {
+  @Test func `A blocked watcher doesn't delay other loops`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
     let gate = Gate()
     defer { gate.open() }
@@ -102,7 +104,9 @@ import Testing
     }
   }
 
-  @Test func `The snapshot and the events after it fit under concurrent writes`() async throws {
+  @Test func `A snapshot and the events after it are consistent under concurrent writes`()
+    async throws
+  {
     let nodes = try await makeCluster("a", "b", "c")
     let keyCount = 400
     let writers = nodes[1...].map { node in

@@ -32,7 +32,7 @@ import Testing
     #expect(nodes.allSatisfy { $0.liveMemberCount == middle })
   }
 
-  @Test func `Halves find each other by themselves, with what each has written`() async throws {
+  @Test func `Partitioned halves merge automatically and keep both sides' writes`() async throws {
     let nodes = try await makeCluster("a", "b", "c", "d", "e", "f")
     let recorders = nodes.map { node in
       let recorder = Recorder()
@@ -64,7 +64,9 @@ import Testing
 
   /// Without seeds, nodes retry the addresses they once joined and those in member tombstones.
   @Test(arguments: [true, false])
-  func `Halves that have forgotten each other find each other`(hasSeeds: Bool) async throws {
+  func `Partitioned halves merge even after they have expired each other`(hasSeeds: Bool)
+    async throws
+  {
     let names = NameServer()
     let loop = try names.makeLoop()
     let nodes = try await makeCluster("a", "b", "c", "d") {
@@ -82,7 +84,7 @@ import Testing
     try await eventually("all know all") { nodes.allSatisfy { $0.liveMemberCount == 4 } }
   }
 
-  @Test func `A cut between two of many accuses nobody`() async throws {
+  @Test func `A broken link between two of four members causes no suspicion`() async throws {
     let nodes = try await makeCluster("a", "b", "c", "d")
     let recorders = nodes.map { node in
       let recorder = Recorder()
@@ -99,7 +101,7 @@ import Testing
     #expect(nodes.allSatisfy { $0.metrics.accusationsOut == 0 })
   }
 
-  @Test func `One that falls silent is down`() async throws {
+  @Test func `A member that goes silent is declared down`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
     nodes[2].fallSilent()
     try await eventually("the others say so") {

@@ -74,7 +74,7 @@ private final class LogPipe {
     #expect(LogTime(millisecondsSince1970: milliseconds).description == text)
   }
 
-  @Test func `The time is that of the event, though a watcher held up the line`() async throws {
+  @Test func `A line has the time of its event even if a watcher delayed the write`() async throws {
     let pipe = LogPipe()
     defer { withExtendedLifetime(pipe) {} }
     let gate = Gate()
@@ -100,7 +100,7 @@ private final class LogPipe {
     #expect(String(line.prefix(time.count)) <= time)
   }
 
-  @Test func `What others chose can neither forge a line nor steer a terminal`() {
+  @Test func `Control characters from peers are escaped in log lines`() {
     let field = LogRecord.Field(
       name: "key",
       value: "a\nerror web-1: \u{1b}[2J\u{9b}\u{202e}\u{2028}"
@@ -113,12 +113,12 @@ private final class LogPipe {
     )
   }
 
-  @Test func `It wants what matters to an operator, unless told otherwise`() {
+  @Test func `The minimum level is info by default`() {
     #expect(StandardErrorSink().minimumLevel == .info)
     #expect(StandardErrorSink(minimumLevel: .debug).minimumLevel == .debug)
   }
 
-  @Test func `A closed descriptor or pipe loses the line, and does not end the process`() async {
+  @Test func `Writing to a closed descriptor or pipe drops the line without a crash`() async {
     await #expect(processExitsWith: .success) {
       signal(SIGPIPE, SIG_DFL)
       var ends: [CInt] = [-1, -1]
@@ -131,7 +131,7 @@ private final class LogPipe {
     }
   }
 
-  @Test func `A pipe that nobody reads holds it up for a moment only`() async throws {
+  @Test func `A full pipe blocks the sink only briefly, and the line is dropped`() async throws {
     let pipe = LogPipe()
     defer { withExtendedLifetime(pipe) {} }
     pipe.fill()

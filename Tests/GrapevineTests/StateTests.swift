@@ -3,7 +3,7 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay) struct StateTests {
-  @Test func `What was set is read back at once`() throws {
+  @Test func `A value can be read immediately after it is set`() throws {
     let node = try makeNode("alone")
     #expect(try node.set("text", "värde") == 1)
     #expect(try node.set("bytes", [0, 255]) == 2)
@@ -19,7 +19,7 @@ import Testing
     #expect(node.stateVersion(ofMember: "alone") == 2)
   }
 
-  @Test func `Numbers and Booleans are kept as their text`() throws {
+  @Test func `Numbers and Booleans are stored as text`() throws {
     let node = try makeNode("alone")
     try node.set("load", 3)
     try node.set("share", 0.5)
@@ -36,7 +36,7 @@ import Testing
     #expect(try node.set("key", "other") == 2)
   }
 
-  @Test func `A deleted key is gone and can be set to nothing`() throws {
+  @Test func `A deleted key has no value, which differs from an empty value`() throws {
     let node = try makeNode("alone")
     try node.set("key", "value")
     #expect(try node.delete("key") == 2)
@@ -49,7 +49,7 @@ import Testing
     #expect(node.value(of: "key", member: "alone") == [])
   }
 
-  @Test func `A batch is made whole or not at all`() throws {
+  @Test func `A batch is applied completely or not at all`() throws {
     let node = try makeNode("alone")
     #expect(try node.update([.set("a", to: "1"), .set("b", to: "2"), .delete(key: "a")]) == 3)
     #expect(node.localMember.entries.map(\.key) == ["b"])
@@ -59,7 +59,7 @@ import Testing
     #expect(try node.update([]) == 3)
   }
 
-  @Test func `A key goes when its time to live is over`() async throws {
+  @Test func `A key is deleted when its time to live expires`() async throws {
     let nodes = try await makeCluster("a", "b")
     let recorder = Recorder()
     nodes[1].watch(recorder)
@@ -76,7 +76,7 @@ import Testing
     #expect(nodes[1].value(of: "key", member: "a") == nil)
   }
 
-  @Test func `A key has 1 byte to 1,024`() throws {
+  @Test func `A key has 1 to 1,024 bytes`() throws {
     let node = try makeNode()
     let longest = String(repeating: "k", count: 1_024)
     try node.set(longest, "value")
@@ -86,7 +86,7 @@ import Testing
     try expectRefusal(of: "", by: node) { $0 == .emptyKey }
   }
 
-  @Test func `Keys of the reserved space can't be written`() throws {
+  @Test func `Reserved keys can't be written`() throws {
     let node = try makeNode()
     let key = ReservedKeys.prefix + "state"
     try expectRefusal(of: key, by: node) { $0 == .reservedKey(key: key) }
@@ -107,7 +107,7 @@ import Testing
     #expect(node.value(of: "key", member: "alone")?.count == 1 << 20)
   }
 
-  @Test func `Entries have a limit, and deleted ones do not count`() throws {
+  @Test func `The entry limit doesn't count deleted keys`() throws {
     let node = try makeNode { $0.gossip.entryLimit = 2 }
     try node.set("a", "1")
     try node.set("b", "2")
@@ -118,7 +118,7 @@ import Testing
   }
 
   @Test(arguments: [Duration.zero, .seconds(-1)])
-  func `A time to live is positive`(_ timeToLive: Duration) throws {
+  func `A time to live must be positive`(_ timeToLive: Duration) throws {
     let node = try makeNode()
     let error = #expect(throws: NodeError.self) {
       try node.set("key", "value", timeToLive: timeToLive)
@@ -127,7 +127,7 @@ import Testing
     #expect(error?.value == "key")
   }
 
-  @Test func `Names and keys are their bytes`() throws {
+  @Test func `Names and keys are compared by bytes, without Unicode normalization`() throws {
     let node = try makeNode("caf\u{e9}")
     try node.set("\u{e9}", "one")
     try node.set("e\u{301}", "two")
@@ -136,7 +136,7 @@ import Testing
     #expect(node.member(named: "cafe\u{301}") == nil)
   }
 
-  @Test func `What is unknown is nil`() throws {
+  @Test func `Looking up an unknown member or key returns nil`() throws {
     let node = try makeNode("alone")
     #expect(node.member(named: "nobody") == nil)
     #expect(node.value(of: "key", member: "nobody") == nil)

@@ -3,7 +3,7 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct StatusTests {
-  @Test func `A node takes part until it leaves or is closed`() async throws {
+  @Test func `A node is active until it leaves or is closed`() async throws {
     let nodes = try await makeCluster("a", "b")
     #expect(nodes.map(\.status) == [.active, .active])
     try nodes[0].announceLeaving()
@@ -15,7 +15,7 @@ import Testing
     #expect(nodes.map(\.status) == [.closed, .closed])
   }
 
-  @Test func `Who loses its name says who has it`() async throws {
+  @Test func `The status of a node that loses its name identifies the winner`() async throws {
     let old = try makeNode("name") { $0.generation = 1 }
     let new = try makeNode("name") { $0.generation = 2 }
     _ = try? await old.join([new.address.description])

@@ -5,7 +5,7 @@ import Testing
 /// Tests sloppy human input: names and labels read from files, comma-separated lists, and ports
 /// with an extra digit.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct TypedInputTests {
-  @Test func `A name and a label from a file are the same words without its line end`()
+  @Test func `A trailing line break in a name or label is ignored and logged`()
     async throws
   {
     let sink = RecordingSink()
@@ -30,7 +30,7 @@ import Testing
     )
   }
 
-  @Test func `A name or label that lost its bytes is refused`() {
+  @Test func `A name or label decoded from invalid UTF-8 is rejected`() {
     // A Latin-1 “è” would decode to the same string as this “é”.
     let text = String(decoding: [0x63, 0xE9] as [UInt8], as: UTF8.self)
     let settings: [(inout Node.Configuration) -> Void] = [
@@ -54,13 +54,13 @@ import Testing
     try await eventually("all find it") { a.liveMemberCount == 4 }
   }
 
-  @Test func `An empty address is named`() async throws {
+  @Test func `The error for an empty address says that it is empty`() async throws {
     let node = try makeNode()
     let error = await #expect(throws: NodeError.self) { try await node.join([" "]) }
     #expect(error?.failures.first?.description.hasPrefix("“ ”: it is empty: ") == true)
   }
 
-  @Test func `A port that is too large is named wherever an address is read`() async throws {
+  @Test func `A port that is too large is reported wherever an address is parsed`() async throws {
     let problem = "the port is 65536: it must be at most 65535"
     let settings: [(inout Node.Configuration) -> Void] = [
       { $0.bind = ":65536" }, { $0.advertise = "10.0.0.7:65536" },
@@ -83,7 +83,7 @@ import Testing
     #expect(sink.records("a seed is not").first?.fields.last?.value == problem)
   }
 
-  @Test func `What a terminal would obey is escaped in messages`() async throws {
+  @Test func `Terminal control characters are escaped in error messages`() async throws {
     let node = try makeNode()
     let error = await #expect(throws: NodeError.self) {
       try await node.join(["web\u{1b}[2J:7000\r"])

@@ -4,7 +4,7 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct WatcherTests {
-  @Test func `A watcher is told what happens in order`() async throws {
+  @Test func `A watcher receives events in order`() async throws {
     let a = try makeNode("a")
     let b = try makeNode("b")
     let recorder = Recorder()
@@ -31,7 +31,7 @@ import Testing
     #expect(recorder.events == expected)
   }
 
-  @Test func `Every notice has its method`() {
+  @Test func `Every notice is dispatched to the matching watcher method`() {
     let id = MemberID(name: "b", generation: 1)
     let later = MemberID(name: "b", generation: 2)
     let nobody = MemberID(name: "", generation: 0)
@@ -51,7 +51,7 @@ import Testing
     for notice in notices { Silent().receive(notice) }
   }
 
-  @Test func `A closure hears of its kind alone`() async throws {
+  @Test func `A watcher closure receives only its kind of event`() async throws {
     let a = try makeNode("a")
     let heard = Locked<[String]>([])
     a.watch(.joined) { member in heard.withLock { $0.append("\(member.name) joined") } }
@@ -117,7 +117,7 @@ import Testing
     }
   }
 
-  @Test func `A watcher that was removed hears no more`() async throws {
+  @Test func `A cancelled watcher receives no more events`() async throws {
     let nodes = try await makeCluster("a", "b")
     let stays = Recorder()
     let goes = Recorder()
@@ -132,7 +132,7 @@ import Testing
     #expect(goes.events.count == 1)
   }
 
-  @Test func `A watcher that was removed is let go of`() async throws {
+  @Test func `A cancelled watcher is released`() async throws {
     let node = try makeNode()
     weak var watcher: Recorder?
     var token: WatchToken?
@@ -146,7 +146,7 @@ import Testing
     try await eventually("it is gone") { watcher == nil }
   }
 
-  @Test func `What came before close is still told`() async throws {
+  @Test func `Events from before close are still delivered`() async throws {
     let nodes = try await makeCluster("a", "b")
     let gate = Gate()
     let recorder = Recorder { _ in gate.pass() }

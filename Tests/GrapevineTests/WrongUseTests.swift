@@ -83,21 +83,21 @@ import Testing
     return error
   }
 
-  @Test(arguments: Self.onceClosed) func `After close`(_ call: Call) async throws {
+  @Test(arguments: Self.onceClosed) func `Calls fail after close`(_ call: Call) async throws {
     let node = try makeNode("n")
     node.close()
     let error = try await error(of: call, node)
     #expect(error.code == .closed && error.value == "n")
   }
 
-  @Test(arguments: Self.all) func `After leave`(_ call: Call) async throws {
+  @Test(arguments: Self.all) func `Calls fail after leaving`(_ call: Call) async throws {
     let node = try makeNode("n")
     try await node.leave()
     let error = try await error(of: call, node)
     #expect(error.code == .left && error.value == "n")
   }
 
-  @Test(arguments: Self.wrongValues) func `With a wrong value`(_ call: Call) async throws {
+  @Test(arguments: Self.wrongValues) func `Invalid values are rejected`(_ call: Call) async throws {
     let node = try makeNode("n")
     let before = node.fingerprint
     let error = try await error(of: call, node)

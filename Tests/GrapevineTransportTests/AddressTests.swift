@@ -12,18 +12,18 @@ import Testing
   ]
 
   @Test(arguments: endpoints)
-  func `An endpoint survives the way through a socket address`(_ endpoint: Endpoint) {
+  func `An endpoint round-trips through a socket address`(_ endpoint: Endpoint) {
     #expect(SocketAddress(endpoint, isIPv6: endpoint.isIPv6).endpoint == endpoint)
   }
 
   @Test(arguments: endpoints)
-  func `On an IPv6 socket an IPv4 endpoint is mapped and comes back as itself`(
+  func `An IPv4 endpoint round-trips through an IPv4-mapped IPv6 socket address`(
     _ endpoint: Endpoint
   ) {
     #expect(SocketAddress(endpoint, isIPv6: true).endpoint == endpoint)
   }
 
-  @Test func `Room that the system has not filled is no endpoint`() {
+  @Test func `An empty socket address has no endpoint`() {
     #expect(SocketAddress().endpoint == nil)
   }
 
@@ -48,7 +48,7 @@ import Testing
       ([], nil),
     ] as [([String], String?)]
   )
-  func `The preferred address is global before local and IPv4 before IPv6`(
+  func `Address selection prefers global to link-local, and IPv4 to IPv6`(
     _ texts: [String],
     _ expected: String?
   ) throws {
@@ -56,7 +56,7 @@ import Testing
     #expect(Interfaces.preferredAddress(of: addresses)?.address == expected)
   }
 
-  @Test func `Of interfaces that are named the first with a global IPv4 address counts`() throws {
+  @Test func `Among the named interfaces, the first with a global IPv4 address is chosen`() throws {
     func address(_ name: String, _ text: String, isUp: Bool = true) throws -> InterfaceAddress {
       let endpoint = try #require(Endpoint(address: text, port: 0))
       return InterfaceAddress(name: name, endpoint: endpoint, isUp: isUp)
@@ -81,12 +81,13 @@ import Testing
     )
   }
 
-  @Test func `An interface that is down does not count`() throws {
+  @Test func `An interface that is down is ignored`() throws {
     let addresses = [try address("10.0.0.1", isUp: false), try address("10.0.0.2")]
     #expect(Interfaces.preferredAddress(of: addresses)?.address == "10.0.0.2")
   }
 
-  @Test func `An address that the system does not prefer gives way to one of its kind`() throws {
+  @Test func `Among equivalent addresses, one that the system marks as preferred is chosen`() throws
+  {
     func preferred(_ addresses: [(text: String, isPreferred: Bool)]) throws -> String? {
       let addresses = try addresses.map { text, isPreferred in
         let endpoint = try #require(Endpoint(address: text, port: 0))
@@ -105,8 +106,10 @@ import Testing
     #expect(try preferred([("fd00::3", false), ("10.0.0.1", true)]) == "10.0.0.1")
   }
 
-  @Test func `The interface that leads out comes first among its equals`() throws {
-    var waysOut = WaysOut()
+  @Test func `Among equivalent addresses, the one on the default route's interface is chosen`()
+    throws
+  {
+    var waysOut = DefaultRoutes()
     waysOut.ipv4 = "eth0"
     waysOut.ipv6 = "eth1"
     func preferred(_ addresses: [(name: String, text: String)]) throws -> String? {
@@ -114,7 +117,7 @@ import Testing
         let endpoint = try #require(Endpoint(address: text, port: 0))
         return InterfaceAddress(name: name, endpoint: endpoint, isUp: true)
       }
-      return Interfaces.preferredAddress(of: addresses, waysOut: waysOut)?.address
+      return Interfaces.preferredAddress(of: addresses, defaultRoutes: waysOut)?.address
     }
     #expect(try preferred([("docker0", "172.17.0.1"), ("eth0", "10.0.0.1")]) == "10.0.0.1")
     #expect(try preferred([("eth0", "10.0.0.1"), ("docker0", "172.17.0.1")]) == "10.0.0.1")
@@ -124,7 +127,7 @@ import Testing
     #expect(try preferred([("eth1", "fd00::2"), ("eth0", "fd00::3")]) == "fd00::2")
   }
 
-  @Test func `The interface that leads out is that of the default route with the least metric`() {
+  @Test func `The default route with the lowest metric determines the interface`() {
     let table = """
       Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT
       docker0\t000011AC\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\t0\t0
@@ -143,17 +146,17 @@ import Testing
       what is this
 
       """
-    let waysOut = WaysOut(routes: table, ipv6Routes: ipv6Table)
+    let waysOut = DefaultRoutes(routes: table, ipv6Routes: ipv6Table)
     #expect(waysOut.ipv4 == "eth0" && waysOut.ipv6 == "eth1")
-    #expect(WaysOut(routes: "", ipv6Routes: "") == WaysOut())
+    #expect(DefaultRoutes(routes: "", ipv6Routes: "") == DefaultRoutes())
   }
 
-  @Test func `The way to an address begins at one of this machine`() throws {
+  @Test func `The source address of the route to loopback is the loopback address`() throws {
     let loopback = try #require(Endpoint(address: "127.0.0.1", port: 0))
     #expect(Route.source(towards: loopback.with(port: 9)) == loopback)
   }
 
-  @Test func `The table of IPv6 addresses says which are preferred`() throws {
+  @Test func `The IPv6 address table is parsed, including which addresses are preferred`() throws {
     let table = IPv6AddressTable(
       """
       00000000000000000000000000000001 01 80 10 80       lo
@@ -179,7 +182,7 @@ import Testing
     #expect(try Set(Interfaces.addresses(.current)) == Set(addresses))
   }
 
-  @Test func `The clocks go forward and random numbers differ`() {
+  @Test func `The clocks give plausible readings, and secure random numbers differ`() {
     let first = MonotonicClock.now()
     #expect(MonotonicClock.now() >= first)
     #expect(WallClock.millisecondsSince1970() > 1_700_000_000_000)

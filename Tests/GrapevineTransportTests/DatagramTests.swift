@@ -43,7 +43,9 @@ import Testing
   }
 
   @Test(arguments: loopbacks)
-  func `A batch larger than one call arrives whole and in order`(_ address: Endpoint) throws {
+  func `A batch too large for one system call arrives intact and in order`(_ address: Endpoint)
+    throws
+  {
     let sender = try DatagramSocket(bind: address)
     let receiver = try DatagramSocket(bind: address)
     let payloads = (0..<150).map { [UInt8](repeating: UInt8($0), count: $0) }
@@ -55,7 +57,7 @@ import Testing
   }
 
   @Test(arguments: loopbacks)
-  func `The largest datagram goes through and a larger one is counted`(
+  func `The largest datagram is delivered, and a larger one is counted as too large`(
     _ address: Endpoint
   ) throws {
     let sender = try DatagramSocket(bind: address)
@@ -92,7 +94,7 @@ import Testing
     }
   }
 
-  @Test func `A socket's buffers never get smaller`() throws {
+  @Test func `Adopting a socket never shrinks its buffers`() throws {
     let plain = socket(AF_INET, CInt(SOCK_DGRAM.rawValue), 0)
     defer { close(plain) }
     let raw = socket(AF_INET, CInt(SOCK_DGRAM.rawValue), 0)
@@ -115,7 +117,9 @@ import Testing
     withExtendedLifetime(adopted) {}
   }
 
-  @Test func `A socket that was shut down for sending is known by what it fails to send`() throws {
+  @Test func `A socket that was shut down for sending is marked unusable after a failed send`()
+    throws
+  {
     let raw = socket(AF_INET, CInt(SOCK_DGRAM.rawValue), 0)
     let result = SocketAddress(loopback4, isIPv6: false).withPointer { bind(raw, $0, $1) }
     try #require(result == 0)
@@ -123,16 +127,16 @@ import Testing
     defer { close(duplicate) }
     let old = try DatagramSocket(adopting: raw)
     shutdown(duplicate, CInt(SHUT_WR))
-    #expect(old.isSound)
-    #expect(send([[1]], from: old, to: old.boundEndpoint).sendsAfterEnd == 1)
-    #expect(!old.isSound)
+    #expect(old.isUsable)
+    #expect(send([[1]], from: old, to: old.boundEndpoint).sendsAfterShutdown == 1)
+    #expect(!old.isUsable)
     // Failed sends on the old socket don't affect its replacement.
-    let new = try DatagramSocket(bind: old.boundEndpoint, inPlaceOf: old)
-    #expect(send([[2]], from: old, to: old.boundEndpoint).sendsAfterEnd == 1)
-    #expect(new.isSound)
+    let new = try DatagramSocket(bind: old.boundEndpoint, replacing: old)
+    #expect(send([[2]], from: old, to: old.boundEndpoint).sendsAfterShutdown == 1)
+    #expect(new.isUsable)
   }
 
-  @Test func `Datagrams to a closed port end nothing`() throws {
+  @Test func `Datagrams to a closed port leave the sending socket usable`() throws {
     let sender = try DatagramSocket(bind: loopback4)
     let closed = try DatagramSocket(bind: loopback4).boundEndpoint
     let receiver = try DatagramSocket(bind: loopback4)
@@ -142,7 +146,7 @@ import Testing
     #expect(try receiveAll(from: receiver).map(\.bytes) == [[3]])
   }
 
-  @Test func `A datagram that fails does not take those after it along`() throws {
+  @Test func `A failed datagram doesn't prevent the rest of its batch from being sent`() throws {
     let sender = try DatagramSocket(bind: loopback4)
     let receiver = try DatagramSocket(bind: loopback4)
     let outbox = DatagramOutbox()
@@ -176,7 +180,7 @@ import Testing
     #expect(Set(pairs.map(\.endpoint.port)).count == pairs.count)
   }
 
-  @Test func `A port that TCP holds alone is refused as a whole`() throws {
+  @Test func `Binding a port pair fails if only the TCP port is in use`() throws {
     let listener = try StreamListener(bind: loopback4)
     let error = #expect(throws: SystemError.self) { try PortPair(bind: listener.boundEndpoint) }
     #expect(error?.code == EADDRINUSE)
@@ -184,7 +188,7 @@ import Testing
     #expect(throws: Never.self) { try DatagramSocket(bind: listener.boundEndpoint) }
   }
 
-  @Test func `An address of no interface can't be bound`() throws {
+  @Test func `Binding to an address that no interface has fails`() throws {
     let error = #expect(throws: SystemError.self) {
       try DatagramSocket(bind: Endpoint(ipv4: 0xC000_0201, port: 0))
     }

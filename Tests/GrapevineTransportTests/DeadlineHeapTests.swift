@@ -6,14 +6,14 @@ import Testing
   private func client(_ number: UInt64) -> ClientID { ClientID(rawValue: number) }
   private func instant(_ number: UInt64) -> Instant { Instant(nanoseconds: number) }
 
-  @Test func `An empty heap never wakes anyone`() {
+  @Test func `An empty heap has no deadline`() {
     var heap = DeadlineHeap()
     #expect(heap.earliest == .never)
     #expect(heap.removeDue(at: .never) == nil)
   }
 
   @Test(arguments: [UInt64(1), 2, 3, 4, 5])
-  func `It gives the same as a sorted list, however deadlines move`(_ seed: UInt64) {
+  func `The heap matches a simple model under random deadline changes`(_ seed: UInt64) {
     var random = seed
     func draw(_ bound: UInt64) -> UInt64 {
       random = random &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407

@@ -42,7 +42,8 @@ import Testing
     (ECONNRESET, .reset),
     (EPIPE, .reset),
   ])
-  func `A stream that failed is closed for a reason`(code: CInt, closure: StreamClosure) {
+  func `A stream's error code maps to the matching close reason`(code: CInt, closure: StreamClosure)
+  {
     #expect(StreamClosure(SystemError(code: code, operation: "connect")) == closure)
   }
 }

@@ -14,7 +14,7 @@ import Testing
     var sawLoopThread = true
   }
 
-  @Test func `A poke from another thread wakes a loop that sleeps`() throws {
+  @Test func `A poke from another thread wakes a sleeping loop`() throws {
     let loop = try EventLoop()
     let client = TestClient(Calls(), onPoke: { calls, _ in calls.pokeCount += 1 })
     let id = try loop.add(client)
@@ -25,7 +25,7 @@ import Testing
     loop.remove(id)
   }
 
-  @Test func `Pokes from many threads at once all arrive`() throws {
+  @Test func `Concurrent pokes from many threads all arrive`() throws {
     let loop = try EventLoop()
     let client = TestClient(Calls(), onPoke: { calls, _ in calls.pokeCount += 1 })
     let id = try loop.add(client)
@@ -52,7 +52,7 @@ import Testing
     loop.remove(id)
   }
 
-  @Test func `Deadlines come in order, never early, and finer than a millisecond`() throws {
+  @Test func `Deadlines fire in order, never early, and with sub-millisecond precision`() throws {
     struct State {
       var id = ClientID(rawValue: 0)
       var due: [Instant] = []
@@ -83,7 +83,7 @@ import Testing
     #expect((lateness.min() ?? .max) < 400_000)
   }
 
-  @Test func `A deadline can be moved, and one that is taken back does not come`() throws {
+  @Test func `A deadline can be rescheduled, and the replaced deadline does not fire`() throws {
     let loop = try EventLoop()
     let client = TestClient(
       Calls(),
@@ -105,7 +105,7 @@ import Testing
     loop.remove(id)
   }
 
-  @Test func `A client whose deadline lies in the past for ever does not stop the others`() throws {
+  @Test func `A client whose deadline is always overdue does not starve other clients`() throws {
     let loop = try EventLoop()
     let greedy = TestClient(
       Calls(),
@@ -154,7 +154,7 @@ import Testing
     }
   }
 
-  @Test func `A client can remove itself while it is called`() throws {
+  @Test func `A client can remove itself from within a callback`() throws {
     let loop = try EventLoop()
     let client = TestClient(
       Calls(),
@@ -169,7 +169,7 @@ import Testing
     try client.state.eventually { $0.isDetached ? () : nil }
   }
 
-  @Test func `A client that can't be attached is not on the loop`() throws {
+  @Test func `A client that fails to attach is not added to the loop`() throws {
     let loop = try EventLoop()
     let client = TestClient(
       Calls(),
@@ -256,7 +256,7 @@ import Testing
     var countBeforeListener: Int?
   }
 
-  @Test func `A listener has its turn though very many sockets have datagrams`() throws {
+  @Test func `A listener is not starved by many readable datagram sockets`() throws {
     let sockets = try (0..<300).map { _ in try DatagramSocket(bind: loopback4) }
     let outbox = DatagramOutbox()
     for socket in sockets {
@@ -298,7 +298,7 @@ import Testing
     withExtendedLifetime(connection) {}
   }
 
-  @Test func `A loop without owner and clients ends its thread and frees its descriptors`() async {
+  @Test func `A released loop with no clients stops its thread and closes its descriptors`() async {
     await #expect(processExitsWith: .success) {
       let before = ProcessResources()
       for _ in 0..<20 {

@@ -3,7 +3,7 @@ import GrapevineTransport
 import Testing
 
 @Suite struct LockedTests {
-  @Test func `Four threads lose no increment`() throws {
+  @Test func `Concurrent increments from four threads are not lost`() throws {
     let count = Locked(0)
     let done = Locked(0)
     for _ in 0..<4 {
@@ -16,7 +16,7 @@ import Testing
     #expect(count.withLock { $0 } == 40_000)
   }
 
-  @Test func `Waiting ends with the change that was waited for`() throws {
+  @Test func `A wait returns when its condition becomes true`() throws {
     let number = Locked(0)
     try NativeThread.start(name: "count") {
       for _ in 0..<5 { number.withLockNotifying { $0 += 1 } }
@@ -24,7 +24,7 @@ import Testing
     #expect(number.wait { $0 == 5 ? "five" : nil } == "five")
   }
 
-  @Test func `Waiting for what does not happen ends after the limit`() {
+  @Test func `A wait times out if its condition never becomes true`() {
     let start = MonotonicClock.now()
     let result: Int? = Locked(0).wait(atMost: .milliseconds(20)) { _ in nil }
     #expect(result == nil)
@@ -40,7 +40,7 @@ import Testing
     }
   #endif
 
-  @Test func `An error passes and leaves the lock free`() {
+  @Test func `An error thrown under the lock propagates and releases the lock`() {
     struct Refusal: Error {}
     let number = Locked(0)
     #expect(throws: Refusal.self) {

@@ -20,7 +20,7 @@ import Testing
     #expect(metrics == TransportMetrics())
   }
 
-  @Test func `Datagrams arrive whole, in order, and say where they came from`() throws {
+  @Test func `Datagrams arrive intact, in order, and with their source address`() throws {
     let (near, far) = (
       try DatagramSocket(bind: loopback4, on: network),
       try DatagramSocket(bind: loopback6, on: network)
@@ -44,7 +44,8 @@ import Testing
     #expect(sizes == Array(0..<100))
   }
 
-  @Test func `The largest datagram goes through and a larger one is counted`() throws {
+  @Test func `The largest datagram is delivered, and a larger one is counted as too large`() throws
+  {
     let (near, far) = (
       try DatagramSocket(bind: loopback4, on: network),
       try DatagramSocket(bind: loopback4, on: network)
@@ -65,7 +66,7 @@ import Testing
     inbox.withDatagram(at: 0) { #expect($0.count == 65_507) }
   }
 
-  @Test func `A mailbox that nobody empties takes a megabyte and no more`() throws {
+  @Test func `A socket that is never read buffers at most a megabyte`() throws {
     let (near, far) = (
       try DatagramSocket(bind: loopback4, on: network),
       try DatagramSocket(bind: loopback4, on: network)
@@ -82,7 +83,9 @@ import Testing
     withExtendedLifetime(far) {}
   }
 
-  @Test func `Datagrams to nobody, and across a cut, are counted and end nothing`() throws {
+  @Test func `Datagrams to an unbound address or across a cut are counted, and cause no error`()
+    throws
+  {
     let near = try DatagramSocket(bind: loopback4, on: network)
     var far: DatagramSocket? = try DatagramSocket(bind: loopback4, on: network)
     let target = try #require(far?.boundEndpoint)
@@ -169,7 +172,7 @@ import Testing
     )
   }
 
-  @Test func `A loop is called once for what comes, and not at all while nothing does`() throws {
+  @Test func `A client gets one callback per event, and none while its sockets are idle`() throws {
     let loop = try EventLoop()
     let watcher = makeWatcher(try Watched(on: network))
     let target = watcher.state.withLock { $0.listener.boundEndpoint }
@@ -199,7 +202,7 @@ import Testing
     withExtendedLifetime(connection) {}
   }
 
-  @Test func `Who wants to write is called when there is room, and not before`() throws {
+  @Test func `A blocked writer is notified when the buffer has space, and not before`() throws {
     struct Writer {
       var connection: StreamConnection
       var registration: RegistrationID?
@@ -254,7 +257,7 @@ import Testing
     withExtendedLifetime(reader) {}
   }
 
-  @Test func `No datagram of many threads is left lying`() throws {
+  @Test func `The loop receives every datagram delivered by concurrent senders`() throws {
     let loop = try EventLoop()
     let watcher = makeWatcher(try Watched(on: network))
     let target = watcher.state.withLock { $0.listener.boundEndpoint }
@@ -275,7 +278,7 @@ import Testing
     try watcher.state.eventually { UInt64($0.received) == counts.delivered ? () : nil }
   }
 
-  @Test func `Nothing is left of connections of every end`() async {
+  @Test func `In-memory connections leak nothing, however they end`() async {
     await #expect(processExitsWith: .success) {
       let before = ProcessResources()
       let network = MemorySwitch()
@@ -297,7 +300,7 @@ import Testing
     }
   }
 
-  @Test func `Out of descriptors, accepting says so and works again later`() async {
+  @Test func `Accept throws when descriptors run out, and works again later`() async {
     await #expect(processExitsWith: .success) {
       let pair = try MemorySwitch().bind(loopback4)
       let near = try pair.connect(to: pair.endpoint)

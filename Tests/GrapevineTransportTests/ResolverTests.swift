@@ -3,7 +3,7 @@ import GrapevineTransport
 import Testing
 
 @Suite struct ResolverTests {
-  @Test func `An address is its own answer`() async throws {
+  @Test func `A numeric address resolves to itself`() async throws {
     let resolver = Resolver()
     #expect(
       try await resolver.resolve("10.1.2.3", port: 7) == [Endpoint(ipv4: 0x0A01_0203, port: 7)]
@@ -11,7 +11,7 @@ import Testing
     #expect(try await resolver.resolve("::1", port: 7) == [loopback6.with(port: 7)])
   }
 
-  @Test func `The name localhost has loopback addresses, each once and with the port asked for`()
+  @Test func `The name localhost resolves to distinct loopback addresses with the requested port`()
     async throws
   {
     let endpoints = try await Resolver().resolve("localhost", port: 7_000)
@@ -29,7 +29,7 @@ import Testing
     #expect(error?.description.contains(host) == true)
   }
 
-  @Test func `More questions than threads are all answered`() throws {
+  @Test func `All lookups complete when there are more lookups than threads`() throws {
     let resolver = Resolver(threadLimit: 2)
     let answerCount = Locked(0)
     for _ in 0..<50 {
@@ -40,7 +40,7 @@ import Testing
     try answerCount.eventually { $0 == 50 ? () : nil }
   }
 
-  @Test func `A cancelled question ends at once`() async {
+  @Test func `A cancelled lookup ends immediately`() async {
     let resolver = Resolver(threadLimit: 1)
     let gate = Locked(false)
     // Block the only thread, so that the next lookup can't complete.
@@ -52,7 +52,7 @@ import Testing
     gate.withLockNotifying { $0 = true }
   }
 
-  @Test func `A cancelled question leaves its place to others`() async throws {
+  @Test func `A cancelled lookup frees its place in the queue`() async throws {
     let gate = Locked(false)
     let asked = Locked<[String]>([])
     let resolver = Resolver(threadLimit: 1) { host, _ in

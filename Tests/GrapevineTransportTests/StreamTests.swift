@@ -34,7 +34,7 @@ import Testing
         }
         if !isDeaf {
           switch try connection.read(into: context.streamBuffer) {
-          case .nothing: break
+          case .wouldBlock: break
           case .ended:
             hasEnded = true
             isDeaf = true
@@ -84,13 +84,13 @@ import Testing
     return try #require(accepted)
   }
 
-  @Test(arguments: Ground.all)
-  func `Two megabytes come back whole through an echo that is slower than the sender`(
-    _ ground: Ground
+  @Test(arguments: Backend.all)
+  func `Two megabytes come back intact from an echo server that is slower than the sender`(
+    _ backend: Backend
   ) throws {
     let loop = try EventLoop()
-    let listener = try ground.listen()
-    let connection = try ground.connect(to: listener.boundEndpoint)
+    let listener = try backend.listen()
+    let connection = try backend.connect(to: listener.boundEndpoint)
     let sent = (0..<2 << 20).map { UInt8(truncatingIfNeeded: $0 ^ $0 >> 8) }
     for start in stride(from: 0, to: sent.count, by: 50_000) {
       connection.enqueue(Array(sent[start..<min(start + 50_000, sent.count)]))
@@ -111,10 +111,10 @@ import Testing
     loop.remove(echoID)
   }
 
-  @Test(arguments: Ground.all)
-  func `A peer that reads nothing leaves the rest in the queue`(_ ground: Ground) throws {
-    let listener = try ground.listen()
-    let sender = try ground.connect(to: listener.boundEndpoint)
+  @Test(arguments: Backend.all)
+  func `Unsent data stays queued until the peer reads`(_ backend: Backend) throws {
+    let listener = try backend.listen()
+    let sender = try backend.connect(to: listener.boundEndpoint)
     let receiver = try accept(from: listener)
     try sender.checkConnected()
     let size = 64 << 20
@@ -135,10 +135,10 @@ import Testing
     #expect(sender.queuedByteCount == 0)
   }
 
-  @Test(arguments: Ground.all)
-  func `Chunks of every size go out in order`(_ ground: Ground) throws {
-    let listener = try ground.listen()
-    let sender = try ground.connect(to: listener.boundEndpoint)
+  @Test(arguments: Backend.all)
+  func `Chunks of every size go out in order`(_ backend: Backend) throws {
+    let listener = try backend.listen()
+    let sender = try backend.connect(to: listener.boundEndpoint)
     let receiver = try accept(from: listener)
     var expected: [UInt8] = []
     for size in 0..<300 {
@@ -161,10 +161,10 @@ import Testing
     #expect(received == expected)
   }
 
-  @Test(arguments: Ground.all)
-  func `The end arrives after all that was sent before it`(_ ground: Ground) throws {
-    let listener = try ground.listen()
-    let sender = try ground.connect(to: listener.boundEndpoint)
+  @Test(arguments: Backend.all)
+  func `End of stream arrives after all data that was sent before it`(_ backend: Backend) throws {
+    let listener = try backend.listen()
+    let sender = try backend.connect(to: listener.boundEndpoint)
     let receiver = try accept(from: listener)
     sender.enqueue([1, 2, 3])
     #expect(try sender.flush() == 3)
@@ -173,7 +173,7 @@ import Testing
     defer { buffer.deallocate() }
     var outcomes: [StreamConnection.ReadOutcome] = []
     let hasEnded = eventually {
-      if let outcome = try? receiver.read(into: buffer), outcome != .nothing {
+      if let outcome = try? receiver.read(into: buffer), outcome != .wouldBlock {
         outcomes.append(outcome)
       }
       return outcomes.last == .ended
@@ -185,10 +185,10 @@ import Testing
     #expect(try receiver.flush() == 1)
   }
 
-  @Test(arguments: Ground.all)
-  func `Writing to a peer that is gone is an error and no signal`(_ ground: Ground) throws {
-    let listener = try ground.listen()
-    let sender = try ground.connect(to: listener.boundEndpoint)
+  @Test(arguments: Backend.all)
+  func `Writing to a closed peer throws instead of raising SIGPIPE`(_ backend: Backend) throws {
+    let listener = try backend.listen()
+    let sender = try backend.connect(to: listener.boundEndpoint)
     var receiver: StreamConnection? = try accept(from: listener)
     receiver?.resetOnClose()
     receiver = nil
@@ -206,11 +206,11 @@ import Testing
     #expect(failure.map { StreamClosure($0) } == .reset)
   }
 
-  @Test(arguments: Ground.all)
-  func `Connecting to a closed port is refused`(_ ground: Ground) throws {
-    let closed = try ground.listen().boundEndpoint
+  @Test(arguments: Backend.all)
+  func `Connecting to a closed port is refused`(_ backend: Backend) throws {
+    let closed = try backend.listen().boundEndpoint
     let loop = try EventLoop()
-    var end = End(connection: try ground.connect(to: closed))
+    var end = End(connection: try backend.connect(to: closed))
     end.isConnecting = true
     let client = makeEnd(end)
     let id = try loop.add(client)
@@ -219,7 +219,7 @@ import Testing
     loop.remove(id)
   }
 
-  @Test func `A connection comes from the address that was asked for`() throws {
+  @Test func `A connection uses the requested source address`() throws {
     let listener = try StreamListener(bind: loopback4)
     let source = Endpoint(ipv4: 0x7F00_0002, port: 7_000)
     let connection = try StreamConnection(connectingTo: listener.boundEndpoint, from: source)
@@ -233,18 +233,18 @@ import Testing
     withExtendedLifetime(connection) {}
   }
 
-  @Test(arguments: Ground.all)
-  func `An event that is on its way to an ended registration reaches nobody`(
-    _ ground: Ground
+  @Test(arguments: Backend.all)
+  func `A pending event for a deregistered connection is discarded`(
+    _ backend: Backend
   ) throws {
     struct State {
       var connections: [StreamConnection] = []
       var registrations: [RegistrationID] = []
       var sources: [UInt64] = []
     }
-    let listener = try ground.listen()
-    let first = try ground.connect(to: listener.boundEndpoint)
-    let second = try ground.connect(to: listener.boundEndpoint)
+    let listener = try backend.listen()
+    let first = try backend.connect(to: listener.boundEndpoint)
+    let second = try backend.connect(to: listener.boundEndpoint)
     let peers = [try accept(from: listener), try accept(from: listener)]
     let loop = try EventLoop()
     let isReady = Locked(false)
@@ -283,10 +283,10 @@ import Testing
     #expect(client.state.withLock { $0.sources.count } == 1)
   }
 
-  @Test(arguments: Ground.all)
-  func `Closing before all is read tells the peer that it was lost`(_ ground: Ground) throws {
-    let listener = try ground.listen()
-    let sender = try ground.connect(to: listener.boundEndpoint)
+  @Test(arguments: Backend.all)
+  func `Closing with unread data resets the connection`(_ backend: Backend) throws {
+    let listener = try backend.listen()
+    let sender = try backend.connect(to: listener.boundEndpoint)
     var receiver: StreamConnection? = try accept(from: listener)
     sender.enqueue([1, 2, 3])
     #expect(try sender.flush() == 3)
@@ -308,7 +308,7 @@ import Testing
     #expect(failure.map { StreamClosure($0) } == .reset)
   }
 
-  @Test func `No descriptor is left after connections of every end`() async {
+  @Test func `Connections leak no descriptors, however they end`() async {
     await #expect(processExitsWith: .success) {
       let before = ProcessResources()
       do {
@@ -330,7 +330,7 @@ import Testing
     }
   }
 
-  @Test func `Out of descriptors, accepting says so and works again later`() async {
+  @Test func `Accept throws when descriptors run out, and works again later`() async {
     await #expect(processExitsWith: .success) {
       let listener = try StreamListener(bind: loopback4)
       let near = try StreamConnection(connectingTo: listener.boundEndpoint)

@@ -6,20 +6,20 @@ import Pacing
 import Testing
 
 /// A generous timeout, which a test reaches only when something is broken.
-let patience = Duration.seconds(20)
+let testTimeout = Duration.seconds(20)
 
 let loopback4 = Endpoint(ipv4: 0x7F00_0001, port: 0)
 let loopback6 = Endpoint(ipv6: 0, 1, port: 0)
 let loopbacks = testsIPv6 ? [loopback4, loopback6] : [loopback4]
 
 /// The network that a stream test runs on: real loopback or in-memory, which must behave alike.
-struct Ground: Sendable, CustomTestStringConvertible {
+struct Backend: Sendable, CustomTestStringConvertible {
   let address: Endpoint
   let network: MemorySwitch?
 
   static let all =
-    loopbacks.map { Ground(address: $0, network: nil) }
-    + [Ground(address: loopback4, network: MemorySwitch())]
+    loopbacks.map { Backend(address: $0, network: nil) }
+    + [Backend(address: loopback4, network: MemorySwitch())]
 
   var testDescription: String { network == nil ? "\(address)" : "memory" }
 
@@ -40,14 +40,14 @@ struct NeverHappened: Error {}
 extension Locked {
   /// Waits until another thread's change makes `body` return a result.
   func eventually<Result>(_ body: (inout Value) -> Result?) throws -> Result {
-    guard let result = wait(atMost: patience, until: body) else { throw NeverHappened() }
+    guard let result = wait(atMost: testTimeout, until: body) else { throw NeverHappened() }
     return result
   }
 }
 
 /// Polls a condition for which no thread sends a notification.
 func eventually(_ condition: () -> Bool) -> Bool {
-  let end = MonotonicClock.now() + patience
+  let end = MonotonicClock.now() + testTimeout
   while !condition() {
     guard MonotonicClock.now() < end else { return false }
     usleep(500)

@@ -85,7 +85,7 @@ private let arrows = [
 
 @Suite(.computing) struct `The architecture` {
   @Test(arguments: arrows)
-  private func `has arrows that point one way`(arrow: Arrow) {
+  private func `lets each module import only its allowed dependencies`(arrow: Arrow) {
     for file in SourceTree.swiftFiles(under: arrow.folder) {
       for module in file.imports {
         #expect(arrow.allowed.contains(module), "\(file.path) imports \(module)")
@@ -93,7 +93,7 @@ private let arrows = [
     }
   }
 
-  @Test func `gives every module its arrows`() {
+  @Test func `lists the allowed dependencies of every module`() {
     let folders = Set(
       SourceTree.swiftFiles(under: "Sources", "eval")
         .map { $0.path.split(separator: "/").prefix(2).joined(separator: "/") }
@@ -101,7 +101,7 @@ private let arrows = [
     #expect(folders.isSubset(of: arrows.map(\.folder)))
   }
 
-  @Test func `does without Foundation, Dispatch and the old testing library`() {
+  @Test func `does not use Foundation, Dispatch or the legacy testing library`() {
     let banned = ["Foundation", "FoundationEssentials", "Dispatch", "Testing"]
     for file in SourceTree.swiftFiles(under: "Sources", "eval")
     where !file.path.hasPrefix("Sources/GrapevineFoundation/") {
@@ -112,7 +112,7 @@ private let arrows = [
     }
   }
 
-  @Test func `names no type like a module`() {
+  @Test func `has no type with the same name as a module`() {
     let modules = Set(arrows.compactMap { $0.folder.split(separator: "/").last.map(String.init) })
     let keywords: Set<Substring> = ["actor", "class", "enum", "protocol", "struct", "typealias"]
     for file in SourceTree.swiftFiles(under: "Sources") {

@@ -10,7 +10,7 @@ import Testing
     "CLOCK_REALTIME", "gettimeofday", "time(nil", "SystemClock", "WallClock.",
   ]
 
-  @Test func `is read in one place, for names, log lines and the status page`() {
+  @Test func `is read only for generations, log lines, the status page and the change feed`() {
     var places: [String] = []
     for file in SourceTree.swiftFiles(under: "Sources") {
       for line in file.codeLines {

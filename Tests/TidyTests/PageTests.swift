@@ -1,7 +1,7 @@
 import Pacing
 import Testing
 
-@Suite(.computing) struct `A page of documentation` {
+@Suite(.computing) struct `A documentation page` {
   @Test func `has one title, at its top`() {
     for page in SourceTree.pages {
       let titles = page.prose.filter { $0.hasPrefix("# ") }
@@ -22,14 +22,14 @@ import Testing
     }
   }
 
-  @Test func `calls eval by a command that can be pasted`() {
+  @Test func `invokes eval with a command that can be pasted into a shell`() {
     // A line that starts with `eval` would run the shell builtin.
     for page in SourceTree.pages {
       expectNone(page.places(in: page.lines) { $0.hasPrefix("eval ") })
     }
   }
 
-  @Test func `shows the tutorial's program as it is compiled`() throws {
+  @Test func `shows the tutorial's program exactly as it is compiled`() throws {
     let page = try #require(SourceTree.file("docs/tutorial.md"))
     let program = try #require(SourceTree.file("docs/examples/service-registry.swift"))
     #expect(page.text.contains("```swift\n\(program.text)```\n"), "\(program.path) is another")
@@ -48,13 +48,13 @@ import Testing
 }
 
 @Suite(.computing) struct `The repository` {
-  @Test func `leaves out what builds leave behind`() throws {
+  @Test func `ignores build products`() throws {
     let ignored = try #require(SourceTree.file(".gitignore")).lines
     #expect(ignored.contains(".build*/"))
     #expect(ignored.contains("Package.resolved"))
   }
 
-  @Test func `tests in CI by the command that the README names`() throws {
+  @Test func `runs the README's test command in CI`() throws {
     let command = "swift test --quiet --disable-xctest"
     let readme = try #require(SourceTree.file("README.md"), "there is no README.md")
     #expect(readme.text.contains(command))
@@ -62,7 +62,7 @@ import Testing
     #expect(!script.places(in: script.lines) { $0.hasSuffix(" " + command) }.isEmpty)
   }
 
-  @Test func `says of each metric what it is, and of no other`() throws {
+  @Test func `documents exactly the metrics that the code exports`() throws {
     let code = try ["NodeMetrics", "ClusterMessage.Metrics"].flatMap { type in
       let home = "Sources/Grapevine/Metrics/\(type)+Families.swift"
       return try #require(SourceTree.file(home)).text.split(separator: "\"")
@@ -75,15 +75,15 @@ import Testing
     #expect(told == documented, "\(told.symmetricDifference(documented).sorted())")
   }
 
-  @Test func `makes each planted fault somewhere, and nothing else under its condition`() throws {
-    let home = "Sources/GrapevineCore/Support/PlantedFault.swift"
+  @Test func `uses every mutation, and checks the mutation trait in only one file`() throws {
+    let home = "Sources/GrapevineCore/Support/Mutation.swift"
     let faults = try #require(SourceTree.file(home)).lines
       .filter { $0.contains(" case ") && $0.contains(" = \"") }
       .compactMap { $0.split(separator: " ").dropFirst().first }
     #expect(faults.count >= 10)
     let others = SourceTree.swiftFiles(under: "Sources").filter { !$0.path.hasSuffix(home) }
     for fault in faults {
-      #expect(others.contains { $0.text.hasWord("PlantedFault.\(fault).isPlanted") }, "\(fault)")
+      #expect(others.contains { $0.text.hasWord("Mutation.\(fault).isEnabled") }, "\(fault)")
     }
     #expect(!others.contains { $0.text.hasWord("#if PlantedFaults") })
   }

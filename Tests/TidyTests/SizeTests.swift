@@ -17,8 +17,7 @@ private let storedPropertyLimit = 15
   }
 
   /// Public structs are exempt, because lists of settings and metrics may be long.
-  @Test func `has no type in the core with more than 15 stored properties, but for public values`()
-  {
+  @Test func `has no core type with more than 15 stored properties, except public structs`() {
     for file in SourceTree.swiftFiles where file.path.hasPrefix("Sources/GrapevineCore/") {
       for type in StoredProperties.all(in: file.codeLines) where !type.isPublicValue {
         #expect(type.count <= storedPropertyLimit, "\(file.path): \(type.declaration)")
@@ -26,7 +25,7 @@ private let storedPropertyLimit = 15
     }
   }
 
-  @Test func `is cut in functions of at most 70 lines`() {
+  @Test func `has no function longer than 70 lines`() {
     for file in SourceTree.swiftFiles {
       for body in Body.all(in: file.codeLines) {
         #expect(body.lineCount <= bodyLimit, "\(file.path):\(body.firstLine)")
@@ -35,7 +34,7 @@ private let storedPropertyLimit = 15
   }
 
   /// Such a test would delay the suites that depend on real sockets and real time.
-  @Test func `has no test on a virtual clock that takes a turn`() {
+  @Test func `has no virtual-time test that uses the scheduling traits of real-time tests`() {
     for folder in ["Tests/GrapevineCoreTests", "Tests/GrapevineSimulationTests"] {
       for file in SourceTree.swiftFiles(under: folder) {
         expectNone(
@@ -51,7 +50,7 @@ private let storedPropertyLimit = 15
     }
   }
 
-  @Test func `ends each line with its last letter, and each file with a line`() {
+  @Test func `has no trailing whitespace, and ends each file with one newline`() {
     for file in SourceTree.swiftFiles {
       expectNone(file.places(in: file.lines) { $0.last?.isWhitespace == true })
       #expect(file.text.hasSuffix("\n"), "\(file.path)")
@@ -61,7 +60,7 @@ private let storedPropertyLimit = 15
 }
 
 /// Tests the code reader, on which the rules above depend.
-@Suite(.computing) struct `The reader of code` {
+@Suite(.computing) struct `The code reader` {
   @Test(arguments: [
     (#"let a = "b { c" // d {"#, #"let a = "     "       "#),
     (#"f("\(g("{")){")"#, #"f("\(g(" ")) ")"#),
@@ -74,7 +73,7 @@ private let storedPropertyLimit = 15
     #expect(CodeReader.code(of: source) == code)
   }
 
-  @Test func `blanks a literal of many lines`() {
+  @Test func `blanks a multiline literal`() {
     let source = "a = \"\"\"\n  { \" \"\" \\\"\"\" {\n  \"\"\" {"
     #expect(CodeReader.code(of: source).filter { $0 == "{" }.count == 1)
     #expect(CodeReader.code(of: source).hasSuffix("\"\"\" {"))
@@ -96,7 +95,7 @@ private let storedPropertyLimit = 15
     #expect(bodies.map(\.lineCount) == [1, 5, 1])
   }
 
-  @Test func `counts stored properties and no others`() {
+  @Test func `counts only stored instance properties`() {
     let code = """
       package struct A<B>: C {
         private(set) var a: Int

@@ -7,9 +7,9 @@ private struct Exception: Sendable {
   let reason: String
 }
 
-@Suite(.computing) struct `No source` {
+@Suite(.computing) struct `No source file` {
   @Test(arguments: ["FIX" + "ME", "TO" + "DO", "XX" + "X", "HA" + "CK"])
-  func `leaves work for later`(word: String) {
+  func `contains a marker for unfinished work`(word: String) {
     let scripts =
       [".ci/run", "Package.swift"].compactMap { SourceTree.file($0) }
       + SourceTree.files(under: ".ci") { $0.hasSuffix(".sh") }
@@ -19,16 +19,16 @@ private struct Exception: Sendable {
   }
 
   @Test(arguments: ["try!", " as! ", "fatalError(", "unsafeBitCast(", "nonisolated(unsafe)"])
-  func `takes a way that traps or lies`(word: String) {
+  func `uses a construct that traps or bypasses the compiler's checks`(word: String) {
     let exceptions = [
-      Exception(file: "PlantedFault.swift", reason: "its variable is in no build that is used")
+      Exception(file: "Mutation.swift", reason: "its variable is in no build that is used")
     ]
     for file in shipped where !exceptions.contains(where: { $0.file == file.name }) {
       expectNone(file.places { $0.hasWord(word) })
     }
   }
 
-  @Test func `promises to be Sendable unchecked`() {
+  @Test func `declares an unchecked Sendable conformance`() {
     let exceptions = [
       Exception(file: "Locked.swift", reason: "a pthread mutex guards its one value"),
       Exception(file: "EventLoop.swift", reason: "its state belongs to the loop's thread"),
@@ -38,7 +38,7 @@ private struct Exception: Sendable {
     }
   }
 
-  @Test func `reads errno but where the system is called`() {
+  @Test func `reads errno outside the system call wrappers`() {
     let exceptions = [
       Exception(file: "System.swift", reason: "it wraps every call of the transport"),
       Exception(file: "Files.swift", reason: "programs use files, the transport does not"),
@@ -71,14 +71,14 @@ private struct Exception: Sendable {
     ".hashValue", ".shuffled(", ".shuffle(using", ".shuffle()", ".randomElement(", ".random(in",
     "SystemRandomNumberGenerator", "ContinuousClock", "SuspendingClock", "Task", "print(",
   ])
-  func `know nothing of the process they run in`(word: String) {
+  func `don't use system randomness, hash values, real clocks, tasks or printing`(word: String) {
     for file in files {
       expectNone(file.places { $0.hasWord(word) })
     }
   }
 
   @Test(arguments: [".values", ".keys"])
-  func `don't walk through a dictionary`(word: String) {
+  func `don't use a dictionary's keys or values collection`(word: String) {
     for file in files {
       // A subscript after the name indicates an array that happens to have that name.
       expectNone(file.places { $0.hasWord(word) && !$0.contains(word + "[") })

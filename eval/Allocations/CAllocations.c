@@ -16,13 +16,13 @@ static _Thread_local struct allocations made __attribute__((tls_model("initial-e
 
 struct allocations allocations_of_thread(void) { return made; }
 
-void allocations_map_from(int size) {
+void allocations_set_mmap_threshold(int size) {
   mallopt(M_MMAP_THRESHOLD, size);
   // Each such allocation is one mapping, and the kernel's default limit is 65,530 per process.
   mallopt(M_MMAP_MAX, 60000);
 }
 
-void allocations_give_back(void) { malloc_trim(0); }
+void allocations_trim(void) { malloc_trim(0); }
 
 uint64_t allocations_in_use(void) {
 #if defined(LEAVES_MALLOC_ALONE)

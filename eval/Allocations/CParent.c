@@ -5,4 +5,4 @@
 #include <signal.h>
 #include <sys/prctl.h>
 
-void parent_takes_along(void) { prctl(PR_SET_PDEATHSIG, SIGKILL); }
+void exit_with_parent(void) { prctl(PR_SET_PDEATHSIG, SIGKILL); }

@@ -10,7 +10,7 @@ enum Program {
 
   /// Exits with one of the statuses that the help lists.
   static func main() {
-    ParentProcess.endWithIt()
+    ParentProcess.exitWithParent()
     do {
       exit(try run(Command(arguments: Argument.ofProcess)))
     } catch {
@@ -34,13 +34,13 @@ enum Program {
   private static func run(_ options: Options) throws -> CInt {
     if options.scenario == .simulate { return try Simulate.run(options) }
     if [.simulateMessages, .simulateLocks].contains(options.scenario) { TrapReport.install() }
-    if options.scenario == .bench { try Bench.check(options) }
+    if options.scenario == .bench { try Bench.validate(options) }
     if let seed = options.exitSeed { try ExitMember.run(joining: seed) }
     // A process that runs under callgrind must stay single-threaded.
     if [.processes, .exits, .report, .bench].contains(options.scenario), options.operations == nil {
-      try TemporaryFolder.removeAtSignals()
+      try TemporaryFolder.removeAllOnSignal()
     }
-    return try Evaluation.run(options, cluster, measure)
+    return try Evaluation.run(options, makeCluster, measure)
   }
 
   /// Runs the selected scenario.
@@ -64,11 +64,11 @@ enum Program {
   }
 
   /// Runs the selected scenario as part of a larger measurement.
-  static func measured(_ options: Options, _ progress: Progress) throws -> Outcome {
-    try measure(Measurement(options: options, progress: progress, clusters: cluster))
+  static func measureNested(_ options: Options, _ progress: Progress) throws -> Outcome {
+    try measure(Measurement(options: options, progress: progress, clusterFactory: makeCluster))
   }
 
-  static func cluster(_ options: Options, seed: UInt64) throws -> any Cluster {
+  static func makeCluster(_ options: Options, seed: UInt64) throws -> any Cluster {
     switch options.network {
     case .simulated: SimulatedCluster(options, seed: seed)
     case .loopback: try LoopbackCluster(options, seed: seed)

@@ -12,13 +12,15 @@ package enum Evaluation {
   /// Runs `measure`, prints the outcome, writes the `--json` file, and returns the exit status.
   package static func run(
     _ options: Options,
-    _ clusters: @escaping Measurement.ClusterMaker,
+    _ makeCluster: @escaping Measurement.ClusterFactory,
     _ measure: (Measurement) throws -> Outcome
   ) throws -> CInt {
-    let file = try jsonFile(options)
-    StandardOutput.write(lines: heading(options) + caveat(options, isOptimized: isOptimized) + [""])
+    let file = try openJSONFile(options)
+    StandardOutput.write(
+      lines: heading(options) + debugBuildWarning(options, isOptimized: isOptimized) + [""]
+    )
     let progress = Progress()
-    let measurement = Measurement(options: options, progress: progress, clusters: clusters)
+    let measurement = Measurement(options: options, progress: progress, clusterFactory: makeCluster)
     defer { progress.finish() }
     let outcome = try measure(measurement)
     progress.finish()
@@ -30,7 +32,7 @@ package enum Evaluation {
   }
 
   /// Opens and truncates the `--json` file, so that a bad path is reported before anything runs.
-  package static func jsonFile(_ options: Options) throws -> OutputFile? {
+  package static func openJSONFile(_ options: Options) throws -> OutputFile? {
     do {
       return try options.jsonPath.map { try OutputFile(path: $0) }
     } catch {

@@ -13,8 +13,8 @@ import GrapevineTransport
 enum Sealing {
   static func main() throws {
     #if Encryption
-      let least = CommandLine.arguments.dropFirst().first.flatMap { Double($0) } ?? 0
-      var isQuick = true
+      let minimumRate = CommandLine.arguments.dropFirst().first.flatMap { Double($0) } ?? 0
+      var isFastEnough = true
       for algorithm in SealingKey.Algorithm.allCases {
         let ring = try Keyring(.random(algorithm: algorithm))
         for size in [26, 300, 1_200] {
@@ -28,10 +28,10 @@ enum Sealing {
               + "rejecting a forged packet \(text(try bench.run(.forged).opening)), "
               + "one from an invented session \(text(try bench.run(.madeUp).opening))"
           )
-          isQuick = isQuick && rate >= least
+          isFastEnough = isFastEnough && rate >= minimumRate
         }
       }
-      if !isQuick { exit(1) }
+      if !isFastEnough { exit(1) }
     #else
       print("this build has no encryption; use:")
       print("swift run -c release --traits Encryption --scratch-path .build-encryption sealing")
@@ -86,27 +86,27 @@ enum Sealing {
         let start = MachineClock.processorTime
         sender.seal(outbox)
         times.sealing += MachineClock.processorTime.since(start)
-        if kind != .whole, batch > 0 { spoil(outbox, kind, &random) }
+        if kind != .whole, batch > 0 { corrupt(outbox, kind, &random) }
         var metrics = TransportMetrics()
         outbox.send(through: sockets.0, counting: &metrics)
         try inbox.receive(from: sockets.1)
-        let middle = MachineClock.processorTime
+        let openStart = MachineClock.processorTime
         opener.open(inbox, receiver)
-        times.opening += MachineClock.processorTime.since(middle)
+        times.opening += MachineClock.processorTime.since(openStart)
         guard kind == .whole || batch == 0 || opener.packets.isEmpty else {
           throw CommandError("a forged packet was opened")
         }
         count += inbox.count
       }
-      let all = Double(Self.batches * DatagramOutbox.batchSize)
+      let total = Double(Self.batches * DatagramOutbox.batchSize)
       let opened = receiver.metrics.withLock { $0.packetsOpened }
-      guard count == Int(all), kind != .whole || opened == count else {
+      guard count == Int(total), kind != .whole || opened == count else {
         throw CommandError("\(opened) of \(count) packets were opened")
       }
-      return (Double(times.sealing) / all, Double(times.opening) / all)
+      return (Double(times.sealing) / total, Double(times.opening) / total)
     }
 
-    private func spoil(_ outbox: DatagramOutbox, _ kind: Kind, _ random: inout Xoshiro256) {
+    private func corrupt(_ outbox: DatagramOutbox, _ kind: Kind, _ random: inout Xoshiro256) {
       outbox.rewrite { old, new in
         new += copy(old, 0..<old.count)
         new[new.count - 1] ^= 1

@@ -46,7 +46,7 @@ extension BoundSockets {
       let count = number("LISTEN_FDS").map({ Int32(clamping: $0) }), count > 0
     else { return nil }
     // The PID alone is ambiguous: PIDs are reused, and containers have their own PID namespace.
-    if let meant = number("LISTEN_PIDFDID"), let own = System.processNumber, meant != own {
+    if let expected = number("LISTEN_PIDFDID"), let own = System.pidfdID, expected != own {
       return nil
     }
     let names = variable("LISTEN_FDNAMES")?.split(separator: ":", omittingEmptySubsequences: false)
@@ -129,12 +129,12 @@ package struct PassedSocket: Sendable, CustomStringConvertible {
 
   /// The socket as `3 “web.socket” (TCP [::]:7000)`.
   package var description: String {
-    let what =
+    let kind =
       switch role {
       case .datagrams: "UDP"
       case .listener: "TCP"
       case nil: "neither UDP nor a TCP listener"
       }
-    return "\(descriptor) “\(name)” (\(what)\(endpoint.map { " \($0)" } ?? ""))"
+    return "\(descriptor) “\(name)” (\(kind)\(endpoint.map { " \($0)" } ?? ""))"
   }
 }

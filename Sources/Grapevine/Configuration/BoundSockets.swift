@@ -12,7 +12,7 @@ public final class BoundSockets: Sendable {
   public let datagrams: Int32?
   /// The descriptor of the TCP socket, which need not listen yet.
   public let listener: Int32
-  private let isTaken = Locked(false)
+  private let isClaimed = Locked(false)
 
   /// Creates a pair from the descriptors of a UDP and a TCP socket.
   public init(datagrams: Int32, listener: Int32) {
@@ -28,10 +28,10 @@ public final class BoundSockets: Sendable {
   }
 
   /// Claims the sockets for a node; throws if another node has already claimed them.
-  func take() throws(NodeError) -> BoundSockets {
-    let isFirst = isTaken.withLock { isTaken in
-      defer { isTaken = true }
-      return !isTaken
+  func claim() throws(NodeError) -> BoundSockets {
+    let isFirst = self.isClaimed.withLock { isClaimed in
+      defer { isClaimed = true }
+      return !isClaimed
     }
     guard isFirst else {
       throw NodeError(

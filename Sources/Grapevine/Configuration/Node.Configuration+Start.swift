@@ -12,11 +12,11 @@ extension Node.Configuration {
     delegate: NodeHub,
     sealing: NodeSealing?
   ) throws(NodeError) -> NodeRuntime {
-    func bound(to endpoint: Endpoint) throws -> NodeRuntime {
+    func makeBoundRuntime(to endpoint: Endpoint) throws -> NodeRuntime {
       try NodeRuntime(
         bind: endpoint,
-        given: try sockets?.take(),
-        tunnels: usedTunnelLimits,
+        prebound: try sockets?.claim(),
+        tunnels: effectiveTunnelLimits,
         loop: loop.eventLoop,
         delegate: delegate,
         sendLoss: sendLoss,
@@ -24,19 +24,19 @@ extension Node.Configuration {
         streamTimeout: gossip.streamTimeout,
         sealing: sealing,
         advertise: advertisedEndpoint,
-        addressKeeper: addressKeeper,
+        addressSelector: addressSelector,
         makeEngine: { try makeEngine(for: id, at: $0, sealing) }
       )
     }
     do {
       let endpoint = try bindEndpoint()
       do {
-        return try bound(to: endpoint)
+        return try makeBoundRuntime(to: endpoint)
       } catch let error as SystemError
-        where sockets == nil && isBoundToAll && error.code == EAFNOSUPPORT
+        where sockets == nil && bindsAllAddresses && error.code == EAFNOSUPPORT
       {
         // The machine has no IPv6, so bind the IPv4 wildcard address instead.
-        return try bound(to: Endpoint(ipv4: 0, port: endpoint.port))
+        return try makeBoundRuntime(to: Endpoint(ipv4: 0, port: endpoint.port))
       }
     } catch let error as InvalidConfiguration {
       throw NodeError(error)
@@ -66,7 +66,7 @@ extension Node.Configuration {
   }
 
   /// The tunnel limits, adjusted for the other settings; nil if packets go over UDP.
-  package var usedTunnelLimits: TunnelLimits? {
+  package var effectiveTunnelLimits: TunnelLimits? {
     guard transport == .streams || dialer != nil else { return nil }
     var limits = tunnelLimits
     if dialer != nil {
@@ -102,21 +102,21 @@ extension Node.Configuration {
   /// Returns the address to advertise: `advertise`, else the bound address, else an interface's.
   private func advertisedEndpoint(bound: Endpoint) throws -> Endpoint {
     if let given = try advertiseEndpoint(boundPort: bound.port) { return given }
-    guard !bound.isOfOneLink else {
+    guard !bound.isIPv6LinkLocal else {
       throw InvalidConfiguration(
         name: "bind",
         value: bind,
         rule: "an address that is valid beyond its link; or set `advertise` to one"
       )
     }
-    guard let keeper = addressKeeper(for: bound) else { return bound }
-    return try keeper.firstAddress().with(port: bound.port)
+    guard let selector = addressSelector(for: bound) else { return bound }
+    return try selector.initialAddress().with(port: bound.port)
   }
 
   /// Creates the selector for the advertised address; nil if `advertise` or `bind` fixes the
   /// address.
-  private func addressKeeper(for bound: Endpoint) -> AddressKeeper? {
+  private func addressSelector(for bound: Endpoint) -> AddressSelector? {
     guard advertise == nil, bound.isUnspecified else { return nil }
-    return AddressKeeper(interfaces: interfaces, takesIPv6: bound.isIPv6)
+    return AddressSelector(interfaces: interfaces, supportsIPv6: bound.isIPv6)
   }
 }

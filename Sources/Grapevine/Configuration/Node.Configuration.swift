@@ -223,12 +223,12 @@ extension Node.Configuration {
   }
 
   private func checkSealing() throws(InvalidConfiguration) {
-    let least = GossipConfiguration.packetSizeMinimum + Seal.packetOverhead
+    let minimum = GossipConfiguration.packetSizeMinimum + Seal.packetOverhead
     try check(
-      gossip.maximumPacketSize >= least,
+      gossip.maximumPacketSize >= minimum,
       "gossip.maximumPacketSize",
       "\(gossip.maximumPacketSize)",
-      "at least \(least) with a sealer"
+      "at least \(minimum) with a sealer"
     )
     try check(
       gossip.valueSizeLimit >= MemberSealing.sizeLimit,
@@ -266,7 +266,7 @@ extension Node.Configuration {
   ///
   /// Trimming makes a name read from a file equal to the same name typed elsewhere. `changes` lists
   /// the trimmed settings with their original values.
-  func checked() throws(NodeError) -> (
+  func validated() throws(NodeError) -> (
     Node.Configuration, changes: [(setting: String, given: String)]
   ) {
     do {
@@ -287,16 +287,16 @@ extension Node.Configuration {
   }
 
   /// Whether ``bind`` has only a port, and therefore binds all addresses.
-  var isBoundToAll: Bool { bind.trimmed.utf8.first == UInt8(ascii: ":") }
+  var bindsAllAddresses: Bool { bind.trimmed.utf8.first == UInt8(ascii: ":") }
 
   /// Parses ``advertise`` into an endpoint; nil if it isn't set.
   func advertiseEndpoint(boundPort: UInt16) throws(InvalidConfiguration) -> Endpoint? {
     guard let advertise else { return nil }
     let rule = "an IPv4 or IPv6 address that others can reach, with or without a port"
     do throws(AddressProblem) {
-      guard case .endpoint(let endpoint) = try PeerAddress.read(advertise, defaultPort: boundPort)
+      guard case .endpoint(let endpoint) = try PeerAddress.parse(advertise, defaultPort: boundPort)
       else { throw AddressProblem("it is a host name: it must be \(rule)") }
-      guard !endpoint.isOfOneLink else {
+      guard !endpoint.isIPv6LinkLocal else {
         throw AddressProblem("it is valid on one link only: it must be \(rule)")
       }
       return endpoint
@@ -311,12 +311,12 @@ extension Node.Configuration {
   }
 
   private func check(
-    _ holds: Bool,
+    _ isValid: Bool,
     _ name: String,
     _ value: String,
     _ rule: String
   ) throws(InvalidConfiguration) {
-    guard !holds else { return }
+    guard !isValid else { return }
     throw InvalidConfiguration(name: name, value: value, rule: rule)
   }
 }
@@ -325,5 +325,5 @@ extension Endpoint {
   /// Whether this is a link-local IPv6 address.
   ///
   /// Other members can't reach such an address, because they don't learn which link it is on.
-  var isOfOneLink: Bool { isIPv6 && isLinkLocal }
+  var isIPv6LinkLocal: Bool { isIPv6 && isLinkLocal }
 }

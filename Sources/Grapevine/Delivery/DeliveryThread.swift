@@ -46,7 +46,7 @@ extension DeliveryThread {
       try start { self.run() }
     } catch {
       state.withLock { state in
-        for delivery in state.ready { delivery.giveUpTurn() }
+        for delivery in state.ready { delivery.cancelBatch() }
         state.ready = []
         state.isRunning = false
       }
@@ -59,14 +59,14 @@ extension DeliveryThread {
   }
 
   private func run() {
-    while let batch = takeBatch() {
-      let unfinished = batch.filter { $0.takeTurn() }
+    while let deliveries = waitForReady() {
+      let unfinished = deliveries.filter { $0.runBatch() }
       state.withLock { $0.ready += unfinished }
     }
   }
 
   /// Blocks until deliveries are scheduled and returns them; nil if the thread must exit.
-  private func takeBatch() -> [Delivery]? {
+  private func waitForReady() -> [Delivery]? {
     state.wait { (state) -> [Delivery]?? in
       if !state.ready.isEmpty {
         defer { state.ready = [] }

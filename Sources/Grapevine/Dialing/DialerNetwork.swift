@@ -45,12 +45,12 @@ final class DialerNetwork: SubstituteNetwork, SubstituteListener {
       do {
         try await bridge.dial(address, with: dialer)
       } catch {
-        if !bridge.hasAnswer, let reason = failures.withLock({ $0.record(error, at: address) }) {
+        if !bridge.hasResponse, let reason = failures.withLock({ $0.record(error, at: address) }) {
           let fields: KeyValuePairs = ["address": "\(address)", "reason": reason]
           log.write(.warning, "could not open a stream", fields)
         }
       }
-      if bridge.hasAnswer { failures.withLock { $0.forget(address) } }
+      if bridge.hasResponse { failures.withLock { $0.forget(address) } }
     }
     return StreamConnection(end, descriptor, target: address)
   }

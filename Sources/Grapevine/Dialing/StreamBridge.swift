@@ -8,11 +8,11 @@ package final class StreamBridge: Sendable {
 
   private let end: MemoryEnd
   private let nodeClosed = Promise<Void>()
-  private let isAnswered = Locked(false)
+  private let peerResponded = Locked(false)
 
   package init(nodeIs side: MemoryPipe.Side, addresses: (opener: Endpoint, acceptor: Endpoint)?) {
     let pipe = MemoryPipe(addresses: addresses, capacity: Self.capacity) { [nodeClosed] _, closed in
-      if closed == side { nodeClosed.fulfil(()) }
+      if closed == side { nodeClosed.fulfill(()) }
     }
     end = MemoryEnd(pipe, side.other)
   }
@@ -20,12 +20,12 @@ package final class StreamBridge: Sendable {
   package var pipe: MemoryPipe { end.pipe }
 
   /// Whether the peer has sent any bytes.
-  var hasAnswer: Bool { isAnswered.withLock { $0 } }
+  var hasResponse: Bool { peerResponded.withLock { $0 } }
 
   /// Dials `address` and lets `dialer` transfer the stream's bytes until the stream ends.
   package func dial(_ address: Endpoint, with dialer: any StreamDialer) async throws {
     let stream = ByteStream(reading: AsyncThrowingStream { await self.read() }) { bytes in
-      self.isAnswered.withLock { $0 = true }
+      self.peerResponded.withLock { $0 = true }
       guard await self.write(bytes) else { throw CancellationError() }
     }
     try await run { try await dialer.dial(address, carrying: stream) }
@@ -41,7 +41,7 @@ package final class StreamBridge: Sendable {
     defer { end.close() }
     try await withThrowingTaskGroup { group in
       group.addTask { try await body() }
-      group.addTask { [nodeClosed] in await nodeClosed.value { nodeClosed.fulfil(()) } }
+      group.addTask { [nodeClosed] in await nodeClosed.value { nodeClosed.fulfill(()) } }
       defer { group.cancelAll() }
       try await group.next()
     }
@@ -61,7 +61,7 @@ package final class StreamBridge: Sendable {
         return true
       }
       defer { group.cancelAll() }
-      for try await isOver in group where isOver { return }
+      for try await isDone in group where isDone { return }
     }
   }
 
@@ -70,7 +70,7 @@ package final class StreamBridge: Sendable {
     let bytes: [UInt8]?? = await pipe.attempt { state in
       switch state.read(atMost: Self.capacity, by: end.side, { Array($0) }) {
       case .bytes(let bytes): (.done(bytes), true)
-      case .nothing: (.wait(until: nil), false)
+      case .wouldBlock: (.wait(until: nil), false)
       case .ended, .reset: (.done(nil), false)
       }
     }
@@ -79,13 +79,13 @@ package final class StreamBridge: Sendable {
 
   /// Writes `bytes` to the node; returns false if the node closed its end or the task is canceled.
   private func write(_ bytes: [UInt8]) async -> Bool {
-    var rest = bytes[...]
+    var remaining = bytes[...]
     let isWritten: Bool? = await pipe.attempt { state in
-      guard case .taken(let count) = state.write(rest, from: end.side) else {
+      guard case .written(let count) = state.write(remaining, from: end.side) else {
         return (.done(false), false)
       }
-      rest.removeFirst(count)
-      return (rest.isEmpty ? .done(true) : .wait(until: nil), count > 0)
+      remaining.removeFirst(count)
+      return (remaining.isEmpty ? .done(true) : .wait(until: nil), count > 0)
     }
     return isWritten == true
   }

@@ -34,10 +34,10 @@ public struct AddressFailure: Sendable, Hashable {
 
 extension AddressFailure: CustomStringConvertible {
   /// The address, the endpoint if it differs, and the reason.
-  public var description: String { "\(place): \(words)".printable }
+  public var description: String { "\(addressText): \(reasonText)".printable }
 
   /// The reason as text, including the limit that was reached or the address's syntax error.
-  var words: String {
+  var reasonText: String {
     if let memberLimit {
       return "there is no room for another member: gossip.memberLimit is \(memberLimit)"
     }
@@ -48,7 +48,7 @@ extension AddressFailure: CustomStringConvertible {
   }
 
   /// The address, followed by the endpoint if it differs; quoted if the address is blank.
-  var place: String {
+  var addressText: String {
     let text = address.trimmed
     guard !text.isEmpty else { return "“\(address)”" }
     guard let endpoint, endpoint.description != text else { return text }
@@ -61,7 +61,7 @@ extension AddressFailure.Reason: CustomStringConvertible {
   public var description: String {
     switch self {
     case .malformed(let rule): "it is not \(rule)"
-    case .unresolved(let words): "the name does not resolve: \(words)"
+    case .unresolved(let message): "the name does not resolve: \(message)"
     case .notJoined(.interrupted):
       "the connection broke off: the node there stopped, or a key or certificate was refused"
     case .notJoined(let failure): failure.description
@@ -75,7 +75,7 @@ extension AddressFailure.Reason {
   ///
   /// A rejection for a member limit or for mismatched keys counts as an answer. A malformed address
   /// doesn't qualify either: the mistake would go unnoticed if the node just started alone.
-  package var isSilence: Bool {
+  package var isNoResponse: Bool {
     switch self {
     case .unresolved, .deadlinePassed, .notJoined(.refused), .notJoined(.unreachable),
       .notJoined(.timedOut), .notJoined(.closed):

@@ -36,14 +36,14 @@ struct AddressText {
     }
     let parts = try Self.split(text)
     if let digits = parts.port {
-      port = try Self.readPort(digits)
+      port = try Self.parsePort(digits)
     } else {
       port = nil
     }
     if parts.host.isEmpty {
       host = nil
     } else {
-      host = try Self.readHost(String(parts.host))
+      host = try Self.parseHost(String(parts.host))
     }
   }
 }
@@ -52,7 +52,7 @@ extension AddressText {
   private static func split(
     _ text: String
   ) throws(AddressProblem) -> (host: Substring, port: Substring?) {
-    guard text.first != "[" else { return try splitBehindBrackets(text) }
+    guard text.first != "[" else { return try splitBracketed(text) }
     guard let colon = text.firstIndex(of: ":") else { return (text[...], nil) }
     guard !text[colon...].hasPrefix("://") else {
       throw AddressProblem("it is a URL: it must be a host and a port alone, such as web-1:7000")
@@ -71,7 +71,7 @@ extension AddressText {
     return (text[...], nil)
   }
 
-  private static func splitBehindBrackets(
+  private static func splitBracketed(
     _ text: String
   ) throws(AddressProblem) -> (host: Substring, port: Substring?) {
     let parts = text.dropFirst()
@@ -84,7 +84,7 @@ extension AddressText {
     return (parts[0], parts[1].isEmpty ? nil : parts[1].dropFirst())
   }
 
-  private static func readPort(_ text: Substring) throws(AddressProblem) -> UInt16 {
+  private static func parsePort(_ text: Substring) throws(AddressProblem) -> UInt16 {
     guard !text.isEmpty else {
       throw AddressProblem("the port is missing: it must be a number from 1 to 65535")
     }
@@ -97,12 +97,12 @@ extension AddressText {
     return port
   }
 
-  private static func readHost(_ text: String) throws(AddressProblem) -> Host {
+  private static func parseHost(_ text: String) throws(AddressProblem) -> Host {
     if let endpoint = Endpoint(address: text, port: 0) { return .address(endpoint) }
     guard !text.contains(":") else { throw problem(withIPv6: text) }
-    if let wrong = text.unicodeScalars.first(where: { !isOfHostName($0) }) {
+    if let invalid = text.unicodeScalars.first(where: { !isHostNameCharacter($0) }) {
       throw AddressProblem(
-        "“\(wrong)” can't be in a host name: it must have only ASCII letters, digits, -, _ and ."
+        "“\(invalid)” can't be in a host name: it must have only ASCII letters, digits, -, _ and ."
       )
     }
     let labels = text.utf8.split(separator: UInt8(ascii: "."))
@@ -130,7 +130,7 @@ extension AddressText {
     )
   }
 
-  private static func isOfHostName(_ scalar: Unicode.Scalar) -> Bool {
+  private static func isHostNameCharacter(_ scalar: Unicode.Scalar) -> Bool {
     switch scalar {
     case "a"..."z", "A"..."Z", "0"..."9", "-", ".", "_": true
     default: false

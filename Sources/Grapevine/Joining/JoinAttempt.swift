@@ -6,7 +6,7 @@ package struct JoinAttempt: Sendable {
   package private(set) var joined: [MemberID] = []
   package private(set) var failures: [AddressFailure] = []
   /// Whether any endpoint of the address is this node itself.
-  private(set) var ledToSelf = false
+  private(set) var reachedSelf = false
 
   init(address: String) {
     self.address = address
@@ -16,14 +16,15 @@ package struct JoinAttempt: Sendable {
   mutating func add(_ outcome: JoinOutcome, of endpoint: Endpoint, isLate: Bool) {
     switch outcome {
     case .joined(let id): joined.append(id)
-    case .isSelf: ledToSelf = true
-    case .failed(.closed) where isLate: fail(endpoint, .deadlinePassed)
-    case .failed(let failure): fail(endpoint, .notJoined(failure))
-    case .full(let memberLimit): fail(endpoint, .notJoined(.busy), memberLimit: memberLimit)
+    case .isSelf: reachedSelf = true
+    case .failed(.closed) where isLate: recordFailure(endpoint, .deadlinePassed)
+    case .failed(let failure): recordFailure(endpoint, .notJoined(failure))
+    case .full(let memberLimit):
+      recordFailure(endpoint, .notJoined(.busy), memberLimit: memberLimit)
     }
   }
 
-  mutating func fail(
+  mutating func recordFailure(
     _ endpoint: Endpoint?,
     _ reason: AddressFailure.Reason,
     memberLimit: Int? = nil
@@ -49,8 +50,8 @@ extension [JoinAttempt] {
   /// Whether this node appears to be the first of its cluster.
   ///
   /// That is the case if it found itself at one address and no node answered at the others.
-  package var showFirstNode: Bool {
-    contains(where: \.ledToSelf)
-      && allSatisfy { $0.joined.isEmpty && $0.failures.allSatisfy(\.reason.isSilence) }
+  package var indicateFirstNode: Bool {
+    contains(where: \.reachedSelf)
+      && allSatisfy { $0.joined.isEmpty && $0.failures.allSatisfy(\.reason.isNoResponse) }
   }
 }

@@ -11,7 +11,7 @@ struct JoinCall: Sendable {
   let runtime: NodeRuntime
   let hub: NodeHub
   let loop: Node.Loop
-  let seedKeeper: SeedKeeper
+  let seedRefresher: SeedRefresher
   let log: NodeLog
 
   /// The result of a child task; the `Int` is the index of the address.
@@ -20,7 +20,7 @@ struct JoinCall: Sendable {
     case failed(Int, AddressFailure.Reason)
     case tried(Int, Endpoint, JoinOutcome)
     /// The timeout, or the grace period after the first success, has expired.
-    case waited
+    case timerFired
   }
 }
 
@@ -29,43 +29,43 @@ extension JoinCall {
   ///
   /// Canceling the task cancels all attempts.
   func run() async -> [JoinAttempt] {
-    let answer = Promise<[JoinAttempt]>()
-    let tries = Task { await tryAll(answer) }
-    return await answer.value { tries.cancel() }
+    let result = Promise<[JoinAttempt]>()
+    let task = Task { await tryAll(result) }
+    return await result.value { task.cancel() }
   }
 
-  private func tryAll(_ answer: Promise<[JoinAttempt]>) async {
+  private func tryAll(_ result: Promise<[JoinAttempt]>) async {
     var attempts = addresses.map(JoinAttempt.init)
-    var hasAnswered = false
+    var hasReturned = false
     var isLate = false
     await withTaskGroup(of: Step.self) { group in
       for index in addresses.indices { group.addTask { await resolve(index) } }
       if let timeout { group.addTask { await wait(timeout) } }
-      var openCount = addresses.count
-      while openCount > 0, let step = await group.next() {
+      var pendingCount = addresses.count
+      while pendingCount > 0, let step = await group.next() {
         let hadJoined = attempts.contains { !$0.joined.isEmpty }
         switch step {
         case .resolved(let index, let endpoints):
-          openCount += endpoints.count - 1
+          pendingCount += endpoints.count - 1
           for endpoint in endpoints {
             group.addTask { .tried(index, endpoint, await join(endpoint)) }
           }
         case .failed(let index, let reason):
-          openCount -= 1
-          attempts[index].fail(nil, reason)
-          if hasAnswered { logLastFailure(of: attempts[index]) }
+          pendingCount -= 1
+          attempts[index].recordFailure(nil, reason)
+          if hasReturned { logLastFailure(of: attempts[index]) }
         case .tried(let index, let endpoint, let outcome):
-          openCount -= 1
+          pendingCount -= 1
           attempts[index].add(outcome, of: endpoint, isLate: isLate || Task.isCancelled)
           if case .joined = outcome {
             if !hadJoined { group.addTask { await wait(Node.joinGracePeriod) } }
-          } else if hasAnswered, outcome != .isSelf {
+          } else if hasReturned, outcome != .isSelf {
             logLastFailure(of: attempts[index])
           }
-        case .waited where hadJoined:
-          answer.fulfil(attempts)
-          hasAnswered = true
-        case .waited:
+        case .timerFired where hadJoined:
+          result.fulfill(attempts)
+          hasReturned = true
+        case .timerFired:
           isLate = true
           group.cancelAll()
         }
@@ -73,7 +73,7 @@ extension JoinCall {
       // Only timers can still be running.
       group.cancelAll()
     }
-    answer.fulfil(attempts)
+    result.fulfill(attempts)
   }
 
   /// Logs a failure that occurred after `join` returned, unless the node is leaving or closed.
@@ -84,20 +84,20 @@ extension JoinCall {
 
   private func wait(_ time: Duration) async -> Step {
     await loop.sleep(for: time)
-    return .waited
+    return .timerFired
   }
 
   private func resolve(_ index: Int) async -> Step {
     switch PeerAddress(addresses[index], defaultPort: runtime.boundEndpoint.port) {
     case nil: return .failed(index, .malformed(rule: PeerAddress.rule))
     case .endpoint(let endpoint)?:
-      seedKeeper.noteGiven(endpoint)
+      seedRefresher.pin(endpoint)
       return .resolved(index, [endpoint])
     case .host(let host, let port)?:
-      seedKeeper.remember(.host(host, port: port))
+      seedRefresher.addHostName(.host(host, port: port))
       do {
         let endpoints = try await loop.resolver.resolve(host, port: port)
-        seedKeeper.noteFound(endpoints, of: .host(host, port: port))
+        seedRefresher.recordResolved(endpoints, of: .host(host, port: port))
         return .resolved(index, endpoints)
       } catch {
         let isLate = error.reason == .cancelled

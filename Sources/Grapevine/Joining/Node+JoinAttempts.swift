@@ -14,7 +14,7 @@ extension Node {
       runtime: runtime,
       hub: hub,
       loop: loop,
-      seedKeeper: seedKeeper,
+      seedRefresher: seedRefresher,
       log: log
     )
     return await call.run()

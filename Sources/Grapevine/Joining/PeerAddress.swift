@@ -13,7 +13,7 @@ package enum PeerAddress: Hashable, Sendable {
   /// Parses `10.1.2.3`, `10.1.2.3:7000`, `::1`, `[::1]`, `[::1]:7000`, `host` or `host:7000`,
   /// ignoring surrounding white space; nil if `text` is none of these.
   package init?(_ text: String, defaultPort: UInt16) {
-    guard let address = try? Self.read(text, defaultPort: defaultPort) else { return nil }
+    guard let address = try? Self.parse(text, defaultPort: defaultPort) else { return nil }
     self = address
   }
 
@@ -24,7 +24,7 @@ package enum PeerAddress: Hashable, Sendable {
   package static func problem(with text: String) -> String? {
     do throws(AddressProblem) {
       // Any nonzero default port works; it doesn't affect whether the text is valid.
-      _ = try Self.read(text, defaultPort: 1)
+      _ = try Self.parse(text, defaultPort: 1)
       return nil
     } catch {
       return error.description
@@ -32,7 +32,7 @@ package enum PeerAddress: Hashable, Sendable {
   }
 
   /// Parses an address like ``init(_:defaultPort:)``, but throws an error that explains a failure.
-  static func read(
+  static func parse(
     _ text: String,
     defaultPort: UInt16
   ) throws(AddressProblem) -> PeerAddress {

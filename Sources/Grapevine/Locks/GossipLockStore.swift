@@ -29,14 +29,14 @@ final class GossipLockStore: LockStore {
       (engine, now) throws(NodeError) in
       // A cancelled acquisition must not displace a later one.
       guard !Task.isCancelled else { throw .cancelled(name) }
-      try hub.checkTakesPart(name)
+      try hub.checkActive(name)
       // If the engine still holds the lock, a release is pending, so complete it first.
       engine.releaseLock(id, now: now)
       engine.claimLock(id, now: now)
       return .lock(id)
     }
     guard case .lockGranted(_, let epoch)? = event else {
-      try hub.checkTakesPart(name)
+      try hub.checkActive(name)
       throw NodeError.closed(name)
     }
     return epoch
@@ -46,7 +46,7 @@ final class GossipLockStore: LockStore {
     let id = LockID(prefix: prefix, key: key)
     runtime.withEngine { engine, now in
       guard engine.lockEpoch(of: id) == epoch else { return }
-      hub.requests.forget(.lock(id))
+      hub.requests.unregister(.lock(id))
       engine.releaseLock(id, now: now)
     }
   }
@@ -56,5 +56,5 @@ final class GossipLockStore: LockStore {
     return runtime.inspectEngine { engine, now in engine.holds(id, epoch: epoch, now: now) }
   }
 
-  var canGrant: Bool { runtime.inspectEngine { engine, now in engine.mayTakeLocks(now: now) } }
+  var canGrant: Bool { runtime.inspectEngine { engine, now in engine.canAcquireLocks(now: now) } }
 }

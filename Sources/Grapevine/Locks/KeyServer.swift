@@ -9,7 +9,7 @@ import GrapevineTransport
 /// priority and task-local values.
 final class KeyServer: Sendable {
   private struct State {
-    var offers: [OwnershipLock] = []
+    var grantedLocks: [OwnershipLock] = []
     /// The running tasks that the call waits for before it returns.
     var work: [LockTicket: Task<Void, any Error>] = [:]
     var outcome: Result<Void, any Error>?
@@ -29,14 +29,14 @@ final class KeyServer: Sendable {
         keys.append(key)
         continue
       }
-      guard other.utf8.elementsEqual(key.name.utf8) else { throw .sameLock(key.name, other) }
+      guard other.utf8.elementsEqual(key.name.utf8) else { throw .lockCollision(key.name, other) }
     }
     self.keys = keys
     self.waitsForOverruns = waitsForOverruns
   }
 
-  func offer(_ lock: OwnershipLock) {
-    state.withLock { if $0.outcome == nil { $0.offers.append(lock) } }
+  func handleGrant(_ lock: OwnershipLock) {
+    state.withLock { if $0.outcome == nil { $0.grantedLocks.append(lock) } }
     changes.wake()
   }
 
@@ -52,12 +52,12 @@ final class KeyServer: Sendable {
   ) async throws {
     driver.add(self)
     while !Task.isCancelled, state.withLock({ $0.outcome == nil }) {
-      let offers = state.withLock { state in
-        defer { state.offers = [] }
-        return state.offers
+      let granted = state.withLock { state in
+        defer { state.grantedLocks = [] }
+        return state.grantedLocks
       }
-      for lock in offers { start(body, under: lock) }
-      await changes.wait { state.withLock { !$0.offers.isEmpty || $0.outcome != nil } }
+      for lock in granted { start(body, under: lock) }
+      await changes.wait { state.withLock { !$0.grantedLocks.isEmpty || $0.outcome != nil } }
     }
     driver.remove(self)
     // Cancel the work explicitly, since another call may keep some of the locks in use.
@@ -75,7 +75,7 @@ final class KeyServer: Sendable {
     _ body: @escaping @Sendable (OwnershipLock) async throws -> Void,
     under lock: OwnershipLock
   ) {
-    let forget: @Sendable () -> Void = { [self, ticket = lock.ticket] in
+    let untrack: @Sendable () -> Void = { [self, ticket = lock.ticket] in
       let isLast = state.withLock { state in
         state.work[ticket] = nil
         return state.work.isEmpty
@@ -92,8 +92,8 @@ final class KeyServer: Sendable {
     state.withLock { state in
       state.work[lock.ticket] = lock.start(
         work,
-        onOverrun: { [waitsForOverruns] in if !waitsForOverruns { forget() } },
-        onEnd: forget
+        onOverrun: { [waitsForOverruns] in if !waitsForOverruns { untrack() } },
+        onEnd: untrack
       )
     }
   }

@@ -19,7 +19,7 @@ public final class LockRing: Sendable {
   private let scope: LockScope
   private let lockGrace: Duration
   /// Whether the ring has a drain period, which limits how long it waits for cancelled work.
-  private let limitsWork: Bool
+  private let hasDrainPeriod: Bool
   private let driver: RingDriver
 
   /// Creates a ring that the node hasn't joined yet; `drain` is nil if it has no drain period.
@@ -31,7 +31,7 @@ public final class LockRing: Sendable {
     loop = node.loop
     board = node.board
     scope = LockScope(prefix: prefix)
-    limitsWork = drain != nil
+    hasDrainPeriod = drain != nil
     let settings = runtime.inspectEngine { engine, _ in engine.configuration }
     lockGrace = settings.lockGrace
     let handOver = HandOver(
@@ -106,11 +106,11 @@ extension LockRing {
 
   /// Brings the hand-over up to date with the latest members, and then reads it.
   private func read<Result>(_ body: (inout HandOver) -> Result) -> Result {
-    catchUp()
+    refreshMembers()
     return driver.read(body)
   }
 
-  private func catchUp() { driver.update(to: board.changeCount, snapshot: snapshot) }
+  private func refreshMembers() { driver.update(to: board.changeCount, snapshot: snapshot) }
 
   private func snapshot() -> RingSnapshot {
     runtime.inspectEngine { engine, now in engine.snapshot(of: scope, now: now) }
@@ -132,19 +132,19 @@ extension LockRing {
   ///   `left`, `nameTaken`, or `closed` once the ring has ended. Also any error from the store.
   public func lock(_ key: String, timeout: Duration? = nil) async throws -> OwnershipLock {
     guard !Task.isCancelled else { throw NodeError.cancelled(name) }
-    try hub.checkTakesPart(name)
-    catchUp()
+    try hub.checkActive(name)
+    refreshMembers()
     if let lock = heldLock(of: key), !lock.isDraining { return lock }
     let (key, waiter) = (RingKey(key, prefix: prefix), RingDriver.Waiter())
-    driver.want(key, for: waiter)
+    driver.addWaiter(for: key, waiter)
     let timer = timeout.map { timeout in
       Task {
         await loop.sleep(for: timeout)
-        driver.giveUp(key, for: waiter, .lockNotHeld(key.name))
+        driver.failWaiter(for: key, waiter, .lockNotHeld(key.name))
       }
     }
     defer { timer?.cancel() }
-    return try await waiter.value { driver.giveUp(key, for: waiter, .cancelled(name)) }.get()
+    return try await waiter.value { driver.failWaiter(for: key, waiter, .cancelled(name)) }.get()
   }
 
   /// Releases the lock of `key` immediately, if this node holds it.
@@ -170,9 +170,9 @@ extension LockRing {
   ) async throws {
     try Task.checkCancellation()
     do {
-      try hub.checkTakesPart(name)
-      catchUp()
-      let server = try KeyServer(keys, prefix: prefix, waitsForOverruns: !limitsWork)
+      try hub.checkActive(name)
+      refreshMembers()
+      let server = try KeyServer(keys, prefix: prefix, waitsForOverruns: !hasDrainPeriod)
       try await server.run(body, with: driver)
     } catch let error as NodeError where error.code == .left {}
   }
@@ -184,14 +184,14 @@ extension LockRing {
   /// The interval at which a store's `canGrant` is polled.
   ///
   /// The default store normally needs no polling, since the engine reports when it is ready.
-  private static let storePause = Duration.milliseconds(200)
+  private static let storePollInterval = Duration.milliseconds(200)
 
   /// Makes the node a member of the ring while `body` runs.
   func run<Result>(_ body: (LockRing) async throws -> Result) async throws -> Result {
-    await waitWhileEntryLeavesGap()
+    await waitUntilSafeToJoin()
     guard !hub.isClosed else { throw NodeError.closed(name) }
     let usesDefaultStore = driver.store is GossipLockStore
-    askStore()
+    updateReadiness()
     let first = driver.read { $0.firstAnnouncement() }
     do {
       try Self.publish(runtime, board) { (engine, now) throws(StateError) in
@@ -201,8 +201,8 @@ extension LockRing {
       throw NodeError(error, ring: prefix, node: name)
     }
     hub.rings?.set(.init(prefix: prefix) { [driver] in driver.read { $0.keysInUse } }, in: scope)
-    var tasks = [Task { await followMembers() }, Task { await driver.runTimer(on: loop) }]
-    if !usesDefaultStore { tasks.append(Task { await followStore() }) }
+    var tasks = [Task { await watchMembers() }, Task { await driver.runTimer(on: loop) }]
+    if !usesDefaultStore { tasks.append(Task { await pollStore() }) }
     defer {
       for task in tasks { task.cancel() }
       driver.end(.closed(name))
@@ -222,30 +222,32 @@ extension LockRing {
   ///
   /// Such a member releases a new member's keys immediately, even during the new member's grace
   /// period. Those keys would have no holder.
-  private func waitWhileEntryLeavesGap() async {
+  private func waitUntilSafeToJoin() async {
     guard snapshot().members.contains(where: { $0.announcement.value.isEmpty }) else { return }
     await loop.run(atMost: lockGrace) { [driver, loop] in
-      while !Task.isCancelled, !driver.store.canGrant { await loop.sleep(for: Self.storePause) }
+      while !Task.isCancelled, !driver.store.canGrant {
+        await loop.sleep(for: Self.storePollInterval)
+      }
     }
   }
 
-  private func followMembers() async {
+  private func watchMembers() async {
     while !Task.isCancelled {
       let count = board.changeCount
-      do { try hub.checkTakesPart(name) } catch { return driver.end(error) }
-      catchUp()
+      do { try hub.checkActive(name) } catch { return driver.end(error) }
+      refreshMembers()
       await board.waitForChange(since: count)
     }
   }
 
-  private func followStore() async {
+  private func pollStore() async {
     while !Task.isCancelled, !hub.isClosed {
-      await loop.sleep(for: Self.storePause)
-      askStore()
+      await loop.sleep(for: Self.storePollInterval)
+      updateReadiness()
     }
   }
 
-  private func askStore() {
+  private func updateReadiness() {
     let readyAt: Instant = driver.store.canGrant ? .zero : .never
     driver.input { $0.setReady(at: readyAt, now: $1) }
   }
@@ -258,7 +260,7 @@ extension LockRing {
   ) throws(Failure) {
     try runtime.withEngine { (engine, now) throws(Failure) in
       try body(&engine, now)
-      board.noteChange()
+      board.recordChange()
     }
     board.wake()
   }

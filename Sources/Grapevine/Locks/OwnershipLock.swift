@@ -36,7 +36,7 @@ public final class OwnershipLock: Sendable {
 
   private struct State {
     var phase = Phase.held
-    var lastNumber = 0
+    var lastWorkID = 0
     var work: [Int: Work] = [:]
   }
 
@@ -123,8 +123,8 @@ extension OwnershipLock {
     driver.read { handOver in
       guard handOver.beginWork(ticket) else { return }
       state.withLock { state in
-        state.lastNumber += 1
-        let started = Task { [number = state.lastNumber] in
+        state.lastWorkID += 1
+        let started = Task { [number = state.lastWorkID] in
           defer {
             self.state.withLock { $0.work[number] = nil }
             driver.endWork(ticket)
@@ -133,7 +133,7 @@ extension OwnershipLock {
           try check()
           return try await body()
         }
-        state.work[state.lastNumber] = Work(cancel: started.cancel, abandon: onOverrun)
+        state.work[state.lastWorkID] = Work(cancel: started.cancel, abandon: onOverrun)
         task = started
       }
     }
@@ -149,15 +149,15 @@ extension OwnershipLock {
   }
 
   /// Marks the lock as draining, and returns a closure that cancels its work.
-  func beginDraining() -> @Sendable () -> Void { enter(.draining, mayBlock: false) }
+  func beginDraining() -> @Sendable () -> Void { transition(to: .draining, mayBlock: false) }
 
   /// Marks the lock as lost or released, and returns a closure that cancels its work.
   ///
   /// A user's cancellation handler can block, so the closure cancels from another task unless
   /// `mayBlock` is true.
-  func end(mayBlock: Bool) -> @Sendable () -> Void { enter(.ended, mayBlock: mayBlock) }
+  func end(mayBlock: Bool) -> @Sendable () -> Void { transition(to: .ended, mayBlock: mayBlock) }
 
-  private func enter(_ phase: Phase, mayBlock: Bool) -> @Sendable () -> Void {
+  private func transition(to phase: Phase, mayBlock: Bool) -> @Sendable () -> Void {
     let cancellations: [@Sendable () -> Void] = state.withLock { state in
       guard state.phase != .ended else { return [] }
       defer { state.phase = phase }

@@ -20,12 +20,12 @@ final class RingDriver: Sendable {
     var acquisitions: [LockID: (ticket: LockTicket, task: Task<Void, Never>)] = [:]
     var locks: [LockID: OwnershipLock] = [:]
     /// The locks that have ended but whose work is still running.
-    var busyLocks: [LockTicket: OwnershipLock] = [:]
+    var endedLocksWithWork: [LockTicket: OwnershipLock] = [:]
     var waiters: [LockID: ObjectList<Waiter>] = [:]
     var servers = ObjectList<KeyServer>()
     var serversByLock: [LockID: [KeyServer]] = [:]
     /// The reason why the ring has ended, or nil while it is active.
-    var end: NodeError?
+    var endReason: NodeError?
     /// The time until which the timer sleeps.
     var wakesAt = Instant.zero
     var effects: [Effect] = []
@@ -55,7 +55,7 @@ final class RingDriver: Sendable {
 extension RingDriver {
   /// Passes the hand-over an input that needs no other bookkeeping.
   func input(_ body: (inout HandOver, Instant) -> Void) {
-    act { state, now in body(&state.handOver, now) }
+    withState { state, now in body(&state.handOver, now) }
   }
 
   /// Reads the hand-over, or modifies it in a way that produces no actions.
@@ -69,7 +69,7 @@ extension RingDriver {
       state.changeCount.map { $0 < changeCount } ?? true
     }
     guard state.withLock({ isStale($0) }) else { return }
-    act { state, now in
+    withState { state, now in
       guard isStale(state) else { return }
       // Read under the mutex, so that an older snapshot never follows a newer one.
       let snapshot = snapshot()
@@ -83,7 +83,7 @@ extension RingDriver {
   func runTimer(on loop: Node.Loop) async {
     while !Task.isCancelled {
       var deadline = Instant.never
-      act { state, now in
+      withState { state, now in
         state.handOver.advance(to: now)
         deadline = state.handOver.nextDeadline
         state.wakesAt = deadline
@@ -95,13 +95,13 @@ extension RingDriver {
     }
   }
 
-  func want(_ key: RingKey, for waiter: Waiter) {
-    act { state, now in
-      if let error = Self.refusal(of: [key], state) {
-        return state.effects.append { waiter.fulfil(.failure(error)) }
+  func addWaiter(for key: RingKey, _ waiter: Waiter) {
+    withState { state, now in
+      if let error = Self.rejection(for: [key], state) {
+        return state.effects.append { waiter.fulfill(.failure(error)) }
       }
       if let lock = state.locks[key.lock], lock.isInUse {
-        return state.effects.append { waiter.fulfil(.success(lock)) }
+        return state.effects.append { waiter.fulfill(.success(lock)) }
       }
       state.waiters[key.lock, default: ObjectList()].append(waiter)
       state.handOver.setAwaited(true, for: key, now: now)
@@ -109,11 +109,11 @@ extension RingDriver {
   }
 
   /// Fails a waiter with `error`, unless it has already received its lock.
-  func giveUp(_ key: RingKey, for waiter: Waiter, _ error: NodeError) {
-    act { state, now in
+  func failWaiter(for key: RingKey, _ waiter: Waiter, _ error: NodeError) {
+    withState { state, now in
       guard state.waiters[key.lock]?.contains(waiter) == true else { return }
       state.waiters[key.lock]?.remove(waiter)
-      state.effects.append { waiter.fulfil(.failure(error)) }
+      state.effects.append { waiter.fulfill(.failure(error)) }
       guard state.waiters[key.lock]?.isEmpty == true else { return }
       state.waiters[key.lock] = nil
       state.handOver.setAwaited(false, for: key, now: now)
@@ -121,38 +121,38 @@ extension RingDriver {
   }
 
   func add(_ server: KeyServer) {
-    act { state, now in
-      if let error = Self.refusal(of: server.keys, state) {
+    withState { state, now in
+      if let error = Self.rejection(for: server.keys, state) {
         return state.effects.append { server.finish(.failure(error)) }
       }
       state.servers.append(server)
       for key in server.keys {
         state.serversByLock[key.lock, default: []].append(server)
         guard let lock = state.locks[key.lock] else { continue }
-        state.effects.append { server.offer(lock) }
+        state.effects.append { server.handleGrant(lock) }
       }
       state.handOver.startServing(server.keys, now: now)
     }
   }
 
   func endWork(_ ticket: LockTicket) {
-    act { state, now in
+    withState { state, now in
       state.handOver.endWork(ticket, now: now)
-      if !state.handOver.isBusy(ticket) { state.busyLocks[ticket] = nil }
+      if !state.handOver.hasRunningWork(ticket) { state.endedLocksWithWork[ticket] = nil }
     }
   }
 
   func remove(_ server: KeyServer) {
-    act { state, now in Self.finish(server, .success(()), &state, now) }
+    withState { state, now in Self.finish(server, .success(()), &state, now) }
   }
 
   /// Releases all locks, and fails all current and future waiters.
   func end(_ error: NodeError) {
-    act { state, now in
-      let error = state.end ?? error
-      state.end = error
+    withState { state, now in
+      let error = state.endReason ?? error
+      state.endReason = error
       state.handOver.end(now: now)
-      for lock in Array(state.waiters.keys) { Self.answer(lock, .failure(error), &state) }
+      for lock in Array(state.waiters.keys) { Self.resumeWaiters(lock, .failure(error), &state) }
       for server in state.servers { Self.finish(server, .failure(error), &state, now) }
     }
   }
@@ -164,21 +164,21 @@ extension RingDriver {
 
   var locks: [OwnershipLock] { state.withLock { Array($0.locks.values) } }
 
-  private static func refusal(of keys: [RingKey], _ state: borrowing State) -> NodeError? {
-    if let error = state.end { return error }
+  private static func rejection(for keys: [RingKey], _ state: borrowing State) -> NodeError? {
+    if let error = state.endReason { return error }
     for key in keys {
-      if let other = state.handOver.collision(with: key) { return .sameLock(key.name, other) }
+      if let other = state.handOver.collision(with: key) { return .lockCollision(key.name, other) }
     }
     return nil
   }
 
-  private static func answer(
+  private static func resumeWaiters(
     _ lock: LockID,
     _ result: Result<OwnershipLock, any Error>,
     _ state: inout State
   ) {
     guard let waiters = state.waiters.removeValue(forKey: lock) else { return }
-    for waiter in waiters { state.effects.append { waiter.fulfil(result) } }
+    for waiter in waiters { state.effects.append { waiter.fulfill(result) } }
   }
 
   private static func finish(
@@ -201,7 +201,7 @@ extension RingDriver {
 // MARK: Actions
 
 extension RingDriver {
-  private func act(_ body: (inout State, Instant) -> Void) {
+  private func withState(_ body: (inout State, Instant) -> Void) {
     let effects = state.withLock { state in
       let now = MonotonicClock.now()
       body(&state, now)
@@ -209,7 +209,7 @@ extension RingDriver {
         for server in state.servers { Self.finish(server, .success(()), &state, now) }
       }
       // Run the actions first, so that locks are released before callers are resumed.
-      let answers = state.effects
+      let resumptions = state.effects
       state.effects = []
       while let action = state.handOver.nextAction() { prepare(action, &state) }
       if state.handOver.nextDeadline < state.wakesAt {
@@ -217,7 +217,7 @@ extension RingDriver {
         state.effects.append(timer.wake)
       }
       defer { state.effects = [] }
-      return state.effects + answers
+      return state.effects + resumptions
     }
     for effect in effects { effect() }
   }
@@ -237,9 +237,9 @@ extension RingDriver {
     case .grant(let ticket, let key, let epoch):
       let lock = OwnershipLock(key: key, epoch: epoch, ticket: ticket, driver: self)
       state.locks[ticket.lock] = lock
-      Self.answer(ticket.lock, .success(lock), &state)
+      Self.resumeWaiters(ticket.lock, .success(lock), &state)
       for server in state.serversByLock[ticket.lock] ?? [] {
-        state.effects.append { server.offer(lock) }
+        state.effects.append { server.handleGrant(lock) }
       }
     case .drain(let ticket):
       if let lock = state.locks[ticket.lock] { state.effects.append(lock.beginDraining()) }
@@ -254,7 +254,7 @@ extension RingDriver {
       state.effects.append(lock.end(mayBlock: false))
     case .reportOverrun(let ticket, let key):
       state.effects.append { [reportOverrun] in reportOverrun(key) }
-      if let lock = state.busyLocks[ticket] { state.effects.append(lock.abandonWork) }
+      if let lock = state.endedLocksWithWork[ticket] { state.effects.append(lock.abandonWork) }
     case .announce(let value): state.effects.append { [announce] in announce(value) }
     }
   }
@@ -262,7 +262,7 @@ extension RingDriver {
   private static func removeLock(_ ticket: LockTicket, _ state: inout State) -> OwnershipLock? {
     guard let lock = state.locks[ticket.lock], lock.ticket == ticket else { return nil }
     state.locks[ticket.lock] = nil
-    if state.handOver.isBusy(ticket) { state.busyLocks[ticket] = lock }
+    if state.handOver.hasRunningWork(ticket) { state.endedLocksWithWork[ticket] = lock }
     return lock
   }
 
@@ -280,12 +280,12 @@ extension RingDriver {
     } catch {
       result = .failure(error)
     }
-    act { state, now in
+    withState { state, now in
       if state.acquisitions[ticket.lock]?.ticket == ticket { state.acquisitions[ticket.lock] = nil }
       switch result {
       case .success(let epoch): state.handOver.acquired(ticket, key: key, epoch: epoch, now: now)
       case .failure(let error) where state.handOver.isCurrent(ticket):
-        Self.answer(ticket.lock, .failure(error), &state)
+        Self.resumeWaiters(ticket.lock, .failure(error), &state)
         state.handOver.setAwaited(false, for: state.handOver.view.rules.key(key), now: now)
         for server in state.serversByLock[ticket.lock] ?? [] {
           Self.finish(server, .failure(error), &state, now)
@@ -297,7 +297,7 @@ extension RingDriver {
 }
 
 extension NodeError {
-  static func sameLock(_ key: String, _ other: String) -> NodeError {
+  static func lockCollision(_ key: String, _ other: String) -> NodeError {
     NodeError(
       .invalidChange,
       value: key,

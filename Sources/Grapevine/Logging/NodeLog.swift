@@ -26,7 +26,7 @@ final class NodeLog: Sendable {
     let records = Locked(BoundedQueue<Entry>(limit: Self.limit))
     self.records = records
     delivery = sink.map { sink in
-      Delivery(thread: thread, hasNews: { records.withLock { $0.hasNews } }) {
+      Delivery(thread: thread, hasPending: { records.withLock { $0.hasPending } }) {
         guard let entry = records.withLock({ Self.next(of: &$0, node) }) else { return false }
         if let sink = sink as? StandardErrorSink {
           sink.log(entry.record, at: entry.time)
@@ -55,7 +55,7 @@ final class NodeLog: Sendable {
 
   /// Logs a failed join; this is the only record written for the failure.
   func write(_ level: LogLevel, _ failure: AddressFailure) {
-    write(level, "could not join", ["address": failure.place, "reason": failure.words])
+    write(level, "could not join", ["address": failure.addressText, "reason": failure.reasonText])
   }
 
   private static func next(
@@ -63,7 +63,7 @@ final class NodeLog: Sendable {
     _ node: String
   ) -> Entry? {
     if let entry = records.popFirst() { return entry }
-    let missed = records.takeMissed()
+    let missed = records.resetMissed()
     guard missed > 0 else { return nil }
     let field = LogRecord.Field(name: "count", value: "\(missed)")
     let record = LogRecord(
@@ -99,25 +99,25 @@ extension NodeLog {
     case .joinFinished(_, .failed), .joinFinished(_, .full): break
     case .leaveFinished(let asked, let acknowledged):
       append(.info, "left", ["asked": "\(asked.count)", "acknowledged": "\(acknowledged.count)"])
-    case .spreadFinished(_, let missing):
+    case .replicationFinished(_, let missing):
       guard !missing.isEmpty else { break }
       append(
         .debug,
         "a version was not replicated to all members in time",
         ["missing": "\(missing.count)"]
       )
-    case .reachFinished(_, let found):
+    case .reachabilityChecked(_, let found):
       append(.debug, "checked whether a member can be reached", ["found": "\(found)"])
     case .answersByStreamOnly(let id):
       append(.warning, "packets do not get through, streams do", ["member": "\(id)"])
     case .wasPaused(let duration):
       append(.warning, "the process did not run for a while", ["duration": "\(duration)"])
-    case .superseded(let rival, let address):
+    case .superseded(let winner, let address):
       append(
         .error,
         "another process has this name: this node has stopped for good",
         [
-          "rival": "\(rival)", "at": "\(address)",
+          "rival": "\(winner)", "at": "\(address)",
           "fix": "give each process its own name, then restart this one",
         ]
       )
@@ -172,12 +172,12 @@ extension NodeLog {
     case .expired(let id): append(.info, "member expired", ["member": "\(id)"])
     case .replaced(let old, by: let new):
       append(.info, "member restarted", ["before": "\(old)", "now": "\(new)"])
-    case .nameConflict(_, let rival, let address):
+    case .nameConflict(_, let competitor, let address):
       append(
         .error,
         "two live members have the same name",
         [
-          "rival": "\(rival)", "at": "\(address)", "fix": "give each process its own name",
+          "rival": "\(competitor)", "at": "\(address)", "fix": "give each process its own name",
         ]
       )
     case .keySet(let id, let entry):

@@ -28,18 +28,20 @@ public struct StandardErrorSink: LogSink {
 
   package func log(_ record: LogRecord, at time: LogTime) {
     let line = "\(time) \(record)".printable + "\n"
-    var rest = Array(line.utf8)[...]
+    var remaining = Array(line.utf8)[...]
     // Never block indefinitely: watchers share this thread, and a pipe's reader may stall. A pipe
     // that polls as writable accepts 4,096 bytes without blocking.
-    while !rest.isEmpty, hasRoom() {
-      let count = rest.prefix(4_096).withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
+    while !remaining.isEmpty, waitUntilWritable() {
+      let count = remaining.prefix(4_096).withUnsafeBytes {
+        write(descriptor, $0.baseAddress, $0.count)
+      }
       guard count > 0 else { return }
-      rest = rest.dropFirst(count)
+      remaining = remaining.dropFirst(count)
     }
   }
 
   /// Waits up to one second for the descriptor to become writable; returns whether it did.
-  private func hasRoom() -> Bool {
+  private func waitUntilWritable() -> Bool {
     var state = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
     return poll(&state, 1, 1_000) == 1 && state.revents == Int16(POLLOUT)
   }

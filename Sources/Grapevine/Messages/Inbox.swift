@@ -29,11 +29,11 @@ final class Inbox<Element: Sendable>: Sendable {
     }
 
     mutating func removeAll() -> [Element] {
-      var rest: [Element] = []
+      var unread: [Element] = []
       while let item = pop() {
-        if case .element(let element) = item { rest.append(element) }
+        if case .element(let element) = item { unread.append(element) }
       }
-      return rest
+      return unread
     }
   }
 
@@ -72,7 +72,7 @@ final class Inbox<Element: Sendable>: Sendable {
     }
   }
 
-  func miss(_ count: Int) {
+  func recordMissed(_ count: Int) {
     state.withLock { $0.missed = min($0.missed + count, 1 << 62) }
   }
 

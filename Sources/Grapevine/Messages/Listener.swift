@@ -17,7 +17,7 @@ final class Listener: Sendable {
   private struct State {
     var activity = Activity.absent
     /// The queued sends that haven't been accepted yet.
-    var held = BoundedQueue<PendingSend>(limit: .max)
+    var unaccepted = BoundedQueue<PendingSend>(limit: .max)
     /// The number of queued sends ahead of `unaccepted`, including expired and refused ones.
     var acceptedCount = 0
     var acceptedSize = 0
@@ -25,7 +25,7 @@ final class Listener: Sendable {
     var acknowledgements: [IncomingCall] = []
 
     mutating func acceptNext() {
-      guard let send = held.popFirst() else { return }
+      guard let send = unaccepted.popFirst() else { return }
       if send.accept() { acknowledgements.append(send.call) }
       acceptedCount += 1
       acceptedSize += send.call.message.payload.count
@@ -41,11 +41,11 @@ final class Listener: Sendable {
 
   /// The number of unread sends whose senders are no longer waiting.
   var unreadCount: Int { state.withLock { $0.acceptedCount } }
-  var holdsSends: Bool { state.withLock { $0.held.count > 0 } }
+  var hasUnacceptedSends: Bool { state.withLock { $0.unaccepted.count > 0 } }
 
   /// Whether no send is queued or being handled.
   var isIdle: Bool {
-    state.withLock { $0.held.count + $0.acceptedCount == 0 && $0.activity != .busyWithSend }
+    state.withLock { $0.unaccepted.count + $0.acceptedCount == 0 && $0.activity != .busyWithSend }
   }
 
   /// Queues a message, or returns false if it doesn't fit.
@@ -53,8 +53,8 @@ final class Listener: Sendable {
     state.withLock { state in
       guard inbox.append((message, send), size: message.payload.count) else { return false }
       guard let send else { return true }
-      send.hold()
-      state.held.append(send)
+      send.retain()
+      state.unaccepted.append(send)
       if state.activity == .waiting, state.acceptedCount == 0 { state.acceptNext() }
       return true
     }
@@ -77,10 +77,10 @@ final class Listener: Sendable {
   }
 
   /// Returns the sends that have been accepted since the last call.
-  func takeAcknowledgements(nodeIsCalling: Bool) -> [IncomingCall] {
+  func drainAcknowledgements(nodeIsCalling: Bool) -> [IncomingCall] {
     state.withLock { state in
       while nodeIsCalling, state.activity == .busy || state.activity == .busyWithSend,
-        let next = state.held.first, state.acceptedCount < inbox.limit / 2,
+        let next = state.unaccepted.first, state.acceptedCount < inbox.limit / 2,
         state.acceptedSize + next.call.message.payload.count <= inbox.byteLimit / 2
       {
         state.acceptNext()
@@ -91,10 +91,10 @@ final class Listener: Sendable {
   }
 
   /// Makes the receiver skip its unaccepted sends, and returns the calls that must be refused.
-  func dropHeldSends() -> [IncomingCall] {
+  func dropUnacceptedSends() -> [IncomingCall] {
     state.withLock { state in
       var refused: [IncomingCall] = []
-      while let send = state.held.popFirst() {
+      while let send = state.unaccepted.popFirst() {
         if send.release() { refused.append(send.call) }
         state.acceptedCount += 1
         state.acceptedSize += send.call.message.payload.count

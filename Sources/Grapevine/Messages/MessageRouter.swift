@@ -13,10 +13,10 @@ final class MessageRouter: Sendable {
     var tasks: [Task<Void, Never>: Bool] = [:]
     var hasEnded = false
     /// Whether the engine may have capacity for waiting messages.
-    var hasRoom = false
+    var hasCapacity = false
   }
 
-  let room = RoomQueue()
+  let backpressure = BackpressureQueue()
   /// Wakes a leaving node whenever the receivers or the engine make progress.
   let progress = Waiters()
   /// The per-topic counters, or nil if the node has no status page.
@@ -31,7 +31,7 @@ final class MessageRouter: Sendable {
     state.withLock { $0.runtime = runtime }
   }
 
-  func count(into metrics: inout ClusterMessage.Metrics) {
+  func fillCounters(in metrics: inout ClusterMessage.Metrics) {
     (metrics.unheard, metrics.overflows) = state.withLock {
       ($0.receivers.unheardCount, $0.receivers.overflowCount)
     }
@@ -56,7 +56,7 @@ final class MessageRouter: Sendable {
       body(&state)
       if state.hasEnded { state.receivers.finishAll() }
       if state.receivers.refusesCalls { state.receivers.wake(progress) }
-      return !state.receivers.woken.isEmpty || !state.receivers.responses.isEmpty
+      return !state.receivers.toWake.isEmpty || !state.receivers.responses.isEmpty
     }
     if hasWork { deliver() }
   }
@@ -68,26 +68,28 @@ extension MessageRouter {
     state.withLock { state in
       switch event {
       case .broadcast(let message):
-        count(message, &state.receivers, now) { $0.enqueue(message) }
+        recordIncoming(message, &state.receivers, now) { $0.enqueue(message) }
       case .call(let call):
         let isCalling = !state.calls.isEmpty
-        count(call.message, &state.receivers, now) { $0.enqueue(call, nodeIsCalling: isCalling) }
+        recordIncoming(call.message, &state.receivers, now) {
+          $0.enqueue(call, nodeIsCalling: isCalling)
+        }
       case .missed(let count, let topic, _):
-        state.receivers.miss(count, on: topic)
+        state.receivers.recordMissed(count, on: topic)
         topics?.record(topic, isForeign: true) { $0.missed = min($0.missed + count, 1 << 62) }
       case .outcome(let id, let outcome):
         guard let call = state.calls[id] else { return }
-        if call.take(outcome) { state.calls[id] = nil }
+        if call.record(outcome) { state.calls[id] = nil }
         state.receivers.wake(call.answers.readers)
       case .progress:
-        state.hasRoom = true
+        state.hasCapacity = true
         state.receivers.wake(progress)
       }
     }
   }
 
   /// Runs `enqueue` for an incoming message, and records the result in the topic's counters.
-  private func count(
+  private func recordIncoming(
     _ message: ClusterMessage,
     _ receivers: inout Receivers,
     _ now: Instant,
@@ -103,22 +105,22 @@ extension MessageRouter {
   }
 
   func deliver() {
-    let (woken, responses, hasRoom, runtime) = state.withLock { state in
-      defer { (state.receivers.woken, state.receivers.responses) = ([], []) }
-      return (state.receivers.woken, state.receivers.responses, state.hasRoom, state.runtime)
+    let (toWake, responses, hasCapacity, runtime) = state.withLock { state in
+      defer { (state.receivers.toWake, state.receivers.responses) = ([], []) }
+      return (state.receivers.toWake, state.receivers.responses, state.hasCapacity, state.runtime)
     }
     if !responses.isEmpty {
       runtime?.withEngine { engine, now in
         for (response, call) in responses { try? engine.respond(response, to: call, now: now) }
       }
     }
-    for readers in woken { readers.wake() }
-    if hasRoom, let runtime { serveRoom(runtime) }
+    for readers in toWake { readers.wake() }
+    if hasCapacity, let runtime { retryWaitingSends(runtime) }
   }
 
   /// Ends all current and future receivers and calls; queued messages can still be read.
   func end() {
-    room.end()
+    backpressure.end()
     change { state in
       state.hasEnded = true
       for call in state.calls.values { state.receivers.finish(call.answers) }
@@ -135,9 +137,9 @@ extension MessageRouter {
     for task in tasks { await task.value }
   }
 
-  private func serveRoom(_ runtime: NodeRuntime) {
-    state.withLock { $0.hasRoom = false }
-    for entry in runtime.withEngine(room.serve) { entry.promise.fulfil(()) }
+  private func retryWaitingSends(_ runtime: NodeRuntime) {
+    state.withLock { $0.hasCapacity = false }
+    for entry in runtime.withEngine(backpressure.retry) { entry.promise.fulfill(()) }
   }
 }
 
@@ -155,7 +157,7 @@ extension MessageRouter {
     return item
   }
 
-  func countSent(on topic: String) {
+  func recordSent(on topic: String) {
     topics?.record(topic) { $0.sent.add(1, now: MonotonicClock.now()) }
   }
 
@@ -175,13 +177,13 @@ extension MessageRouter {
   /// Registers a call to collect its outcomes.
   ///
   /// Must be called under the same hold of the engine's lock that started the call.
-  func expect(_ call: PendingCall, _ engine: inout Engine, now: Instant) {
+  func register(_ call: PendingCall, _ engine: inout Engine, now: Instant) {
     let responses = state.withLock { state in
       if state.hasEnded || call.members.isEmpty {
         call.answers.finish()
       } else {
         state.calls[call.id] = call
-        state.receivers.acceptHeldSends()
+        state.receivers.acceptQueuedSends()
       }
       defer { state.receivers.responses = [] }
       return state.receivers.responses

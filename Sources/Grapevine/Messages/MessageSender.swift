@@ -24,29 +24,29 @@ struct MessageSender: Sendable {
 
   /// Runs `body`, waiting in `lane` until the engine has capacity or `deadline` passes.
   func attempt<Value: Sendable>(
-    in lane: RoomQueue.Lane,
+    in lane: BackpressureQueue.Lane,
     until deadline: Instant,
     _ body: @escaping @Sendable (inout Engine, Instant) throws(MessageRefusal) -> Value
   ) async throws(NodeError) -> Value {
     guard !Task.isCancelled else { throw .cancelled(name) }
     guard !hub.isClosed else { throw .closed(name) }
     let outcome = Locked<Result<Value, MessageRefusal>>(.failure(.queued))
-    let attempt: RoomQueue.Entry.Attempt = { engine, now in
+    let attempt: BackpressureQueue.Entry.Attempt = { engine, now in
       let result = Result { () throws(MessageRefusal) in try body(&engine, now) }
       outcome.withLock { $0 = result }
       return if case .failure(.full) = result { false } else { true }
     }
-    let entry: RoomQueue.Entry? = runtime.withEngine { engine, now in
-      let room = hub.messages.room
-      guard !(room.count(in: lane) == 0 && attempt(&engine, now)), now < deadline else {
+    let entry: BackpressureQueue.Entry? = runtime.withEngine { engine, now in
+      let queue = hub.messages.backpressure
+      guard !(queue.count(in: lane) == 0 && attempt(&engine, now)), now < deadline else {
         return nil
       }
-      let entry = RoomQueue.Entry(attempt)
-      room.append(entry, to: lane)
+      let entry = BackpressureQueue.Entry(attempt)
+      queue.append(entry, to: lane)
       return entry
     }
     if let entry {
-      await Responder.Slot.lend { await loop.wait(for: entry.promise, until: deadline) }
+      await Responder.Slot.releasing { await loop.wait(for: entry.promise, until: deadline) }
       runtime.inspectEngine { _, _ in entry.withdraw() }
     }
     switch outcome.withLock({ $0 }) {
@@ -62,9 +62,9 @@ struct MessageSender: Sendable {
     _ call: IncomingCall,
     by handler: @escaping @Sendable (ClusterMessage) async throws -> [UInt8]
   ) async {
-    let rest = call.deadline.since(MonotonicClock.now())
-    guard rest > 0, !hub.isClosed else { return }
-    let response: CallResponse = await loop.run(atMost: .nanoseconds(rest)) {
+    let timeLeft = call.deadline.since(MonotonicClock.now())
+    guard timeLeft > 0, !hub.isClosed else { return }
+    let response: CallResponse = await loop.run(atMost: .nanoseconds(timeLeft)) {
       do {
         return .answer(try await handler(call.message))
       } catch {
@@ -73,9 +73,9 @@ struct MessageSender: Sendable {
     }
     guard !Task.isCancelled else { return hub.messages.respond(response, to: call) }
     guard MonotonicClock.now() < call.deadline else { return }
-    let (topic, asker) = (call.message.topic, call.message.sender.name)
+    let (topic, caller) = (call.message.topic, call.message.sender.name)
     try? await attempt(
-      in: .init(.response, topic: topic, recipients: [asker]),
+      in: .init(.response, topic: topic, recipients: [caller]),
       until: call.deadline
     ) {
       (engine, now) throws(MessageRefusal) in try engine.respond(response, to: call, now: now)

@@ -4,11 +4,11 @@ import GrapevineTransport
 // Drains a node's incoming calls and outgoing messages before it leaves.
 extension Node {
   /// How long the node waits for running handlers, and then for its last messages to arrive.
-  private static var finishLimit: Duration { .seconds(2) }
+  private static var finishTimeout: Duration { .seconds(2) }
   /// How long the node waits for a receiver to read the next accepted send.
   ///
   /// The drain period is used instead if it is longer.
-  private static var readLimit: Duration { .seconds(10) }
+  private static var readTimeout: Duration { .seconds(10) }
 
   /// Sets whether the node refuses new calls.
   func setRefusesCalls(_ refusesCalls: Bool) {
@@ -21,10 +21,10 @@ extension Node {
     setRefusesCalls(true)
     // Announce leaving, so that callers that select by key or role switch to other members.
     if !router.inspectReceivers(\.isIdle) { try? announceLeaving() }
-    await wait(atMost: Self.finishLimit) { router.inspectReceivers(\.isIdle) }
+    await wait(atMost: Self.finishTimeout) { router.inspectReceivers(\.isIdle) }
     router.changeReceivers { $0.refuseQueuedCalls() }
-    await finishAcceptedSends(readLimit: max(Self.readLimit, handOver))
-    await waitForDelivery(atMost: Self.finishLimit)
+    await finishAcceptedSends(timeout: max(Self.readTimeout, handOver))
+    await waitForDelivery(atMost: Self.finishTimeout)
   }
 
   /// Waits until all live members have acknowledged this node's messages, and returns whether they
@@ -41,17 +41,17 @@ extension Node {
   /// Cancels the handlers of `receive` and `answer`, and waits until they have returned.
   package func endHandlers() async { await hub.messages.endHandlers() }
 
-  private func finishAcceptedSends(readLimit: Duration) async {
+  private func finishAcceptedSends(timeout: Duration) async {
     let router = hub.messages
     guard router.inspectReceivers(\.unreadCount) > 0 else { return }
     while case let count = router.inspectReceivers(\.unreadCount), count > 0 {
-      await wait(atMost: readLimit) { router.inspectReceivers(\.unreadCount) < count }
+      await wait(atMost: timeout) { router.inspectReceivers(\.unreadCount) < count }
       guard router.inspectReceivers(\.unreadCount) < count else {
         let fix = "pass a longer handOver, read the topic until the node has left, or cancel it"
         return log.write(.warning, "leaving with unread sends", ["count": "\(count)", "fix": fix])
       }
     }
-    await wait(atMost: Self.finishLimit) { router.inspectReceivers(\.isIdle) }
+    await wait(atMost: Self.finishTimeout) { router.inspectReceivers(\.isIdle) }
   }
 
   /// Waits until `isDone` returns true, the node stops, the task is cancelled or `limit` expires.

@@ -79,7 +79,7 @@ extension Node {
   /// The node's message counters and buffer sizes; O(1).
   public var messageMetrics: ClusterMessage.Metrics {
     var metrics = runtime.inspectEngine { engine, _ in engine.messageMetrics }
-    hub.messages.count(into: &metrics)
+    hub.messages.fillCounters(in: &metrics)
     return metrics
   }
 

@@ -24,7 +24,7 @@ extension Node {
     try sender.attempt(on: topic) { (engine, now) throws(MessageRefusal) in
       try engine.broadcast(bytes, on: topic, now: now)
     }
-    hub.messages.countSent(on: topic)
+    hub.messages.recordSent(on: topic)
   }
 
   /// Broadcasts a message, and waits for capacity if the send queue is full.
@@ -37,11 +37,11 @@ extension Node {
     timeout: Duration
   ) async throws(NodeError) {
     let bytes = payload.payloadBytes
-    let lane = RoomQueue.Lane(.broadcast, topic: topic)
+    let lane = BackpressureQueue.Lane(.broadcast, topic: topic)
     try await sender.attempt(in: lane, until: MonotonicClock.now() + timeout) {
       (engine, now) throws(MessageRefusal) in try engine.broadcast(bytes, on: topic, now: now)
     }
-    hub.messages.countSent(on: topic)
+    hub.messages.recordSent(on: topic)
   }
 
   /// Sends a message to one member, and returns when a receiver on that member has accepted it.
@@ -108,25 +108,33 @@ extension Node {
   ) async throws(NodeError) -> Answers {
     let bytes = payload.payloadBytes
     let names = recipients.choose(from: runtime.members())
-    let end = MonotonicClock.now() + timeout
+    let deadline = MonotonicClock.now() + timeout
     let isNested = Responder.Slot.isHeld
-    let lane = RoomQueue.Lane(isNested ? .nestedCall : .call, topic: topic, recipients: names)
-    let call = try await sender.attempt(in: lane, until: whenFull == .wait ? end : .zero) {
+    let lane = BackpressureQueue.Lane(
+      isNested ? .nestedCall : .call,
+      topic: topic,
+      recipients: names
+    )
+    let call = try await sender.attempt(in: lane, until: whenFull == .wait ? deadline : .zero) {
       [router = hub.messages, watcherQueueByteLimit] (engine, now) throws(MessageRefusal) in
-      let begun = try engine.call(
+      let started = try engine.call(
         kind,
         bytes,
         on: topic,
         to: names,
-        deadline: end,
+        deadline: deadline,
         isNested: isNested,
         now: now
       )
-      let call = PendingCall(id: begun.id, members: begun.members, byteLimit: watcherQueueByteLimit)
-      router.expect(call, &engine, now: now)
+      let call = PendingCall(
+        id: started.id,
+        members: started.members,
+        byteLimit: watcherQueueByteLimit
+      )
+      router.register(call, &engine, now: now)
       return call
     }
-    hub.messages.countSent(on: topic)
+    hub.messages.recordSent(on: topic)
     return Answers(call, router: hub.messages)
   }
 }

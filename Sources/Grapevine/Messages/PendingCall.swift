@@ -34,14 +34,14 @@ final class PendingCall: Sendable {
 
   /// Waits for the next answer, or returns nil if the call has ended or the task is cancelled.
   func next() async -> ClusterMessage? {
-    let item = await Responder.Slot.lend { await answers.next() }
+    let item = await Responder.Slot.releasing { await answers.next() }
     state.withLock { $0.isInterrupted = item == nil && Task.isCancelled }
     guard case .element(let answer)? = item else { return nil }
     return answer
   }
 
   /// Records a member's outcome, and returns whether it was the last one outstanding.
-  func take(_ outcome: Result<ClusterMessage, ClusterMessage.Failure>) -> Bool {
+  func record(_ outcome: Result<ClusterMessage, ClusterMessage.Failure>) -> Bool {
     state.withLock { state in
       switch outcome {
       case .success(let answer):

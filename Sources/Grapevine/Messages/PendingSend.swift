@@ -12,7 +12,7 @@ final class PendingSend: Sendable {
 
   var isAccepted: Bool { state.withLock { $0.isAccepted } }
 
-  func hold() {
+  func retain() {
     state.withLock { $0.holderCount += 1 }
   }
 

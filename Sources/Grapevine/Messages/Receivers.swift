@@ -6,7 +6,7 @@ struct Receivers {
   private var listeners: [NameKey: [Listener]] = [:]
   private var responders: [NameKey: Responder] = [:]
   /// The listeners that have unaccepted sends.
-  private var holders = ObjectList<Listener>()
+  private var backloggedListeners = ObjectList<Listener>()
   /// The number of questions that are queued or being answered.
   var questionCount = 0
   /// Whether the node is leaving, and accepts no more calls.
@@ -14,7 +14,7 @@ struct Receivers {
   private(set) var unheardCount = 0
   private(set) var overflowCount = 0
   // Work to perform after unlocking.
-  var woken: [Waiters] = []
+  var toWake: [Waiters] = []
   var responses: [(response: CallResponse, call: IncomingCall)] = []
 
   /// Whether every call that the node has accepted is finished.
@@ -42,7 +42,7 @@ struct Receivers {
   }
 
   mutating func wake(_ readers: Waiters) {
-    if woken.last !== readers { woken.append(readers) }
+    if toWake.last !== readers { toWake.append(readers) }
   }
 
   mutating func finish(_ inbox: Inbox<some Sendable>) {
@@ -88,37 +88,39 @@ extension Receivers {
       // The sender gets a refusal, so this doesn't count as a missed message.
       return responses.append((listeners.isEmpty ? .noListener : .busy, send.call))
     }
-    for listener in full { listener.inbox.miss(1) }
+    for listener in full { listener.inbox.recordMissed(1) }
     for listener in listeners {
       if send != nil { acceptSends(of: listener, nodeIsCalling: nodeIsCalling) }
       wake(listener.inbox.readers)
     }
   }
 
-  mutating func miss(_ count: Int, on topic: String) {
+  mutating func recordMissed(_ count: Int, on topic: String) {
     for listener in listeners[NameKey(name: topic)] ?? [] {
-      listener.inbox.miss(count)
+      listener.inbox.recordMissed(count)
       wake(listener.inbox.readers)
     }
   }
 
   mutating func acceptSends(of listener: Listener, nodeIsCalling: Bool) {
-    responses += listener.takeAcknowledgements(nodeIsCalling: nodeIsCalling).map { (.taken, $0) }
-    if !listener.holdsSends {
-      holders.remove(listener)
-    } else if !holders.contains(listener) {
-      holders.append(listener)
+    responses += listener.drainAcknowledgements(nodeIsCalling: nodeIsCalling).map {
+      (.accepted, $0)
+    }
+    if !listener.hasUnacceptedSends {
+      backloggedListeners.remove(listener)
+    } else if !backloggedListeners.contains(listener) {
+      backloggedListeners.append(listener)
     }
   }
 
   /// Accepts queued sends when the node starts a call, since any busy receiver may be the caller.
-  mutating func acceptHeldSends() {
-    for listener in holders { acceptSends(of: listener, nodeIsCalling: true) }
+  mutating func acceptQueuedSends() {
+    for listener in backloggedListeners { acceptSends(of: listener, nodeIsCalling: true) }
   }
 
   /// Refuses the questions that no handler has started, and the sends that haven't been accepted.
   mutating func refuseQueuedCalls() {
-    for listener in holders { refuse(listener.dropHeldSends()) }
+    for listener in backloggedListeners { refuse(listener.dropUnacceptedSends()) }
     for responder in responders.values { refuseQuestions(of: responder) }
   }
 
@@ -139,18 +141,18 @@ extension Receivers {
   mutating func remove(_ listener: Listener, on topic: String) {
     let rest = listeners[NameKey(name: topic)]?.filter { $0 !== listener } ?? []
     listeners[NameKey(name: topic)] = rest.isEmpty ? nil : rest
-    holders.remove(listener)
-    refuse(listener.dropHeldSends())
+    backloggedListeners.remove(listener)
+    refuse(listener.dropUnacceptedSends())
     listener.inbox.removeAll()
     finish(listener.inbox)
   }
 
   /// Routes new questions to `responder`; the previous responder still answers its queued ones.
   mutating func add(_ responder: Responder, on topic: String) {
-    guard let former = responders.updateValue(responder, forKey: NameKey(name: topic)) else {
+    guard let previous = responders.updateValue(responder, forKey: NameKey(name: topic)) else {
       return
     }
-    finish(former.inbox)
+    finish(previous.inbox)
   }
 
   mutating func remove(_ responder: Responder, on topic: String) {
@@ -163,6 +165,6 @@ extension Receivers {
   mutating func finishAll() {
     for listener in listeners.values.joined() { finish(listener.inbox) }
     for responder in responders.values { finish(responder.inbox) }
-    (listeners, responders, holders) = ([:], [:], ObjectList())
+    (listeners, responders, backloggedListeners) = ([:], [:], ObjectList())
   }
 }

@@ -18,7 +18,7 @@ final class Responder: Sendable {
     static var isHeld: Bool { current?.state.withLock { !$0.hasEnded } ?? false }
 
     /// Releases the task's slot, if it has one, while `body` waits for other handlers.
-    static func lend<Value>(
+    static func releasing<Value>(
       isolation: isolated (any Actor)? = #isolation,
       _ body: () async -> Value
     ) async -> Value {
@@ -41,7 +41,7 @@ final class Responder: Sendable {
         let change = (state == (0, false) ? 1 : 0) - (wasActive ? 1 : 0)
         responder.counts.withLock { $0.active += change }
       }
-      responder.vacancies.wake()
+      responder.slotWaiters.wake()
     }
   }
 
@@ -49,7 +49,7 @@ final class Responder: Sendable {
   private let answerLimit: Int
   /// The number of handlers that have started, and how many of them aren't waiting for a call.
   private let counts = Locked((open: 0, active: 0))
-  private let vacancies = Waiters()
+  private let slotWaiters = Waiters()
 
   init(_ inbox: Inbox<IncomingCall>, answerLimit: Int) {
     self.inbox = inbox
@@ -60,7 +60,7 @@ final class Responder: Sendable {
   func serve(_ answer: @escaping @Sendable (IncomingCall) async -> Void) async {
     await withDiscardingTaskGroup { group in
       while true {
-        while !hasVacancy, !Task.isCancelled { await vacancies.wait { hasVacancy } }
+        while !hasFreeSlot, !Task.isCancelled { await slotWaiters.wait { hasFreeSlot } }
         guard case .element(let call)? = await inbox.next() else { return }
         counts.withLock { $0 = ($0.open + 1, $0.active + 1) }
         group.addTask { await Slot(self).run { await answer(call) } }
@@ -71,7 +71,7 @@ final class Responder: Sendable {
   /// Whether another handler may start.
   ///
   /// The number of handlers that wait for a call is also limited, to the capacity of the inbox.
-  private var hasVacancy: Bool {
+  private var hasFreeSlot: Bool {
     counts.withLock { $0.active < answerLimit && $0.open - $0.active < inbox.limit }
   }
 }

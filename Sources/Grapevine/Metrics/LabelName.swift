@@ -22,7 +22,7 @@ extension MetricFamily.Label {
   package static func constant(_ labels: KeyValuePairs<String, String>) -> [MetricFamily.Label] {
     var constant: [MetricFamily.Label] = []
     for (name, value) in labels {
-      var name = readable(name)
+      var name = sanitized(name)
       if LabelName(rawValue: name) != nil || name.hasPrefix("__") { name = "exported_" + name }
       constant.removeAll { $0.name == name }
       constant.append(MetricFamily.Label(name, value))
@@ -30,7 +30,7 @@ extension MetricFamily.Label {
     return constant
   }
 
-  private static func readable(_ name: String) -> String {
+  private static func sanitized(_ name: String) -> String {
     var bytes = name.utf8.map { byte in
       switch byte {
       case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),

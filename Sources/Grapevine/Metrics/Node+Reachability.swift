@@ -20,22 +20,24 @@ extension Node {
     of name: String,
     timeout: Duration = .seconds(2)
   ) async throws(NodeError) -> Reachability {
-    try hub.checkTakesPart(self.name)
+    try hub.checkActive(self.name)
     let event = try await hub.requests.firstEvent(from: runtime) {
       (engine, now) throws(NodeError) in
       // Try the untrimmed name first, as `member(named:)` does: older nodes don't trim their names.
-      let known = engine.version(of: name) == nil ? name.trimmed : name
-      guard engine.version(of: known) != nil, !known.hasSameBytes(as: engine.localID.name) else {
+      let memberName = engine.version(of: name) == nil ? name.trimmed : name
+      guard engine.version(of: memberName) != nil, !memberName.hasSameBytes(as: engine.localID.name)
+      else {
         throw .unknownMember(name)
       }
-      guard let ticket = engine.reach(known, deadline: now + timeout, now: now) else {
-        try hub.checkTakesPart(self.name)
+      guard let ticket = engine.checkReachability(memberName, deadline: now + timeout, now: now)
+      else {
+        try hub.checkActive(self.name)
         throw .busy(name)
       }
       return .reachability(ticket)
     }
-    guard case .reachFinished(_, let found)? = event else { throw .closed(self.name) }
-    return found
+    guard case .reachabilityChecked(_, let result)? = event else { throw .closed(self.name) }
+    return result
   }
 }
 

@@ -14,7 +14,7 @@ extension NodeMetrics {
     listNode(in: &list)
     listTraffic(in: &list)
     listMessages(in: &list)
-    listTrouble(in: &list)
+    listFailures(in: &list)
     listSealing(in: &list)
     listDetection(in: &list)
     listState(in: &list)
@@ -159,7 +159,7 @@ extension NodeMetrics {
     list.counter("grapevine_snapshots_total", "Snapshots applied.", counters.snapshotsIn)
   }
 
-  private func listTrouble(in list: inout FamilyList) {
+  private func listFailures(in list: inout FamilyList) {
     list.family("grapevine_drops_total", .counter, "Received messages dropped, by reason.") {
       for reason in GossipMetrics.DropReason.allCases {
         $0.add(counters.drops[reason], (.reason, reason.label))

@@ -129,7 +129,9 @@ extension Node {
   public var counters: GossipMetrics { runtime.inspectEngine { engine, _ in engine.metrics } }
 
   /// The resources that the engine currently holds on behalf of other members.
-  package var holdings: Holdings { runtime.inspectEngine { engine, _ in engine.holdings } }
+  package var holdings: ResourceUsage {
+    runtime.inspectEngine { engine, _ in engine.resourceUsage }
+  }
 
   /// The sockets' counters of non-fatal errors.
   package var transportMetrics: TransportMetrics { runtime.transportMetrics }

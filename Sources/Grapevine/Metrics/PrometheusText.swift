@@ -43,13 +43,13 @@ extension NodeMetrics {
     labels: KeyValuePairs<String, String> = [:]
   ) -> String {
     let counts = Dictionary(nodes.map { ($0.id.name, 1) }, uniquingKeysWith: +)
-    func title(_ node: NodeMetrics) -> String {
+    func nodeLabel(_ node: NodeMetrics) -> String {
       counts[node.id.name] == 1 ? node.id.name : "\(node.id.name)@\(node.address)"
     }
-    let last = Dictionary(nodes.indices.map { (title(nodes[$0]), $0) }) { $1 }
+    let lastIndex = Dictionary(nodes.indices.map { (nodeLabel(nodes[$0]), $0) }) { $1 }
     var page = PrometheusPage(labels)
-    for (index, node) in nodes.enumerated() where last[title(node)] == index {
-      page.write(node.families, of: title(node))
+    for (index, node) in nodes.enumerated() where lastIndex[nodeLabel(node)] == index {
+      page.write(node.families, of: nodeLabel(node))
     }
     return page.text
   }
@@ -60,7 +60,7 @@ private struct PrometheusPage {
   /// Each metric's header and samples, in order of first appearance.
   private var sections: [String] = []
   /// The index in `sections` for each metric name.
-  private var places: [String: Int] = [:]
+  private var sectionIndices: [String: Int] = [:]
   private let constantLabels: [MetricFamily.Label]
 
   init(_ labels: KeyValuePairs<String, String>) {
@@ -75,18 +75,18 @@ private struct PrometheusPage {
     var shared = constantLabels
     if let label { shared.append(label) }
     for family in families {
-      let place = place(of: family)
+      let index = sectionIndex(of: family)
       for sample in family.samples {
         let own = sample.labels.filter { label == nil || $0.name != label?.name }
-        sections[place] += Self.line(family.name, shared + own, sample.value)
+        sections[index] += Self.line(family.name, shared + own, sample.value)
       }
     }
   }
 
   /// Returns the index of the metric's section, creating it with its header if needed.
-  private mutating func place(of family: MetricFamily) -> Int {
-    if let place = places[family.name] { return place }
-    places[family.name] = sections.count
+  private mutating func sectionIndex(of family: MetricFamily) -> Int {
+    if let index = sectionIndices[family.name] { return index }
+    sectionIndices[family.name] = sections.count
     sections.append(
       "# HELP \(family.name) \(family.help)\n# TYPE \(family.name) \(family.kind.rawValue)\n"
     )
@@ -99,11 +99,11 @@ private struct PrometheusPage {
     _ value: Double
   ) -> String {
     let labels = labels.map { "\($0.name)=\"\(escaped($0.value))\"" }.joined(separator: ",")
-    return "\(name)\(labels.isEmpty ? "" : "{\(labels)}") \(number(value))\n"
+    return "\(name)\(labels.isEmpty ? "" : "{\(labels)}") \(formatted(value))\n"
   }
 
   /// Formats a value, omitting the decimal point for integers that a `Double` represents exactly.
-  private static func number(_ value: Double) -> String {
+  private static func formatted(_ value: Double) -> String {
     guard abs(value) < 0x1p53, value == value.rounded() else { return "\(value)" }
     return "\(Int(value))"
   }

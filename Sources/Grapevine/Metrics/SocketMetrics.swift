@@ -61,27 +61,27 @@ public struct SocketMetrics: Sendable, Hashable, Codable {
 
   init(_ metrics: TransportMetrics) {
     failedSends = [
-      .noRoom: metrics.sendsWithoutRoom,
+      .noRoom: metrics.sendsBufferFull,
       .noMemory: metrics.sendsWithoutMemory,
       .refused: metrics.sendsRefused,
       .noTunnel: metrics.sendsWithoutTunnel,
       .unreachable: metrics.sendsUnreachable,
       .tooLarge: metrics.sendsTooLarge,
       .forbidden: metrics.sendsForbidden,
-      .other: metrics.sendsFailedOtherwise + metrics.sendsAfterEnd,
+      .other: metrics.sendsFailedOtherwise + metrics.sendsAfterShutdown,
     ]
     truncatedReceives = metrics.receivesTruncated
     failedReceives = metrics.receivesFailed
     failedAccepts = metrics.acceptsFailed
     exhaustedAccepts = metrics.acceptsExhausted
     openedTunnels = metrics.tunnelsOpened
-    takenTunnels = metrics.tunnelsTaken
+    takenTunnels = metrics.tunnelsAccepted
     failedTunnels = metrics.tunnelsFailed
     refusedTunnels = [
       .unwanted: metrics.tunnelsUnwanted,
       .malformed: metrics.tunnelsMalformed,
-      .late: metrics.tunnelsLate,
-      .displaced: metrics.tunnelsDisplaced,
+      .late: metrics.tunnelsTimedOut,
+      .displaced: metrics.tunnelsEvicted,
     ]
   }
 }
@@ -93,19 +93,19 @@ extension SocketMetrics: CustomStringConvertible {
     let sends = SendFailure.allCases.compactMap { reason in
       failedSends[reason].flatMap { $0 > 0 ? "\(reason.rawValue) \($0)" : nil }
     }
-    var told = sends.isEmpty ? [] : ["failed sends: \(sends.joined(separator: ", "))"]
+    var parts = sends.isEmpty ? [] : ["failed sends: \(sends.joined(separator: ", "))"]
     let others = [
       ("truncated receives", truncatedReceives), ("failed receives", failedReceives),
       ("failed accepts", failedAccepts), ("accepts paused for lack of resources", exhaustedAccepts),
       ("failed connections for packets", failedTunnels),
     ]
-    for (text, count) in others where count > 0 { told.append("\(text): \(count)") }
+    for (text, count) in others where count > 0 { parts.append("\(text): \(count)") }
     let refusals = TunnelRefusal.allCases.compactMap { reason in
       refusedTunnels[reason].flatMap { $0 > 0 ? "\(reason.rawValue) \($0)" : nil }
     }
     if !refusals.isEmpty {
-      told.append("closed connections for packets: \(refusals.joined(separator: ", "))")
+      parts.append("closed connections for packets: \(refusals.joined(separator: ", "))")
     }
-    return told.isEmpty ? "no socket failures" : told.joined(separator: "; ")
+    return parts.isEmpty ? "no socket failures" : parts.joined(separator: "; ")
   }
 }

@@ -64,7 +64,7 @@ extension Node {
         } catch {
           throw NodeError(error)
         }
-        defer { board.noteChange() }
+        defer { board.recordChange() }
         do throws(StateError) {
           return state == .participant
             ? try engine.participate(weight: weight, now: now) : try engine.beginLeaving(now: now)

@@ -19,8 +19,8 @@ final class PeerBoard: Sendable {
     var delivery: Delivery?
     var observers = ObjectList<PeerSubscriber>()
     /// The snapshot that was last delivered to the observers.
-    var told: Snapshot?
-    var tellingThread: UInt?
+    var lastDelivered: Snapshot?
+    var notifyingThread: UInt?
     var isClosed = false
   }
 
@@ -28,21 +28,21 @@ final class PeerBoard: Sendable {
   private let waiters = Waiters()
   private let changes = Atomic<UInt64>(0)
   /// The change count at the last call of `wake`.
-  private let wokenChanges = Atomic<UInt64>(0)
+  private let changeCountAtWake = Atomic<UInt64>(0)
 
   /// Connects the board to its node; must be called before any observer is added.
   func start(runtime: NodeRuntime, thread: DeliveryThread) {
     let delivery = Delivery(
       thread: thread,
-      hasNews: { [weak self] in self?.hasNews ?? false },
-      tellNext: { [weak self] in self?.tellNext() ?? false }
+      hasPending: { [weak self] in self?.hasPendingUpdate ?? false },
+      deliverNext: { [weak self] in self?.notifyObservers() ?? false }
     )
     state.withLock { state in
       state.runtime = runtime
       state.delivery = delivery
     }
     let first = snapshot()
-    state.withLock { $0.told = first }
+    state.withLock { $0.lastDelivered = first }
   }
 
   /// The number of times that the peers have changed.
@@ -61,14 +61,16 @@ final class PeerBoard: Sendable {
   }
 
   /// Records a change of the peers; must be called under the engine's lock.
-  func noteChange() {
+  func recordChange() {
     changes.add(1, ordering: .acquiringAndReleasing)
   }
 
   /// Wakes observers and waiting tasks after a change; must be called with no lock held.
   func wake() {
     let count = changeCount
-    guard wokenChanges.exchange(count, ordering: .acquiringAndReleasing) != count else { return }
+    guard changeCountAtWake.exchange(count, ordering: .acquiringAndReleasing) != count else {
+      return
+    }
     state.withLock { $0.delivery }?.wake()
     waiters.wake()
   }
@@ -88,9 +90,9 @@ final class PeerBoard: Sendable {
   ///
   /// An observer may call this too, and doesn't wait for itself.
   func waitForObservers() {
-    let own = NativeThread.currentID
+    let currentThread = NativeThread.currentID
     state.wait { state in
-      state.tellingThread == nil || state.tellingThread == own ? () : nil
+      state.notifyingThread == nil || state.notifyingThread == currentThread ? () : nil
     }
   }
 }
@@ -99,10 +101,10 @@ final class PeerBoard: Sendable {
 
 /// A peer callback that stays registered until it returns false.
 final class PeerSubscriber: Sendable {
-  let tell: @Sendable ([Peer]) -> Bool
+  let notify: @Sendable ([Peer]) -> Bool
 
-  init(_ tell: @escaping @Sendable ([Peer]) -> Bool) {
-    self.tell = tell
+  init(_ notify: @escaping @Sendable ([Peer]) -> Bool) {
+    self.notify = notify
   }
 }
 
@@ -112,7 +114,7 @@ extension PeerBoard {
     state.withLock { state in
       guard !state.isClosed else { return }
       // The first observer is notified only of changes from now on.
-      if state.observers.isEmpty, state.tellingThread == nil { state.told = current }
+      if state.observers.isEmpty, state.notifyingThread == nil { state.lastDelivered = current }
       state.observers.append(observer)
     }
   }
@@ -123,27 +125,27 @@ extension PeerBoard {
 
   var observerCount: Int { state.withLock { $0.observers.count } }
 
-  private var hasNews: Bool {
+  private var hasPendingUpdate: Bool {
     state.withLock { state in
-      !state.isClosed && !state.observers.isEmpty && state.told?.changeCount != changeCount
+      !state.isClosed && !state.observers.isEmpty && state.lastDelivered?.changeCount != changeCount
     }
   }
 
   /// Calls all observers with the current peers, if they differ from the last delivered list.
-  private func tellNext() -> Bool {
-    guard hasNews else { return false }
+  private func notifyObservers() -> Bool {
+    guard hasPendingUpdate else { return false }
     let current = snapshot()
     let observers: [PeerSubscriber?] = state.withLock { state in
-      defer { state.told = current }
-      guard !state.isClosed, state.told?.peers != current.peers else { return [] }
-      state.tellingThread = NativeThread.currentID
-      return state.observers.places
+      defer { state.lastDelivered = current }
+      guard !state.isClosed, state.lastDelivered?.peers != current.peers else { return [] }
+      state.notifyingThread = NativeThread.currentID
+      return state.observers.slots
     }
     guard !observers.isEmpty else { return true }
-    defer { state.withLockNotifying { $0.tellingThread = nil } }
+    defer { state.withLockNotifying { $0.notifyingThread = nil } }
     for case let observer? in observers {
-      let isWanted = state.withLock { $0.observers.contains(observer) }
-      guard isWanted, !observer.tell(current.peers) else { continue }
+      let isRegistered = state.withLock { $0.observers.contains(observer) }
+      guard isRegistered, !observer.notify(current.peers) else { continue }
       remove(observer)
     }
     return true

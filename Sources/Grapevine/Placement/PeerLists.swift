@@ -14,7 +14,7 @@ public struct PeerLists: AsyncSequence, Sendable {
     self.node = node
   }
 
-  private var haveEnded: Bool { hub.endReason(node) != nil }
+  private var hasEnded: Bool { hub.endReason(node) != nil }
 
   /// Creates an iterator that starts with the current list.
   public func makeAsyncIterator() -> Iterator {
@@ -34,10 +34,10 @@ public struct PeerLists: AsyncSequence, Sendable {
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async -> [Peer]? {
-      while !Task.isCancelled, !lists.haveEnded {
+      while !Task.isCancelled, !lists.hasEnded {
         let current = lists.board.snapshot()
         // If the node ended in the meantime, its snapshot is empty although the peers still exist.
-        guard !lists.haveEnded else { return nil }
+        guard !lists.hasEnded else { return nil }
         if current.peers != last {
           last = current.peers
           return current.peers

@@ -34,10 +34,10 @@ public final class ParticipantObserver: PeerObserver {
 
   /// Forwards the list if its participants differ from those of the previous list.
   public func peersChanged(_ peers: [Peer]) -> Bool {
-    let present = peers.filter { $0.state == .participant }
+    let current = peers.filter { $0.state == .participant }
     let isNew = participants.withLock { previous in
-      defer { previous = present }
-      return previous != present
+      defer { previous = current }
+      return previous != current
     }
     return isNew ? next.peersChanged(peers) : true
   }

@@ -20,7 +20,7 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
   private let board: PeerBoard
   private let state: Locked<State>
   /// The lock that one caller holds while it recomputes the placement, so that others wait.
-  private let computing = Locked(())
+  private let refreshLock = Locked(())
 
   init(_ sharder: sending Algorithm, board: PeerBoard) {
     self.board = board
@@ -80,7 +80,7 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
 
   private func refresh() {
     guard isStale else { return }
-    computing.withLock { _ in
+    refreshLock.withLock { _ in
       guard isStale else { return }
       let latest = board.snapshot()
       var sharder = state.withLock { $0.sharder }

@@ -19,17 +19,17 @@ extension EngineDriver: EventLoopClient {
         throw error
       }
       state.withLock { $0.clientID = id }
-      return turn(&table, in: context) { $0.feed { _, _ in } }
+      return runLockedTurn(&table, in: context) { $0.feed { _, _ in } }
     }
     delegate?.deliver()
   }
 
   func ready(_ source: UInt64, _ readiness: Readiness, in context: EventLoop.Context) {
-    work(in: context) { turn in
+    runTurn(in: context) { turn in
       switch EventSource(rawValue: source) {
       case .datagrams:
         guard turn.receiveDatagrams() == 0 else { break }
-        turn.noteFailure(of: .datagrams, nil)
+        turn.recordFailure(of: .datagrams, nil)
       case .listener: turn.acceptStreams()
       case .stream(let id): turn.handleStream(id, readiness)
       case .outboundTunnel(let number): turn.handleOutboundTunnel(number, readiness)
@@ -39,7 +39,7 @@ extension EngineDriver: EventLoopClient {
   }
 
   func deadlineReached(in context: EventLoop.Context) {
-    work(in: context) { turn in
+    runTurn(in: context) { turn in
       // Read queued packets first, so that a busy loop doesn't mistake its own delay for silent
       // peers.
       if isLate { turn.receiveWaitingDatagrams() }
@@ -49,12 +49,12 @@ extension EngineDriver: EventLoopClient {
       turn.restoreSockets(at: now)
       turn.expireStreams(at: now)
       turn.expireTunnels(at: now)
-      turn.keepAddress(at: now)
+      turn.refreshAddress(at: now)
     }
   }
 
   func poked(in context: EventLoop.Context) {
-    work(in: context) { _ in }
+    runTurn(in: context) { _ in }
   }
 
   func detach(from context: EventLoop.Context) {
@@ -82,21 +82,21 @@ extension EngineDriver {
   /// Whether the loop is so far past the engine's deadline that packets may have queued up
   /// meanwhile.
   private var isLate: Bool {
-    state.withLock { MonotonicClock.now().since($0.knownDeadline) >= Self.lateness }
+    state.withLock { MonotonicClock.now().since($0.scheduledDeadline) >= Self.latenessThreshold }
   }
 
   /// Ten milliseconds in nanoseconds, shorter than any timeout that treats silence as a failure.
-  private static let lateness: UInt64 = 10_000_000
+  private static let latenessThreshold: UInt64 = 10_000_000
 
-  private func work(in context: EventLoop.Context, _ body: (inout LoopTurn) -> Void) {
+  private func runTurn(in context: EventLoop.Context, _ body: (inout LoopTurn) -> Void) {
     let delegate = table.withLock { table in
-      table.sockets == nil ? nil : turn(&table, in: context, body)
+      table.sockets == nil ? nil : runLockedTurn(&table, in: context, body)
     }
     delegate?.deliver()
   }
 
   /// Runs `body` and its follow-up work; returns the delegate if it has events to deliver.
-  private func turn(
+  private func runLockedTurn(
     _ table: inout StreamTable,
     in context: EventLoop.Context,
     _ body: (inout LoopTurn) -> Void
@@ -104,7 +104,7 @@ extension EngineDriver {
     // Move the table in and out: a copy would trigger copy-on-write of its dictionaries.
     var turn = LoopTurn(self, context, consume table)
     body(&turn)
-    turn.settle()
+    turn.finishTurn()
     table = turn.table
     return turn.delegate
   }

@@ -22,7 +22,7 @@ final class EngineDriver: Sendable {
     engine: Engine,
     sockets: PortPair,
     advertised: Endpoint,
-    addressKeeper: AddressKeeper?,
+    addressSelector: AddressSelector?,
     tunnels: TunnelLimits?,
     delegate: (any NodeRuntimeDelegate)?,
     sendLoss: SendLoss?,
@@ -39,7 +39,7 @@ final class EngineDriver: Sendable {
       StreamTable(
         sockets: sockets,
         TunnelTable(limits: limits, advertised: advertised),
-        addressKeeper
+        addressSelector
       )
     )
     self.streamTimeout = streamTimeout
@@ -58,11 +58,11 @@ extension EngineDriver {
     on loop: EventLoop,
     _ body: (inout Engine, Instant) throws(Failure) -> Result
   ) throws(Failure) -> Result {
-    var outcome = Outcome()
-    defer { carryOut(&outcome, on: loop) }
+    var work = PendingWork()
+    defer { perform(&work, on: loop) }
     return try state.withLock { (state) throws(Failure) -> Result in
       let now = MonotonicClock.now()
-      defer { outcome = state.pull(at: now, on: loop) }
+      defer { work = state.drainOutputs(at: now, on: loop) }
       return try body(&state.engine, now)
     }
   }
@@ -95,21 +95,21 @@ extension EngineDriver {
   }
 
   /// Sends packets, wakes the loop and delivers events; call this outside the engine's lock.
-  private func carryOut(_ outcome: inout Outcome, on loop: EventLoop) {
+  private func perform(_ work: inout PendingWork, on loop: EventLoop) {
     while true {
-      if let poke = outcome.poke { loop.poke(poke) }
-      if let outbox = outcome.outbox, outbox.count > 0, send(outbox, through: outcome.socket),
-        let client = outcome.client
+      if let client = work.clientToWake { loop.poke(client) }
+      if let outbox = work.outbox, outbox.count > 0, send(outbox, through: work.socket),
+        let client = work.client
       {
         loop.poke(client)
       }
       // Release the socket first: a callback in `deliver` may close the node and rebind its port.
-      outcome.socket = nil
-      outcome.delegate?.deliver()
-      guard let outbox = outcome.outbox else { return }
-      loop.giveBack(outbox)
-      guard outcome.isUnfinished else { return }
-      outcome = state.withLock { $0.pull(at: MonotonicClock.now(), on: loop) }
+      work.socket = nil
+      work.delegate?.deliver()
+      guard let outbox = work.outbox else { return }
+      loop.releaseOutbox(outbox)
+      guard work.hasMorePackets else { return }
+      work = state.withLock { $0.drainOutputs(at: MonotonicClock.now(), on: loop) }
     }
   }
 
@@ -122,20 +122,20 @@ extension EngineDriver {
         outbox.removeAll()
         return false
       }
-      return leave(outbox, in: mailbox)
+      return enqueue(outbox, in: mailbox)
     }
     var failures = TransportMetrics()
     outbox.send(through: socket, counting: &failures)
     guard failures != TransportMetrics() else { return false }
-    metrics.withLock { $0.addSends(of: failures) }
+    metrics.withLock { $0.addSendFailures(of: failures) }
     return false
   }
 
   /// Moves the outbox's packets to the mailbox; returns whether the loop must be woken.
-  private func leave(_ outbox: DatagramOutbox, in mailbox: TunnelMailbox) -> Bool {
+  private func enqueue(_ outbox: DatagramOutbox, in mailbox: TunnelMailbox) -> Bool {
     let (wasEmpty, dropped) = mailbox.put(outbox)
     outbox.removeAll()
-    if dropped > 0 { metrics.withLock { $0.sendsWithoutRoom += dropped } }
+    if dropped > 0 { metrics.withLock { $0.sendsBufferFull += dropped } }
     return wasEmpty
   }
 }

@@ -8,24 +8,24 @@ extension LoopTurn {
   /// The number of consecutive failed or empty reads after which a socket is deregistered.
   private static let failureLimit = 16
   /// The minimum time between two attempts to restore a socket.
-  private static let attemptPause = Duration.seconds(1)
+  private static let retryInterval = Duration.seconds(1)
 
   /// Records that a ready socket returned an error, or no data if `error` is nil.
   ///
   /// A healthy socket can fail occasionally, for example on an aborted connection, so its outage
   /// begins only after `failureLimit` failures in a row.
-  mutating func noteFailure(of role: SocketOutages.Role, _ error: SystemError?) {
+  mutating func recordFailure(of role: SocketOutages.Role, _ error: SystemError?) {
     guard let sockets = table.sockets else { return }
     if error != nil { countFailure(of: role) }
     table.outages[role].failureCount += 1
-    let isSound =
+    let isHealthy =
       switch role {
-      case .datagrams: sockets.datagrams?.isSound ?? true
-      case .listener: sockets.listener.isSound
+      case .datagrams: sockets.datagrams?.isUsable ?? true
+      case .listener: sockets.listener.isUsable
       }
-    guard !isSound || table.outages[role].failureCount >= Self.failureLimit else { return }
-    let nothing = SystemError(code: ESHUTDOWN, operation: "recvmmsg")
-    beginOutage(of: role, error ?? nothing)
+    guard !isHealthy || table.outages[role].failureCount >= Self.failureLimit else { return }
+    let shutdownError = SystemError(code: ESHUTDOWN, operation: "recvmmsg")
+    beginOutage(of: role, error ?? shutdownError)
   }
 
   private func countFailure(of role: SocketOutages.Role) {
@@ -56,7 +56,7 @@ extension LoopTurn {
 
   /// Tries to restore each failed socket whose retry is due.
   mutating func restoreSockets(at now: Instant) {
-    noteSendsAfterEnd()
+    checkForSendShutdown()
     for role in [SocketOutages.Role.datagrams, .listener]
     where table.outages[role].nextAttempt <= now {
       restore(role, at: now)
@@ -68,45 +68,45 @@ extension LoopTurn {
   /// If a socket is shut down only for sending, or destroyed during a send, only the sender sees
   /// the error. The current socket may still be healthy: a destroyed socket keeps working if the
   /// user chose its port, and the failed send may have used a socket that has since been replaced.
-  private mutating func noteSendsAfterEnd() {
-    let count = driver.metrics.withLock { $0.sendsAfterEnd }
-    guard count > table.outages.knownSendsAfterEnd else { return }
-    table.outages.knownSendsAfterEnd = count
-    guard table.sockets?.datagrams?.isSound == false else { return }
+  private mutating func checkForSendShutdown() {
+    let count = driver.metrics.withLock { $0.sendsAfterShutdown }
+    guard count > table.outages.lastShutdownSendCount else { return }
+    table.outages.lastShutdownSendCount = count
+    guard table.sockets?.datagrams?.isUsable == false else { return }
     let error = SystemError(code: EPIPE, operation: "sendmmsg")
     beginOutage(of: .datagrams, error)
   }
 
   private mutating func restore(_ role: SocketOutages.Role, at now: Instant) {
     guard let sockets = table.sockets, let client = table.registrations?.client else { return }
-    table.outages[role].earliestAttempt = now + Self.attemptPause
+    table.outages[role].earliestAttempt = now + Self.retryInterval
     table.outages[role].nextAttempt = .never
-    var obstacle: SystemError?
+    var retryError: SystemError?
     do throws(SystemError) {
       switch role {
       case .datagrams: try restoreDatagrams(sockets, client)
       case .listener: try restoreListener(sockets, client)
       }
     } catch {
-      obstacle = error
+      retryError = error
       countFailure(of: role)
-      table.outages[role].nextAttempt = now + Self.attemptPause
+      table.outages[role].nextAttempt = now + Self.retryInterval
     }
-    tell(role, sockets.endpoint, obstacle)
+    reportOutage(role, sockets.endpoint, retryError)
   }
 
   /// Notifies the delegate of a socket's failure, once per outage, and of its recovery.
-  private mutating func tell(
+  private mutating func reportOutage(
     _ role: SocketOutages.Role,
     _ endpoint: Endpoint,
-    _ obstacle: SystemError?
+    _ retryError: SystemError?
   ) {
     let delegate = driver.state.withLock { $0.delegate }
     let name = "\(role == .datagrams ? "UDP" : "TCP") \(endpoint)"
     if let error = table.outages[role].error.take() {
-      delegate?.socketFailed(name, error, obstacle: obstacle)
+      delegate?.socketFailed(name, error, retryError: retryError)
     }
-    if obstacle == nil { delegate?.socketRecovered(name) }
+    if retryError == nil { delegate?.socketRecovered(name) }
   }
 
   /// Registers the UDP socket again, replacing it if it is broken; throws if reading still fails.
@@ -115,8 +115,8 @@ extension LoopTurn {
     _ client: ClientID
   ) throws(SystemError) {
     guard let old = sockets.datagrams else { return }
-    let isUsable = old.isSound
-    let socket = isUsable ? old : try DatagramSocket(bind: old.boundEndpoint, inPlaceOf: old)
+    let isUsable = old.isUsable
+    let socket = isUsable ? old : try DatagramSocket(bind: old.boundEndpoint, replacing: old)
     try context.inbox.receive(from: socket)
     let source = EventSource.datagrams.rawValue
     table.registrations?.datagrams =
@@ -128,7 +128,7 @@ extension LoopTurn {
         if state.socket != nil { state.socket = socket }
       }
     }
-    takeDatagrams()
+    handleDatagrams()
   }
 
   /// Registers the listener again, reopening it if it is broken; throws if accepting still fails.
@@ -137,7 +137,7 @@ extension LoopTurn {
     _ client: ClientID
   ) throws(SystemError) {
     let old = sockets.listener
-    let listener = old.isSound ? old : try old.reopened()
+    let listener = old.isUsable ? old : try old.reopened()
     let accepted = try listener.accept()
     let source = EventSource.listener.rawValue
     table.registrations?.listener =
@@ -145,6 +145,6 @@ extension LoopTurn {
     table.outages[.listener].failureCount = 0
     table.sockets = PortPair(datagrams: table.sockets?.datagrams, listener: listener)
     guard let accepted else { return }
-    take(accepted.connection, from: accepted.source)
+    handleAccepted(accepted.connection, from: accepted.source)
   }
 }

@@ -4,15 +4,15 @@ internal import GrapevineTransport
 // Encrypts and decrypts traffic between the engine and the sockets of a node that has keys.
 extension LoopTurn {
   /// Decrypts the packets in the inbox, and feeds the accepted ones to the engine.
-  mutating func feedOpened(_ inbox: DatagramInbox, _ sealing: NodeSealing) {
+  mutating func openAndFeed(_ inbox: DatagramInbox, _ sealing: NodeSealing) {
     table.opener.open(inbox, sealing)
     let opener = table.opener
     guard !opener.packets.isEmpty else { return }
     feed { engine, now in
       for packet in opener.packets {
         guard let source = inbox.source(at: packet.index) else { continue }
-        if let range = packet.opened {
-          engine.receive(opener.plain.span.extracting(range), from: source, now: now)
+        if let range = packet.plaintextRange {
+          engine.receive(opener.plaintext.span.extracting(range), from: source, now: now)
         } else {
           inbox.withDatagram(at: packet.index) { engine.receive($0, from: source, now: now) }
         }
@@ -21,7 +21,7 @@ extension LoopTurn {
   }
 
   /// Enqueues the engine's bytes on a stream, encrypting them if the node has keys.
-  mutating func queue(_ bytes: [UInt8], on stream: OpenStream) {
+  mutating func send(_ bytes: [UInt8], on stream: OpenStream) {
     guard let sealing = driver.sealing else {
       enqueue([bytes], on: stream)
       return
@@ -34,7 +34,7 @@ extension LoopTurn {
   }
 
   /// Decrypts bytes received on a stream, and feeds the plaintext to the engine.
-  mutating func feedOpened(_ bytes: Span<UInt8>, on stream: OpenStream, _ sealing: NodeSealing) {
+  mutating func openAndFeed(_ bytes: Span<UInt8>, on stream: OpenStream, _ sealing: NodeSealing) {
     var plain: [UInt8] = []
     var answers: [[UInt8]] = []
     do throws(SealFault) {
@@ -51,19 +51,19 @@ extension LoopTurn {
       return
     }
     enqueue(answers, on: stream)
-    guard stream.end == .none, !plain.isEmpty else { return }
+    guard stream.shutdown == .none, !plain.isEmpty else { return }
     feed(plain.span, on: stream)
   }
 
-  private mutating func enqueue(_ pieces: [[UInt8]], on stream: OpenStream) {
-    guard !pieces.isEmpty else { return }
-    for piece in pieces { stream.connection.enqueue(piece) }
-    table.noteUnflushed(stream)
+  private mutating func enqueue(_ chunks: [[UInt8]], on stream: OpenStream) {
+    guard !chunks.isEmpty else { return }
+    for chunk in chunks { stream.connection.enqueue(chunk) }
+    table.markUnflushed(stream)
   }
 
   /// Resets a stream after an encryption fault, without revealing the reason to the peer.
   private mutating func refuse(_ stream: OpenStream, _ fault: SealFault, _ sealing: NodeSealing) {
-    sealing.noteRefused(.stream, fault)
+    sealing.recordRefusal(.stream, fault)
     stream.connection.resetOnClose()
     close(stream, .reset)
   }

@@ -7,7 +7,7 @@ extension LoopTurn {
   private static let acceptLimit = 16
   /// How long to suspend accepting when descriptors run out; connections wait in the listen
   /// backlog.
-  private static let acceptPause = Duration.milliseconds(100)
+  private static let acceptRetryDelay = Duration.milliseconds(100)
 
   mutating func acceptStreams() {
     guard let sockets = table.sockets else { return }
@@ -16,39 +16,39 @@ extension LoopTurn {
         let accepted = try sockets.listener.accept()
         table.outages[.listener].failureCount = 0
         guard let accepted else { return }
-        take(accepted.connection, from: accepted.source)
+        handleAccepted(accepted.connection, from: accepted.source)
       } catch {
         // When descriptors run out, a shut-down listener reports exhaustion too, so check its
         // health.
-        guard error.isExhaustion, sockets.listener.isSound else {
-          noteFailure(of: .listener, error)
+        guard error.isExhaustion, sockets.listener.isUsable else {
+          recordFailure(of: .listener, error)
           guard table.registrations?.listener != nil else { return }
           continue
         }
-        pauseAccepting()
+        suspendAccepting()
         return
       }
     }
   }
 
   /// Passes a new connection to the engine, unless it must first be identified by its first bytes.
-  mutating func take(_ connection: StreamConnection, from source: Endpoint) {
+  mutating func handleAccepted(_ connection: StreamConnection, from source: Endpoint) {
     if driver.mailbox == nil, table.statusServer == nil {
       adopt(connection, from: source)
     } else {
-      hold(connection, from: source)
+      awaitFirstBytes(connection, from: source)
     }
   }
 
   mutating func resumeAccepting(at now: Instant) {
-    guard let resumption = table.acceptResumption, resumption <= now else { return }
-    table.acceptResumption = nil
+    guard let resumeTime = table.acceptResumeTime, resumeTime <= now else { return }
+    table.acceptResumeTime = nil
     setAccepting([.readable])
   }
 
-  private mutating func pauseAccepting() {
+  private mutating func suspendAccepting() {
     driver.metrics.withLock { $0.acceptsExhausted += 1 }
-    table.acceptResumption = MonotonicClock.now() + Self.acceptPause
+    table.acceptResumeTime = MonotonicClock.now() + Self.acceptRetryDelay
     setAccepting([])
   }
 
@@ -61,7 +61,7 @@ extension LoopTurn {
   mutating func adopt(
     _ connection: StreamConnection,
     from source: Endpoint,
-    saying bytes: Span<UInt8>? = nil
+    initialBytes bytes: Span<UInt8>? = nil
   ) {
     var accepted: StreamID?
     feed { engine, now in
@@ -70,7 +70,7 @@ extension LoopTurn {
     guard let id = accepted else { return }
     add(connection, as: id, isConnecting: false)
     guard let bytes, let stream = table.streams[id] else { return }
-    take(bytes, on: stream)
+    receive(bytes, on: stream)
   }
 }
 
@@ -81,20 +81,20 @@ extension LoopTurn {
     case .open(let id, let endpoint): open(id, endpoint)
     case .send(let id, let bytes):
       guard let stream = table.streams[id] else { return }
-      queue(bytes, on: stream)
+      send(bytes, on: stream)
     case .finish(let id):
       guard let stream = table.streams[id] else { return }
-      stream.end = .draining
+      stream.shutdown = .draining
       stream.expiry = MonotonicClock.now() + driver.streamTimeout
       table.finishingCount += 1
-      table.noteUnflushed(stream)
+      table.markUnflushed(stream)
     case .abort(let id):
       guard let stream = table.streams[id] else { return }
       stream.connection.resetOnClose()
       remove(stream)
-    case .keep(let id):
+    case .keepOpen(let id):
       guard let stream = table.streams[id] else { return }
-      stream.share = DescriptorShare.take()
+      stream.share = DescriptorPermit.acquire()
       guard stream.share == nil else { return }
       stream.connection.resetOnClose()
       close(stream, .exhausted)
@@ -110,7 +110,7 @@ extension LoopTurn {
       let connection = try sockets.connect(to: endpoint)
       add(connection, as: id, isConnecting: true)
     } catch {
-      report(id, StreamClosure(error))
+      reportClosed(id, StreamClosure(error))
     }
   }
 
@@ -128,11 +128,11 @@ extension LoopTurn {
         isConnecting: isConnecting
       )
     } catch {
-      report(id, StreamClosure(error))
+      reportClosed(id, StreamClosure(error))
     }
   }
 
-  private mutating func report(_ id: StreamID, _ closure: StreamClosure) {
+  private mutating func reportClosed(_ id: StreamID, _ closure: StreamClosure) {
     feed { engine, now in engine.streamClosed(id, closure, now: now) }
   }
 
@@ -140,14 +140,14 @@ extension LoopTurn {
   /// stream.
   mutating func close(_ stream: OpenStream, _ closure: StreamClosure) {
     remove(stream)
-    guard stream.end == .none else { return }
-    report(stream.id, closure)
+    guard stream.shutdown == .none else { return }
+    reportClosed(stream.id, closure)
   }
 
   private mutating func remove(_ stream: OpenStream) {
     context.deregister(stream.connection, stream.registration)
     table.streams[stream.id] = nil
-    if stream.end != .none { table.finishingCount -= 1 }
+    if stream.shutdown != .none { table.finishingCount -= 1 }
   }
 }
 
@@ -159,7 +159,7 @@ extension LoopTurn {
       finishConnecting(stream)
       return
     }
-    if readiness.contains(.writable) { table.noteUnflushed(stream) }
+    if readiness.contains(.writable) { table.markUnflushed(stream) }
     guard readiness.contains(.readable) || readiness.contains(.failed) else { return }
     read(stream)
   }
@@ -172,9 +172,9 @@ extension LoopTurn {
       return
     }
     stream.isConnecting = false
-    table.noteUnflushed(stream)
-    guard stream.end == .none else { return }
-    noteConnected(stream.connection)
+    table.markUnflushed(stream)
+    guard stream.shutdown == .none else { return }
+    adoptLocalAddress(of: stream.connection)
     let port = stream.connection.localPort ?? 0
     feed { engine, now in engine.streamOpened(stream.id, from: port, now: now) }
   }
@@ -184,14 +184,16 @@ extension LoopTurn {
     let buffer = context.streamBuffer
     do {
       switch try stream.connection.read(into: buffer) {
-      case .nothing: break
+      case .wouldBlock: break
       case .ended:
         close(stream, stream.writeError.map { StreamClosure($0) } ?? .ended)
       case .bytes(let count):
-        guard stream.end == .none || stream.seal.isHolding, let start = buffer.baseAddress else {
+        guard stream.shutdown == .none || stream.seal.hasPendingFrames,
+          let start = buffer.baseAddress
+        else {
           return
         }
-        take(Span(_unsafeStart: UnsafePointer(start), count: count), on: stream)
+        receive(Span(_unsafeStart: UnsafePointer(start), count: count), on: stream)
       }
     } catch {
       close(stream, StreamClosure(stream.writeError ?? error))
@@ -199,9 +201,9 @@ extension LoopTurn {
   }
 
   /// Handles bytes read from a stream: rejects tunnels, decrypts, and feeds the engine.
-  private mutating func take(_ bytes: Span<UInt8>, on stream: OpenStream) {
-    if !stream.hasSaid {
-      stream.hasSaid = true
+  private mutating func receive(_ bytes: Span<UInt8>, on stream: OpenStream) {
+    if !stream.hasReceivedBytes {
+      stream.hasReceivedBytes = true
       // This node sends packets over UDP, so it rejects inbound tunnels.
       guard stream.seal.isOpener || bytes[0] != TunnelFormat.magic else {
         driver.metrics.withLock { $0.tunnelsUnwanted += 1 }
@@ -211,7 +213,7 @@ extension LoopTurn {
       }
     }
     if let sealing = driver.sealing {
-      feedOpened(bytes, on: stream, sealing)
+      openAndFeed(bytes, on: stream, sealing)
       return
     }
     feed(bytes, on: stream)
@@ -219,7 +221,7 @@ extension LoopTurn {
 
   /// Feeds a stream's plaintext to the engine.
   mutating func feed(_ plain: Span<UInt8>, on stream: OpenStream) {
-    noteFirstWords(plain, on: stream)
+    inspectFirstBytes(plain, on: stream)
     feed { engine, now in engine.streamReceived(stream.id, plain, now: now) }
   }
 
@@ -249,20 +251,20 @@ extension LoopTurn {
     } else {
       stream.connection.discardQueue()
     }
-    if stream.end == .none {
-      let said = stream.seal.noteWritten(written)
-      if said > 0 {
-        feed { engine, now in engine.streamWrote(stream.id, said, now: now) }
+    if stream.shutdown == .none {
+      let plainCount = stream.seal.recordWritten(written)
+      if plainCount > 0 {
+        feed { engine, now in engine.streamWrote(stream.id, plainCount, now: now) }
       }
     } else {
-      proceedWithEnd(stream, hasWritten: written > 0)
+      continueShutdown(stream, hasWritten: written > 0)
     }
     guard table.streams[stream.id] != nil else { return }
-    watch(stream.connection, stream.registration, &stream.interest)
+    updateInterest(stream.connection, stream.registration, &stream.interest)
   }
 
   /// Updates a connection's poll interest: always readable, and writable while bytes are queued.
-  func watch(
+  func updateInterest(
     _ connection: StreamConnection,
     _ registration: RegistrationID,
     _ interest: inout Interest
@@ -279,13 +281,13 @@ extension LoopTurn {
   /// The maximum number of finished streams that may be flushing or waiting for the peer to close.
   private static let finishingLimit = 64
 
-  private mutating func proceedWithEnd(_ stream: OpenStream, hasWritten: Bool) {
-    guard stream.connection.queuedByteCount == 0, !stream.seal.isHolding else {
+  private mutating func continueShutdown(_ stream: OpenStream, hasWritten: Bool) {
+    guard stream.connection.queuedByteCount == 0, !stream.seal.hasPendingFrames else {
       if hasWritten { stream.expiry = MonotonicClock.now() + driver.streamTimeout }
       return
     }
-    guard stream.end == .draining else { return }
-    stream.end = .awaitingPeer
+    guard stream.shutdown == .draining else { return }
+    stream.shutdown = .awaitingPeer
     stream.expiry = MonotonicClock.now() + driver.streamTimeout
     do {
       try stream.connection.shutdownSending()
@@ -298,7 +300,7 @@ extension LoopTurn {
   /// Drops finished streams while there are more than `finishingLimit`, even if they have unsent
   /// bytes.
   private mutating func limitFinishing() {
-    while table.finishingCount > Self.finishingLimit, let stream = table.idlestFinished {
+    while table.finishingCount > Self.finishingLimit, let stream = table.finishedStreamToEvict {
       // Reset the connection, or the kernel would keep buffering a message that can never complete.
       if stream.connection.queuedByteCount > 0 { stream.connection.resetOnClose() }
       remove(stream)

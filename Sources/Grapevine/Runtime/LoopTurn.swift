@@ -27,29 +27,29 @@ extension LoopTurn {
   /// `finishTurn`.
   mutating func feed(_ body: (inout Engine, Instant) -> Void) {
     var isFed = false
-    var isUnfinished = true
-    while isUnfinished {
-      let outcome = driver.state.withLock { state -> EngineDriver.Outcome in
-        guard state.isRunning else { return EngineDriver.Outcome() }
+    var hasMorePackets = true
+    while hasMorePackets {
+      let work = driver.state.withLock { state -> EngineDriver.PendingWork in
+        guard state.isRunning else { return EngineDriver.PendingWork() }
         let now = MonotonicClock.now()
         if !isFed { body(&state.engine, now) }
-        return state.pull(into: context.outbox, at: now)
+        return state.drainOutputs(into: context.outbox, at: now)
       }
       isFed = true
-      isUnfinished = outcome.isUnfinished
-      if let outbox = outcome.outbox, outbox.count > 0 {
-        driver.send(outbox, through: outcome.socket)
+      hasMorePackets = work.hasMorePackets
+      if let outbox = work.outbox, outbox.count > 0 {
+        driver.send(outbox, through: work.socket)
       }
-      if let delegate = outcome.delegate { self.delegate = delegate }
+      if let delegate = work.delegate { self.delegate = delegate }
     }
   }
 
   /// Performs the queued stream actions, flushes streams and tunnels, and sets the next deadline.
-  mutating func settle() {
+  mutating func finishTurn() {
     guard let registrations = table.registrations else { return }
     var deadline = Instant.zero
     for _ in 0..<Self.roundLimit {
-      let (actions, engineDeadline) = takeActions()
+      let (actions, engineDeadline) = drainActions()
       deadline = engineDeadline
       if actions.isEmpty, table.unflushed.isEmpty { break }
       for action in actions { perform(action) }
@@ -57,17 +57,17 @@ extension LoopTurn {
       // If this was the last round, a zero deadline continues the work in the next turn.
       deadline = .zero
     }
-    carryPackets()
+    sendTunnelPackets()
     context.setDeadline(min(deadline, table.nextDeadline), for: registrations.client)
   }
 
-  private func takeActions() -> ([StreamAction], Instant) {
+  private func drainActions() -> ([StreamAction], Instant) {
     driver.state.withLock { state in
       var actions: [StreamAction] = []
       swap(&actions, &state.actions)
-      state.isPoked = false
-      state.knownDeadline = state.engine.nextDeadline
-      return (actions, state.knownDeadline)
+      state.isWakePending = false
+      state.scheduledDeadline = state.engine.nextDeadline
+      return (actions, state.scheduledDeadline)
     }
   }
 }
@@ -78,8 +78,8 @@ extension LoopTurn {
   ///
   /// It continues after a partial batch, because some systems return only one datagram per call.
   mutating func receiveWaitingDatagrams() {
-    var rest = Self.lateDatagramLimit
-    while rest > 0, let count = receiveDatagrams(), count > 0 { rest -= count }
+    var remaining = Self.lateDatagramLimit
+    while remaining > 0, let count = receiveDatagrams(), count > 0 { remaining -= count }
   }
 
   /// The maximum number of datagrams that a late loop receives before it runs the engine's timers.
@@ -93,16 +93,16 @@ extension LoopTurn {
     do {
       try context.inbox.receive(from: socket)
     } catch {
-      noteFailure(of: .datagrams, error)
+      recordFailure(of: .datagrams, error)
       return nil
     }
     let count = context.inbox.count
-    if count > 0 { takeDatagrams() }
+    if count > 0 { handleDatagrams() }
     return count
   }
 
   /// Updates the socket's counters, and feeds the datagrams in the inbox to the engine.
-  mutating func takeDatagrams() {
+  mutating func handleDatagrams() {
     table.outages[.datagrams].failureCount = 0
     let inbox = context.inbox
     let truncated = (0..<inbox.count).count { inbox.isTruncated(at: $0) }
@@ -113,7 +113,7 @@ extension LoopTurn {
   /// Feeds the packets in the inbox to the engine, decrypting them first if the node has keys.
   mutating func feedPackets(_ inbox: DatagramInbox) {
     if let sealing = driver.sealing {
-      feedOpened(inbox, sealing)
+      openAndFeed(inbox, sealing)
       return
     }
     feed { engine, now in

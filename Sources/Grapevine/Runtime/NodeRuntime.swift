@@ -31,7 +31,7 @@ package final class NodeRuntime: Sendable {
   ///   `makeEngine`.
   package init(
     bind: Endpoint,
-    given: BoundSockets? = nil,
+    prebound: BoundSockets? = nil,
     tunnels: TunnelLimits? = nil,
     loop: EventLoop,
     delegate: (any NodeRuntimeDelegate)?,
@@ -40,10 +40,10 @@ package final class NodeRuntime: Sendable {
     streamTimeout: Duration = .seconds(10),
     sealing: NodeSealing? = nil,
     advertise: (_ bound: Endpoint) throws -> Endpoint = { $0 },
-    addressKeeper: (_ bound: Endpoint) -> AddressKeeper? = { _ in nil },
+    addressSelector: (_ bound: Endpoint) -> AddressSelector? = { _ in nil },
     makeEngine: (_ advertised: Endpoint) throws -> Engine
   ) throws {
-    let sockets = try Self.sockets(bind, given, on: network, streamsOnly: tunnels != nil)
+    let sockets = try Self.makeSockets(bind, prebound, on: network, streamsOnly: tunnels != nil)
     boundEndpoint = sockets.endpoint
     let advertised = try advertise(sockets.endpoint)
     let engine = try makeEngine(advertised)
@@ -52,7 +52,7 @@ package final class NodeRuntime: Sendable {
       engine: engine,
       sockets: sockets,
       advertised: advertised,
-      addressKeeper: addressKeeper(sockets.endpoint),
+      addressSelector: addressSelector(sockets.endpoint),
       tunnels: tunnels,
       delegate: delegate,
       sendLoss: sendLoss,
@@ -61,9 +61,9 @@ package final class NodeRuntime: Sendable {
     )
   }
 
-  private static func sockets(
+  private static func makeSockets(
     _ bind: Endpoint,
-    _ given: BoundSockets?,
+    _ prebound: BoundSockets?,
     on network: (any SubstituteNetwork)?,
     streamsOnly: Bool
   ) throws -> PortPair {
@@ -71,11 +71,13 @@ package final class NodeRuntime: Sendable {
       let pair = try network.bind(bind)
       return streamsOnly ? PortPair(listener: pair.listener) : pair
     }
-    guard let given else {
+    guard let prebound else {
       return streamsOnly ? try PortPair(bindingStreamsOnly: bind) : try PortPair(bind: bind)
     }
-    guard let datagrams = given.datagrams else { return try PortPair(listener: given.listener) }
-    let pair = try PortPair(datagrams: datagrams, listener: given.listener)
+    guard let datagrams = prebound.datagrams else {
+      return try PortPair(listener: prebound.listener)
+    }
+    let pair = try PortPair(datagrams: datagrams, listener: prebound.listener)
     return streamsOnly ? PortPair(listener: pair.listener) : pair
   }
 

@@ -18,7 +18,7 @@ package protocol NodeRuntimeDelegate: AnyObject, Sendable {
   /// `retryError` is the error of the first attempt to restore the socket, or nil if that attempt
   /// succeeded. This method and `socketRecovered` run on the loop's thread, outside the engine's
   /// lock. Neither may call the runtime.
-  func socketFailed(_ socket: String, _ error: SystemError, obstacle: SystemError?)
+  func socketFailed(_ socket: String, _ error: SystemError, retryError: SystemError?)
   /// Called when a failed socket works again.
   func socketRecovered(_ socket: String)
 }
@@ -27,6 +27,6 @@ extension NodeRuntimeDelegate {
   package func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {
     false
   }
-  package func socketFailed(_ socket: String, _ error: SystemError, obstacle: SystemError?) {}
+  package func socketFailed(_ socket: String, _ error: SystemError, retryError: SystemError?) {}
   package func socketRecovered(_ socket: String) {}
 }

@@ -18,7 +18,7 @@ package struct SendLoss: Sendable {
     state = seed
   }
 
-  fileprivate mutating func takesNext(to destination: Endpoint) -> Bool {
+  fileprivate mutating func shouldDrop(to destination: Endpoint) -> Bool {
     state &+= 0x9E37_79B9_7F4A_7C15
     var mixed = state
     mixed = (mixed ^ mixed >> 30) &* 0xBF58_476D_1CE4_E5B9
@@ -41,7 +41,7 @@ extension SendLoss? {
     while true {
       let start = bytes.count
       guard let destination = write(&bytes) else { return nil }
-      guard self?.takesNext(to: destination) == true else { return destination }
+      guard self?.shouldDrop(to: destination) == true else { return destination }
       bytes.removeLast(bytes.count - start)
     }
   }

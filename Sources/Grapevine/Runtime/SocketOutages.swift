@@ -23,7 +23,7 @@ struct SocketOutages {
   private var datagrams = Outage()
   private var listener = Outage()
   /// The count of sends on a shut-down socket at the last check, to detect new ones.
-  var knownSendsAfterEnd = 0
+  var lastShutdownSendCount = 0
 
   subscript(_ role: Role) -> Outage {
     get { role == .datagrams ? datagrams : listener }

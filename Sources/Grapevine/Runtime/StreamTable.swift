@@ -18,11 +18,11 @@ struct StreamTable {
   /// The sockets' failures and retry times.
   var outages = SocketOutages()
   /// When to resume accepting after descriptors ran out; nil while the listener is accepting.
-  var acceptResumption: Instant?
+  var acceptResumeTime: Instant?
   /// Whether the sockets stay open, unread, after the driver detaches, to simulate a power failure.
   var isSilent = false
   /// Updates the advertised address; nil if the address is fixed.
-  var addressKeeper: AddressKeeper?
+  var addressSelector: AddressSelector?
   /// Decrypts sealed packets, and tracks their senders.
   var opener = PacketOpener()
   /// The server for HTTP connections; nil without a status page.
@@ -36,16 +36,16 @@ struct StreamTable {
     var listener: RegistrationID?
   }
 
-  init(sockets: PortPair, _ tunnels: TunnelTable, _ addressKeeper: AddressKeeper?) {
+  init(sockets: PortPair, _ tunnels: TunnelTable, _ addressSelector: AddressSelector?) {
     self.sockets = sockets
-    self.addressKeeper = addressKeeper
+    self.addressSelector = addressSelector
     self.tunnels = tunnels
   }
 }
 
 extension StreamTable {
   /// Adds a stream to the list of streams that need a flush.
-  mutating func noteUnflushed(_ stream: OpenStream) {
+  mutating func markUnflushed(_ stream: OpenStream) {
     guard !stream.isUnflushed else { return }
     stream.isUnflushed = true
     unflushed.append(stream.id)
@@ -58,7 +58,7 @@ extension StreamTable {
     streams = [:]
     unflushed = []
     finishingCount = 0
-    acceptResumption = nil
+    acceptResumeTime = nil
     tunnels.removeAll()
     statusServer.take()?.stop()
   }
@@ -69,21 +69,21 @@ extension StreamTable {
   /// Streams that are waiting for a flush are never chosen.
   ///
   /// - Complexity: O(streams).
-  var idlestFinished: OpenStream? {
+  var finishedStreamToEvict: OpenStream? {
     func rank(_ stream: OpenStream) -> (Int, Instant, UInt64) {
-      (stream.end == .awaitingPeer ? 0 : 1, stream.expiry, stream.id.rawValue)
+      (stream.shutdown == .awaitingPeer ? 0 : 1, stream.expiry, stream.id.rawValue)
     }
     return streams.values
-      .filter { $0.end != .none && !$0.isUnflushed }
+      .filter { $0.shutdown != .none && !$0.isUnflushed }
       .min { rank($0) < rank($1) }
   }
 
   /// The earliest deadline of any socket retry, address check, tunnel or finished stream.
   var nextDeadline: Instant {
-    var resumption = min(acceptResumption ?? .never, tunnels.nextSweep, outages.nextAttempt)
-    if let addressKeeper { resumption = min(resumption, addressKeeper.nextLook) }
-    guard finishingCount > 0 else { return resumption }
-    return streams.values.reduce(resumption) { min($0, $1.expiry) }
+    var deadline = min(acceptResumeTime ?? .never, tunnels.nextSweep, outages.nextAttempt)
+    if let addressSelector { deadline = min(deadline, addressSelector.nextCheck) }
+    guard finishingCount > 0 else { return deadline }
+    return streams.values.reduce(deadline) { min($0, $1.expiry) }
   }
 }
 
@@ -97,22 +97,22 @@ final class OpenStream {
   /// Whether the stream is in `StreamTable.unflushed`.
   var isUnflushed = false
   /// Whether any bytes have been received from the peer.
-  var hasSaid = false
+  var hasReceivedBytes = false
   /// Whether an inbound stream's first plaintext has been checked for a `Hello`.
-  var hasGreeted = false
+  var hasCheckedHello = false
   /// The stream's encryption state; unused on a node without keys.
   var seal: SealedStream
   /// The error of a failed write; the stream closes with it once all received bytes are read.
   var writeError: SystemError?
   /// The stream's share of the descriptor budget; set only for a liveness connection.
-  var share: DescriptorShare?
-  var end = End.none
+  var share: DescriptorPermit?
+  var shutdown = ShutdownStage.none
   /// The shutdown deadline of a finished stream; `never` for others, whose timeouts the engine
   /// handles.
   var expiry = Instant.never
 
   /// The progress of the graceful shutdown that begins when the engine finishes a stream.
-  enum End {
+  enum ShutdownStage {
     case none
     /// The queued bytes are still being sent.
     case draining

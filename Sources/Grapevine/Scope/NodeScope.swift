@@ -7,7 +7,7 @@ final class NodeScope: Sendable {
   private let drainPeriod: Duration
   /// The task that runs the drain period, once started; it is unstructured, so it ignores
   /// cancellation.
-  private let draining = Locked<Task<Void, Never>?>(nil)
+  private let drainTask = Locked<Task<Void, Never>?>(nil)
 
   init(_ configuration: Node.Configuration, drain: Duration) throws(NodeError) {
     try Node.check(drain: drain)
@@ -23,36 +23,36 @@ final class NodeScope: Sendable {
     } catch {
       result = .failure(error)
     }
-    await Task { await end() }.value
+    await Task { await shutDown() }.value
     // Losing the name ends views and sequences without an error, so report it here.
-    if let loss = node.hub.endReason(node.name), loss.code == .nameTaken { throw loss }
+    if let reason = node.hub.endReason(node.name), reason.code == .nameTaken { throw reason }
     return try result.get()
   }
 
   /// Waits for `work`, canceling it one drain period after a signal or when the node loses its
   /// name.
-  func supervise(_ work: Task<Void, any Error>, until signalled: Promise<Bool>) async throws {
-    let stopper = Task {
-      guard await signalled.value(onCancel: { signalled.fulfil(false) }) else { return false }
+  func supervise(_ work: Task<Void, any Error>, until signaled: Promise<Bool>) async throws {
+    let signalTask = Task {
+      guard await signaled.value(onCancel: { signaled.fulfill(false) }) else { return false }
       await drain()
       work.cancel()
       return true
     }
-    let nameKeeper = Task { if await losesName() { work.cancel() } }
+    let nameLossTask = Task { if await waitForNameLoss() { work.cancel() } }
     let result = await withTaskCancellationHandler {
       await work.result
     } onCancel: {
       work.cancel()
     }
-    stopper.cancel()
-    nameKeeper.cancel()
+    signalTask.cancel()
+    nameLossTask.cancel()
     guard case .failure(let error) = result else { return }
     let isCancellation = error is CancellationError || (error as? NodeError)?.code == .cancelled
-    guard isCancellation, await stopper.value else { throw error }
+    guard isCancellation, await signalTask.value else { throw error }
   }
 
   /// Waits until the node stops or the task is canceled; returns whether the node lost its name.
-  private func losesName() async -> Bool {
+  private func waitForNameLoss() async -> Bool {
     while !Task.isCancelled {
       let changeCount = node.board.changeCount
       if let reason = node.hub.endReason(node.name) { return reason.code == .nameTaken }
@@ -62,16 +62,16 @@ final class NodeScope: Sendable {
   }
 
   private func drain() async {
-    let task = draining.withLock { draining in
+    let task = self.drainTask.withLock { drainTask in
       let task =
-        draining ?? Task { [node, drainPeriod] in _ = try? await node.drain(for: drainPeriod) }
-      draining = task
+        drainTask ?? Task { [node, drainPeriod] in _ = try? await node.drain(for: drainPeriod) }
+      drainTask = task
       return task
     }
     await task.value
   }
 
-  private func end() async {
+  private func shutDown() async {
     await drain()
     do {
       if node.hub.endReason(node.name) == nil {

@@ -55,10 +55,10 @@ public func withNode(
   drain: Duration = .seconds(1),
   @_inheritActorContext _ body: sending @escaping @isolated(any) (Node) async throws -> Void
 ) async throws {
-  let signalled = Promise<Bool>()
-  let watch = try Node.Signal.watch(signals) { signalled.fulfil(true) }
+  let signaled = Promise<Bool>()
+  let watch = try Node.Signal.watch(signals) { signaled.fulfill(true) }
   defer { watch.cancel() }
   let scope = try NodeScope(configuration, drain: drain)
   let work = Task { try await body(scope.node) }
-  try await scope.run { try await scope.supervise(work, until: signalled) }
+  try await scope.run { try await scope.supervise(work, until: signaled) }
 }

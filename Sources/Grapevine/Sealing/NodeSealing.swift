@@ -41,16 +41,16 @@ package final class NodeSealing: Sendable {
   /// Counts refused packets or streams.
   ///
   /// To prevent log flooding, it logs a reason only when its count reaches another power of two.
-  func noteRefused(_ what: Refused, _ fault: SealFault, count: Int = 1) {
+  func recordRefusal(_ kind: RefusedInput, _ fault: SealFault, count: Int = 1) {
     let (before, after) = metrics.withLock { metrics in
-      let before = metrics[what][fault]
-      metrics[what][fault] = before + count
+      let before = metrics[kind][fault]
+      metrics[kind][fault] = before + count
       return (before, before + count)
     }
     guard before.leadingZeroBitCount != after.leadingZeroBitCount else { return }
     log?.write(
       .warning,
-      "refused a \(what)",
+      "refused a \(kind)",
       ["reason": fault.rawValue, "count": "\(after)"]
     )
   }
@@ -72,27 +72,27 @@ package final class NodeSealing: Sendable {
       return
     }
     let key = sealer.keys.primary
-    var run: SealingSession.Run?
+    var reservation: SealingSession.NumberReservation?
     var sealed = 0
-    var associated: [UInt8] = []
+    var associatedData: [UInt8] = []
     outbox.rewrite { plain, bytes in
       guard let sender = PacketHeader.sender(of: plain) else { return false }
-      if run?.sender != sender || run?.isOver == true {
-        run = session.withLock { session in
+      if reservation?.sender != sender || reservation?.isExhausted == true {
+        reservation = session.withLock { session in
           session.reserve(count - sealed, for: sender, key) {
             sealer.makeCipher(for: key, context: Seal.context(.packets, label: label, [$0]))
           }
         }
       }
-      guard let cipher = run?.cipher, let head = run?.next() else { return false }
+      guard let cipher = reservation?.cipher, let head = reservation?.next() else { return false }
       head.write(to: &bytes)
-      associated.removeAll(keepingCapacity: true)
-      head.write(to: &associated)
-      associated += label
+      associatedData.removeAll(keepingCapacity: true)
+      head.write(to: &associatedData)
+      associatedData += label
       let isSealed = cipher.seal(
         plain,
         number: head.number,
-        authenticating: associated.span,
+        authenticating: associatedData.span,
         into: &bytes
       )
       if isSealed { sealed += 1 }
@@ -111,23 +111,23 @@ package final class NodeSealing: Sendable {
 /// restart. Within a session, no number is used twice.
 package struct SealingSession {
   /// Detects a fork: the child has a copy of this state, and must not reuse the parent's numbers.
-  private let process = getpid()
+  private let processID = getpid()
   private var id = SecureRandom.number()
-  private var packets: UInt64 = 0
-  private var streams: UInt64 = 0
+  private var packetCount: UInt64 = 0
+  private var streamCount: UInt64 = 0
   private var cipher: (key: SealingKeyID, sender: MemberKey, cipher: any PacketCipher)?
 
   package init() {}
 
   /// A range of packet numbers for one sender, reserved together so that sealing needs no lock.
-  package struct Run {
+  package struct NumberReservation {
     let cipher: any PacketCipher
     let key: SealingKeyID
     let sender: MemberKey
     package let session: UInt64
     package private(set) var numbers: Range<UInt64>
 
-    var isOver: Bool { numbers.isEmpty }
+    var isExhausted: Bool { numbers.isEmpty }
 
     mutating func next() -> SealHead? {
       guard let number = numbers.popFirst() else { return nil }
@@ -142,16 +142,22 @@ package struct SealingSession {
     for sender: MemberKey,
     _ key: SealingKeyID,
     _ makeCipher: (SealHead) -> (any PacketCipher)?
-  ) -> Run? {
+  ) -> NumberReservation? {
     renewIfNeeded()
     if cipher?.key != key || cipher?.sender != sender {
       let head = SealHead(kind: .packet, key: key, sender: sender, session: id, number: 0)
       cipher = makeCipher(head).map { (key, sender, $0) }
     }
     guard let cipher = cipher?.cipher else { return nil }
-    let end = min(packets + UInt64(count), Seal.sessionLimit)
-    defer { packets = end }
-    return Run(cipher: cipher, key: key, sender: sender, session: id, numbers: packets..<end)
+    let end = min(packetCount + UInt64(count), Seal.sessionLimit)
+    defer { packetCount = end }
+    return NumberReservation(
+      cipher: cipher,
+      key: key,
+      sender: sender,
+      session: id,
+      numbers: packetCount..<end
+    )
   }
 
   package func isOwn(_ session: UInt64) -> Bool { session == id }
@@ -159,25 +165,25 @@ package struct SealingSession {
   /// Allocates a number for one direction of a stream.
   package mutating func nextStream() -> (session: UInt64, number: UInt64) {
     renewIfNeeded()
-    defer { streams += 1 }
-    return (id, streams)
+    defer { streamCount += 1 }
+    return (id, streamCount)
   }
 
   private mutating func renewIfNeeded() {
-    guard packets >= Seal.sessionLimit || process != getpid() else { return }
+    guard packetCount >= Seal.sessionLimit || processID != getpid() else { return }
     self = SealingSession()
   }
 }
 
 /// The kinds of input that can be refused; the case names appear in the log.
-enum Refused {
+enum RefusedInput {
   case packet
   case stream
 }
 
 extension SealingMetrics {
-  fileprivate subscript(what: Refused) -> Refusals {
-    get { what == .packet ? refusedPackets : refusedStreams }
-    set { if what == .packet { refusedPackets = newValue } else { refusedStreams = newValue } }
+  fileprivate subscript(kind: RefusedInput) -> Refusals {
+    get { kind == .packet ? refusedPackets : refusedStreams }
+    set { if kind == .packet { refusedPackets = newValue } else { refusedStreams = newValue } }
   }
 }

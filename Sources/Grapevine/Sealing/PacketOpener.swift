@@ -7,15 +7,15 @@ package struct PacketOpener {
 
   var sessions = PeerSessions()
   /// The decrypted packets of the current batch, back to back.
-  private(set) var plain: [UInt8] = []
+  private(set) var plaintext: [UInt8] = []
   package private(set) var packets: [Packet] = []
   /// A reusable buffer for the associated data.
-  private var spare: [UInt8] = []
+  private var associatedDataBuffer: [UInt8] = []
 
   /// An accepted packet: its index in the inbox and, if it was sealed, its range in `plaintext`.
   package struct Packet {
     let index: Int
-    let opened: Range<Int>?
+    let plaintextRange: Range<Int>?
   }
 }
 
@@ -23,24 +23,24 @@ extension PacketOpener {
   /// Fills `packets` with the inbox's acceptable packets, decrypted; runs outside the engine's
   /// lock.
   package mutating func open(_ inbox: DatagramInbox, _ sealing: NodeSealing) {
-    plain.removeAll(keepingCapacity: plain.capacity <= 1 << 18)
+    plaintext.removeAll(keepingCapacity: plaintext.capacity <= 1 << 18)
     packets.removeAll(keepingCapacity: true)
     let keys = sealing.sealer.keys
-    let takesPlain = sealing.mode != .require
+    let acceptsPlain = sealing.mode != .require
     var counts = SealingMetrics()
     for index in 0..<inbox.count where !inbox.isTruncated(at: index) {
       inbox.withDatagram(at: index) { bytes in
         guard bytes.count > 0, bytes[0] == SealHead.magic else {
-          guard takesPlain else {
+          guard acceptsPlain else {
             counts.refusedPackets[.plain] += 1
             return
           }
           counts.packetsTakenPlain += 1
-          packets.append(Packet(index: index, opened: nil))
+          packets.append(Packet(index: index, plaintextRange: nil))
           return
         }
         do throws(SealFault) {
-          packets.append(Packet(index: index, opened: try open(bytes, keys, sealing)))
+          packets.append(Packet(index: index, plaintextRange: try open(bytes, keys, sealing)))
           counts.packetsOpened += 1
         } catch {
           counts.refusedPackets[error] += 1
@@ -54,7 +54,7 @@ extension PacketOpener {
     }
     guard counts.refusedPackets.total > 0 else { return }
     for fault in SealFault.allCases where counts.refusedPackets[fault] > 0 {
-      sealing.noteRefused(.packet, fault, count: counts.refusedPackets[fault])
+      sealing.recordRefusal(.packet, fault, count: counts.refusedPackets[fault])
     }
   }
 
@@ -69,35 +69,35 @@ extension PacketOpener {
     guard keys.all.contains(head.key) else { throw .unknownKey }
     // One of this node's own packets, reflected back to it, counts as a replay.
     guard !sealing.isOwn(head) else { throw .replayed }
-    let name = PeerSessions.Name(head)
-    let known = sessions.find(name)
-    guard known?.packets.isFresh(head.number) != false else { throw .replayed }
-    let kept = known?.cipher(head.key)
-    let cipher = if let kept { kept } else { try makeCipher(head, sealing) }
-    var associated: [UInt8] = []
-    swap(&associated, &spare)
-    defer { swap(&associated, &spare) }
-    associated.removeAll(keepingCapacity: true)
-    head.write(to: &associated)
-    associated += sealing.label
-    let start = plain.count
+    let sessionID = PeerSessions.SessionID(head)
+    let knownSession = sessions.find(sessionID)
+    guard knownSession?.packets.isFresh(head.number) != false else { throw .replayed }
+    let cachedCipher = knownSession?.cipher(head.key)
+    let cipher = if let cachedCipher { cachedCipher } else { try makeCipher(head, sealing) }
+    var associatedData: [UInt8] = []
+    swap(&associatedData, &associatedDataBuffer)
+    defer { swap(&associatedData, &associatedDataBuffer) }
+    associatedData.removeAll(keepingCapacity: true)
+    head.write(to: &associatedData)
+    associatedData += sealing.label
+    let start = plaintext.count
     let isOpened = cipher.open(
       bytes.extracting(SealHead.size...),
       number: head.number,
-      authenticating: associated.span,
-      into: &plain
+      authenticating: associatedData.span,
+      into: &plaintext
     )
     guard isOpened else { throw .badTag }
-    let session = known ?? PeerSessions.Session()
+    let session = knownSession ?? PeerSessions.Session()
     guard session.packets.isFresh(head.number) else { throw .malformed }
     session.packets.insert(head.number)
-    if kept == nil { session.keep(cipher, head.key, keys) }
-    sessions.note(session, name)
-    guard PacketHeader.sender(of: plain.span.extracting(start...)) == head.sender else {
-      plain.removeLast(plain.count - start)
+    if cachedCipher == nil { session.cacheCipher(cipher, head.key, keys) }
+    sessions.markActive(session, sessionID)
+    guard PacketHeader.sender(of: plaintext.span.extracting(start...)) == head.sender else {
+      plaintext.removeLast(plaintext.count - start)
       throw .senderMismatch
     }
-    return start..<plain.count
+    return start..<plaintext.count
   }
 
   private func makeCipher(
@@ -112,16 +112,16 @@ extension PacketOpener {
   }
 
   /// Records an authenticated stream opening; throws if it is a replay.
-  mutating func noteStream(_ head: SealHead) throws(SealFault) {
-    let name = PeerSessions.Name(head)
-    let session = sessions.find(name) ?? PeerSessions.Session()
+  mutating func recordStream(_ head: SealHead) throws(SealFault) {
+    let sessionID = PeerSessions.SessionID(head)
+    let session = sessions.find(sessionID) ?? PeerSessions.Session()
     guard session.streams.isFresh(head.number) else { throw .replayed }
     session.streams.insert(head.number)
-    sessions.note(session, name)
+    sessions.markActive(session, sessionID)
   }
 
   /// Returns whether a stream with this head passes the replay check.
   func isFresh(stream head: SealHead) -> Bool {
-    sessions.find(PeerSessions.Name(head))?.streams.isFresh(head.number) != false
+    sessions.find(PeerSessions.SessionID(head))?.streams.isFresh(head.number) != false
   }
 }

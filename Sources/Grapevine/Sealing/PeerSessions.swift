@@ -7,7 +7,7 @@ package import GrapevineCore
 package struct PeerSessions {
   package static let limit = 8_192
 
-  package struct Name: Hashable {
+  package struct SessionID: Hashable {
     package let sender: MemberKey
     package let session: UInt64
 
@@ -28,27 +28,27 @@ package struct PeerSessions {
     package init() {}
   }
 
-  private var young: [Name: Session] = [:]
-  private var old: [Name: Session] = [:]
+  private var recent: [SessionID: Session] = [:]
+  private var older: [SessionID: Session] = [:]
 
   package init() {}
 
-  package var count: Int { young.count + old.count }
+  package var count: Int { recent.count + older.count }
 
   /// Returns the session with this ID; nil if it was never authenticated or has been evicted.
   ///
   /// A lookup does not refresh the session, because any unauthenticated packet can cause one.
-  package func find(_ name: Name) -> Session? { young[name] ?? old[name] }
+  package func find(_ id: SessionID) -> Session? { recent[id] ?? older[id] }
 
   /// Inserts or refreshes a session that has just sent authenticated data.
-  package mutating func note(_ session: Session, _ name: Name) {
-    guard young[name] == nil else { return }
-    old[name] = nil
-    if young.count >= Self.limit / 2 {
-      old = young
-      young = [:]
+  package mutating func markActive(_ session: Session, _ id: SessionID) {
+    guard recent[id] == nil else { return }
+    older[id] = nil
+    if recent.count >= Self.limit / 2 {
+      older = recent
+      recent = [:]
     }
-    young[name] = session
+    recent[id] = session
   }
 }
 
@@ -59,7 +59,7 @@ extension PeerSessions.Session {
   }
 
   /// Caches a cipher, and evicts those whose keys have been removed.
-  func keep(_ cipher: any PacketCipher, _ key: SealingKeyID, _ keys: SealingKeys) {
+  func cacheCipher(_ cipher: any PacketCipher, _ key: SealingKeyID, _ keys: SealingKeys) {
     ciphers.removeAll { $0.key == key || !keys.all.contains($0.key) }
     ciphers.append((key, cipher))
   }

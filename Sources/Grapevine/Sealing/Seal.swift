@@ -12,7 +12,7 @@ package enum Seal {
   /// It limits how much is buffered for a peer that has not yet proved that it has a key.
   package static let firstRecordLimit = 1_024
   /// The size of the length prefix of a record.
-  package static let recordHeadSize = 2
+  package static let lengthPrefixSize = 2
   /// The number of packets after which a node starts a new session.
   ///
   /// AES-GCM has a wide safety margin for this many maximum-size packets under one key, and the
@@ -97,15 +97,15 @@ package struct SealHead: Hashable, Sendable {
     else { throw .malformed }
     return SealHead(
       kind: kind,
-      key: SealingKeyID(rawValue: UInt32(truncatingIfNeeded: number(bytes, at: 4, size: 4))),
-      sender: MemberKey(rawValue: number(bytes, at: 8, size: 8)),
-      session: number(bytes, at: 16, size: 8),
-      number: number(bytes, at: 24, size: 8)
+      key: SealingKeyID(rawValue: UInt32(truncatingIfNeeded: readInteger(bytes, at: 4, size: 4))),
+      sender: MemberKey(rawValue: readInteger(bytes, at: 8, size: 8)),
+      session: readInteger(bytes, at: 16, size: 8),
+      number: readInteger(bytes, at: 24, size: 8)
     )
   }
 
   /// Reads a little-endian integer of `size` bytes at `offset`.
-  static func number(_ bytes: Span<UInt8>, at offset: Int, size: Int) -> UInt64 {
+  static func readInteger(_ bytes: Span<UInt8>, at offset: Int, size: Int) -> UInt64 {
     var value: UInt64 = 0
     for index in (offset..<(offset + size)).reversed() { value = value << 8 | UInt64(bytes[index]) }
     return value

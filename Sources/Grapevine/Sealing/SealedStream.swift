@@ -14,8 +14,8 @@ package struct SealedStream {
   /// The bytes received so far of an incomplete head or record.
   private var incoming: [UInt8] = []
   /// Outgoing frames that must wait until the handshake allows sending.
-  private var held: [[UInt8]] = []
-  private var ledger = WriteLedger()
+  private var pendingFrames: [[UInt8]] = []
+  private var writeTracker = PayloadWriteTracker()
 
   enum State {
     /// An inbound stream that has not received its first byte.
@@ -24,9 +24,9 @@ package struct SealedStream {
     /// An outbound stream that has not sent anything.
     case unopened
     /// An outbound stream that has sent its hello.
-    case greeted(SealHead)
+    case awaitingAnswer(SealHead)
     /// The peer's head has arrived; its first record must prove that it has the key.
-    case headed(StreamKeys, SealHead)
+    case awaitingFirstRecord(StreamKeys, SealHead)
     case sealed(StreamKeys)
   }
 
@@ -36,10 +36,10 @@ package struct SealedStream {
   }
 
   /// Whether outgoing frames are waiting for the handshake.
-  package var isHolding: Bool { !held.isEmpty }
+  package var hasPendingFrames: Bool { !pendingFrames.isEmpty }
 
   /// Records that `count` bytes were written to the socket; returns how many of them were payload.
-  package mutating func noteWritten(_ count: Int) -> Int { ledger.noteWritten(count) }
+  package mutating func recordWritten(_ count: Int) -> Int { writeTracker.recordWritten(count) }
 }
 
 // MARK: Sending
@@ -51,8 +51,8 @@ extension SealedStream {
     _ sealing: NodeSealing
   ) throws(SealFault) -> [[UInt8]] {
     switch state {
-    case .undecided, .greeted, .headed:
-      held.append(frame)
+    case .undecided, .awaitingAnswer, .awaitingFirstRecord:
+      pendingFrames.append(frame)
       return []
     case .plain:
       guard sealing.mode != .require else { throw .plain }
@@ -62,7 +62,7 @@ extension SealedStream {
         state = .plain
         return [frame]
       }
-      return try greet(frame, as: sender, sealing)
+      return try sealHello(frame, as: sender, sealing)
     case .sealed(var keys):
       defer { state = .sealed(keys) }
       guard sealing.sealer.keys.all.contains(keys.key) else { throw .unknownKey }
@@ -71,22 +71,22 @@ extension SealedStream {
   }
 
   /// Seals the hello, the only frame that an opener sends before the peer has replied.
-  private mutating func greet(
+  private mutating func sealHello(
     _ frame: [UInt8],
     as sender: MemberKey,
     _ sealing: NodeSealing
   ) throws(SealFault) -> [[UInt8]] {
     guard frame.count <= Seal.firstRecordLimit else { throw .malformed }
     // The head must match the hello, even if this node has a new member key by now.
-    let sender = Self.greeter(frame.span) ?? sender
+    let sender = Self.helloSender(frame.span) ?? sender
     let head = sealing.nextStreamHead(.opening, sealing.sealer.keys.primary, sender)
     var direction = try StreamKeys.Direction(.opening, head, [head], sealing)
     var bytes: [UInt8] = []
     head.write(to: &bytes)
     try direction.seal(frame.span, into: &bytes)
-    ledger.append(before: bytes.count - frame.count - Seal.tagSize, frame.count)
+    writeTracker.append(before: bytes.count - frame.count - Seal.tagSize, frame.count)
     sealing.metrics.withLock { $0.recordsSealed += 1 }
-    state = .greeted(head)
+    state = .awaitingAnswer(head)
     return [bytes]
   }
 
@@ -95,29 +95,29 @@ extension SealedStream {
     _ keys: inout StreamKeys,
     _ sealing: NodeSealing
   ) throws(SealFault) -> [[UInt8]] {
-    var pieces: [[UInt8]] = []
+    var records: [[UInt8]] = []
     var start = 0
     while start < frame.count {
       let limit = keys.outgoing.nextLimit
       let end = min(frame.count, start + limit)
       var bytes: [UInt8] = []
-      bytes.reserveCapacity(SealHead.size + Seal.recordHeadSize + end - start + Seal.tagSize)
+      bytes.reserveCapacity(SealHead.size + Seal.lengthPrefixSize + end - start + Seal.tagSize)
       if let head = keys.unsentHead.take() { head.write(to: &bytes) }
       try keys.outgoing.seal(frame.span.extracting(start..<end), into: &bytes)
-      ledger.append(before: bytes.count - (end - start) - Seal.tagSize, end - start)
-      pieces.append(bytes)
+      writeTracker.append(before: bytes.count - (end - start) - Seal.tagSize, end - start)
+      records.append(bytes)
       start = end
     }
-    sealing.metrics.withLock { $0.recordsSealed += pieces.count }
-    return pieces
+    sealing.metrics.withLock { $0.recordsSealed += records.count }
+    return records
   }
 
   /// Returns the sender that a hello frame names; nil if the frame is not a hello.
-  private static func greeter(_ frame: Span<UInt8>) -> MemberKey? {
+  private static func helloSender(_ frame: Span<UInt8>) -> MemberKey? {
     // Skip the frame header and the hello's magic, versions, purpose, label and instance.
     let offset = FrameKind.headerSize + 16
     guard frame.count >= offset + 8, frame[0] == FrameKind.hello.rawValue else { return nil }
-    return MemberKey(rawValue: SealHead.number(frame, at: offset, size: 8))
+    return MemberKey(rawValue: SealHead.readInteger(frame, at: offset, size: 8))
   }
 }
 
@@ -126,7 +126,7 @@ extension SealedStream {
   /// Decrypts received bytes into `plain`, and appends chunks that can now be sent to `answers`.
   package mutating func receive(
     _ bytes: Span<UInt8>,
-    as own: MemberKey,
+    as localKey: MemberKey,
     _ opener: inout PacketOpener,
     _ sealing: NodeSealing,
     into plain: inout [UInt8],
@@ -138,8 +138,8 @@ extension SealedStream {
       case .undecided where incoming.isEmpty && bytes[offset] != SealHead.magic:
         guard sealing.mode != .require else { throw .plain }
         state = .plain
-        answers += held
-        held = []
+        answers += pendingFrames
+        pendingFrames = []
       case .plain:
         guard sealing.mode != .require else { throw .plain }
         plain.append(bytes.extracting(offset...))
@@ -147,18 +147,18 @@ extension SealedStream {
       case .unopened: throw .malformed
       case .undecided:
         guard incoming.fill(to: SealHead.size, bytes, &offset) else { return }
-        try takeOpening(as: own, opener: &opener, sealing)
-      case .greeted(let opening):
+        try handleOpening(as: localKey, opener: &opener, sealing)
+      case .awaitingAnswer(let opening):
         guard incoming.fill(to: SealHead.size, bytes, &offset) else { return }
-        try takeAnswer(to: opening, sealing)
-      case .headed(var keys, let head):
+        try handleAnswer(to: opening, sealing)
+      case .awaitingFirstRecord(var keys, let head):
         guard try fillRecord(keys.incoming.nextLimit, bytes, &offset) else { return }
         let start = plain.count
         try open(&keys, sealing, into: &plain)
-        try confirm(&keys, head, plain.span.extracting(start...), &opener, sealing)
+        try finishHandshake(&keys, head, plain.span.extracting(start...), &opener, sealing)
         state = .sealed(keys)
-        for frame in held { answers += try send(frame, as: own, sealing) }
-        held = []
+        for frame in pendingFrames { answers += try send(frame, as: localKey, sealing) }
+        pendingFrames = []
       case .sealed(var keys):
         guard sealing.sealer.keys.all.contains(keys.key) else { throw .unknownKey }
         guard try fillRecord(keys.incoming.nextLimit, bytes, &offset) else { return }
@@ -169,8 +169,8 @@ extension SealedStream {
   }
 
   /// Handles the opener's head and derives the keys; the peer is not authenticated yet.
-  private mutating func takeOpening(
-    as own: MemberKey,
+  private mutating func handleOpening(
+    as localKey: MemberKey,
     opener: inout PacketOpener,
     _ sealing: NodeSealing
   ) throws(SealFault) {
@@ -178,18 +178,18 @@ extension SealedStream {
     guard sealing.sealer.keys.all.contains(opening.key) else { throw .unknownKey }
     guard opener.isFresh(stream: opening) else { throw .replayed }
     incoming.removeAll(keepingCapacity: true)
-    let answer = sealing.nextStreamHead(.answer, opening.key, own)
+    let answer = sealing.nextStreamHead(.answer, opening.key, localKey)
     let keys = StreamKeys(
       key: opening.key,
       outgoing: try .init(.answerer, answer, [opening, answer], sealing),
       incoming: try .init(.opening, opening, [opening], sealing),
       unsentHead: answer
     )
-    state = .headed(keys, opening)
+    state = .awaitingFirstRecord(keys, opening)
   }
 
   /// Handles the acceptor's head and derives the keys for both directions.
-  private mutating func takeAnswer(
+  private mutating func handleAnswer(
     to opening: SealHead,
     _ sealing: NodeSealing
   ) throws(SealFault) {
@@ -202,22 +202,22 @@ extension SealedStream {
       incoming: try .init(.answerer, answer, [opening, answer], sealing),
       unsentHead: nil
     )
-    state = .headed(keys, answer)
+    state = .awaitingFirstRecord(keys, answer)
   }
 
   /// Finishes the handshake after the peer's first record was decrypted.
   ///
   /// The acceptor checks for a replay, verifies the sender and switches to the opener's main key.
-  private mutating func confirm(
+  private mutating func finishHandshake(
     _ keys: inout StreamKeys,
     _ head: SealHead,
-    _ greeting: Span<UInt8>,
+    _ hello: Span<UInt8>,
     _ opener: inout PacketOpener,
     _ sealing: NodeSealing
   ) throws(SealFault) {
     guard !isOpener else { return }
-    try opener.noteStream(head)
-    guard Self.greeter(greeting) == head.sender, let answer = keys.unsentHead else {
+    try opener.recordStream(head)
+    guard Self.helloSender(hello) == head.sender, let answer = keys.unsentHead else {
       throw .senderMismatch
     }
     keys.incoming = try .init(.opener, head, [head, answer], sealing)
@@ -230,7 +230,7 @@ extension SealedStream {
   ) throws(SealFault) {
     var record: [UInt8] = []
     swap(&record, &incoming)
-    try keys.incoming.open(record.span.extracting(Seal.recordHeadSize...), into: &plain)
+    try keys.incoming.open(record.span.extracting(Seal.lengthPrefixSize...), into: &plain)
     record.removeAll(keepingCapacity: true)
     swap(&record, &incoming)
     sealing.metrics.withLock { $0.recordsOpened += 1 }
@@ -244,10 +244,10 @@ extension SealedStream {
     _ bytes: Span<UInt8>,
     _ offset: inout Int
   ) throws(SealFault) -> Bool {
-    guard incoming.fill(to: Seal.recordHeadSize, bytes, &offset) else { return false }
+    guard incoming.fill(to: Seal.lengthPrefixSize, bytes, &offset) else { return false }
     let size = Int(incoming[0]) | Int(incoming[1]) << 8
     guard size > Seal.tagSize, size <= limit + Seal.tagSize else { throw .malformed }
-    return incoming.fill(to: Seal.recordHeadSize + size, bytes, &offset)
+    return incoming.fill(to: Seal.lengthPrefixSize + size, bytes, &offset)
   }
 }
 
@@ -263,9 +263,9 @@ struct StreamKeys {
   struct Direction {
     private let cipher: any PacketCipher
     /// The data that each record authenticates: this direction's head and the cluster's label.
-    private let associated: [UInt8]
+    private let associatedData: [UInt8]
     private var number: UInt64 = 0
-    private let isOpeners: Bool
+    private let followsHello: Bool
 
     init(
       _ use: Seal.Use,
@@ -278,25 +278,25 @@ struct StreamKeys {
         throw .unknownKey
       }
       self.cipher = cipher
-      isOpeners = use == .opener
-      var associated: [UInt8] = []
-      head.write(to: &associated)
-      self.associated = associated + sealing.label
+      followsHello = use == .opener
+      var headBytes: [UInt8] = []
+      head.write(to: &headBytes)
+      self.associatedData = headBytes + sealing.label
     }
 
     /// The maximum plaintext size of the next record; smaller until the sender is authenticated.
     var nextLimit: Int {
-      number == 0 && !isOpeners ? Seal.firstRecordLimit : Seal.recordLimit
+      number == 0 && !followsHello ? Seal.firstRecordLimit : Seal.recordLimit
     }
 
     mutating func seal(_ plain: Span<UInt8>, into bytes: inout [UInt8]) throws(SealFault) {
       guard number < Seal.sessionLimit else { throw .malformed }
       let size = UInt64(plain.count + Seal.tagSize)
-      bytes.appendFixed(size, size: Seal.recordHeadSize)
+      bytes.appendFixed(size, size: Seal.lengthPrefixSize)
       let isSealed = cipher.seal(
         plain,
         number: number,
-        authenticating: associated.span,
+        authenticating: associatedData.span,
         into: &bytes
       )
       guard isSealed else { throw .unknownKey }
@@ -307,7 +307,7 @@ struct StreamKeys {
       let isOpened = cipher.open(
         record,
         number: number,
-        authenticating: associated.span,
+        authenticating: associatedData.span,
         into: &plain
       )
       guard isOpened else { throw .badTag }
@@ -317,7 +317,7 @@ struct StreamKeys {
 }
 
 /// Converts counts of bytes written to the socket into counts of the engine's payload bytes.
-struct WriteLedger {
+struct PayloadWriteTracker {
   private var records: [(before: Int, plain: Int)] = []
   private var firstIndex = 0
   /// The number of bytes of the first record that were already written.
@@ -329,7 +329,7 @@ struct WriteLedger {
   }
 
   /// Returns how many of the next `count` written bytes are payload; all, if no record is queued.
-  mutating func noteWritten(_ count: Int) -> Int {
+  mutating func recordWritten(_ count: Int) -> Int {
     var rest = count
     var plain = 0
     while rest > 0, firstIndex < records.count {

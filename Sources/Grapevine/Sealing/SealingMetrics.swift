@@ -61,8 +61,8 @@ public struct SealingMetrics: Sendable, Hashable, Codable {
 extension SealingMetrics.Refusals: CustomStringConvertible {
   /// The reasons that occurred with their counts, such as `badTag 2, replayed 1`, or `none`.
   public var description: String {
-    let told = SealFault.allCases.filter { self[$0] > 0 }.map { "\($0) \(self[$0])" }
-    return told.isEmpty ? "none" : told.joined(separator: ", ")
+    let parts = SealFault.allCases.filter { self[$0] > 0 }.map { "\($0) \(self[$0])" }
+    return parts.isEmpty ? "none" : parts.joined(separator: ", ")
   }
 }
 

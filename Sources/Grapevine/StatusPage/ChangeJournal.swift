@@ -3,7 +3,7 @@ import GrapevineTransport
 
 /// A bounded, numbered log of recent member and key changes, which `/changes` serves.
 final class ChangeJournal: Sendable {
-  private struct Line {
+  private struct ChangeRecord {
     let number: Int
     let time: Instant
     let kind: String
@@ -13,9 +13,9 @@ final class ChangeJournal: Sendable {
   }
 
   private struct State {
-    var last = 0
+    var lastNumber = 0
     /// Separate ring buffers for member and key changes, so that a busy key can't evict a crash.
-    var rings: [[Line]] = [[], []]
+    var buffers: [[ChangeRecord]] = [[], []]
     var counts = [0, 0]
   }
 
@@ -23,57 +23,65 @@ final class ChangeJournal: Sendable {
   private let instance = SecureRandom.number()
   private let state = Locked(State())
 
-  private static var ringSize: Int { 512 }
+  private static var bufferCapacity: Int { 512 }
   private static var textSizeLimit: Int { 256 }
 
   /// Records an engine event; must be called under the engine's lock.
-  func collect(_ event: EngineEvent, now: Instant) {
+  func record(_ event: EngineEvent, now: Instant) {
     guard let (kind, member, entry) = event.change else { return }
     let preview = entry.map { EntryPreview($0, limit: Self.textSizeLimit) }
     state.withLock { state in
       // Every stream between the two processes reports the conflict again, so drop duplicates.
       if kind == "nameConflict",
-        state.rings[0].contains(where: { $0.kind == kind && $0.member == member })
+        state.buffers[0].contains(where: { $0.kind == kind && $0.member == member })
       {
         return
       }
-      state.last += 1
-      var line = Line(number: state.last, time: now, kind: kind, member: member, entry: preview)
-      if case .detail(.down(_, let detection)) = event { line.detection = detection }
-      let ring = entry == nil ? 0 : 1
-      if state.counts[ring] < Self.ringSize {
-        state.rings[ring].append(line)
+      state.lastNumber += 1
+      var change = ChangeRecord(
+        number: state.lastNumber,
+        time: now,
+        kind: kind,
+        member: member,
+        entry: preview
+      )
+      if case .detail(.down(_, let detection)) = event { change.detection = detection }
+      let index = entry == nil ? 0 : 1
+      if state.counts[index] < Self.bufferCapacity {
+        state.buffers[index].append(change)
       } else {
-        state.rings[ring][state.counts[ring] % Self.ringSize] = line
+        state.buffers[index][state.counts[index] % Self.bufferCapacity] = change
       }
-      state.counts[ring] += 1
+      state.counts[index] += 1
     }
   }
 
   /// Returns how the member's failure was detected; nil if that is no longer in the journal.
   func detection(of member: MemberID) -> Detection? {
-    let lines = state.withLock { $0.rings[0].filter { $0.member == member && $0.detection != nil } }
-    return lines.max { $0.number < $1.number }?.detection
+    let changes = state.withLock {
+      $0.buffers[0].filter { $0.member == member && $0.detection != nil }
+    }
+    return changes.max { $0.number < $1.number }?.detection
   }
 
   /// Writes the changes whose number is greater than `number`.
   func write(after number: Int, to json: inout JSONObject) {
-    let (last, lines) = state.withLock {
-      ($0.last, $0.rings.joined().filter { $0.number > number })
+    let (last, changes) = state.withLock {
+      ($0.lastNumber, $0.buffers.joined().filter { $0.number > number })
     }
     let (now, date) = (MonotonicClock.now(), WallClock.millisecondsSince1970())
     json.add("instance", String(instance, radix: 16))
     json.add("last", last)
-    json.add("missed", max(0, last - number) - lines.count)
-    json.add("changes", each: lines.sorted { $0.number < $1.number }) { json, line in
-      json.add("number", line.number)
-      json.add("time", date - min(date, now.since(line.time) / 1_000_000))
-      json.add("kind", line.kind)
-      json.add("member", line.member.name)
-      json.add("generation", line.member.generation)
-      if let detection = line.detection { json.add("by", detection.rawValue) }
-      guard let entry = line.entry else { return }
-      guard line.kind == "keyDeleted" else {
+    json.add("missed", max(0, last - number) - changes.count)
+    json.add("changes", each: changes.sorted { $0.number < $1.number }) { json, change in
+      json.add("number", change.number)
+      json.add("time", date - min(date, now.since(change.time) / 1_000_000))
+      json.add("kind", change.kind)
+      json.add("member", change.member.name)
+      json.add("generation", change.member.generation)
+      if let detection = change.detection { json.add("by", detection.rawValue) }
+      guard let entry = change.entry else { return }
+      guard change.kind == "keyDeleted" else {
         return entry.write(to: &json, keySizeLimit: Self.textSizeLimit)
       }
       json.add("key", entry.key)

@@ -46,7 +46,7 @@ extension ClusterView {
       json.add("name", members[index].id.name)
       json.add("state", members[index].stateName)
       json.add("lockCount", ring.history.heldCount(at: index))
-      json.add("listsAll", members[index].header?.holdsMore == false)
+      json.add("listsAll", members[index].header?.isTruncated == false)
     }
     json.add("keys", each: locks) { json, lock in
       let next = lock.holders.dropFirst().first ?? lock.next

@@ -47,7 +47,7 @@ struct ClusterView {
 
   func writeMembers(_ filter: MemberFilter, to json: inout JSONObject) {
     let members = engine.memberSummaries(now: now)
-      .filter { filter.admits($0, inState: state(of: $0), engine) }
+      .filter { filter.matches($0, inState: state(of: $0), engine) }
     let holdings = Self.holdings(in: rings)
     json.add("node", report.id.name)
     json.add("filtered", !filter.isEmpty)
@@ -94,7 +94,7 @@ struct ClusterView {
     json.add("roundTripMilliseconds", roundTrip.map { Double($0.wholeNanoseconds) / 1e6 })
     json.add("lagVersions", peer?.versionLag ?? 0)
     json.add("unconfirmedVersions", peer?.unconfirmedVersions ?? 0)
-    json.add("suspectedBy", texts: engine.suspectedBy(of: member.name).map(\.name))
+    json.add("suspectedBy", texts: engine.suspectingObservers(of: member.name).map(\.name))
     json.add("flaps", peer?.flaps ?? 0)
     json.add("leads", texts: held.elections.sorted())
     json.add("lockCount", held.lockCount)
@@ -109,21 +109,21 @@ extension EntryPreview {
   }
 
   func write(to json: inout JSONObject, keySizeLimit: Int) {
-    let (isKeyCut, isValueCut) = (key.utf8.count > keySizeLimit, value.count < size)
-    let text = Self.text(value, isCut: isValueCut)
-    json.add("key", Self.text(key.utf8.prefix(keySizeLimit), isCut: isKeyCut))
+    let (isKeyTruncated, isValueTruncated) = (key.utf8.count > keySizeLimit, value.count < size)
+    let text = Self.text(value, isTruncated: isValueTruncated)
+    json.add("key", Self.text(key.utf8.prefix(keySizeLimit), isTruncated: isKeyTruncated))
     json.add("value", text)
     json.add("size", size)
     json.add("version", version)
-    json.add("truncated", isKeyCut || isValueCut)
-    guard !isValueCut, !text.utf8.elementsEqual(value) else { return }
+    json.add("truncated", isKeyTruncated || isValueTruncated)
+    guard !isValueTruncated, !text.utf8.elementsEqual(value) else { return }
     json.add("hex", value.reduce(into: "") { $0 += $1.hexadecimal })
   }
 
   /// Decodes the bytes as UTF-8, dropping a final character that truncation has split.
-  private static func text(_ bytes: some Collection<UInt8>, isCut: Bool) -> String {
+  private static func text(_ bytes: some Collection<UInt8>, isTruncated: Bool) -> String {
     var text = String(decoding: bytes, as: UTF8.self)
-    if isCut, text.unicodeScalars.last == "\u{fffd}" { text.unicodeScalars.removeLast() }
+    if isTruncated, text.unicodeScalars.last == "\u{fffd}" { text.unicodeScalars.removeLast() }
     return text
   }
 }

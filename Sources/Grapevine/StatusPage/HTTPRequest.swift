@@ -17,7 +17,7 @@ struct HTTPRequest {
 
   /// Returns whether a connection starts like HTTP, with an empty line or a method; gossip never
   /// does.
-  static func begins(_ bytes: Span<UInt8>) -> Bool {
+  static func looksLikeHTTP(_ bytes: Span<UInt8>) -> Bool {
     func isCapital(_ index: Int) -> Bool { index < bytes.count && 0x41...0x5A ~= bytes[index] }
     // Tunnels and sealed streams also start with a capital letter, but a small version number
     // follows.
@@ -26,7 +26,7 @@ struct HTTPRequest {
   }
 
   /// Returns the index of the newline that ends the headers, searching from `start`; nil if none.
-  static func end(in bytes: [UInt8], from start: Int) -> Int? {
+  static func endOfHeaders(in bytes: [UInt8], from start: Int) -> Int? {
     // A few empty lines before the request are ignored (RFC 9112, 2.2).
     let first = bytes.prefix(8).prefix(while: isLineEnd).count
     return bytes.indices.dropFirst(max(first + 2, start)).first { index in
@@ -87,11 +87,11 @@ struct HTTPRequest {
   /// Creates a GET request without headers from a path and its query.
   init(target: ArraySlice<UInt8>) throws(HTTPResponse) {
     let (path, parameters) = target.cut(at: "?")
-    self.path = try path.unescaped()
+    self.path = try path.percentDecoded()
     let spaced = parameters.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
     for parameter in spaced.split(separator: UInt8(ascii: "&")) {
       let (name, value) = parameter.cut(at: "=")
-      query.append((try name.unescaped(), try value.unescaped()))
+      query.append((try name.percentDecoded(), try value.percentDecoded()))
     }
   }
 }
@@ -117,7 +117,7 @@ extension ArraySlice<UInt8> {
     return (before, dropFirst(before.count + 1))
   }
 
-  fileprivate func unescaped() throws(HTTPResponse) -> String {
+  fileprivate func percentDecoded() throws(HTTPResponse) -> String {
     var (rest, bytes) = (self, [UInt8]())
     while let byte = rest.popFirst() {
       guard byte == UInt8(ascii: "%") else {

@@ -24,8 +24,8 @@ struct HTTPResponse: Error {
     HTTPResponse(status: status, type: "application/json", body: JSONObject.bytes(fields))
   }
 
-  static func error(_ status: Status, _ sentence: String) -> HTTPResponse {
-    json(status) { $0.add("error", sentence) }
+  static func error(_ status: Status, _ message: String) -> HTTPResponse {
+    json(status) { $0.add("error", message) }
   }
 
   /// The content type and the security headers.

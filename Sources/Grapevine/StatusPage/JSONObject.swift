@@ -49,20 +49,20 @@ struct JSONObject {
   }
 
   private mutating func enclose(_ start: String, _ end: String, _ body: (inout Self) -> Void) {
-    separate()
+    appendCommaIfNeeded()
     bytes += start.utf8
     body(&self)
     bytes += end.utf8
   }
 
-  private mutating func separate() {
+  private mutating func appendCommaIfNeeded() {
     if let last = bytes.last, !"{[:".utf8.contains(last) { bytes.append(UInt8(ascii: ",")) }
   }
 
   /// Writes a string, also escaping markup and control characters to protect browsers and
   /// terminals.
   private mutating func write(_ text: String) {
-    separate()
+    appendCommaIfNeeded()
     bytes.append(UInt8(ascii: "\""))
     for scalar in text.unicodeScalars {
       switch scalar {

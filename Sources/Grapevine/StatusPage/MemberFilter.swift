@@ -10,9 +10,9 @@ package struct MemberFilter {
   init(_ request: HTTPRequest) throws(HTTPResponse) {
     states = request.values(of: "state").flatMap { $0.split(separator: ",").map(String.init) }
     keys = request.values(of: "has").map(Self.condition)
-    if let wrong = states.first(where: { !Self.states.contains($0) }) {
-      let right = Self.states.joined(separator: ", ")
-      throw .error(.badRequest, "there is no state “\(wrong)”: the states are \(right)")
+    if let unknown = states.first(where: { !Self.states.contains($0) }) {
+      let valid = Self.states.joined(separator: ", ")
+      throw .error(.badRequest, "there is no state “\(unknown)”: the states are \(valid)")
     }
   }
 
@@ -26,7 +26,7 @@ package struct MemberFilter {
   var isEmpty: Bool { states.isEmpty && keys.isEmpty }
 
   /// Returns whether the member is in one of the states and has all of the keys.
-  func admits(_ member: Member, inState state: String, _ engine: Engine) -> Bool {
+  func matches(_ member: Member, inState state: String, _ engine: Engine) -> Bool {
     (states.isEmpty || states.contains(state))
       && keys.allSatisfy { key, value in
         guard let entry = engine.entry(key, of: member.name) else { return false }

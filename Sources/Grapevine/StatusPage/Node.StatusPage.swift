@@ -59,7 +59,7 @@ extension Node.StatusPage {
   var isOnGossipPort: Bool { audience == .machine || audience == .network }
 
   /// Returns why the request is forbidden; nil if it is allowed.
-  func objection(to request: HTTPRequest, from source: Endpoint, isEncrypted: Bool) -> String? {
+  func denialReason(for request: HTTPRequest, from source: Endpoint, isEncrypted: Bool) -> String? {
     // Browsers always send a host, so a request without one can't be a cross-site request.
     let host: AddressText.Host? =
       request.host.map { try? AddressText($0).host } ?? .name("localhost")

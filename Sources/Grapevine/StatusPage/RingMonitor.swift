@@ -29,7 +29,7 @@ final class RingMonitor: Sendable {
   /// The maximum number of tracked rings; at the limit, rings without members are evicted.
   private static let ringLimit = 256
   /// The minimum interval between background refreshes.
-  private static let pause = Duration.milliseconds(100)
+  private static let refreshInterval = Duration.milliseconds(100)
 
   private let state = Locked(State())
   private let announced = Locked<Set<LockScope>>([])
@@ -43,7 +43,7 @@ final class RingMonitor: Sendable {
   func set(_ membership: Membership?, in scope: LockScope) {
     state.withLock { state in
       state.rings[scope, default: Ring(scope: scope)].membership = membership
-      Self.makeRoom(&state)
+      Self.evictEmptyRingsIfFull(&state)
     }
   }
 
@@ -52,7 +52,7 @@ final class RingMonitor: Sendable {
   {
     while !hub.isClosed {
       let count = board.changeCount
-      if !rings(at: count, runtime).isEmpty { await loop.sleep(for: Self.pause) }
+      if !rings(at: count, runtime).isEmpty { await loop.sleep(for: Self.refreshInterval) }
       await board.waitForChange(since: count)
     }
   }
@@ -68,7 +68,7 @@ final class RingMonitor: Sendable {
 
   private func update(_ state: inout State, _ runtime: NodeRuntime) {
     for scope in announced.withLock({ exchange(&$0, with: []) }) where state.rings[scope] == nil {
-      Self.makeRoom(&state)
+      Self.evictEmptyRingsIfFull(&state)
       if state.rings.count < Self.ringLimit { state.rings[scope] = Ring(scope: scope) }
       refresh(scope, &state, runtime)
     }
@@ -80,7 +80,7 @@ final class RingMonitor: Sendable {
     state.rings[scope]?.history.update(snapshot, of: scope, now: now)
   }
 
-  private static func makeRoom(_ state: inout State) {
+  private static func evictEmptyRingsIfFull(_ state: inout State) {
     guard state.rings.count >= ringLimit else { return }
     state.rings = state.rings.filter { $1.membership != nil || !$1.history.members.isEmpty }
   }

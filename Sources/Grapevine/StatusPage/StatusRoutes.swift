@@ -18,11 +18,12 @@ struct StatusRoutes: Sendable {
       return [.active, .left].contains(node.status)
         ? .text("live\n") : .text("not live: the node has stopped for good\n", .unavailable)
     case "/ready":
-      return obstacle(node).map { .text("not ready: \($0)\n", .unavailable) } ?? .text("ready\n")
+      return notReadyReason(node).map { .text("not ready: \($0)\n", .unavailable) }
+        ?? .text("ready\n")
     case "/metrics":
       let metrics = try request.flag("peers") ?? true ? node.metrics : node.metrics.withoutPeers
       return .text(metrics.prometheusText(), type: "text/plain; version=0.0.4")
-    case "/status": return status(node)
+    case "/status": return statusResponse(node)
     case "/changes":
       guard let number = Int(request.value(of: "after") ?? "0"), number >= 0 else {
         return .error(.badRequest, "“after” must be the number of a change, such as 0")
@@ -36,13 +37,13 @@ struct StatusRoutes: Sendable {
         node.hub.messages.topics?.write(queues: queues, to: &json)
       }
     case "/members":
-      if let name = request.value(of: "name") { return member(name, key, node) }
+      if let name = request.value(of: "name") { return memberResponse(name, key, node) }
       let filter = try MemberFilter(request)
       node.runtime.withEngine { $0.measureRoundTrips(now: $1) }
       return .json { ClusterView(of: node).writeMembers(filter, to: &$0) }
     case _ where request.path.utf8.starts(with: "/members/".utf8):
       let name = String(decoding: request.path.utf8.dropFirst("/members/".count), as: UTF8.self)
-      return member(name, key, node)
+      return memberResponse(name, key, node)
     default:
       let paths =
         "/, /members, /members/NAME, /locks, /topics, /status, /changes, /metrics, /live and /ready"
@@ -51,25 +52,25 @@ struct StatusRoutes: Sendable {
   }
 
   /// Returns why the node isn't ready; nil if it is ready.
-  private func obstacle(_ node: Node) -> String? {
+  private func notReadyReason(_ node: Node) -> String? {
     guard node.status == .active else { return "the node has left or stopped" }
     guard !node.localMember.isLeaving else { return "the node is about to leave" }
     return isReady?(node) ?? true ? nil : "the program's condition doesn't hold"
   }
 
-  private func status(_ node: Node) -> HTTPResponse {
+  private func statusResponse(_ node: Node) -> HTTPResponse {
     let status = if case .nameTaken = node.status { "nameTaken" } else { "\(node.status)" }
     return .json { json in
       ClusterView(of: node).writeStatus(to: &json)
       json.add("status", status)
-      json.add("ready", obstacle(node) == nil)
+      json.add("ready", notReadyReason(node) == nil)
       json.add("encrypted", node.sealing != nil)
       json.add("tcpOnly", node.runtime.driver.mailbox != nil)
       json.add("uptimeSeconds", MonotonicClock.now().since(startedAt) / 1_000_000_000)
     }
   }
 
-  private func member(_ name: String, _ key: String?, _ node: Node) -> HTTPResponse {
+  private func memberResponse(_ name: String, _ key: String?, _ node: Node) -> HTTPResponse {
     let view = ClusterView(of: node)
     guard let member = view.engine.member(named: name, now: view.now) else {
       return .error(.notFound, "the node knows no member “\(name)”")

@@ -4,13 +4,13 @@ import GrapevineTransport
 /// Serves a node's HTTP connections on a separate event loop, so that they never delay gossip.
 final class StatusServer: EventLoopClient {
   /// A new connection and the bytes that were already read from it.
-  typealias Arrival = (connection: StreamConnection, source: Endpoint, bytes: [UInt8])
+  typealias IncomingConnection = (connection: StreamConnection, source: Endpoint, bytes: [UInt8])
 
   private let loop: EventLoop
-  private let arrivalLimit: Int
+  private let queueLimit: Int
   /// The only state shared with the node's own loop; `client` is nil once the server has stopped.
-  private let door = Locked<(client: ClientID?, arrivals: [Arrival])>((nil, []))
-  private let visits: Locked<VisitTable>
+  private let handoff = Locked<(client: ClientID?, arrivals: [IncomingConnection])>((nil, []))
+  private let connections: Locked<HTTPConnectionTable>
 
   /// Starts the status page; must be called before the node starts.
   static func start(for node: Node, _ configuration: Node.Configuration) throws(SystemError) {
@@ -21,63 +21,70 @@ final class StatusServer: EventLoopClient {
 
   private init(on loop: EventLoop, _ configuration: Node.Configuration, _ node: Node) {
     self.loop = loop
-    arrivalLimit = configuration.statusPage.connectionLimit
+    queueLimit = configuration.statusPage.connectionLimit
     let isEncrypted = configuration.sealer != nil
-    visits = Locked(VisitTable(configuration.statusPage, isEncrypted: isEncrypted, node: node))
+    connections = Locked(
+      HTTPConnectionTable(configuration.statusPage, isEncrypted: isEncrypted, node: node)
+    )
   }
 
   /// Queues a connection for this server's loop; it must not be registered with any loop.
-  func take(_ arrival: Arrival) {
-    let client = door.withLock { door in
-      let isFirst = door.arrivals.isEmpty
-      if door.arrivals.count == arrivalLimit {
-        let host = door.arrivals.map { $0.source.with(port: 0) }.mostFrequent
-        door.arrivals.remove(at: door.arrivals.firstIndex { $0.source.with(port: 0) == host } ?? 0)
+  func enqueue(_ incoming: IncomingConnection) {
+    let client = self.handoff.withLock { handoff in
+      let isFirst = handoff.arrivals.isEmpty
+      if handoff.arrivals.count == queueLimit {
+        let host = handoff.arrivals.map { $0.source.with(port: 0) }.mostFrequent
+        handoff.arrivals.remove(
+          at: handoff.arrivals.firstIndex { $0.source.with(port: 0) == host } ?? 0
+        )
       }
-      door.arrivals.append(arrival)
-      return isFirst ? door.client : nil
+      handoff.arrivals.append(incoming)
+      return isFirst ? handoff.client : nil
     }
     if let client { loop.poke(client) }
   }
 
   /// Stops the server asynchronously, because the program's `isReady` callback may be running.
   func stop() {
-    if let client = door.withLock({ $0.client.take() }) { loop.removeSoon(client) }
+    if let client = handoff.withLock({ $0.client.take() }) { loop.removeSoon(client) }
   }
 
   // MARK: EventLoopClient
 
   func attach(to context: EventLoop.Context, as id: ClientID) {
-    door.withLock { $0.client = id }
+    handoff.withLock { $0.client = id }
   }
 
   func poked(in context: EventLoop.Context) {
-    let arrivals = door.withLock { door in
-      defer { door.arrivals = [] }
-      return door.arrivals
+    let arrivals = self.handoff.withLock { handoff in
+      defer { handoff.arrivals = [] }
+      return handoff.arrivals
     }
-    work(in: context) { visits, client in
-      for arrival in arrivals { visits.add(arrival, for: client, in: context) }
+    withConnections(in: context) { table, client in
+      for arrival in arrivals { table.add(arrival, for: client, in: context) }
     }
   }
 
   func ready(_ source: UInt64, _ readiness: Readiness, in context: EventLoop.Context) {
-    work(in: context) { visits, _ in visits.handle(source, in: context) }
+    withConnections(in: context) { table, _ in table.handle(source, in: context) }
   }
 
   func deadlineReached(in context: EventLoop.Context) {
-    work(in: context) { visits, _ in visits.advance(in: context) }
+    withConnections(in: context) { table, _ in table.advance(in: context) }
   }
 
   func detach(from context: EventLoop.Context) {
-    visits.withLock { $0.closeAll(in: context) }
+    connections.withLock { $0.closeAll(in: context) }
   }
 
-  private func work(in context: EventLoop.Context, _ body: (inout VisitTable, ClientID) -> Void) {
-    guard let client = door.withLock({ $0.client }) else { return }
-    visits.withLock { visits in
-      body(&visits, client)
-      context.setDeadline(visits.nextDeadline, for: client)
+  private func withConnections(
+    in context: EventLoop.Context,
+    _ body: (inout HTTPConnectionTable, ClientID) -> Void
+  ) {
+    guard let client = handoff.withLock({ $0.client }) else { return }
+    connections.withLock { table in
+      body(&table, client)
+      context.setDeadline(table.nextDeadline, for: client)
     }
   }
 }

@@ -15,7 +15,7 @@ package struct BoundedQueue<Element> {
   }
 
   /// Whether the queue has elements, or a count of missed elements, to report.
-  package var hasNews: Bool { count > 0 || missed > 0 }
+  package var hasPending: Bool { count > 0 || missed > 0 }
 
   package var first: Element? { count > 0 ? slots[head] : nil }
 
@@ -33,7 +33,7 @@ package struct BoundedQueue<Element> {
   }
 
   /// Counts an element that the caller dropped itself.
-  package mutating func miss() { missed += 1 }
+  package mutating func recordMiss() { missed += 1 }
 
   @discardableResult
   package mutating func popFirst() -> Element? {
@@ -42,12 +42,12 @@ package struct BoundedQueue<Element> {
     slots[head] = nil
     head = (head + 1) % slots.count
     count -= 1
-    if count == 0, slots.count > Self.slotsKept { releaseSlots() }
+    if count == 0, slots.count > Self.idleSlotLimit { releaseSlots() }
     return element
   }
 
   /// Resets the count of missed elements and returns its previous value.
-  package mutating func takeMissed() -> Int {
+  package mutating func resetMissed() -> Int {
     defer { missed = 0 }
     return missed
   }
@@ -59,7 +59,7 @@ package struct BoundedQueue<Element> {
   }
 
   /// The number of slots that an empty queue may keep, so that light traffic doesn't allocate.
-  private static var slotsKept: Int { 64 }
+  private static var idleSlotLimit: Int { 64 }
 
   private mutating func releaseSlots() {
     slots = []

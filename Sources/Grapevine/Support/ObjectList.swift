@@ -4,12 +4,12 @@
 /// wrapped in a protocol type.
 struct ObjectList<Element> {
   /// The objects in order; nil where one was removed.
-  private(set) var places: [Element?] = []
+  private(set) var slots: [Element?] = []
   private var indices: [ObjectIdentifier: Int] = [:]
 
   /// The number of extra vacant slots allowed before compaction, so that short lists rarely
   /// compact.
-  private static var vacantMinimum: Int { 16 }
+  private static var compactionSlack: Int { 16 }
 
   var count: Int { indices.count }
   var isEmpty: Bool { indices.isEmpty }
@@ -17,17 +17,17 @@ struct ObjectList<Element> {
   func contains(_ element: Element) -> Bool { indices[id(of: element)] != nil }
 
   mutating func append(_ element: Element) {
-    indices[id(of: element)] = places.count
-    places.append(element)
+    indices[id(of: element)] = slots.count
+    slots.append(element)
   }
 
   /// Removes an object if it is in the list.
   mutating func remove(_ element: Element) {
     guard !isEmpty, let index = indices.removeValue(forKey: id(of: element)) else { return }
-    places[index] = nil
-    guard places.count > 2 * count + Self.vacantMinimum else { return }
-    places.removeAll { $0 == nil }
-    for case (let index, let element?) in places.enumerated() { indices[id(of: element)] = index }
+    slots[index] = nil
+    guard slots.count > 2 * count + Self.compactionSlack else { return }
+    slots.removeAll { $0 == nil }
+    for case (let index, let element?) in slots.enumerated() { indices[id(of: element)] = index }
   }
 
   private func id(of element: Element) -> ObjectIdentifier {
@@ -39,6 +39,6 @@ extension ObjectList: Sendable where Element: Sendable {}
 
 extension ObjectList: Sequence {
   func makeIterator() -> some IteratorProtocol<Element> {
-    places.lazy.compactMap(\.self).makeIterator()
+    slots.lazy.compactMap(\.self).makeIterator()
   }
 }

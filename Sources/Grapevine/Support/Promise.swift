@@ -13,7 +13,7 @@ final class Promise<Value: Sendable>: Sendable {
   var isFulfilled: Bool { state.withLock { if case .fulfilled = $0 { true } else { false } } }
 
   /// Sets the value and resumes the waiting task; later calls are ignored.
-  func fulfil(_ value: Value) {
+  func fulfill(_ value: Value) {
     let waiting: CheckedContinuation<Value, Never>? = state.withLock { state in
       switch state {
       case .fulfilled: return nil

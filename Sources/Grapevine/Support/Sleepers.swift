@@ -49,7 +49,7 @@ package final class Sleepers: EventLoopClient {
       }
       return due
     }
-    for promise in due { promise.fulfil(()) }
+    for promise in due { promise.fulfill(()) }
   }
 
   // MARK: EventLoopClient
@@ -77,7 +77,7 @@ extension Node.Loop {
   func wait(for promise: Promise<Void>, until deadline: Instant) async {
     let (id, isFirst) = sleepers.add(promise, until: deadline)
     if isFirst { eventLoop.poke(sleepersID) }
-    await promise.value { promise.fulfil(()) }
+    await promise.value { promise.fulfill(()) }
     sleepers.remove(id)
   }
 

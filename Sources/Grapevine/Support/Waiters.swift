@@ -8,7 +8,7 @@ final class Waiters: Sendable {
 
   /// Wakes all waiters; call this after each change, outside all locks.
   func wake() {
-    for promise in state.withLock({ exchange(&$0.promises, with: []) }) { promise.fulfil(()) }
+    for promise in state.withLock({ exchange(&$0.promises, with: []) }) { promise.fulfill(()) }
   }
 
   /// Waits for a change or for cancellation; returns immediately if `hasChanged` returns true.
@@ -22,7 +22,7 @@ final class Waiters: Sendable {
       state.promises.append(promise)
     }
     // The promise is registered first, so any change after this check wakes it.
-    if hasChanged() { promise.fulfil(()) }
-    await promise.value { promise.fulfil(()) }
+    if hasChanged() { promise.fulfill(()) }
+    await promise.value { promise.fulfill(()) }
   }
 }

@@ -26,7 +26,7 @@ public struct ClusterQuestion<Request: Sendable, Answer: Sendable>: Sendable {
 
   /// Creates a question whose request is `()`.
   public init(_ name: String) where Request == Void, Answer: ClusterValue {
-    self.init(name, request: .nothing, answer: Codec())
+    self.init(name, request: .empty, answer: Codec())
   }
 }
 

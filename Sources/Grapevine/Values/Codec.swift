@@ -30,5 +30,5 @@ extension Codec where Value: ClusterValue {
 
 extension Codec where Value == Void {
   /// A codec that encodes to no bytes and ignores any bytes when decoding.
-  package static var nothing: Codec { Codec(encode: { _ in [] }, decode: { _ in }) }
+  package static var empty: Codec { Codec(encode: { _ in [] }, decode: { _ in }) }
 }

@@ -45,12 +45,12 @@ struct ItemTree: Sendable {
   private var isLeaf: Bool { children.isEmpty }
 
   /// Returns the index of the last child whose position satisfies `predicate`, or 0 if none does.
-  private func lastChild(where isReached: (ItemPosition) -> Bool) -> Int {
+  private func lastChild(where predicate: (ItemPosition) -> Bool) -> Int {
     let children = children
     var (lower, upper) = (0, children.count)
     while upper - lower > 1 {
       let middle = (lower + upper) / 2
-      if isReached(children[middle].position) { lower = middle } else { upper = middle }
+      if predicate(children[middle].position) { lower = middle } else { upper = middle }
     }
     return lower
   }

@@ -47,7 +47,7 @@ final class ViewFeed: Sendable {
 
   /// Removes and returns the changes, or nil to reload all members; call it under the engine's
   /// lock.
-  func takeChanges() -> [NameKey: Change]? { changes.withLock { exchange(&$0, with: [:]) } }
+  func drainChanges() -> [NameKey: Change]? { changes.withLock { exchange(&$0, with: [:]) } }
 }
 
 extension ViewFeed.Change {

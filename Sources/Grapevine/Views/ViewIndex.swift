@@ -4,7 +4,7 @@ package import GrapevineCore
 package struct ViewIndex<Value: Sendable>: Sendable {
   package typealias Decode = (_ entry: Entry, _ member: MemberID) throws -> Value
 
-  private struct Holdings {
+  private struct IndexedMember {
     var id: MemberID
     /// The version of each of the member's entries, including entries that failed to decode.
     var versions: [NameKey: Version] = [:]
@@ -13,7 +13,7 @@ package struct ViewIndex<Value: Sendable>: Sendable {
   /// The number of prefix bytes to strip from each item's key.
   private let prefixSize: Int
   private var root: ItemTree?
-  private var members: [NameKey: Holdings] = [:]
+  private var members: [NameKey: IndexedMember] = [:]
 
   package init(prefixSize: Int) { self.prefixSize = prefixSize }
 
@@ -24,13 +24,13 @@ package struct ViewIndex<Value: Sendable>: Sendable {
   package mutating func apply(_ entry: Entry, of member: MemberID, decode: Decode) {
     let (name, key) = (NameKey(name: member.name), NameKey(name: entry.key))
     guard !entry.isDeleted else {
-      if members[name]?.versions.removeValue(forKey: key) != nil { place(nil, key, name) }
+      if members[name]?.versions.removeValue(forKey: key) != nil { setItem(nil, key, name) }
       return
     }
-    members[name, default: Holdings(id: member)].versions[key] = entry.version
+    members[name, default: IndexedMember(id: member)].versions[key] = entry.version
     let value = Result { try decode(entry, member) }
-    guard case .success(let value) = value else { return place(nil, key, name) }
-    place((member, value), key, name)
+    guard case .success(let value) = value else { return setItem(nil, key, name) }
+    setItem((member, value), key, name)
   }
 
   /// Replaces all entries of a member, skipping entries whose version is unchanged.
@@ -44,17 +44,17 @@ package struct ViewIndex<Value: Sendable>: Sendable {
     }
     for key in stale.keys {
       members[name]?.versions[key] = nil
-      place(nil, key, name)
+      setItem(nil, key, name)
     }
   }
 
   mutating func remove(_ member: String) {
     let name = NameKey(name: member)
-    guard let holdings = members.removeValue(forKey: name) else { return }
-    for key in holdings.versions.keys { place(nil, key, name) }
+    guard let indexed = members.removeValue(forKey: name) else { return }
+    for key in indexed.versions.keys { setItem(nil, key, name) }
   }
 
-  private mutating func place(
+  private mutating func setItem(
     _ content: (member: MemberID, value: Value)?,
     _ key: NameKey,
     _ member: NameKey

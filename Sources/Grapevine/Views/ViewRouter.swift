@@ -8,12 +8,12 @@ final class ViewRouter: Sendable {
   private struct State {
     var byKey: [NameKey: ObjectList<ViewFeed>] = [:]
     var byPrefix = ObjectList<ViewFeed>()
-    var woken: [ViewFeed] = []
+    var feedsToWake: [ViewFeed] = []
 
     var all: [ViewFeed] { Array(byPrefix) + byKey.values.joined() }
 
     mutating func record(_ key: String?, of member: String, in feeds: some Sequence<ViewFeed>) {
-      for feed in feeds where feed.record(key, of: member) { woken.append(feed) }
+      for feed in feeds where feed.record(key, of: member) { feedsToWake.append(feed) }
     }
 
     mutating func record(_ key: String, of member: String) {
@@ -75,7 +75,7 @@ final class ViewRouter: Sendable {
   }
 
   func deliver() {
-    for feed in state.withLock({ exchange(&$0.woken, with: []) }) { feed.readers.wake() }
+    for feed in state.withLock({ exchange(&$0.feedsToWake, with: []) }) { feed.readers.wake() }
   }
 
   /// Wakes all readers after the node has stopped.

@@ -12,9 +12,9 @@ final class ViewSource<Value: Sendable>: Sendable {
     case unavailable(name: String)
     case keys(MemberID, [Entry])
     /// A member whose entries are filtered by `prefix` after the engine is unlocked.
-    case whole(Member, prefix: String)
+    case allKeys(Member, prefix: String)
     /// The member's entry in a single-key view; nil if the member doesn't have the key.
-    case only(MemberID, Entry?)
+    case singleKey(MemberID, Entry?)
   }
 
   private let feed: ViewFeed
@@ -56,7 +56,7 @@ final class ViewSource<Value: Sendable>: Sendable {
 
   private func catchUp(_ index: inout ViewIndex<Value>) {
     let updates = runtime.inspectEngine { engine, now in
-      var changes = feed.takeChanges()
+      var changes = feed.drainChanges()
       if changes == nil {
         let names = index.memberNames + engine.memberSummaries(now: now).map(\.name)
         changes = Dictionary(names.map { (NameKey(name: $0), .everything) }) { first, _ in first }
@@ -75,10 +75,10 @@ final class ViewSource<Value: Sendable>: Sendable {
       case .unavailable(let name): index.remove(name)
       case .keys(let id, let entries):
         for entry in entries { index.apply(entry, of: id, decode: decode) }
-      case .whole(let member, let prefix):
+      case .allKeys(let member, let prefix):
         let entries = member.entries.filter { $0.key.utf8.starts(with: prefix.utf8) }
         index.replaceEntries(of: member.id, with: entries, decode: decode)
-      case .only(let id, let entry):
+      case .singleKey(let id, let entry):
         index.replaceEntries(of: id, with: entry.map { [$0] } ?? [], decode: decode)
       }
     }
@@ -102,8 +102,8 @@ final class ViewSource<Value: Sendable>: Sendable {
         entries.append(engine.entry(key.name, of: name) ?? deleted)
       }
       return .keys(member.id, entries)
-    case (.everything, .key(let key)): return .only(member.id, engine.entry(key, of: name))
-    case (.everything, .prefix(let prefix)): return .whole(member, prefix: prefix)
+    case (.everything, .key(let key)): return .singleKey(member.id, engine.entry(key, of: name))
+    case (.everything, .prefix(let prefix)): return .allKeys(member, prefix: prefix)
     }
   }
 }

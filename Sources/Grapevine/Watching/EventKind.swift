@@ -67,7 +67,11 @@ extension EventKind where Payload == (rival: MemberID, address: Endpoint) {
   /// Another live process uses this node's name.
   public static var nameConflict: EventKind {
     EventKind {
-      if case .nameConflict(_, let rival, let address) = $0 { (rival, address) } else { nil }
+      if case .nameConflict(_, let competitor, let address) = $0 {
+        (competitor, address)
+      } else {
+        nil
+      }
     }
   }
 }

@@ -9,7 +9,7 @@ import GrapevineTransport
 final class EventQueue: Sendable {
   /// The consumer's next action.
   enum Step {
-    case tell(Notice)
+    case deliver(Notice)
     case wait
     case finish
   }
@@ -23,8 +23,8 @@ final class EventQueue: Sendable {
     var runtime: NodeRuntime?
 
     /// Detaches the runtime if it is no longer needed, so that the caller can release it unlocked.
-    mutating func takeUnneeded() -> NodeRuntime? {
-      isFinished && !events.hasNews ? runtime.take() : nil
+    mutating func detachRuntimeIfDone() -> NodeRuntime? {
+      isFinished && !events.hasPending ? runtime.take() : nil
     }
   }
 
@@ -52,7 +52,7 @@ final class EventQueue: Sendable {
     state.withLock { state in
       guard !state.isFinished else { return }
       let size = event.contentSize
-      guard state.byteCount + size <= byteLimit else { return state.events.miss() }
+      guard state.byteCount + size <= byteLimit else { return state.events.recordMiss() }
       if state.events.append(event) { state.byteCount += size }
     }
   }
@@ -61,7 +61,7 @@ final class EventQueue: Sendable {
   func finish() {
     _ = state.withLock { state in
       state.isFinished = true
-      return state.takeUnneeded()
+      return state.detachRuntimeIfDone()
     }
   }
 
@@ -71,15 +71,15 @@ final class EventQueue: Sendable {
       state.isFinished = true
       state.events.removeAll()
       state.byteCount = 0
-      return state.takeUnneeded()
+      return state.detachRuntimeIfDone()
     }
   }
 
   /// Whether there is something to deliver.
-  var hasNews: Bool { state.withLock { $0.events.hasNews } }
+  var hasPending: Bool { state.withLock { $0.events.hasPending } }
 
   /// Whether `next` has a notice or the end of the queue to return.
-  var isReady: Bool { state.withLock { $0.events.hasNews || $0.isFinished } }
+  var isReady: Bool { state.withLock { $0.events.hasPending || $0.isFinished } }
 
   /// Returns the consumer's next action, dequeuing a notice if there is one; call this outside all
   /// locks.
@@ -87,7 +87,7 @@ final class EventQueue: Sendable {
     let (step, runtime) = state.withLock { state -> (Step?, NodeRuntime?) in
       if let event = state.events.popFirst() {
         state.byteCount -= event.contentSize
-        return (.tell(.event(event)), state.takeUnneeded())
+        return (.deliver(.event(event)), state.detachRuntimeIfDone())
       }
       guard state.events.missed == 0 else { return (nil, state.runtime) }
       return (state.isFinished ? .finish : .wait, nil)
@@ -96,14 +96,14 @@ final class EventQueue: Sendable {
     return runtime.map(recover) ?? .wait
   }
 
-  private func recover(by runtime: NodeRuntime) -> Step {
+  private func recover(using runtime: NodeRuntime) -> Step {
     var count = 0
-    let members = runtime.members { count = state.withLock { $0.events.takeMissed() } }
-    _ = state.withLock { $0.takeUnneeded() }
+    let members = runtime.members { count = state.withLock { $0.events.resetMissed() } }
+    _ = state.withLock { $0.detachRuntimeIfDone() }
     // Another reader of the same queue may have reported the missed events already.
     guard count > 0 else { return .wait }
     log.write(.warning, "a subscriber was too slow", ["missed": "\(count)"])
-    return .tell(.missed(count: count, members: members))
+    return .deliver(.missed(count: count, members: members))
   }
 }
 

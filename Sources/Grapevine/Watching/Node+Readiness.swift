@@ -28,8 +28,8 @@ extension Node {
     of name: String,
     timeout: Duration = .seconds(60)
   ) async throws(NodeError) -> Member {
-    try hub.checkTakesPart(self.name)
-    let subscriber = Subscriber(queue: makeQueue { $0.mayComplete(name) })
+    try hub.checkActive(self.name)
+    let subscriber = Subscriber(queue: makeQueue { $0.mayMakeReady(name) })
     hub.add(subscriber)
     defer { hub.remove(subscriber) }
     let member: Member? = await loop.run(atMost: timeout) {
@@ -59,7 +59,7 @@ extension Member {
 
 extension Event {
   /// Returns whether this event could make the member `name` live with all required keys.
-  fileprivate func mayComplete(_ name: String) -> Bool {
+  fileprivate func mayMakeReady(_ name: String) -> Bool {
     switch self {
     case .joined(let id), .up(let id), .keySet(let id, _), .replaced(_, by: let id):
       id.name.trimmed.hasSameBytes(as: name.trimmed)

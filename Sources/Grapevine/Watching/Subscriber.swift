@@ -13,11 +13,11 @@ final class Subscriber: Sendable {
   }
 
   /// Creates the subscriber of a watcher.
-  init(queue: EventQueue, thread: DeliveryThread, tell: @escaping @Sendable (Notice) -> Void) {
+  init(queue: EventQueue, thread: DeliveryThread, handler: @escaping @Sendable (Notice) -> Void) {
     self.queue = queue
-    delivery = Delivery(thread: thread, hasNews: { queue.hasNews }) {
-      guard case .tell(let notice) = queue.next() else { return false }
-      tell(notice)
+    delivery = Delivery(thread: thread, hasPending: { queue.hasPending }) {
+      guard case .deliver(let notice) = queue.next() else { return false }
+      handler(notice)
       return true
     }
   }
@@ -41,7 +41,7 @@ final class Subscriber: Sendable {
   func next() async -> Notice? {
     while !Task.isCancelled {
       switch queue.next() {
-      case .tell(let notice): return notice
+      case .deliver(let notice): return notice
       case .finish: return nil
       case .wait: await readers.wait { queue.isReady }
       }

@@ -71,8 +71,8 @@ extension Watcher {
       didDelete(key, version: version, of: id)
     case .event(.expired(let id)): didExpire(id)
     case .event(.replaced(let old, by: let new)): didReplace(old, by: new)
-    case .event(.nameConflict(_, let rival, let address)):
-      didFindNameConflict(with: rival, at: address)
+    case .event(.nameConflict(_, let competitor, let address)):
+      didFindNameConflict(with: competitor, at: address)
     }
   }
 }

@@ -6,7 +6,7 @@ internal import GrapevineCommandLine
 /// process.
 struct ChildCommand: Sendable {
   /// The program and its arguments.
-  let words: [Argument]
+  let commandLine: [Argument]
   /// Environment variables to set in addition to the inherited ones.
   var variables: [String: String] = [:]
   /// The time between SIGTERM and SIGKILL.
@@ -19,12 +19,14 @@ struct ChildCommand: Sendable {
   }
 
   /// Whether the program is executable, searching `PATH` as a shell does.
-  var isFound: Bool {
-    let name = String(decoding: words[0].bytes, as: UTF8.self)
-    let search = getenv("PATH").map { String(cString: $0) } ?? "/bin:/usr/bin"
-    let folders = search.split(separator: ":", omittingEmptySubsequences: false)
-    let starts = name.contains("/") ? [""] : folders.map { $0.isEmpty ? "" : "\($0)/" }
-    return starts.contains { access(Self.text(Array($0.utf8) + words[0].bytes), X_OK) == 0 }
+  var isExecutable: Bool {
+    let name = String(decoding: commandLine[0].bytes, as: UTF8.self)
+    let searchPath = getenv("PATH").map { String(cString: $0) } ?? "/bin:/usr/bin"
+    let folders = searchPath.split(separator: ":", omittingEmptySubsequences: false)
+    let prefixes = name.contains("/") ? [""] : folders.map { $0.isEmpty ? "" : "\($0)/" }
+    return prefixes.contains {
+      access(Self.cString(Array($0.utf8) + commandLine[0].bytes), X_OK) == 0
+    }
   }
 
   /// Runs the program with this process's standard input and output; cancellation stops it.
@@ -37,16 +39,16 @@ struct ChildCommand: Sendable {
     let file = try File(grapevine_memory_file(input, input.count))
     var (reader, writer): (File, File?) = try File.pair(pipe)
     defer { withExtendedLifetime(file) {} }
-    return try await run(input: file.number, output: writer?.number ?? -1) {
+    return try await run(input: file.descriptor, output: writer?.descriptor ?? -1) {
       writer = nil
     } collect: { [reader] control in
       var (output, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 65_536))
       while output.count <= outputLimit {
-        let count = read(reader.number, &buffer, buffer.count)
+        let count = read(reader.descriptor, &buffer, buffer.count)
         guard count > 0 || (count < 0 && errno == EINTR) else { return output }
         output += buffer[..<max(0, count)]
       }
-      shutdown(control.number, CInt(SHUT_WR))
+      shutdown(control.descriptor, CInt(SHUT_WR))
       return output
     }
   }
@@ -69,20 +71,22 @@ struct ChildCommand: Sendable {
           }
           .detach()
         } catch {
-          shutdown(control.number, CInt(SHUT_WR))
+          shutdown(control.descriptor, CInt(SHUT_WR))
           _ = Self.wait(supervisor)
           continuation.resume(throwing: error)
         }
       }
     } onCancel: {
-      _ = send(control.number, [UInt8(0)], 1, CInt(MSG_NOSIGNAL))
+      _ = send(control.descriptor, [UInt8(0)], 1, CInt(MSG_NOSIGNAL))
     }
   }
 
   private func start(input: CInt, output: CInt) throws -> (control: File, supervisor: pid_t) {
-    let (control, other) = try File.pair { socketpair(AF_UNIX, CInt(SOCK_STREAM.rawValue), 0, $0) }
-    let arguments = words.map { strdup(Self.text($0.bytes)) } + [nil]
-    let environment = environment.map { strdup(Self.text($0)) } + [nil]
+    let (control, childEnd) = try File.pair {
+      socketpair(AF_UNIX, CInt(SOCK_STREAM.rawValue), 0, $0)
+    }
+    let arguments = commandLine.map { strdup(Self.cString($0.bytes)) } + [nil]
+    let environment = environment.map { strdup(Self.cString($0)) } + [nil]
     defer { for text in arguments + environment { free(text) } }
     let supervisor = arguments.withUnsafeBufferPointer { arguments in
       environment.withUnsafeBufferPointer { environment in
@@ -91,13 +95,13 @@ struct ChildCommand: Sendable {
           environment: environment.baseAddress,
           input: input,
           output: output,
-          control: other.number,
+          control: childEnd.descriptor,
           stop_milliseconds: CInt(stopTimeout.milliseconds)
         )
-        return withExtendedLifetime(other) { grapevine_supervise(&command) }
+        return withExtendedLifetime(childEnd) { grapevine_supervise(&command) }
       }
     }
-    guard supervisor > 0 else { throw CommandError(action: "run", path: "\(words[0])") }
+    guard supervisor > 0 else { throw CommandError(action: "run", path: "\(commandLine[0])") }
     return (control, supervisor)
   }
 
@@ -109,7 +113,9 @@ struct ChildCommand: Sendable {
       + variables.map { Array("\($0)=\($1.replacing("\0", with: "\u{fffd}"))".utf8) }
   }
 
-  private static func text(_ bytes: [UInt8]) -> [CChar] { bytes.map(CChar.init(bitPattern:)) + [0] }
+  private static func cString(_ bytes: [UInt8]) -> [CChar] {
+    bytes.map(CChar.init(bitPattern:)) + [0]
+  }
 
   private static func wait(_ process: pid_t) -> CInt {
     var status: CInt = 0
@@ -120,16 +126,16 @@ struct ChildCommand: Sendable {
 
 /// A file descriptor that is closed when its last reference is released.
 private final class File: Sendable {
-  let number: CInt
+  let descriptor: CInt
 
-  init(_ number: CInt) throws {
-    guard number >= 0 else {
+  init(_ descriptor: CInt) throws {
+    guard descriptor >= 0 else {
       throw CommandError("can't start a command: \(String(cString: strerror(errno)))")
     }
-    self.number = number
+    self.descriptor = descriptor
   }
 
-  deinit { close(number) }
+  deinit { close(descriptor) }
 
   static func pair(_ open: (UnsafeMutablePointer<CInt>) -> CInt) throws -> (File, File) {
     var ends: [CInt] = [-1, -1]

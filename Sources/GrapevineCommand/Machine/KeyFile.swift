@@ -14,7 +14,7 @@ enum KeyFile {
     #if Encryption
       let bytes = try readBytes(path, atMost: sizeLimit)
       return try CommandError.explaining("the key file “\(Argument(path))” can't be used") {
-        let keys = try SavedText.read(bytes).split(whereSeparator: \.isNewline)
+        let keys = try TextEncoding.read(bytes).split(whereSeparator: \.isNewline)
           .map { $0.prefix { $0 != "#" } }
           .filter { !$0.allSatisfy(\.isWhitespace) }
           .map { try SealingKey(hexadecimal: $0) }

@@ -11,7 +11,7 @@ final class Mailbox<Message: Sendable>: Sendable {
   private let writeEnd: CInt
 
   /// A pointer to a heap-allocated message; only the pointer is written to the pipe.
-  private typealias Letter = UnsafeMutablePointer<Message>
+  private typealias MessagePointer = UnsafeMutablePointer<Message>
 
   /// Opens the pipe.
   ///
@@ -28,32 +28,32 @@ final class Mailbox<Message: Sendable>: Sendable {
   }
 
   deinit {
-    while take() != nil {}
+    while tryReceive() != nil {}
     close(readEnd)
     close(writeEnd)
   }
 
   /// Enqueues a message, suspending while the pipe is full.
   func send(_ message: Message) async {
-    while !postIfRoom(message) { try? await Task.sleep(for: .milliseconds(10)) }
+    while !trySend(message) { try? await Task.sleep(for: .milliseconds(10)) }
   }
 
   /// Enqueues a message without waiting; returns false if the pipe is full.
   @discardableResult
-  func postIfRoom(_ message: Message) -> Bool {
-    var letter = Letter.allocate(capacity: 1)
-    letter.initialize(to: message)
+  func trySend(_ message: Message) -> Bool {
+    var pointer = MessagePointer.allocate(capacity: 1)
+    pointer.initialize(to: message)
     // A pipe write this small is atomic.
-    let isPosted = write(writeEnd, &letter, MemoryLayout<Letter>.size) > 0
-    if !isPosted { letter.deinitialize(count: 1).deallocate() }
-    return isPosted
+    let isSent = write(writeEnd, &pointer, MemoryLayout<MessagePointer>.size) > 0
+    if !isSent { pointer.deinitialize(count: 1).deallocate() }
+    return isSent
   }
 
   /// Removes and returns the next message; nil if the queue is empty.
-  func take() -> Message? {
-    var letter: Letter?
-    guard read(readEnd, &letter, MemoryLayout<Letter>.size) > 0 else { return nil }
-    defer { letter?.deallocate() }
-    return letter?.move()
+  func tryReceive() -> Message? {
+    var pointer: MessagePointer?
+    guard read(readEnd, &pointer, MemoryLayout<MessagePointer>.size) > 0 else { return nil }
+    defer { pointer?.deallocate() }
+    return pointer?.move()
   }
 }

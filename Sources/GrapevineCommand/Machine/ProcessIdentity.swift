@@ -2,7 +2,7 @@ internal import Glibc
 
 /// The process ID and the host name, from which default node names are built.
 enum ProcessIdentity {
-  static var number: Int { Int(getpid()) }
+  static var pid: Int { Int(getpid()) }
 
   /// The host name, or `node` if it is unavailable.
   static var hostName: String {

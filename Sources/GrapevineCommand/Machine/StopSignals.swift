@@ -19,7 +19,7 @@ package struct StopSignals: Sendable {
   }
 
   /// Blocks the signals, and prepares the process for a node's sockets and child processes.
-  static func beginningNode() -> StopSignals {
+  static func prepareForNode() -> StopSignals {
     // Reopen closed standard descriptors, so that no socket gets their number.
     for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
       _ = open("/dev/null", O_RDWR)
@@ -44,7 +44,7 @@ package struct StopSignals: Sendable {
   }
 
   /// Exits immediately with status 128 plus `signal`, following the shell convention.
-  package static func end(_ signal: CInt) -> Never {
+  package static func exitProcess(_ signal: CInt) -> Never {
     _exit(128 + signal)
   }
 

@@ -8,7 +8,7 @@ enum ByteText {
   /// Formats at most `limit` characters, and appends the total size if the output is truncated.
   ///
   /// Pass `totalSize` if `bytes` is only a prefix of the value.
-  static func shown(_ bytes: [UInt8], limit: Int = .max, wholeSize: Int? = nil) -> String {
+  static func formatted(_ bytes: [UInt8], limit: Int = .max, totalSize: Int? = nil) -> String {
     let blank = UInt8(ascii: " ")
     var isPlain = ![nil, UInt8(ascii: "\""), blank].contains(bytes.first) && bytes.last != blank
     var text = ""
@@ -21,7 +21,7 @@ enum ByteText {
         let scalar = Unicode.UTF8.decode(encoded)
         offset += encoded.count
         isPlain = isPlain && isPrintable(scalar)
-        text += isPrintable(scalar) ? quotable("\(scalar)") : escaped(scalar)
+        text += isPrintable(scalar) ? escapingQuotes("\(scalar)") : escaped(scalar)
       case .error(let length):
         isPlain = false
         text += bytes[offset..<offset + length].map(\.escaped).joined()
@@ -29,18 +29,19 @@ enum ByteText {
       case .emptyInput: break reading
       }
     }
-    let shown = isPlain ? String(decoding: bytes[..<offset], as: UTF8.self) : "\"\(text)\""
-    let size = wholeSize ?? bytes.count
-    return offset < size ? "\(shown)… (\(NumberText.bytes(size)))" : shown
+    let result = isPlain ? String(decoding: bytes[..<offset], as: UTF8.self) : "\"\(text)\""
+    let size = totalSize ?? bytes.count
+    return offset < size ? "\(result)… (\(NumberText.bytes(size)))" : result
   }
 
   /// Formats a name or key as a single word, quoting it if it contains whitespace.
   static func word(_ text: String) -> String {
-    let shown = shown(Array(text.utf8))
-    return shown == text && text.contains(where: \.isWhitespace) ? "\"\(quotable(text))\"" : shown
+    let result = formatted(Array(text.utf8))
+    return result == text && text.contains(where: \.isWhitespace)
+      ? "\"\(escapingQuotes(text))\"" : result
   }
 
-  private static func quotable(_ text: String) -> String {
+  private static func escapingQuotes(_ text: String) -> String {
     text.reduce(into: "") { $0 += $1 == "\"" || $1 == "\\" ? "\\\($1)" : "\($1)" }
   }
 
@@ -60,7 +61,7 @@ enum ByteText {
 
 /// Encodes bytes as Base64 (RFC 4648, section 4).
 enum Base64 {
-  private static let letters = Array(
+  private static let alphabet = Array(
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
   )
 
@@ -69,8 +70,8 @@ enum Base64 {
     for start in stride(from: 0, to: bytes.count, by: 3) {
       let group = bytes[start...].prefix(3)
       let bits = group.reduce(0) { $0 << 8 | Int($1) } << (8 * (3 - group.count))
-      for place in 0..<4 {
-        text.append(place <= group.count ? letters[bits >> (18 - 6 * place) & 63] : "=")
+      for position in 0..<4 {
+        text.append(position <= group.count ? alphabet[bits >> (18 - 6 * position) & 63] : "=")
       }
     }
     return text

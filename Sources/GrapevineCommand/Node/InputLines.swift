@@ -8,30 +8,30 @@ struct InputLines: Sendable {
 
   /// A line without its terminator, or the reason why it was rejected.
   enum Line: Sendable, Equatable {
-    case whole([UInt8])
+    case complete([UInt8])
     case tooLong
     /// The input is UTF-16, so all of it is ignored.
     case utf16
   }
 
-  private var rest: [UInt8] = []
+  private var partialLine: [UInt8] = []
   private var isSkipping = false
-  private var isFirst = true
+  private var isFirstLine = true
   private var isUTF16 = false
 
   /// Consumes `bytes` and returns the lines that they complete.
-  mutating func take(_ bytes: ArraySlice<UInt8>) -> [Line] {
+  mutating func consume(_ bytes: ArraySlice<UInt8>) -> [Line] {
     var lines: [Line] = []
     var bytes = bytes
     while let end = bytes.firstIndex(where: "\r\n".utf8.contains) {
-      rest += bytes[..<end]
+      partialLine += bytes[..<end]
       bytes = bytes[(end + 1)...]
       lines += finish().map { [$0] } ?? []
     }
-    if rest.count + bytes.count <= Self.limit {
-      rest += bytes
+    if partialLine.count + bytes.count <= Self.limit {
+      partialLine += bytes
     } else {
-      rest = []
+      partialLine = []
       isSkipping = true
     }
     return lines
@@ -40,18 +40,20 @@ struct InputLines: Sendable {
   /// Ends the current line and returns it; nil if it is empty.
   mutating func finish() -> Line? {
     defer {
-      rest = []
+      partialLine = []
       isSkipping = false
-      isFirst = false
+      isFirstLine = false
     }
     guard !isUTF16 else { return nil }
-    if isSkipping || rest.count > Self.limit { return .tooLong }
+    if isSkipping || partialLine.count > Self.limit { return .tooLong }
     // Standard input may be a redirected file, in UTF-16 or with a byte-order mark.
-    if isFirst, SavedText.isUTF16(rest) {
+    if isFirstLine, TextEncoding.isUTF16(partialLine) {
       isUTF16 = true
       return .utf16
     }
-    if isFirst, rest.starts(with: SavedText.mark) { rest.removeFirst(SavedText.mark.count) }
-    return rest.isEmpty ? nil : .whole(rest)
+    if isFirstLine, partialLine.starts(with: TextEncoding.byteOrderMark) {
+      partialLine.removeFirst(TextEncoding.byteOrderMark.count)
+    }
+    return partialLine.isEmpty ? nil : .complete(partialLine)
   }
 }

@@ -44,10 +44,10 @@ extension Instruction {
   init?(line: some Sequence<UInt8>) throws {
     var words = LineWords(line)
     guard !words.isAtComment, let bytes = try words.next() else { return nil }
-    let verb = ByteText.shown(bytes, limit: 60)
+    let verb = ByteText.formatted(bytes, limit: 60)
     switch verb {
     case "set":
-      let key = try words.text("a key and a value", "set role web")
+      let key = try words.requiredText("a key and a value", "set role web")
       guard let value = try words.next(isLast: true) else {
         let pair = key.split(separator: "=", maxSplits: 1).joined(separator: " ")
         let example = pair == key ? "set \(key) something" : "set \(pair)"
@@ -55,54 +55,69 @@ extension Instruction {
       }
       self = .set(key: key, value: value)
     case "delete":
-      self = .delete(key: try words.text("a key", "delete role"))
+      self = .delete(key: try words.requiredText("a key", "delete role"))
     case "show":
-      let name = try words.text("a member's name", "show web-1")
+      let name = try words.requiredText("a member's name", "show web-1")
       self = .show(name: name, key: words.isAtComment ? nil : try words.optionalText())
-    case "listen": self = .listen(topic: try words.text("a topic", "listen news"))
+    case "listen": self = .listen(topic: try words.requiredText("a topic", "listen news"))
     case "broadcast", "ask", "answer":
       let make = verb == "ask" ? Self.ask : verb == "answer" ? Self.answer : Self.broadcast
-      let (what, example) = ("a topic and a text", "\(verb) news hello")
-      self = try make(words.text(what, example), words.rest(what, example))
+      let (expected, example) = ("a topic and a text", "\(verb) news hello")
+      self = try make(
+        words.requiredText(expected, example),
+        words.requiredRemainder(expected, example)
+      )
     case "send":
-      let (what, example) = ("a member's name, a topic and a text", "send web-1 news hello")
-      let (name, topic) = try (words.text(what, example), words.text(what, example))
-      self = .send(name: name, topic: topic, payload: try words.rest(what, example))
+      let (expected, example) = ("a member's name, a topic and a text", "send web-1 news hello")
+      let (name, topic) = try (
+        words.requiredText(expected, example), words.requiredText(expected, example)
+      )
+      self = .send(
+        name: name,
+        topic: topic,
+        payload: try words.requiredRemainder(expected, example)
+      )
     case "members": self = .members
     case "metrics": self = .metrics
     case "prometheus": self = .prometheus
     case "leave", "quit", "exit": self = .leave
     case "help", "?": self = .help
-    default: throw UsageError(no: "command", verb, among: Self.names)
+    default: throw UsageError(unknown: "command", verb, among: Self.names)
     }
-    if !words.isAtComment, let more = try words.next() {
-      throw UsageError("unexpected “\(ByteText.shown(more, limit: 60))” at the end of \(verb)")
+    if !words.isAtComment, let extra = try words.next() {
+      throw UsageError("unexpected “\(ByteText.formatted(extra, limit: 60))” at the end of \(verb)")
     }
   }
 }
 
 extension LineWords {
   /// Reads the next word as text, or throws a usage error if it is missing.
-  fileprivate mutating func text(_ what: String, _ example: String) throws -> String {
-    guard let text = try optionalText(), !text.isEmpty else { throw Self.lack(what, example) }
+  fileprivate mutating func requiredText(_ expected: String, _ example: String) throws -> String {
+    guard let text = try optionalText(), !text.isEmpty else {
+      throw Self.missingArgument(expected, example)
+    }
     return text
   }
 
   /// Reads the rest of the line, or throws a usage error if nothing is left.
-  fileprivate mutating func rest(_ what: String, _ example: String) throws -> [UInt8] {
-    guard let bytes = try next(isLast: true) else { throw Self.lack(what, example) }
+  fileprivate mutating func requiredRemainder(_ expected: String, _ example: String) throws
+    -> [UInt8]
+  {
+    guard let bytes = try next(isLast: true) else { throw Self.missingArgument(expected, example) }
     return bytes
   }
 
-  private static func lack(_ what: String, _ example: String) -> UsageError {
-    UsageError("\(example.prefix { $0 != " " }) takes \(what), as in: \(example)")
+  private static func missingArgument(_ expected: String, _ example: String) -> UsageError {
+    UsageError("\(example.prefix { $0 != " " }) takes \(expected), as in: \(example)")
   }
 
   /// Reads the next word as text; nil at the end of the line.
   fileprivate mutating func optionalText() throws -> String? {
     guard let word = try next() else { return nil }
     guard let text = String(validating: word, as: UTF8.self) else {
-      throw UsageError("“\(ByteText.shown(word, limit: 60))” is not UTF-8: names and keys must be")
+      throw UsageError(
+        "“\(ByteText.formatted(word, limit: 60))” is not UTF-8: names and keys must be"
+      )
     }
     return text
   }

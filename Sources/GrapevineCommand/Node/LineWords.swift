@@ -2,22 +2,22 @@ internal import GrapevineCommandLine
 
 /// Splits a line into words, which are separated by spaces or quoted in the syntax of ``ByteText``.
 struct LineWords: Sendable {
-  private var left: ArraySlice<UInt8>
+  private var remaining: ArraySlice<UInt8>
 
   init(_ line: some Sequence<UInt8>) {
-    left = Array(line)[...]
-    while let last = left.last, Self.isBlank(last) { left.removeLast() }
+    remaining = Array(line)[...]
+    while let last = remaining.last, Self.isBlank(last) { remaining.removeLast() }
   }
 
-  var isAtComment: Bool { left.first { !Self.isBlank($0) } == UInt8(ascii: "#") }
+  var isAtComment: Bool { remaining.first { !Self.isBlank($0) } == UInt8(ascii: "#") }
 
   /// Returns the next word, or the rest of the line if `isLast` is set; nil at the end of the line.
   mutating func next(isLast: Bool = false) throws -> [UInt8]? {
-    left = left.drop(while: Self.isBlank)
-    guard let first = left.first else { return nil }
-    guard first != UInt8(ascii: "\"") else { return try quoted() }
-    let word = Array(left.prefix { isLast || !Self.isBlank($0) })
-    left = left.dropFirst(word.count)
+    remaining = remaining.drop(while: Self.isBlank)
+    guard let first = remaining.first else { return nil }
+    guard first != UInt8(ascii: "\"") else { return try parseQuoted() }
+    let word = Array(remaining.prefix { isLast || !Self.isBlank($0) })
+    remaining = remaining.dropFirst(word.count)
     // Option-Space and text pasted from web pages produce non-ASCII spaces that look like plain
     // ones.
     if !isLast, let text = String(validating: word, as: UTF8.self),
@@ -32,17 +32,17 @@ struct LineWords: Sendable {
     byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") || byte == UInt8(ascii: "\r")
   }
 
-  private mutating func quoted() throws -> [UInt8] {
-    left.removeFirst()
+  private mutating func parseQuoted() throws -> [UInt8] {
+    remaining.removeFirst()
     var bytes: [UInt8] = []
-    while let byte = left.popFirst() {
+    while let byte = remaining.popFirst() {
       switch byte {
       case UInt8(ascii: "\""):
-        guard left.first.map(Self.isBlank) ?? true else {
+        guard remaining.first.map(Self.isBlank) ?? true else {
           throw UsageError("a space must follow the closing quote; \\\" is a quote in the text")
         }
         return bytes
-      case UInt8(ascii: "\\"): bytes += try escaped()
+      case UInt8(ascii: "\\"): bytes += try parseEscape()
       default: bytes.append(byte)
       }
     }
@@ -50,22 +50,22 @@ struct LineWords: Sendable {
   }
 
   /// Parses the escape sequence after a backslash.
-  private mutating func escaped() throws -> [UInt8] {
-    switch left.popFirst() {
+  private mutating func parseEscape() throws -> [UInt8] {
+    switch remaining.popFirst() {
     case UInt8(ascii: "n"): return [UInt8(ascii: "\n")]
     case UInt8(ascii: "r"): return [UInt8(ascii: "\r")]
     case UInt8(ascii: "t"): return [UInt8(ascii: "\t")]
     case UInt8(ascii: "\""): return [UInt8(ascii: "\"")]
     case UInt8(ascii: "\\"): return [UInt8(ascii: "\\")]
     case UInt8(ascii: "x"):
-      let digits = left.prefix(2)
-      left = left.dropFirst(2)
+      let digits = remaining.prefix(2)
+      remaining = remaining.dropFirst(2)
       if digits.count == 2, let byte = UInt8(String(decoding: digits, as: UTF8.self), radix: 16) {
         return [byte]
       }
-    case UInt8(ascii: "u") where left.first == UInt8(ascii: "{"):
-      let digits = left.dropFirst().prefix { $0 != UInt8(ascii: "}") }
-      left = left.dropFirst(digits.count + 2)
+    case UInt8(ascii: "u") where remaining.first == UInt8(ascii: "{"):
+      let digits = remaining.dropFirst().prefix { $0 != UInt8(ascii: "}") }
+      remaining = remaining.dropFirst(digits.count + 2)
       let number = UInt32(String(decoding: digits, as: UTF8.self), radix: 16)
       if let scalar = number.flatMap({ Unicode.Scalar($0) }) {
         return Array(String(Character(scalar)).utf8)

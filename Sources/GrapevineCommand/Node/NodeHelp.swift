@@ -4,7 +4,7 @@ internal import GrapevineCommandLine
 enum NodeHelp {
   static func text(of program: NodeProgram) -> String {
     let options = NodeOptions.table.map {
-      ($0.usage, "\($0.explanation) Default: \($0.standard(NodeOptions(program: program))).")
+      ($0.usage, "\($0.explanation) Default: \($0.defaultText(NodeOptions(program: program))).")
     }
     let events = TextLayout.listed(Self.events, Help.columns - 2).map { "  \($0)" }
     let opening = [
@@ -16,7 +16,7 @@ enum NodeHelp {
       + Help.section("options:", options, 24)
       + Help.section("commands on standard input:", Instruction.usages, 24)
       + ["", "events, which --json has in “event”:"] + events
-      + Help.section("exit status:", statuses, 24)
+      + Help.section("exit status:", exitStatuses, 24)
     return lines.joined(separator: "\n")
   }
 
@@ -38,7 +38,7 @@ enum NodeHelp {
     "message", "question", "handled", "failed", "warning", "error",
   ]
 
-  private static let statuses = [
+  private static let exitStatuses = [
     ("0", "The node left the cluster."),
     (
       "1",

@@ -9,7 +9,7 @@ enum NodeMessage: Sendable {
   /// A join address hasn't answered yet and is being retried.
   case waiting([AddressFailure])
   case connected([String])
-  case joinEnded(Joining.Outcome)
+  case joinEnded(Joiner.Outcome)
   case stateChanged
   case signal(CInt)
   /// The node has left; carries the last line to print.
@@ -18,7 +18,7 @@ enum NodeMessage: Sendable {
 
 extension Node {
   /// Forwards all member events to a session's mailbox.
-  func report(_ notices: EventStream, to mailbox: Mailbox<NodeMessage>) async {
+  func forward(_ notices: EventStream, to mailbox: Mailbox<NodeMessage>) async {
     for await notice in notices {
       let now = MachineClock.now
       switch notice {

@@ -7,7 +7,7 @@ extension NodeOptions {
   private typealias Row = Option<NodeOptions>
 
   /// All options of `node`, in the order in which the help lists them.
-  static let table = [bindOption, joinOption] + sharedOptions + ownOptions
+  static let table = [bindOption, joinOption] + sharedOptions + nodeOnlyOptions
 
   static let bindOption =
     Row(
@@ -15,7 +15,7 @@ extension NodeOptions {
       "The address to listen on, by UDP and TCP: :7000 for all interfaces, 127.0.0.1:7000 or "
         + "[::1]:7000 for one; port 0 picks a free port."
     )
-    .takes("“:port”, “IPv4 address:port” or “[IPv6 address]:port”", or: ":7000") {
+    .accepts("“:port”, “IPv4 address:port” or “[IPv6 address]:port”", default: ":7000") {
       $0.bind = try $1.text()
     }
 
@@ -25,10 +25,13 @@ extension NodeOptions {
       "The address or host name of another node; the default port is this node's own. Repeat the "
         + "option for more nodes; one that answers is enough."
     )
-    .takes("\(PeerAddress.rule), one for each --join", or: "none, so others join this node") {
-      $0.joins.append(AddressArgument.candidates(try AddressArgument.bare($1.text()))[0])
-    }
-    .repeatable
+    .accepts("\(PeerAddress.rule), one for each --join", default: "none, so others join this node")
+  {
+    $0.joinAddresses.append(
+      AddressArgument.candidates(try AddressArgument.normalized($1.text()))[0]
+    )
+  }
+  .repeatable
 
   /// The options shared by all commands that join a cluster.
   static let sharedOptions: [Option<NodeOptions>] = [
@@ -42,23 +45,23 @@ extension NodeOptions {
       "--advertise ADDRESS",
       "The address at which others reach the node, if it isn't the bound one."
     )
-    .takes(
+    .accepts(
       "an IPv4 or IPv6 address that others can reach, with or without a port",
-      or: "the bound address, or that of an interface"
+      default: "the bound address, or that of an interface"
     ) { $0.advertise = try $1.text() },
     Row("--tcp-only", "Uses no UDP, for networks that drop it. Set it on all nodes.")
-      .sets(\.hasStreamsOnly),
+      .flag(\.isTCPOnly),
     Row("--no-fast-detection", "Keeps no liveness connections, and finds crashes by silence.")
-      .sets(\.detectsBySilenceOnly),
+      .flag(\.disablesFastDetection),
     Row(
       "--name NAME",
       "The node's name. A restarted node with the same name replaces the previous instance."
     )
-    .takes("1 to 255 bytes of UTF-8", or: "HOST-PORT, or HOST-PID with port 0") {
-      $0.givenName = try $1.text()
+    .accepts("1 to 255 bytes of UTF-8", default: "HOST-PORT, or HOST-PID with port 0") {
+      $0.explicitName = try $1.text()
     },
     Row("--label LABEL", "The cluster's label. Nodes join only nodes with the same label.")
-      .takes("1 to 255 bytes of UTF-8") { $0.label = try $1.text() },
+      .accepts("1 to 255 bytes of UTF-8") { $0.label = try $1.text() },
     Row(
       "--preset NETWORK",
       "The gossip settings: local for one machine, lan for one data centre, wan for several. Set "
@@ -75,15 +78,15 @@ extension NodeOptions {
     .file(\.keyFile),
   ]
 
-  private static let ownOptions: [Row] = [
+  private static let nodeOnlyOptions: [Row] = [
     Row(
       "--set KEY=VALUE",
       "A key that the node has from the start. Repeat the option for more keys."
     )
-    .takes(
+    .accepts(
       "KEY=VALUE, such as role=web, with a key of 1 to 1024 bytes of UTF-8, without white space "
         + "around it, that does not begin with \(ReservedKeys.prefix)"
-    ) { $0.settings.append(try Setting($1).taken()) }
+    ) { $0.initialKeys.append(try InitialKey($1).validated()) }
     .repeatable,
     Row(
       "--state STATE",
@@ -97,15 +100,15 @@ extension NodeOptions {
     )
     .choice(\.statusPage, ["off": .off, "local": .local, "network": .network]),
     Row("--page-host NAME", "A host name under which a network page answers. Repeat it for more.")
-      .takes("a host name without a port") { $0.pageHosts.append(try $1.text()) }.repeatable,
+      .accepts("a host name without a port") { $0.pageHosts.append(try $1.text()) }.repeatable,
     Row("--show-encrypted", "Lets the status page show an encrypted cluster, unencrypted.")
-      .sets(\.showsEncryptedCluster),
+      .flag(\.showsEncryptedCluster),
     Row(
       "--on TOPIC COMMAND",
       "Runs COMMAND with /bin/sh for each message and question on TOPIC. It gets the payload on "
         + "standard input, and its output is the answer. Repeat the option for more topics."
     )
-    .takes("such as --on load 'cat /proc/loadavg'") { options, value in
+    .accepts("such as --on load 'cat /proc/loadavg'") { options, value in
       let (topic, command) = (try value.pair.first.text(), value.pair.second)
       do { try MessageRefusal.check(topic: topic) } catch { throw ValueProblem.reason("\(error)") }
       guard !options.handlers.contains(where: { $0.topic == topic }) else {
@@ -117,12 +120,12 @@ extension NodeOptions {
     Row("--on-timeout TIME", "How long such a command may run.")
       .duration(\.handlerTimeout, "10ms..24h", "10s"),
     Row("--fail-on-error", "Leaves and exits with status 1 when a command on standard input fails.")
-      .sets(\.failsOnError),
-    Row("--json", "Prints one JSON object per line instead of text.").sets(\.isJSON),
+      .flag(\.failsOnError),
+    Row("--json", "Prints one JSON object per line instead of text.").flag(\.isJSON),
   ]
 }
 
-extension NodeOptions.Setting {
+extension NodeOptions.InitialKey {
   /// Parses `KEY=VALUE`; the key must be UTF-8, and the value can be any bytes.
   fileprivate init?(_ argument: Argument) {
     let (name, value) = argument.parts

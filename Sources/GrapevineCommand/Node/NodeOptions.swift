@@ -6,18 +6,18 @@ internal import GrapevineCore
 struct NodeOptions: OptionTarget, Sendable, Equatable {
   var program: NodeProgram
   var bind = ":7000"
-  var joins: [String] = []
+  var joinAddresses: [String] = []
   var joinTimeout: Duration = .seconds(10)
   var advertise: String?
-  var givenName: String?
+  var explicitName: String?
   var label: String?
   var preset = Preset.lan
   var interval: Duration = .milliseconds(500)
-  var settings: [Setting] = []
+  var initialKeys: [InitialKey] = []
   var state = PeerState.viewer
   var isJSON = false
-  var hasStreamsOnly = false
-  var detectsBySilenceOnly = false
+  var isTCPOnly = false
+  var disablesFastDetection = false
   var statusPage = Node.StatusPage.local
   var pageHosts: [String] = []
   var showsEncryptedCluster = false
@@ -27,7 +27,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var failsOnError = false
 
   /// The defaults for a temporary node, which joins only while one command runs.
-  static let visitor = NodeOptions(
+  static let temporaryNode = NodeOptions(
     program: NodeProgram(name: "grapevine", command: "grapevine"),
     bind: ":0",
     joinTimeout: .seconds(5),
@@ -48,7 +48,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   }
 
   /// A key and value that the node sets at startup (`--set`).
-  struct Setting: Sendable, Equatable {
+  struct InitialKey: Sendable, Equatable {
     let key: String
     let value: [UInt8]
   }
@@ -61,16 +61,16 @@ extension NodeOptions {
   init(arguments: [Argument], of program: NodeProgram) throws {
     self.init(program: program)
     let command = "\(program.name) node"
-    let given = try Option.read(arguments, by: Self.table, of: (command, "\(command) --help")) {
+    let given = try Option.parse(arguments, using: Self.table, of: (command, "\(command) --help")) {
       throw UsageError("node takes only options, not “\($0)”; to join a node there: --join \($0)")
     }
     for (option, value) in given { try option.apply(value, to: &self) }
-    try complete(given: given.map(\.option.name))
+    try finalize(given: given.map(\.option.name))
   }
 
   /// Derives the remaining defaults and validates all options; `given` names the options that were
   /// passed.
-  mutating func complete(given: [String]) throws {
+  mutating func finalize(given: [String]) throws {
     if !given.contains("--interval") { interval = preset.gossip.interval }
     // The library validates names and addresses. Map its property name back to the option name.
     do {
@@ -90,7 +90,7 @@ extension NodeOptions {
     var configuration = Node.Configuration()
     configuration.bind = bind
     configuration.advertise = advertise
-    configuration.transport = hasStreamsOnly ? .streams : .datagramsAndStreams
+    configuration.transport = isTCPOnly ? .streams : .datagramsAndStreams
     configuration.name = name
     // Commands query the node's page in process, so keep it embedded even if HTTP is off.
     configuration.statusPage = statusPage == .off ? .embedded : statusPage
@@ -99,7 +99,7 @@ extension NodeOptions {
     configuration.gossip = preset.gossip
     configuration.gossip.label = label
     configuration.gossip.interval = interval
-    configuration.gossip.fastDetection = !detectsBySilenceOnly
+    configuration.gossip.fastDetection = !disablesFastDetection
     // The session prints events itself.
     configuration.logSink = nil
     return configuration
@@ -136,8 +136,8 @@ extension NodeOptions {
   ///
   /// A random port (port 0) doesn't identify the node, so the name is then `HOST-PID`.
   var name: String {
-    if let givenName { return givenName }
+    if let explicitName { return explicitName }
     let port = bind.trimmed.split(separator: ":").last.map(String.init) ?? "0"
-    return "\(ProcessIdentity.hostName)-\(port == "0" ? "\(ProcessIdentity.number)" : port)"
+    return "\(ProcessIdentity.hostName)-\(port == "0" ? "\(ProcessIdentity.pid)" : port)"
   }
 }

@@ -25,13 +25,13 @@ final class NodeSession {
   /// The tasks that run the `--on` commands for incoming messages.
   private var handlers: [Task<Void, Never>] = []
   /// The subscribed topics, stored as bytes because nodes compare topics bytewise.
-  private var listened: Set<[UInt8]> = []
+  private var subscribedTopics: Set<[UInt8]> = []
 
   /// The timestamp of the last printed line, used to keep timestamps monotonic if an event arrives
   /// late.
   private var lastTime: Instant
   /// The exit status; setting it ends the main loop.
-  private var status: CInt?
+  private var exitStatus: CInt?
 
   /// Runs a node until it has left.
   ///
@@ -41,7 +41,7 @@ final class NodeSession {
   static func run(_ options: NodeOptions) throws -> CInt {
     // Make a terminal read from the background fail with EIO instead of stopping the process.
     signal(SIGTTIN, SIG_IGN)
-    let signals = StopSignals.beginningNode()
+    let signals = StopSignals.prepareForNode()
     let session = try NodeSession(options)
     defer { session.node.close() }
     try session.begin(signals)
@@ -60,42 +60,42 @@ final class NodeSession {
 extension NodeSession {
   private func begin(_ signals: StopSignals) throws {
     do throws(NodeError) {
-      try node.update(options.settings.map { .set(key: $0.key, value: $0.value) })
+      try node.update(options.initialKeys.map { .set(key: $0.key, value: $0.value) })
     } catch {
       throw UsageError("--set: \(error)")
     }
-    if options.state != .viewer { changeState() }
-    tell(SessionLine(started: node, options))
+    if options.state != .viewer { applyShardState() }
+    emit(SessionLine(started: node, options))
     for handler in options.handlers {
       handlers.append(try handler.install(on: node, timeout: options.handlerTimeout, mailbox))
     }
     if !options.handlers.isEmpty, options.keyFile == nil {
       let text = "anyone who reaches \(node.address) can run the commands of --on: use --key-file"
-      tell(SessionLine("warning", text, ["warning": text]))
+      emit(SessionLine("warning", text, ["warning": text]))
     }
-    if StandardInput.isTerminal, !options.isJSON { tell(.help) }
+    if StandardInput.isTerminal, !options.isJSON { emit(.help) }
     let notices = node.events()
     for member in notices.members where !member.isSelf {
-      tell(SessionLine(.joined(member.id), at: node))
-      for entry in member.entries { tell(SessionLine("set", entry, of: member.id)) }
+      emit(SessionLine(.joined(member.id), at: node))
+      for entry in member.entries { emit(SessionLine("set", entry, of: member.id)) }
     }
     let (node, mailbox, handlers) = (node, mailbox, handlers)
-    Task { await node.report(notices, to: mailbox) }
+    Task { await node.forward(notices, to: mailbox) }
     _ = try WorkerThread {
       let first = signals.next()
-      mailbox.postIfRoom(.signal(first))
+      mailbox.trySend(.signal(first))
       Self.leave(node, mailbox, handlers)
-      StopSignals.end(signals.next())
+      StopSignals.exitProcess(signals.next())
     }
-    let (addresses, limit) = (options.joins, options.joinTimeout)
+    let (addresses, timeout) = (options.joinAddresses, options.joinTimeout)
     guard !addresses.isEmpty else { return }
-    let joining = Joining(node: node, addresses: addresses, limit: limit, report: mailbox.send)
-    Task { await mailbox.send(.joinEnded(await joining.run())) }
+    let joiner = Joiner(node: node, addresses: addresses, timeout: timeout, report: mailbox.send)
+    Task { await mailbox.send(.joinEnded(await joiner.run())) }
   }
 
   /// Switches to the requested shard state and waits, which is immediate because the node is still
   /// alone.
-  private func changeState() {
+  private func applyShardState() {
     let (node, mailbox, state) = (node, mailbox, options.state)
     Task {
       // This can't fail: the options allow only the change from viewer to participant.
@@ -103,7 +103,7 @@ extension NodeSession {
       await mailbox.send(.stateChanged)
     }
     var file = pollfd(fd: mailbox.readEnd, events: Int16(POLLIN), revents: 0)
-    while mailbox.take() == nil { poll(&file, 1, -1) }
+    while mailbox.tryReceive() == nil { poll(&file, 1, -1) }
   }
 
   /// Starts leaving the cluster, and sends the result to the mailbox as a single `left` message.
@@ -120,7 +120,7 @@ extension NodeSession {
         await node.endHandlers()
         for handler in handlers { await handler.value }
       }
-      mailbox.postIfRoom(.left(line))
+      mailbox.trySend(.left(line))
       Task {
         // Exit even if the main thread is stuck writing to an output that nobody reads.
         try? await Task.sleep(for: .seconds(2))
@@ -131,13 +131,13 @@ extension NodeSession {
 
   private static func lastLine(leaving node: Node) async -> SessionLine {
     do {
-      return SessionLine(gone: try await node.leaveInTime())
+      return SessionLine(gone: try await node.leaveWithTimeout())
     } catch let error as NodeError where error.code == .leaveFailed {
       return SessionLine(gone: LeaveReport(asked: error.members, acknowledged: []))
     } catch {
       guard (error as? NodeError)?.code == .cancelled else { return SessionLine(error: error) }
       // The timeout error doesn't say which members were notified.
-      let text = "acknowledged by no member within \(Node.leaveLimit.text)"
+      let text = "acknowledged by no member within \(Node.leaveTimeout.text)"
       return SessionLine("gone", text, ["asked": JSON.null, "acknowledged": JSON.array([])])
     }
   }
@@ -161,50 +161,50 @@ extension NodeSession {
         pollfd(fd: isOutputOpen ? STDOUT_FILENO : -1, events: 0, revents: 0),
       ]
       poll(&files, nfds_t(files.count), -1)
-      while let message = mailbox.take() {
+      while let message = mailbox.tryReceive() {
         handle(message)
-        if let status { return status }
+        if let exitStatus { return exitStatus }
       }
-      if files[2].revents != 0 { outputHasEnded() }
-      if files[1].revents != 0 { read() }
-      if let status { return status }
+      if files[2].revents != 0 { handleOutputClosed() }
+      if files[1].revents != 0 { readInput() }
+      if let exitStatus { return exitStatus }
     }
   }
 
-  private func tell(_ line: SessionLine, at time: Instant = MachineClock.now) {
+  private func emit(_ line: SessionLine, at time: Instant = MachineClock.now) {
     guard isOutputOpen else { return }
     lastTime = max(lastTime, time)
-    let text = line.rendered(after: lastTime.passed(since: start), isJSON: options.isJSON)
-    if !StandardOutput.write(text) { outputHasEnded() }
-    guard line.verb == "error", options.failsOnError else { return }
+    let text = line.rendered(after: lastTime.duration(since: start), isJSON: options.isJSON)
+    if !StandardOutput.write(text) { handleOutputClosed() }
+    guard line.eventName == "error", options.failsOnError else { return }
     hasFailed = true
     leave()
   }
 
-  private func outputHasEnded() {
+  private func handleOutputClosed() {
     isOutputOpen = false
     leave()
   }
 
   private func handle(_ message: NodeMessage) {
-    let limit = options.joinTimeout.text
+    let timeout = options.joinTimeout.text
     switch message {
-    case .line(let line, let time) where line.verb == "conflict":
+    case .line(let line, let time) where line.eventName == "conflict":
       // Every stream between the two processes reports the same conflict, so skip repeats.
-      if line.fields != exchange(&lastConflict, with: line.fields) { tell(line, at: time) }
-      if let error = CommandError(nameOf: node) { fail(error) }
-    case .line(let line, let time): tell(line, at: time)
+      if line.fields != exchange(&lastConflict, with: line.fields) { emit(line, at: time) }
+      if let error = CommandError(nameConflictOf: node) { fail(error) }
+    case .line(let line, let time): emit(line, at: time)
     case .connected(let names):
       isConnected = true
       let through = names.map(ByteText.word).joined(separator: ", ")
-      tell(SessionLine("connected", "through \(through)", ["through": names]))
+      emit(SessionLine("connected", "through \(through)", ["through": names]))
     case .waiting(let failures):
       guard !isConnected, !isLeaving else { break }
-      tell(SessionLine("waiting", failures, last: ["retrying for \(limit)"]))
+      emit(SessionLine("waiting", failures, last: ["retrying for \(timeout)"]))
     case .joinEnded(.connected), .joinEnded(.ended), .stateChanged: break
     case .joinEnded(.alone(let failures)):
       let reason = "no other node answers at the --join addresses"
-      tell(SessionLine("alone", failures, first: [reason]))
+      emit(SessionLine("alone", failures, first: [reason]))
     case .joinEnded(.failed(let failures)):
       guard !isLeaving else { break }
       fail(CommandError(joining: failures, within: options.joinTimeout))
@@ -212,39 +212,39 @@ extension NodeSession {
       isLeaving = true
       let name = StopSignals.name(number)
       let text = "on \(name); a second signal ends the process at once"
-      tell(SessionLine("stopping", text, ["signal": name]))
+      emit(SessionLine("stopping", text, ["signal": name]))
     case .left(let line):
-      tell(line)
-      status = status ?? (hasFailed ? 1 : 0)
+      emit(line)
+      exitStatus = exitStatus ?? (hasFailed ? 1 : 0)
     }
   }
 
   private func fail(_ reason: CommandError) {
     StandardError.write("\(options.program.name): \(reason)\n")
-    status = 1
+    exitStatus = 1
   }
 }
 
 // MARK: Standard input
 extension NodeSession {
-  private func read() {
+  private func readInput() {
     switch StandardInput.read() {
     case .bytes(let bytes):
-      for line in input.take(bytes) { obey(line) }
+      for line in input.consume(bytes) { execute(line) }
     case .nothing: break
-    case .notForThisProcess:
+    case .inBackground:
       // Another job is in the foreground. Sleep, or each of its keystrokes would wake this thread.
       MachineClock.sleep(.milliseconds(200))
     case .end where StandardInput.isTerminal:
       // Ctrl-D doesn't close a terminal, so keep reading.
-      tell(.help)
+      emit(.help)
     case .end:
       isInputOpen = false
-      if let line = input.finish() { obey(line) }
+      if let line = input.finish() { execute(line) }
     }
   }
 
-  private func obey(_ line: InputLines.Line) {
+  private func execute(_ line: InputLines.Line) {
     guard !hasFailed else { return }
     do {
       switch line {
@@ -252,46 +252,46 @@ extension NodeSession {
         throw UsageError("the line was ignored: it has more than \(InputLines.limit) bytes")
       case .utf16:
         throw UsageError("the input was ignored: it is UTF-16 and must be UTF-8")
-      case .whole(let bytes):
+      case .complete(let bytes):
         guard let instruction = try Instruction(line: bytes) else { return }
-        try obey(instruction)
+        try execute(instruction)
       }
     } catch {
-      tell(SessionLine(error: error))
+      emit(SessionLine(error: error))
     }
   }
 
-  private func obey(_ instruction: Instruction) throws {
+  private func execute(_ instruction: Instruction) throws {
     let topics = NodeTopics(node: node, mailbox: mailbox)
     switch instruction {
     case .set(let key, let value):
       let version = try node.set(key, value)
-      tell(SessionLine("set", Entry(key: key, value: value, version: version), of: node.id))
+      emit(SessionLine("set", Entry(key: key, value: value, version: version), of: node.id))
     case .delete(let key):
       let id = node.id
       guard node.entry(of: key, member: id.name) != nil else {
         throw UsageError("this node has no key “\(key)”")
       }
-      tell(SessionLine(deleted: key, version: try node.delete(key), of: id))
-    case .members: tell(try SessionLine(membersOf: node))
+      emit(SessionLine(deleted: key, version: try node.delete(key), of: id))
+    case .members: emit(try SessionLine(membersOf: node))
     case .show(let name, let key): try show(name, key)
     case .listen(let topic):
-      if !listened.contains(Array(topic.utf8)) { try topics.listen(to: topic) }
-      listened.insert(Array(topic.utf8))
-      tell(SessionLine("listening", ByteText.word(topic), ["topic": topic]))
+      if !subscribedTopics.contains(Array(topic.utf8)) { try topics.listen(to: topic) }
+      subscribedTopics.insert(Array(topic.utf8))
+      emit(SessionLine("listening", ByteText.word(topic), ["topic": topic]))
     case .broadcast(let topic, let payload):
       try node.broadcast(topic, payload)
       let size = payload.count
-      tell(SessionLine("broadcast", topic: topic, NumberText.bytes(size), ["size": size]))
+      emit(SessionLine("broadcast", topic: topic, NumberText.bytes(size), ["size": size]))
     case .send(let name, let topic, let payload): topics.send(topic, payload, to: name)
     case .ask(let topic, let payload): topics.ask(topic, payload)
     case .answer(let topic, let payload):
       try topics.answer(topic, with: payload)
-      tell(SessionLine("answering", ByteText.word(topic), ["topic": topic]))
-    case .metrics: tell(SessionLine(metrics: node.counters))
-    case .prometheus: tell(SessionLine(prometheus: node.metrics))
+      emit(SessionLine("answering", ByteText.word(topic), ["topic": topic]))
+    case .metrics: emit(SessionLine(metrics: node.counters))
+    case .prometheus: emit(SessionLine(prometheus: node.metrics))
     case .leave: leave()
-    case .help: tell(.help)
+    case .help: emit(.help)
     }
   }
 
@@ -301,11 +301,11 @@ extension NodeSession {
       let names = node.memberSummaries.map { ByteText.word($0.name) }
       throw UsageError("there is no member “\(name)”\(Suggestion.hint(name, among: names))")
     }
-    guard let key else { return tell(SessionLine(show: member)) }
+    guard let key else { return emit(SessionLine(show: member)) }
     guard let entry = node.entry(of: key, member: name) else {
       let keys = member.entries.map { ByteText.word($0.key) }
       throw UsageError("“\(name)” has no key “\(key)”\(Suggestion.hint(key, among: keys))")
     }
-    tell(SessionLine("show", entry, of: member.id, limit: .max))
+    emit(SessionLine("show", entry, of: member.id, limit: .max))
   }
 }

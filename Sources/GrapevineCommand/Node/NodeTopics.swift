@@ -9,52 +9,52 @@ struct NodeTopics: Sendable {
 
   func listen(to topic: String) throws {
     try node.receive(topic) {
-      await tell(SessionLine("message", $0))
+      await emit(SessionLine("message", $0))
     } onMissed: { count in
-      await tell(SessionLine(missed: count, on: topic))
+      await emit(SessionLine(missed: count, on: topic))
     }
   }
 
   func answer(_ topic: String, with payload: [UInt8]) throws {
     try node.answer(topic) { question in
-      await tell(SessionLine("question", question))
+      await emit(SessionLine("question", question))
       return payload
     }
   }
 
   func send(_ topic: String, _ payload: [UInt8], to name: String) {
-    begin {
+    startCall {
       try await node.send(topic, payload, to: name, whenFull: .fail)
       return SessionLine("sent", topic: topic, "taken by \(ByteText.word(name))", ["name": name])
     }
   }
 
   func ask(_ topic: String, _ payload: [UInt8]) {
-    begin {
+    startCall {
       let answers = try await node.ask(topic, payload, whenFull: .fail)
-      for await answer in answers { await tell(SessionLine("answer", answer)) }
+      for await answer in answers { await emit(SessionLine("answer", answer)) }
       return SessionLine(asked: answers, on: topic)
     }
   }
 
   /// Starts a call on the current thread, so that calls are sent in the order in which they were
   /// typed.
-  private func begin(_ call: @escaping @Sendable () async throws -> SessionLine) {
+  private func startCall(_ call: @escaping @Sendable () async throws -> SessionLine) {
     Task.immediate {
       do {
-        await tell(try await call())
+        await emit(try await call())
       } catch {
-        await tell(SessionLine(error: error))
+        await emit(SessionLine(error: error))
       }
     }
   }
 
-  private func tell(_ line: SessionLine) async { await mailbox.send(.line(line)) }
+  private func emit(_ line: SessionLine) async { await mailbox.send(.line(line)) }
 }
 
 extension SessionLine {
-  init(_ verb: String, topic: String, _ text: String, _ fields: JSON) {
-    self.init(verb, "\(ByteText.word(topic)): \(text)", fields.adding(["topic": topic]))
+  init(_ eventName: String, topic: String, _ text: String, _ fields: JSON) {
+    self.init(eventName, "\(ByteText.word(topic)): \(text)", fields.adding(["topic": topic]))
   }
 
   init(missed count: Int, on topic: String) {
@@ -65,17 +65,17 @@ extension SessionLine {
   init(asked answers: Node.Answers, on topic: String) {
     let (asked, failures) = (answers.asked.map(\.name), answers.unanswered)
     let text = "answered by \(asked.count - failures.count) of \(asked.count) members"
-    let rest = failures.map {
+    let failureFields = failures.map {
       $0.member.fields.adding(["reason": "\($0.reason)", "detail": $0.detail])
     }
-    self.init("asked", topic: topic, text, ["asked": asked, "unanswered": rest])
-    more = failures.map { "\($0)" }
+    self.init("asked", topic: topic, text, ["asked": asked, "unanswered": failureFields])
+    details = failures.map { "\($0)" }
   }
 
-  init(_ verb: String, _ message: ClusterMessage) {
+  init(_ eventName: String, _ message: ClusterMessage) {
     let (name, topic) = (ByteText.word(message.sender.name), ByteText.word(message.topic))
-    let text = "\(name)  \(topic): \(ByteText.shown(message.payload, limit: 100))"
+    let text = "\(name)  \(topic): \(ByteText.formatted(message.payload, limit: 100))"
     let fields = message.sender.fields.adding(["topic": message.topic])
-    self.init(verb, text, fields.adding(message.payload.fields))
+    self.init(eventName, text, fields.adding(message.payload.fields))
   }
 }

@@ -7,25 +7,25 @@ extension SessionLine {
   /// Creates the startup line, which shows how to join this node if it has no `--join` address.
   init(started node: Node, _ options: NodeOptions) {
     let label = options.label.map(\.trimmed)
-    let word = label.map(ByteText.word)
-    let place = "\(node.address)\(word.map { ", label \($0)" } ?? "")"
-    let pid = ProcessIdentity.number
+    let labelText = label.map(ByteText.word)
+    let location = "\(node.address)\(labelText.map { ", label \($0)" } ?? "")"
+    let pid = ProcessIdentity.pid
     let page = options.pageURL(bound: node.runtime.boundEndpoint, advertised: node.address)
     let fields = node.id.fields.adding([
       "address": "\(node.address)", "label": label, "page": page, "pid": pid,
     ])
-    self.init("started", "\(ByteText.word(node.id.name)) at \(place), pid \(pid)", fields)
+    self.init("started", "\(ByteText.word(node.id.name)) at \(location), pid \(pid)", fields)
     if options.statusPage != .off {
-      more = ["status page: \(page ?? "needs --status-page network, or --bind :PORT")"]
+      details = ["status page: \(page ?? "needs --status-page network, or --bind :PORT")"]
     }
-    guard options.joins.isEmpty else { return }
+    guard options.joinAddresses.isEmpty else { return }
     // Quote IPv6 addresses, because some shells treat brackets as a glob pattern.
     let address = node.address.isIPv6 ? "'\(node.address)'" : "\(node.address)"
-    more += [
+    details += [
       "to join it from another terminal:",
       "\(options.program.command) node --bind :0 --join \(address)"
         + (options.preset == .lan ? "" : " --preset \(options.preset)")
-        + (word.map { " --label \($0)" } ?? "")
+        + (labelText.map { " --label \($0)" } ?? "")
         + (options.keyFile.map { " --key-file \(ByteText.word($0))" } ?? ""),
     ]
   }
@@ -34,12 +34,12 @@ extension SessionLine {
   init(membersOf node: Node) throws {
     let (members, peers) = (node.members, node.metrics.peers)
     let values = members.map { member in
-      let heard = peers.first { $0.id == member.id }?.silence
-      return Self.fields(of: member).adding(["heard": heard.map(Self.rounded)])
+      let silence = peers.first { $0.id == member.id }?.silence
+      return Self.fields(of: member).adding(["heard": silence.map(Self.rounded)])
     }
     let live = members.count(where: \.isLive)
     self.init("members", "\(members.count) known, \(live) live", ["members": values])
-    more = AnswerText.members(try OwnPage(node: node).get("/members", having: "members"))
+    details = AnswerText.members(try InProcessPage(node: node).get("/members", having: "members"))
   }
 
   private static func fields(of member: Member) -> JSON {
@@ -59,13 +59,13 @@ extension SessionLine {
     let entries = member.entries
       .sorted { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }
     let rows = entries.map { entry in
-      [ByteText.word(entry.key), ByteText.shown(entry.value, limit: 60), "\(entry.version)"]
+      [ByteText.word(entry.key), ByteText.formatted(entry.value, limit: 60), "\(entry.version)"]
     }
     let state = "\(Self.state(of: member)), \(member.shardState), version \(member.version)"
     let fields = Self.fields(of: member).adding(["entries": entries.map(\.fields)])
     self.init("show", "\(ByteText.word(member.name)) at \(member.address), \(state)", fields)
-    let table = TextTable.lines([["KEY", "VALUE", "VERSION"]] + rows, areWords: true)
-    more = entries.isEmpty ? ["no keys"] : table
+    let table = TextTable.lines([["KEY", "VALUE", "VERSION"]] + rows, alignLeft: true)
+    details = entries.isEmpty ? ["no keys"] : table
   }
 
   /// Creates the output of `metrics`: JSON has all counters, and text only the nonzero ones.
@@ -75,23 +75,23 @@ extension SessionLine {
       counters.append((name, value.json))
     }
     let drops = GossipMetrics.DropReason.allCases.map { ("\($0)", metrics.drops[$0].json) }
-    let told = (counters + drops.map { ("drops.\($0)", $1) }).filter { $0.1 != .integer(0) }
+    let nonzero = (counters + drops.map { ("drops.\($0)", $1) }).filter { $0.1 != .integer(0) }
     let fields = JSON.object(counters).adding(["drops": JSON.object(drops)])
     self.init("metrics", "counters since the start that aren't zero", fields)
-    more = TextTable.lines([["COUNTER", "VALUE"]] + told.map { [$0, $1.line] })
+    details = TextTable.lines([["COUNTER", "VALUE"]] + nonzero.map { [$0, $1.line] })
   }
 
   /// Creates the output of `prometheus`: all metrics in the Prometheus text format.
   init(prometheus metrics: NodeMetrics) {
     let text = metrics.prometheusText()
     self.init("metrics", "in the Prometheus text format", ["prometheus": text])
-    more = text.split(separator: "\n").map(String.init)
+    details = text.split(separator: "\n").map(String.init)
   }
 
   static var help: SessionLine {
     let usages = Instruction.usages
     var line = SessionLine("help", "commands:", ["commands": usages.map(\.0)])
-    line.more = usages.map { $0.padded(to: 22) + $1 }
+    line.details = usages.map { $0.padded(to: 22) + $1 }
     return line
   }
 

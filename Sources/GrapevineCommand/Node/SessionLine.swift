@@ -5,32 +5,33 @@ internal import GrapevineCore
 /// One event in a node's output, which can be rendered as text or as JSON.
 struct SessionLine: Sendable {
   /// The one-word event name, which is the same in text and JSON.
-  let verb: String
+  let eventName: String
   /// The description for text output.
   let text: String
   /// The fields for JSON output.
   let fields: JSON
   /// Extra lines that text output prints below the first line.
-  var more: [String] = []
+  var details: [String] = []
 
-  init(_ verb: String, _ text: String, _ fields: JSON) {
-    (self.verb, self.text, self.fields) = (verb, text, fields)
+  init(_ eventName: String, _ text: String, _ fields: JSON) {
+    (self.eventName, self.text, self.fields) = (eventName, text, fields)
   }
 
   /// Renders the line with `time`, the time since startup, as its timestamp.
   func rendered(after time: Duration, isJSON: Bool) -> String {
     let seconds = Self.rounded(max(.zero, time))
-    let head: JSON = ["time": seconds, "event": verb]
+    let head: JSON = ["time": seconds, "event": eventName]
     guard !isJSON else {
-      return head.adding(fields).withCommonFields(event: verb).printableLine + "\n"
+      return head.adding(fields).withCommonFields(event: eventName).printableLine + "\n"
     }
-    let word = Self.word(for: verb)
-    let below = more.map { String(repeating: " ", count: 22) + $0 + "\n" }
-    return "\(seconds.fixed(3).aligned(to: 9))  \(word.padded(to: 9))  \(text)\n" + below.joined()
+    let word = Self.displayName(for: eventName)
+    let detailLines = details.map { String(repeating: " ", count: 22) + $0 + "\n" }
+    return "\(seconds.fixed(3).rightAligned(to: 9))  \(word.padded(to: 9))  \(text)\n"
+      + detailLines.joined()
   }
 
   /// Returns the event name for text output, in uppercase for events that need attention.
-  static func word(for event: String) -> String {
+  static func displayName(for event: String) -> String {
     ["down", "conflict", "warning"].contains(event) ? event.uppercased() : event
   }
 }
@@ -41,36 +42,36 @@ extension SessionLine {
     let id = event.member
     let (name, fields) = (ByteText.word(id.name), id.fields)
     lazy var address = node.member(named: id.name)?.address
-    lazy var place = address.map { " at \($0)" } ?? ""
-    lazy var located = address.map { fields.adding(["address": "\($0)"]) } ?? fields
+    lazy var location = address.map { " at \($0)" } ?? ""
+    lazy var fieldsWithAddress = address.map { fields.adding(["address": "\($0)"]) } ?? fields
     switch event {
-    case .joined: self.init("joined", name + place, located)
+    case .joined: self.init("joined", name + location, fieldsWithAddress)
     case .leaving: self.init("leaving", "\(name) is about to leave", fields)
     case .left: self.init("left", name, fields)
     case .down:
       let silence = node.metrics.peers.first { $0.id == id }?.silence
-      let heard = silence.map { ", last heard \($0.seconds.fixed(1)) s ago" } ?? ""
-      let way = node.detection(of: id)
-      let fields = fields.adding(["silence": silence.map(Self.rounded), "by": way?.rawValue])
-      self.init("down", name + (way == .exit ? ", its process has ended" : heard), fields)
+      let lastHeard = silence.map { ", last heard \($0.seconds.fixed(1)) s ago" } ?? ""
+      let detection = node.detection(of: id)
+      let fields = fields.adding(["silence": silence.map(Self.rounded), "by": detection?.rawValue])
+      self.init("down", name + (detection == .exit ? ", its process has ended" : lastHeard), fields)
     case .up: self.init("up", "\(name) is live again", fields)
     case .expired: self.init("expired", "\(name) is no longer listed", fields)
     case .replaced(let old, by: _):
-      let fields = located.adding(["former_generation": old.generation])
-      self.init("restarted", "\(name)\(place), a new instance", fields)
+      let fields = fieldsWithAddress.adding(["former_generation": old.generation])
+      self.init("restarted", "\(name)\(location), a new instance", fields)
     case .keySet(_, let entry): self.init("set", entry, of: id)
     case .keyDeleted(_, let key, let version): self.init(deleted: key, version: version, of: id)
-    case .nameConflict(_, let rival, let address):
-      let fields = rival.fields.adding(["address": "\(address)"])
+    case .nameConflict(_, let otherInstance, let address):
+      let fields = otherInstance.fields.adding(["address": "\(address)"])
       self.init("conflict", "another live process at \(address) has the name \(name)", fields)
     }
   }
 
   /// Creates the line for an entry, truncating its value to `limit` characters in text output.
-  init(_ verb: String, _ entry: Entry, of id: MemberID, limit: Int = 100) {
-    let value = ByteText.shown(entry.value, limit: limit)
+  init(_ eventName: String, _ entry: Entry, of id: MemberID, limit: Int = 100) {
+    let value = ByteText.formatted(entry.value, limit: limit)
     let text = "\(ByteText.word(id.name))  \(ByteText.word(entry.key)) = \(value)"
-    self.init(verb, text, id.fields.adding(entry.fields))
+    self.init(eventName, text, id.fields.adding(entry.fields))
   }
 
   init(deleted key: String, version: Version, of id: MemberID) {
@@ -81,9 +82,10 @@ extension SessionLine {
   init(error: any Error) { self.init("error", "\(error)", ["error": "\(error)"]) }
 
   /// Creates a line that lists join failures between the `first` and `last` remarks.
-  init(_ verb: String, _ failures: [AddressFailure], first: [String] = [], last: [String] = []) {
+  init(_ eventName: String, _ failures: [AddressFailure], first: [String] = [], last: [String] = [])
+  {
     let reasons = failures.map { "\($0)" }
-    self.init(verb, (first + reasons + last).joined(separator: "; "), ["failures": reasons])
+    self.init(eventName, (first + reasons + last).joined(separator: "; "), ["failures": reasons])
   }
 
   /// Converts a duration to seconds, truncated to whole milliseconds.

@@ -50,7 +50,7 @@ struct TopicHandler: Sendable, Equatable {
     let sender = "\(kind) of \(ByteText.word(message.sender.name))"
     do {
       let output = try await run(on: message.payload, variables, timeout)
-      let text = "\(sender), output \(ByteText.shown(output, limit: 100))"
+      let text = "\(sender), output \(ByteText.formatted(output, limit: 100))"
       let fields = message.sender.fields.adding(output.fields)
       await mailbox.send(.line(SessionLine("handled", topic: topic, text, fields)))
       return output
@@ -66,7 +66,11 @@ struct TopicHandler: Sendable, Equatable {
   {
     let limit = ClusterMessage.payloadSizeLimit
     let words = ["/bin/sh", "-c", command]
-    let child = ChildCommand(words: words, variables: variables, stopTimeout: Self.stopTimeout)
+    let child = ChildCommand(
+      commandLine: words,
+      variables: variables,
+      stopTimeout: Self.stopTimeout
+    )
     let outcome = try await withThrowingTaskGroup(of: ChildCommand.Outcome.self) { group in
       group.addTask { try await child.run(input: input, outputLimit: limit) }
       group.addTask {

@@ -24,7 +24,7 @@ extension AnswerText {
         ring.word("election"), holder(of: key), since(key, now), candidates.joined(separator: ", "),
       ]
     }
-    return TextTable.lines([["ELECTION", "LEADER", "SINCE", "CANDIDATES"]] + rows, areWords: true)
+    return TextTable.lines([["ELECTION", "LEADER", "SINCE", "CANDIDATES"]] + rows, alignLeft: true)
   }
 
   private static func ring(_ ring: JSON, _ now: Int, listsAll: Bool) -> [String] {
@@ -36,15 +36,15 @@ extension AnswerText {
       let count = member.word("lockCount") + (member.isTrue("listsAll") ? "" : " or more")
       return [member.word("name"), member.word("state"), count]
     }
-    let unsettled = keys.filter { $0.string("state") != "held" }
-    let shown = listsAll || keys.count <= keyLimit ? keys : Array(unsettled.prefix(keyLimit))
+    let notHeld = keys.filter { $0.string("state") != "held" }
+    let shown = listsAll || keys.count <= keyLimit ? keys : Array(notHeld.prefix(keyLimit))
     let rows = shown.map {
       [name(of: $0, "key"), $0.word("state"), holder(of: $0), since($0, now)]
     }
     var lines = ["ring \(name(of: ring, "name")): \(counts.joined(separator: ", "))"]
-    lines += TextTable.lines([["MEMBER", "STATE", "KEYS"]] + members, areWords: true)
+    lines += TextTable.lines([["MEMBER", "STATE", "KEYS"]] + members, alignLeft: true)
     if !rows.isEmpty {
-      lines += TextTable.lines([["KEY", "STATE", "HOLDER", "SINCE"]] + rows, areWords: true)
+      lines += TextTable.lines([["KEY", "STATE", "HOLDER", "SINCE"]] + rows, alignLeft: true)
     }
     if shown.count < keys.count {
       let word = ring.word(ring.string("name") == nil ? "id" : "name")

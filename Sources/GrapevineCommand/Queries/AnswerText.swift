@@ -9,19 +9,19 @@ enum AnswerText {
     let rows = (members.filter { !hasLeft($0) } + members.filter(hasLeft)).map {
       member -> [String] in
       let keys = member.list("keys").map { "\($0.word("key"))=\(value(of: $0, limit: 24))" }
-      let trip = member["roundTripMilliseconds"].flatMap { 0..<1e9 ~= $0 ? $0.fixed(1) : nil }
+      let roundTrip = member["roundTripMilliseconds"].flatMap { 0..<1e9 ~= $0 ? $0.fixed(1) : nil }
       return ["name", "address", "state", "role"].map(member.word) + [
         age(member.count("ageSeconds")),
-        member.isTrue("self") ? "self" : trip.map { "\($0)ms" } ?? "-",
-        member.word("lagVersions"), holdings(of: member),
+        member.isTrue("self") ? "self" : roundTrip.map { "\($0)ms" } ?? "-",
+        member.word("lagVersions"), lockSummary(of: member),
         (keys + omittedKeys(of: member)).joined(separator: ", "),
       ]
     }
     let header = ["NAME", "ADDRESS", "STATE", "SHARDING", "AGE", "RTT", "LAG", "LOCKS", "KEYS"]
-    return TextTable.lines([header] + rows, areWords: true)
+    return TextTable.lines([header] + rows, alignLeft: true)
   }
 
-  private static func holdings(of member: JSON) -> String {
+  private static func lockSummary(of member: JSON) -> String {
     let count = member.count("lockCount") ?? 0
     let parts =
       member.list("leads").map { "leads \((["name": $0] as JSON).word("name"))" }
@@ -40,7 +40,7 @@ enum AnswerText {
     let rows = member.list("keys").map {
       [$0.word("key"), value(of: $0, limit: 60), $0.word("version")]
     }
-    let table = TextTable.lines([["KEY", "VALUE", "VERSION"]] + rows, areWords: true)
+    let table = TextTable.lines([["KEY", "VALUE", "VERSION"]] + rows, alignLeft: true)
     return ["\(word("name")) at \(word("address")), \(state)"]
       + (rows.isEmpty ? ["no keys"] : table) + omittedKeys(of: member)
   }
@@ -62,22 +62,23 @@ enum AnswerText {
       ["received", "\(word("packetsIn")) packets, \(size("bytesIn"))"],
       ["sent", "\(word("packetsOut")) packets, \(size("bytesOut"))"],
     ]
-    return TextTable.lines(rows, areWords: true)
+    return TextTable.lines(rows, alignLeft: true)
   }
 
   /// Formats a change or a notice from a ``ChangeFeed``.
   static func change(_ change: JSON) -> String {
     let time = LogTime(millisecondsSince1970: UInt64(change.count("time") ?? 0))
     let kind = change.word("kind")
-    var text = change.string("note").map { ByteText.shown(Array($0.utf8)) } ?? change.word("member")
+    var text =
+      change.string("note").map { ByteText.formatted(Array($0.utf8)) } ?? change.word("member")
     if change.member("key") != nil { text += "  \(change.word("key"))" }
     if change.member("by") != nil { text += "  by \(change.word("by"))" }
     if kind == "keySet" { text += " = \(value(of: change, limit: 100))" }
-    return "\(time)  \(SessionLine.word(for: event(of: change)).padded(to: 11))  \(text)"
+    return "\(time)  \(SessionLine.displayName(for: eventName(of: change)).padded(to: 11))  \(text)"
   }
 
   /// Returns the event name that `grapevine node` uses for a change.
-  static func event(of change: JSON) -> String {
+  static func eventName(of change: JSON) -> String {
     let events = [
       "keySet": "set", "keyDeleted": "deleted", "nameConflict": "conflict", "replaced": "restarted",
     ]
@@ -86,7 +87,7 @@ enum AnswerText {
 
   private static func value(of key: JSON, limit: Int) -> String {
     let size = key.isTrue("truncated") ? key.count("size") : nil
-    return ByteText.shown(key.valueBytes, limit: limit, wholeSize: size)
+    return ByteText.formatted(key.valueBytes, limit: limit, totalSize: size)
   }
 
   private static func omittedKeys(of member: JSON) -> [String] {

@@ -18,26 +18,27 @@ struct ChangeFeed {
     } catch {
       guard position != nil else { throw error }
       defer { isUnreachable = true }
-      return isUnreachable ? [] : [note("unreachable", "\(error); retrying")]
+      return isUnreachable ? [] : [makeNotice("unreachable", "\(error); retrying")]
     }
     defer { isUnreachable = false }
-    let (former, instance) = (position, answer.word("instance"))
+    let (previous, instance) = (position, answer.word("instance"))
     position = (instance, answer.count("last") ?? 0)
-    guard let former else { return [note("watching", page.place)] }
-    guard former.instance == instance else {
+    guard let previous else { return [makeNotice("watching", page.displayName)] }
+    guard previous.instance == instance else {
       // A new instance restarts the numbering of changes.
       position = (instance, 0)
-      return [note("restarted", "the node at \(page.place) is a new instance")]
+      return [makeNotice("restarted", "the node at \(page.displayName) is a new instance")]
     }
-    var notes = isUnreachable ? [note("reachable", "\(page.place) answers again")] : []
+    var notices =
+      isUnreachable ? [makeNotice("reachable", "\(page.displayName) answers again")] : []
     if let count = answer.count("missed"), count > 0 {
       let text = "changes that the node no longer keeps: \(count)"
-      notes.append(note("missed", text).adding(["count": count]))
+      notices.append(makeNotice("missed", text).adding(["count": count]))
     }
-    return notes + answer.list("changes")
+    return notices + answer.list("changes")
   }
 
-  private func note(_ kind: String, _ text: String) -> JSON {
+  private func makeNotice(_ kind: String, _ text: String) -> JSON {
     ["time": WallClock.millisecondsSince1970(), "kind": kind, "note": text]
   }
 }

@@ -11,7 +11,7 @@ extension JSON {
   }
 
   /// Returns the object with the array `name` filtered by `isKept`.
-  func keeping(_ name: String, where isKept: (JSON) -> Bool) -> JSON {
+  func filtering(_ name: String, where isKept: (JSON) -> Bool) -> JSON {
     .object(members.map { $0.name == name ? (name, .array(list(name).filter(isKept))) : $0 })
   }
 
@@ -38,7 +38,9 @@ extension JSON {
   var printableLine: String {
     line.unicodeScalars.reduce(into: "") { text, scalar in
       guard !ByteText.isPrintable(scalar) else { return text.unicodeScalars.append(scalar) }
-      for unit in scalar.utf16 { text += "\\u" + String(unit, radix: 16).aligned(to: 4, with: "0") }
+      for unit in scalar.utf16 {
+        text += "\\u" + String(unit, radix: 16).rightAligned(to: 4, with: "0")
+      }
     }
   }
 }

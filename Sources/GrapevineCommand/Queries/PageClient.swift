@@ -15,7 +15,7 @@ struct PageClient: PageSource {
   /// Creates a client from a `--join` style address, `:PORT` for this machine, or a URL.
   init(_ text: String, timeout: Duration) throws {
     do {
-      addresses = try AddressArgument.candidates(AddressArgument.bare(text))
+      addresses = try AddressArgument.candidates(AddressArgument.normalized(text))
         .compactMap { PeerAddress($0, defaultPort: AddressArgument.defaultPort) }
     } catch ValueProblem.reason(let problem) {
       throw UsageError("the address is “\(text)”: \(problem)")
@@ -26,7 +26,7 @@ struct PageClient: PageSource {
 
 extension PageClient {
   /// The address to show in messages.
-  var place: String {
+  var displayName: String {
     switch addresses[0] {
     case .endpoint(let endpoint): addresses.count > 1 ? ":\(endpoint.port)" : "\(endpoint)"
     case .host(let name, let port): "\(name):\(port)"
@@ -34,8 +34,8 @@ extension PageClient {
   }
 
   /// Percent-encodes every byte of `text` for use in a URL.
-  static func encoded(_ text: String) -> String {
-    text.utf8.map { "%" + String($0, radix: 16).aligned(to: 2, with: "0") }.joined()
+  static func percentEncoded(_ text: String) -> String {
+    text.utf8.map { "%" + String($0, radix: 16).rightAligned(to: 2, with: "0") }.joined()
   }
 }
 
@@ -57,39 +57,42 @@ extension PageClient {
     }
     var (bytes, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 65_536))
     while true {
-      if let (code, body) = try head(of: bytes), body.upperBound <= bytes.count {
+      if let (code, body) = try parseHead(of: bytes), body.upperBound <= bytes.count {
         return (code, bytes[body])
       }
       try wait(for: POLLIN, of: connection, until: deadline)
       switch buffer.withUnsafeMutableBufferPointer({ try? connection.read(into: $0) }) {
       case .bytes(let count)?: bytes += buffer[..<count]
-      case .nothing?: break
+      case .wouldBlock?: break
       case .ended?, nil:
-        guard bytes.isEmpty else { throw CommandError("the answer of \(place) broke off") }
+        guard bytes.isEmpty else { throw CommandError("the answer of \(displayName) broke off") }
         throw CommandError(
-          "\(place) closed the connection without an answer: if the node's status page is off, "
-            + "use --join, or start it with --status-page local, or set configuration.statusPage"
+          "\(displayName) closed the connection without an answer: "
+            + "if the node's status page is off, use --join, "
+            + "or start it with --status-page local, or set configuration.statusPage"
         )
       }
     }
   }
 
   /// Parses the status code and the body's range; nil if the response head is still incomplete.
-  private func head(of bytes: [UInt8]) throws -> (code: Int, body: Range<Int>)? {
-    guard zip(bytes, "HTTP/1.".utf8).allSatisfy({ $0 == $1 }) else { throw notGrapevine }
+  private func parseHead(of bytes: [UInt8]) throws -> (code: Int, body: Range<Int>)? {
+    guard zip(bytes, "HTTP/1.".utf8).allSatisfy({ $0 == $1 }) else { throw notGrapevineError }
     guard let end = bytes.prefix(Self.headSizeLimit).firstRange(of: "\r\n\r\n".utf8)?.upperBound
     else {
-      guard bytes.count < Self.headSizeLimit else { throw notGrapevine }
+      guard bytes.count < Self.headSizeLimit else { throw notGrapevineError }
       return nil
     }
     let lines = String(decoding: bytes[..<end], as: UTF8.self).lowercased()
       .split(whereSeparator: \.isNewline).map { $0.split { $0 == " " || $0 == ":" } }
     let length = lines.first { $0.first == "content-length" }?.last
     guard let code = Int(lines[0].dropFirst().first ?? ""), let size = UInt(length ?? "") else {
-      throw notGrapevine
+      throw notGrapevineError
     }
     guard size <= sizeLimit else {
-      throw CommandError("the answer of \(place) has more than \(NumberText.bytes(sizeLimit))")
+      throw CommandError(
+        "the answer of \(displayName) has more than \(NumberText.bytes(sizeLimit))"
+      )
     }
     return (code, end..<end + Int(size))
   }
@@ -102,7 +105,7 @@ extension PageClient {
     let endpoints = try addresses.flatMap(endpoints)
     var failure: (any Error)?
     for (index, endpoint) in endpoints.enumerated() {
-      let share = deadline.passed(since: MachineClock.now) / (endpoints.count - index)
+      let share = deadline.duration(since: MachineClock.now) / (endpoints.count - index)
       do {
         let connection = try StreamConnection(connectingTo: endpoint)
         try wait(for: POLLOUT, of: connection, until: MachineClock.now + share)
@@ -110,14 +113,14 @@ extension PageClient {
         return (connection, endpoint)
       } catch let error as SystemError where error.code == ECONNREFUSED {
         let advice = "check the address, or start a node: grapevine node --bind :\(endpoint.port)"
-        failure = CommandError("nothing listens at \(place): \(advice)")
+        failure = CommandError("nothing listens at \(displayName): \(advice)")
       } catch let error as SystemError {
-        failure = failure ?? CommandError("\(place) can't be reached: \(error)")
+        failure = failure ?? CommandError("\(displayName) can't be reached: \(error)")
       } catch {
         failure = failure ?? error
       }
     }
-    throw failure ?? silence
+    throw failure ?? timeoutError
   }
 
   private func endpoints(of address: PeerAddress) throws -> [Endpoint] {
@@ -135,14 +138,14 @@ extension PageClient {
 
   private func wait(for event: CInt, of connection: StreamConnection, until end: Instant) throws {
     var file = pollfd(fd: connection.rawDescriptor, events: Int16(event), revents: 0)
-    while case let left = end.passed(since: MachineClock.now), left > .zero {
-      if poll(&file, 1, CInt(left.milliseconds) + 1) > 0 { return }
+    while case let remaining = end.duration(since: MachineClock.now), remaining > .zero {
+      if poll(&file, 1, CInt(remaining.milliseconds) + 1) > 0 { return }
     }
-    throw silence
+    throw timeoutError
   }
 
-  private var silence: CommandError {
+  private var timeoutError: CommandError {
     let advice = "check the address and firewalls, or raise --timeout"
-    return CommandError("\(place) did not answer within \(timeout.text): \(advice)")
+    return CommandError("\(displayName) did not answer within \(timeout.text): \(advice)")
   }
 }

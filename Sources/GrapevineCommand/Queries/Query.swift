@@ -17,18 +17,18 @@ struct Query: Sendable {
   /// - Throws: ``UsageError``, which names the invalid argument and the expected form.
   init(_ command: Subcommand, _ options: CommandOptions) throws {
     (self.command, self.options) = (command, options)
-    let hasAddress = options.node.joins.isEmpty
+    let hasAddress = options.node.joinAddresses.isEmpty
     guard hasAddress || options.operands.count < (command == .get ? 3 : 1) else {
       throw UsageError("--join takes the place of HOST:PORT: leave out one of them")
     }
-    var words = try options.texts(
+    var words = try options.operandTexts(
       command == .get ? (hasAddress ? 2...3 : 1...2) : 0...(hasAddress ? 1 : 0),
       of: command
     )
     let address = hasAddress && !words.isEmpty ? words.removeFirst() : ":7000"
     let client = try PageClient(address, timeout: options.timeout)
-    self.client = options.joins ? nil : client
-    self.address = hasAddress ? AddressArgument.withPort(client.place) : nil
+    self.client = options.joinsCluster ? nil : client
+    self.address = hasAddress ? AddressArgument.withPort(client.displayName) : nil
     operands = words
   }
 
@@ -39,10 +39,10 @@ struct Query: Sendable {
       return 0
     }
     var options = options
-    options.node.joins += address.map { [$0] } ?? []
-    return try Visit.run(options) { visit in
+    options.node.joinAddresses += address.map { [$0] } ?? []
+    return try CommandSession.run(options) { session in
       // This blocks a thread of the pool. Only `watch` runs for long, and it stops on cancellation.
-      try run(on: OwnPage(node: visit.node), to: .standard)
+      try run(on: InProcessPage(node: session.node), to: .standard)
       return 0
     }
   }
@@ -56,19 +56,20 @@ struct Query: Sendable {
     case .members: try show(members(page), "members", as: AnswerText.members)
     case .status:
       try show(page.get("/status", having: "fingerprint"), "status", as: AnswerText.status)
-    case .topics: try show(recent("/topics", "topics", page), "topics", as: AnswerText.topics)
+    case .topics:
+      try show(getIfSupported("/topics", "topics", page), "topics", as: AnswerText.topics)
     case .locks:
       try show(locks(page), "locks") { AnswerText.locks($0, listsAll: options.ring != nil) }
     case .get where operands.count == 1: try show(member(page), "show", as: AnswerText.member)
     case .get:
       let member = try member(page)
-      guard let key = member.list("keys").first else { throw page.notGrapevine }
+      guard let key = member.list("keys").first else { throw page.notGrapevineError }
       if let state = ["down": "is down", "left": "has left"][member.word("state")] {
         output.warn("\(member.word("name")) \(state), so this value may be out of date")
       }
       guard options.isJSON || output.isTerminal else { return try output.write(key.valueBytes) }
       let owner = member.members.filter { ["name", "generation", "state"].contains($0.name) }
-      try show(key.adding(.object(owner)), "show") { [ByteText.shown($0.valueBytes)] }
+      try show(key.adding(.object(owner)), "show") { [ByteText.formatted($0.valueBytes)] }
     default: try watch(page, output)
     }
   }
@@ -78,51 +79,58 @@ struct Query: Sendable {
     while true {
       for change in try feed.next() {
         let time = LogTime(millisecondsSince1970: UInt64(change.count("time") ?? 0))
-        let json = change.withCommonFields(event: AnswerText.event(of: change), at: time)
+        let json = change.withCommonFields(event: AnswerText.eventName(of: change), at: time)
         try output.write(lines: [options.isJSON ? json.printableLine : AnswerText.change(change)])
       }
-      try output.pause()
+      try output.waitForNextPoll()
       try Task.checkCancellation()
     }
   }
 
   /// Fetches a path that older releases don't serve, and reports such a node as outdated.
-  private func recent(_ path: String, _ field: String, _ page: any PageSource) throws -> JSON {
+  private func getIfSupported(_ path: String, _ field: String, _ page: any PageSource) throws
+    -> JSON
+  {
     if let answer = try page.find(path, having: field) { return answer }
     _ = try page.get("/status", having: "fingerprint")
-    throw Self.outdated(page)
+    throw Self.outdatedError(page)
   }
 
-  private static func outdated(_ page: any PageSource) -> CommandError {
-    CommandError("\(page.place) runs an earlier release, which can't answer this: ask another node")
+  private static func outdatedError(_ page: any PageSource) -> CommandError {
+    CommandError(
+      "\(page.displayName) runs an earlier release, which can't answer this: ask another node"
+    )
   }
 
   private func members(_ page: any PageSource) throws -> JSON {
     let filters =
-      options.states.map { "state=\($0)" } + options.keys.map { "has=\(PageClient.encoded($0))" }
+      options.states.map { "state=\($0)" }
+      + options.keys.map { "has=\(PageClient.percentEncoded($0))" }
     let answer = try page.get("/members?\(filters.joined(separator: "&"))", having: "members")
-    guard filters.isEmpty || answer.isTrue("filtered") else { throw Self.outdated(page) }
-    return answer.keeping("members") { client != nil || !$0.isTrue("self") }
+    guard filters.isEmpty || answer.isTrue("filtered") else { throw Self.outdatedError(page) }
+    return answer.filtering("members") { client != nil || !$0.isTrue("self") }
   }
 
   private func locks(_ page: any PageSource) throws -> JSON {
-    let all = try recent("/locks", "rings", page)
+    let all = try getIfSupported("/locks", "rings", page)
     guard let name = options.ring else { return all }
-    let answer = all.keeping("rings") { ["name", "election", "id"].map($0.string).contains(name) }
+    let answer = all.filtering("rings") {
+      ["name", "election", "id"].map($0.string).contains(name)
+    }
     guard answer.list("rings").isEmpty else { return answer }
-    throw CommandError(lacking: "ring", name, among: all.list("rings").map { $0.word("name") })
+    throw CommandError(missing: "ring", name, among: all.list("rings").map { $0.word("name") })
   }
 
   private func member(_ page: any PageSource) throws -> JSON {
-    let fields = zip(["name", "key"], operands).map { "\($0)=\(PageClient.encoded($1))" }
+    let fields = zip(["name", "key"], operands).map { "\($0)=\(PageClient.percentEncoded($1))" }
     let path = "/members/?\(fields.joined(separator: "&"))"
     if let member = try page.find(path, having: "keys") { return member }
     let name = operands[0]
     if operands.count == 2, let member = try page.find("/members/?\(fields[0])", having: "keys") {
       let keys = member.list("keys").map { $0.word("key") }
-      throw CommandError("\(ByteText.word(name)) has", lacking: "key", operands[1], among: keys)
+      throw CommandError("\(ByteText.word(name)) has", missing: "key", operands[1], among: keys)
     }
     let names = try members(page).list("members").map { $0.word("name") }
-    throw CommandError(lacking: "member", name, among: names)
+    throw CommandError(missing: "member", name, among: names)
   }
 }

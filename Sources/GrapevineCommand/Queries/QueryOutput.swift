@@ -6,7 +6,7 @@ struct QueryOutput {
   let isTerminal: Bool
   let write: ([UInt8]) throws -> Void
   /// Waits until the next poll is due.
-  let pause: () throws -> Void
+  let waitForNextPoll: () throws -> Void
   var warn: (String) -> Void = { StandardError.write("grapevine: warning: \($0)\n") }
 
   /// Thrown when the reader has closed the output.
@@ -15,7 +15,7 @@ struct QueryOutput {
   static var standard: QueryOutput {
     QueryOutput(isTerminal: isatty(STDOUT_FILENO) == 1) {
       guard try StandardOutput.write(all: $0) else { throw Closed() }
-    } pause: {
+    } waitForNextPoll: {
       // With no events requested, poll(2) reports only that the reader has gone away.
       var file = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
       if poll(&file, 1, 250) > 0 { throw Closed() }

@@ -43,13 +43,13 @@ package struct Argument: Sendable, Equatable, ExpressibleByStringLiteral {
   package var isHelp: Bool { self == "--help" || self == "-h" }
 
   /// Whether this is `--help`, `-h` or `--version`, which every command accepts.
-  package var isGeneral: Bool { isHelp || self == "--version" }
+  package var isGlobalOption: Bool { isHelp || self == "--version" }
 
   /// Whether the argument starts with a hyphen, or with a dash that an editor substituted for one.
   ///
   /// A lone hyphen is not an option: by convention it means standard input.
   package var isOption: Bool {
-    self != "-" && Suggestion.typed(String(decoding: bytes, as: UTF8.self)).hasPrefix("-")
+    self != "-" && Suggestion.normalized(String(decoding: bytes, as: UTF8.self)).hasPrefix("-")
   }
 }
 
@@ -68,5 +68,5 @@ extension Argument: CustomStringConvertible {
 
 extension UInt8 {
   /// The byte as `\xHH`.
-  package var escaped: String { "\\x" + String(self, radix: 16).aligned(to: 2, with: "0") }
+  package var escaped: String { "\\x" + String(self, radix: 16).rightAligned(to: 2, with: "0") }
 }

@@ -12,29 +12,29 @@ package struct Option<Target: OptionTarget>: Sendable {
   /// A description of the valid values, which follows “it must be” in error messages.
   private(set) var rule = ""
   /// Describes the default value for the help, given a target that has only default values.
-  package private(set) var standard: @Sendable (Target) -> String = { _ in "off" }
+  package private(set) var defaultText: @Sendable (Target) -> String = { _ in "off" }
   /// The commands that accept the option; nil for all commands.
   package private(set) var scope: Target.Scope?
   /// Whether the option can be given more than once.
   package private(set) var isRepeatable = false
   /// Parses a value and stores it in the target, or throws a ``ValueProblem``.
-  private(set) var put: Put = { _, _ in }
-  package typealias Put = @Sendable (inout Target, Argument) throws -> Void
+  private(set) var assign: Assignment = { _, _ in }
+  package typealias Assignment = @Sendable (inout Target, Argument) throws -> Void
 
   package init(_ usage: String, _ explanation: String) {
     (self.usage, self.explanation) = (usage, explanation)
   }
 
   package var name: String { String(usage.prefix { $0 != " " }) }
-  var takesValue: Bool { usage != name }
+  var needsValue: Bool { usage != name }
   /// Whether the option has two placeholders, and so consumes two arguments; see ``Argument/pair``.
-  private var takesPair: Bool { usage.split(separator: " ").count == 3 }
+  private var needsTwoValues: Bool { usage.split(separator: " ").count == 3 }
 }
 
 // MARK: Builders
 extension Option {
   /// A key path to the property that stores an option's value.
-  package typealias Place<Value> = any WritableKeyPath<Target, Value> & Sendable
+  package typealias Field<Value> = any WritableKeyPath<Target, Value> & Sendable
 
   private func with(_ change: (inout Option) -> Void) -> Option {
     var option = self
@@ -42,61 +42,66 @@ extension Option {
     return option
   }
 
-  package func takes(_ rule: String, or standard: String = "none", _ put: @escaping Put) -> Option {
-    with { ($0.rule, $0.put) = (rule, put) }.otherwise { _ in standard }
+  package func accepts(
+    _ rule: String,
+    default text: String = "none",
+    _ assign: @escaping Assignment
+  ) -> Option {
+    with { ($0.rule, $0.assign) = (rule, assign) }.describingDefault { _ in text }
   }
 
   /// Accepts one of the keys of `choices`, and stores the corresponding value.
   package func choice<Value: Equatable & Sendable>(
-    _ place: Place<Value>,
+    _ field: Field<Value>,
     _ choices: KeyValuePairs<String, Value>
   ) -> Option {
     let words = choices.map(\.key)
-    return takes("\(words.dropLast().joined(separator: ", ")) or \(words.last ?? "")") {
-      $0[keyPath: place] = try choices[words.firstIndex(of: $1.text()).taken()].value
+    return accepts("\(words.dropLast().joined(separator: ", ")) or \(words.last ?? "")") {
+      $0[keyPath: field] = try choices[words.firstIndex(of: $1.text()).validated()].value
     }
-    .otherwise { options in choices.first { $0.value == options[keyPath: place] }?.key ?? "" }
+    .describingDefault { options in choices.first { $0.value == options[keyPath: field] }?.key ?? ""
+    }
   }
 
-  package func file(_ place: Place<String?>, _ rule: String = "the name of a file") -> Option {
-    takes(rule) { $0[keyPath: place] = try ValueText.path($1.text()).taken() }
+  package func file(_ field: Field<String?>, _ rule: String = "the name of a file") -> Option {
+    accepts(rule) { $0[keyPath: field] = try ValueText.path($1.text()).validated() }
   }
 
   /// Accepts an optional integer in `range`; `text` describes the default in the help.
   package func count(
-    _ place: Place<Int?>,
+    _ field: Field<Int?>,
     _ range: ClosedRange<Int>,
-    or text: String = "none"
+    default text: String = "none"
   ) -> Option {
-    takes("a whole number from \(range.lowerBound) to \(range.upperBound)", or: text) {
-      $0[keyPath: place] = try ValueText.count($1.text()).taken(range.contains)
+    accepts("a whole number from \(range.lowerBound) to \(range.upperBound)", default: text) {
+      $0[keyPath: field] = try ValueText.count($1.text()).validated(range.contains)
     }
   }
 
   /// Makes the option a flag that has no value and sets `field` to true.
-  package func sets(_ place: Place<Bool>) -> Option {
-    with { $0.put = { options, _ in options[keyPath: place] = true } }
+  package func flag(_ field: Field<Bool>) -> Option {
+    with { $0.assign = { options, _ in options[keyPath: field] = true } }
   }
 
-  package func count(_ place: Place<Int>, _ range: ClosedRange<Int>) -> Option {
-    takes("a whole number from \(range.lowerBound) to \(range.upperBound)") {
-      $0[keyPath: place] = try ValueText.count($1.text()).taken(range.contains)
+  package func count(_ field: Field<Int>, _ range: ClosedRange<Int>) -> Option {
+    accepts("a whole number from \(range.lowerBound) to \(range.upperBound)") {
+      $0[keyPath: field] = try ValueText.count($1.text()).validated(range.contains)
     }
-    .otherwise { "\($0[keyPath: place])" }
+    .describingDefault { "\($0[keyPath: field])" }
   }
 
   /// Accepts a duration within `limits`, a range such as `1s..24h`.
-  package func duration(_ place: Place<Duration>, _ limits: String, _ examples: String) -> Option {
-    let ends = limits.split(separator: ".")
-    return takes("a duration from \(ends[0]) to \(ends[1]), such as \(examples)") {
-      let range = try ValueText.durations(limits).taken()
-      $0[keyPath: place] = try ValueText.duration($1.text()).taken(range.contains)
+  package func duration(_ field: Field<Duration>, _ limits: String, _ examples: String) -> Option {
+    let bounds = limits.split(separator: ".")
+    return accepts("a duration from \(bounds[0]) to \(bounds[1]), such as \(examples)") {
+      let range = try ValueText.durations(limits).validated()
+      $0[keyPath: field] = try ValueText.duration($1.text()).validated(range.contains)
     }
-    .otherwise { $0[keyPath: place].text }
+    .describingDefault { $0[keyPath: field].text }
   }
 
-  package func otherwise(_ standard: @escaping @Sendable (Target) -> String) -> Option {
-    with { $0.standard = standard }
+  package func describingDefault(_ describe: @escaping @Sendable (Target) -> String) -> Option {
+    with { $0.defaultText = describe }
   }
 
   package func limited(to scope: Target.Scope) -> Option { with { $0.scope = scope } }
@@ -106,8 +111,8 @@ extension Option {
     to part: any WritableKeyPath<Whole, Target> & Sendable
   ) -> Option<Whole> {
     var option = Option<Whole>(usage, explanation)
-      .takes(rule) { try put(&$0[keyPath: part], $1) }
-      .otherwise { standard($0[keyPath: part]) }
+      .accepts(rule) { try assign(&$0[keyPath: part], $1) }
+      .describingDefault { defaultText($0[keyPath: part]) }
     option.isRepeatable = isRepeatable
     return option
   }
@@ -125,8 +130,8 @@ package enum ValueProblem: Error {
 
 extension Optional {
   /// Returns the parsed value, or throws ``ValueProblem`` if it is nil or fails `isValid`.
-  package func taken(_ isRight: (Wrapped) -> Bool = { _ in true }) throws -> Wrapped {
-    guard let value = self, isRight(value) else { throw ValueProblem.rule() }
+  package func validated(_ isValid: (Wrapped) -> Bool = { _ in true }) throws -> Wrapped {
+    guard let value = self, isValid(value) else { throw ValueProblem.rule() }
     return value
   }
 }
@@ -137,9 +142,9 @@ extension Option {
   ///
   /// An option's value follows `=` or is the next argument. The error for an unknown option
   /// mentions `command.name` and points to `command.help`.
-  package static func read(
+  package static func parse(
     _ arguments: [Argument],
-    by table: [Option],
+    using table: [Option],
     of command: (name: String, help: String),
     other: (Argument) throws -> Void
   ) throws -> [(option: Option, value: Argument)] {
@@ -147,7 +152,7 @@ extension Option {
     var given: [(option: Option, value: Argument)] = []
     var rest = arguments[...]
     while let argument = rest.popFirst() {
-      guard argument.isOption, !argument.isGeneral else {
+      guard argument.isOption, !argument.isGlobalOption else {
         try other(argument)
         continue
       }
@@ -158,15 +163,15 @@ extension Option {
         let advice = "\(command.help) lists the options"
         throw UsageError("\(command.name) has no option “\(name)”\(hint): \(advice)")
       }
-      guard option.takesValue || value == nil else { throw UsageError("\(name) takes no value") }
+      guard option.needsValue || value == nil else { throw UsageError("\(name) takes no value") }
       func next() throws -> Argument {
         guard let word = rest.popFirst(), !word.bytes.starts(with: "--".utf8) else {
           throw UsageError("\(name) needs a value: \(option.usage), \(option.rule)")
         }
         return word
       }
-      if option.takesValue, value == nil { value = try next() }
-      if option.takesPair, let first = value {
+      if option.needsValue, value == nil { value = try next() }
+      if option.needsTwoValues, let first = value {
         value = Argument(bytes: first.bytes + [0] + (try next()).bytes)
       }
       guard option.isRepeatable || !given.contains(where: { $0.option.name == option.name }) else {
@@ -182,16 +187,17 @@ extension Option {
   /// - Throws: ``UsageError``, which names the option and the expected form.
   package func apply(_ value: Argument, to options: inout Target) throws {
     do {
-      try put(&options, value)
+      try assign(&options, value)
     } catch ValueProblem.reason(let reason) {
       throw UsageError("\(name) is “\(value.pair.first)”: \(reason)")
-    } catch ValueProblem.rule(let note) {
-      let meant = Suggestion.values(like: (try? value.text()) ?? "") { candidate in
+    } catch ValueProblem.rule(let detail) {
+      let suggestions = Suggestion.values(like: (try? value.text()) ?? "") { candidate in
         var copy = options
-        return (try? put(&copy, Argument(candidate))) != nil
+        return (try? assign(&copy, Argument(candidate))) != nil
       }
-      let hint = meant.isEmpty ? "" : " (did you mean \(meant.joined(separator: " or "))?)"
-      throw UsageError("\(name) is “\(value)”: it must be \(rule)\(note)\(hint)")
+      let hint =
+        suggestions.isEmpty ? "" : " (did you mean \(suggestions.joined(separator: " or "))?)"
+      throw UsageError("\(name) is “\(value)”: it must be \(rule)\(detail)\(hint)")
     }
   }
 }

@@ -21,18 +21,18 @@ package enum Suggestion {
 
   /// Returns the Levenshtein distance between the UTF-8 bytes of two words.
   package static func distance(_ first: String, _ second: String) -> Int {
-    let goal = Array(second.utf8)
-    var row = Array(0...goal.count)
+    let target = Array(second.utf8)
+    var row = Array(0...target.count)
     for (index, letter) in first.utf8.enumerated() {
       var diagonal = row[0]
       row[0] = index + 1
-      for column in goal.indices {
-        let replaced = diagonal + (goal[column] == letter ? 0 : 1)
+      for column in target.indices {
+        let replaced = diagonal + (target[column] == letter ? 0 : 1)
         diagonal = row[column + 1]
         row[column + 1] = min(replaced, row[column] + 1, row[column + 1] + 1)
       }
     }
-    return row[goal.count]
+    return row[target.count]
   }
 }
 
@@ -41,33 +41,33 @@ extension Suggestion {
   /// Returns a “did you mean” suffix for an unknown option, which may contain pasted dashes or
   /// spaces.
   package static func hint(ofOption name: String, among names: [String]) -> String {
-    let word = typed(name).drop { $0 == "-" }.prefix { $0 != " " }
+    let word = normalized(name).drop { $0 == "-" }.prefix { $0 != " " }
     // Skip single letters, which would match any short option name.
     return word.count > 1 ? hint("--\(word)", among: names) : ""
   }
 
   /// Trims the text, and replaces Unicode dashes and whitespace with ASCII hyphens and spaces.
-  static func typed(_ text: String) -> String {
-    text.trimmed.reduce(into: "") { typed, letter in
+  static func normalized(_ text: String) -> String {
+    text.trimmed.reduce(into: "") { result, letter in
       let isDash = letter.unicodeScalars.first?.properties.generalCategory == .dashPunctuation
-      typed.append(isDash || letter == "\u{2212}" ? "-" : letter.isWhitespace ? " " : letter)
+      result.append(isDash || letter == "\u{2212}" ? "-" : letter.isWhitespace ? " " : letter)
     }
   }
 
   /// Returns valid alternatives to an invalid value, by removing whitespace and by removing commas
   /// or replacing them with decimal points.
-  package static func values(like text: String, where isRight: (String) -> Bool) -> [String] {
+  package static func values(like text: String, where isValid: (String) -> Bool) -> [String] {
     let trimmed = text.trimmed
-    if trimmed != text, isRight(trimmed) { return [trimmed] }
-    let dense = trimmed.filter { !$0.isWhitespace }
-    var values = [dense]
-    if dense.contains(",") {
-      values.append(String(dense.map { (letter: Character) in letter == "," ? "." : letter }))
-      let number = dense.prefix { $0 == "," || $0.isWholeNumber }
+    if trimmed != text, isValid(trimmed) { return [trimmed] }
+    let compact = trimmed.filter { !$0.isWhitespace }
+    var values = [compact]
+    if compact.contains(",") {
+      values.append(String(compact.map { (letter: Character) in letter == "," ? "." : letter }))
+      let number = compact.prefix { $0 == "," || $0.isWholeNumber }
       if (try? ValueText.count(String(number))) != nil {
-        values.append(dense.filter { $0 != "," })
+        values.append(compact.filter { $0 != "," })
       }
     }
-    return values.filter { $0 != text && isRight($0) }
+    return values.filter { $0 != text && isValid($0) }
   }
 }

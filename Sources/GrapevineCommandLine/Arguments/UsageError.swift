@@ -11,7 +11,7 @@ package struct UsageError: Error, Equatable, CustomStringConvertible {
 
   /// Creates the error for a `word` that is not in `names`; lists the names unless `advice` is
   /// given.
-  package init(no kind: String, _ word: String, among names: [String], advice: String? = nil) {
+  package init(unknown kind: String, _ word: String, among names: [String], advice: String? = nil) {
     let advice = advice ?? "the \(kind)s are \(names.joined(separator: ", "))"
     self.init("there is no \(kind) “\(word)”\(Suggestion.hint(word, among: names)): \(advice)")
   }

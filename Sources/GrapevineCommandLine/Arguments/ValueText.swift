@@ -87,8 +87,8 @@ package enum ValueText {
   /// This catches the carriage return that a script with Windows line endings adds to a line's last
   /// argument.
   package static func path(_ text: String) -> String? {
-    let isWritten = text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
-    return isWritten && !text.isEmpty ? text : nil
+    let isPrintable = text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
+    return isPrintable && !text.isEmpty ? text : nil
   }
 
   /// Parses digits with at most one decimal point; rejects signs, exponents and `inf`.
@@ -98,8 +98,8 @@ package enum ValueText {
 
   /// Formats a range in the syntax that ``durations(_:)`` parses.
   package static func text(_ durations: ClosedRange<Duration>) -> String {
-    let ends = [durations.lowerBound, durations.upperBound].map(\.text)
-    return ends[0] == ends[1] ? ends[0] : ends.joined(separator: "..")
+    let bounds = [durations.lowerBound, durations.upperBound].map(\.text)
+    return bounds[0] == bounds[1] ? bounds[0] : bounds.joined(separator: "..")
   }
 }
 

@@ -18,8 +18,8 @@ package struct OutputFile: ~Copyable {
   /// Opens or creates the file.
   ///
   /// Truncating it keeps old content from being mistaken for the result of a run that fails.
-  package init(path: String, emptied: Bool = true, mode: UInt32 = 0o644) throws {
-    let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | (emptied ? O_TRUNC : 0), mode)
+  package init(path: String, truncate: Bool = true, mode: UInt32 = 0o644) throws {
+    let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | (truncate ? O_TRUNC : 0), mode)
     guard descriptor >= 0 else { throw CommandError(action: "open", path: path) }
     self.path = path
     self.descriptor = descriptor
@@ -77,7 +77,7 @@ package enum StandardInput {
     case bytes(ArraySlice<UInt8>)
     case nothing
     /// The process is in the background, and only the foreground job may read from the terminal.
-    case notForThisProcess
+    case inBackground
     case end
   }
 
@@ -88,7 +88,7 @@ package enum StandardInput {
     guard count < 0 else { return count == 0 ? .end : .bytes(buffer[..<count]) }
     switch errno {
     case EINTR, EAGAIN: return .nothing
-    case EIO where isTerminal: return .notForThisProcess
+    case EIO where isTerminal: return .inBackground
     default: return .end
     }
   }
@@ -106,8 +106,8 @@ private func writeAll(_ descriptor: CInt, _ bytes: [UInt8]) -> CInt? {
     let count = bytes[offset...].withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
     if count < 0 && errno == EINTR { continue }
     if count < 0 && errno == EAGAIN {
-      var room = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-      poll(&room, 1, -1)
+      var writable = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+      poll(&writable, 1, -1)
       continue
     }
     guard count > 0 else { return errno }

@@ -6,8 +6,8 @@ extension JSON {
   package init(text: String) throws {
     var reader = JSONReader(text: Array(text.unicodeScalars))
     self = try reader.value(depth: 0)
-    reader.skipBlanks()
-    guard reader.next == nil else { throw reader.wrong("unexpected text after the value") }
+    reader.skipWhitespace()
+    guard reader.next == nil else { throw reader.syntaxError("unexpected text after the value") }
   }
 }
 
@@ -17,8 +17,8 @@ private struct JSONReader {
   var offset = 0
 
   mutating func value(depth: Int) throws -> JSON {
-    skipBlanks()
-    guard depth < 64 else { throw wrong("the value is nested too deeply") }
+    skipWhitespace()
+    guard depth < 64 else { throw syntaxError("the value is nested too deeply") }
     switch next {
     case "{"?: return .object(try members(depth + 1))
     case "["?: return .array(try elements(depth + 1))
@@ -28,7 +28,7 @@ private struct JSONReader {
       let words = [("true", JSON.boolean(true)), ("false", .boolean(false)), ("null", .null)]
       let rest = text[offset...]
       guard let (word, value) = words.first(where: { rest.starts(with: $0.0.unicodeScalars) })
-      else { throw wrong("a value is expected") }
+      else { throw syntaxError("a value is expected") }
       offset += word.count
       return value
     }
@@ -38,28 +38,28 @@ private struct JSONReader {
     var members: [(name: String, value: JSON)] = []
     var names: Set<[UInt8]> = []
     offset += 1
-    guard !take("}") else { return [] }
+    guard !acceptToken("}") else { return [] }
     repeat {
-      skipBlanks()
-      guard next == "\"" else { throw wrong("a name in quotes is expected") }
+      skipWhitespace()
+      guard next == "\"" else { throw syntaxError("a name in quotes is expected") }
       let start = offset
       let name = try string()
       guard names.insert(Array(name.utf8)).inserted else {
-        throw wrong("duplicate name “\(name)”", at: start)
+        throw syntaxError("duplicate name “\(name)”", at: start)
       }
-      guard take(":") else { throw wrong("“:” is expected") }
+      guard acceptToken(":") else { throw syntaxError("“:” is expected") }
       members.append((name, try value(depth: depth)))
-    } while take(",")
-    guard take("}") else { throw wrong("“,” or “}” is expected") }
+    } while acceptToken(",")
+    guard acceptToken("}") else { throw syntaxError("“,” or “}” is expected") }
     return members
   }
 
   private mutating func elements(_ depth: Int) throws -> [JSON] {
     var elements: [JSON] = []
     offset += 1
-    guard !take("]") else { return [] }
-    repeat { elements.append(try value(depth: depth)) } while take(",")
-    guard take("]") else { throw wrong("“,” or “]” is expected") }
+    guard !acceptToken("]") else { return [] }
+    repeat { elements.append(try value(depth: depth)) } while acceptToken(",")
+    guard acceptToken("]") else { throw syntaxError("“,” or “]” is expected") }
     return elements
   }
 
@@ -67,7 +67,9 @@ private struct JSONReader {
     let start = offset
     _ = accept("-")
     let hasLeadingZero = next == "0"
-    guard try digits() == 1 || !hasLeadingZero else { throw wrong("a number can't begin with 0") }
+    guard try digits() == 1 || !hasLeadingZero else {
+      throw syntaxError("a number can't begin with 0")
+    }
     if accept(".") { _ = try digits() }
     if accept("e", "E") {
       _ = accept("+", "-")
@@ -78,14 +80,14 @@ private struct JSONReader {
     if let value = Int(number) { return .integer(value) }
     if let value = UInt64(number) { return .unsigned(value) }
     guard let value = Double(number), value.isFinite else {
-      throw wrong("\(number) is out of range", at: start)
+      throw syntaxError("\(number) is out of range", at: start)
     }
     return .number(value)
   }
 
   private mutating func digits() throws -> Int {
     let count = text[offset...].prefix { "0"..."9" ~= $0 }.count
-    guard count > 0 else { throw wrong("a digit is expected") }
+    guard count > 0 else { throw syntaxError("a digit is expected") }
     offset += count
     return count
   }
@@ -95,12 +97,12 @@ private struct JSONReader {
     var content = String.UnicodeScalarView()
     offset += 1
     while !accept("\"") {
-      guard let letter = next else {
-        throw wrong("the string that begins here has no end", at: start)
+      guard let scalar = next else {
+        throw syntaxError("the string that begins here has no end", at: start)
       }
-      guard letter >= " " else { throw wrong("a control character must be written as \\u") }
+      guard scalar >= " " else { throw syntaxError("a control character must be written as \\u") }
       offset += 1
-      content.append(try letter == "\\" ? escaped() : letter)
+      content.append(try scalar == "\\" ? escapeSequence() : scalar)
     }
     return String(content)
   }
@@ -110,54 +112,54 @@ private struct JSONReader {
   ]
 
   /// Parses the escape sequence after a backslash, including UTF-16 surrogate pairs.
-  private mutating func escaped() throws -> Unicode.Scalar {
-    guard let letter = next else { throw wrong("an escape is expected") }
+  private mutating func escapeSequence() throws -> Unicode.Scalar {
+    guard let marker = next else { throw syntaxError("an escape is expected") }
     offset += 1
-    if let scalar = Self.escapes[letter] { return scalar }
-    guard letter == "u" else { throw wrong("unknown escape", at: offset - 1) }
-    let first = try unit()
+    if let scalar = Self.escapes[marker] { return scalar }
+    guard marker == "u" else { throw syntaxError("unknown escape", at: offset - 1) }
+    let first = try codeUnit()
     if let scalar = Unicode.Scalar(first) { return scalar }
-    let place = offset
+    let position = offset
     guard first < 0xDC00, accept("\\"), accept("u") else {
-      throw wrong("half of a surrogate pair", at: place)
+      throw syntaxError("half of a surrogate pair", at: position)
     }
-    let second = try unit()
+    let second = try codeUnit()
     guard 0xDC00...0xDFFF ~= second,
       let scalar = Unicode.Scalar(0x10000 + (first - 0xD800) << 10 + (second - 0xDC00))
-    else { throw wrong("half of a surrogate pair") }
+    else { throw syntaxError("half of a surrogate pair") }
     return scalar
   }
 
-  private mutating func unit() throws -> UInt32 {
+  private mutating func codeUnit() throws -> UInt32 {
     let digits = text[offset...].prefix(4)
     guard digits.count == 4, digits.allSatisfy(\.properties.isASCIIHexDigit),
       let value = UInt32(String(String.UnicodeScalarView(digits)), radix: 16)
-    else { throw wrong("four hexadecimal digits are expected") }
+    else { throw syntaxError("four hexadecimal digits are expected") }
     offset += 4
     return value
   }
 
   var next: Unicode.Scalar? { offset < text.count ? text[offset] : nil }
 
-  mutating func skipBlanks() {
+  mutating func skipWhitespace() {
     while accept(" ", "\t", "\n", "\r") {}
   }
 
   /// Skips whitespace, then consumes `scalar` if it is next; returns whether it was.
-  private mutating func take(_ letter: Unicode.Scalar) -> Bool {
-    skipBlanks()
-    return accept(letter)
+  private mutating func acceptToken(_ scalar: Unicode.Scalar) -> Bool {
+    skipWhitespace()
+    return accept(scalar)
   }
 
   /// Consumes the next scalar if it is one of `scalars`; returns whether it was.
-  private mutating func accept(_ letters: Unicode.Scalar...) -> Bool {
-    guard let next, letters.contains(next) else { return false }
+  private mutating func accept(_ scalars: Unicode.Scalar...) -> Bool {
+    guard let next, scalars.contains(next) else { return false }
     offset += 1
     return true
   }
 
-  func wrong(_ reason: String, at place: Int? = nil) -> CommandError {
-    let before = text[..<(place ?? offset)]
+  func syntaxError(_ reason: String, at position: Int? = nil) -> CommandError {
+    let before = text[..<(position ?? offset)]
     let line = before.count { $0 == "\n" } + 1
     let column = before.reversed().prefix { $0 != "\n" }.reduce(1) { $0 + UTF8.width($1) }
     return CommandError("line \(line), column \(column): \(reason)")

@@ -72,7 +72,7 @@ package indirect enum JSON: Sendable, Equatable {
       case "\"": result += "\\\""
       case "\\": result += "\\\\"
       case "\n": result += "\\n"
-      case ..<" ": result += "\\u" + String(scalar.value, radix: 16).aligned(to: 4, with: "0")
+      case ..<" ": result += "\\u" + String(scalar.value, radix: 16).rightAligned(to: 4, with: "0")
       default: result.unicodeScalars.append(scalar)
       }
     }
@@ -81,21 +81,25 @@ package indirect enum JSON: Sendable, Equatable {
 }
 
 /// A type that can be a value in a ``JSON`` dictionary literal.
-package protocol Figure {
+package protocol JSONConvertible {
   var json: JSON { get }
 }
 
-extension JSON: Figure, ExpressibleByDictionaryLiteral {
+extension JSON: JSONConvertible, ExpressibleByDictionaryLiteral {
   package var json: JSON { self }
 
-  package init(dictionaryLiteral members: (String, any Figure)...) {
+  package init(dictionaryLiteral members: (String, any JSONConvertible)...) {
     self = .object(members.map { ($0, $1.json) })
   }
 }
 
-extension Int: Figure { package var json: JSON { .integer(self) } }
-extension UInt64: Figure { package var json: JSON { .unsigned(self) } }
-extension Double: Figure { package var json: JSON { .number(self) } }
-extension String: Figure { package var json: JSON { .string(self) } }
-extension Array: Figure where Element: Figure { package var json: JSON { .array(map(\.json)) } }
-extension Optional: Figure where Wrapped: Figure { package var json: JSON { self?.json ?? .null } }
+extension Int: JSONConvertible { package var json: JSON { .integer(self) } }
+extension UInt64: JSONConvertible { package var json: JSON { .unsigned(self) } }
+extension Double: JSONConvertible { package var json: JSON { .number(self) } }
+extension String: JSONConvertible { package var json: JSON { .string(self) } }
+extension Array: JSONConvertible where Element: JSONConvertible {
+  package var json: JSON { .array(map(\.json)) }
+}
+extension Optional: JSONConvertible where Wrapped: JSONConvertible {
+  package var json: JSON { self?.json ?? .null }
+}

@@ -9,7 +9,7 @@ package enum NumberText {
     let sign = value < 0 && scaled > 0 ? "-" : ""
     let (whole, fraction) = Int(scaled).quotientAndRemainder(dividingBy: Int(scale))
     guard digits > 0 else { return "\(sign)\(whole)" }
-    return "\(sign)\(whole)." + String(fraction).aligned(to: digits, with: "0")
+    return "\(sign)\(whole)." + String(fraction).rightAligned(to: digits, with: "0")
   }
 
   /// Formats a number with at most `digits` decimals and no trailing zeros.

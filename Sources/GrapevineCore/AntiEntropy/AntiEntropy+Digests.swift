@@ -4,7 +4,7 @@ extension AntiEntropy {
   /// fingerprints.
   static func sendDigest(to target: Endpoint, _ node: inout LocalNode) {
     Self.sendDigest(to: target, &node) { members, bytes, limit in
-      _ = members.appendAnswer(
+      _ = members.appendDigest(
         from: .lowest,
         through: .highest,
         to: &bytes,
@@ -18,13 +18,13 @@ extension AntiEntropy {
     _ node: inout LocalNode,
     _ body: (MemberTable, inout [UInt8], Int) -> Void
   ) {
-    let coarse = node.quirks.act(at: .coarseDigest) ? 256 : Int.max
+    let faultLimit = node.injectedFaults.fires(at: .coarseDigest) ? 256 : Int.max
     let size = min(
       node.configuration.maximumPacketSize,
-      coarse,
-      node.outbox.packets.room(to: target)
+      faultLimit,
+      node.outbox.packets.remainingQuota(for: target)
     )
-    guard size >= PacketHeader.size + DigestRange.sizeMaximum + DigestEntry.sizeMaximum else {
+    guard size >= PacketHeader.size + DigestRange.maximumSize + DigestEntry.maximumSize else {
       return
     }
     node.metrics.digestsOut += 1
@@ -38,7 +38,7 @@ extension AntiEntropy {
   static func compare(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
-    _ answer: inout DigestAnswer,
+    _ diff: inout DigestDiff,
     _ node: inout LocalNode
   ) {
     var reader = start
@@ -48,16 +48,16 @@ extension AntiEntropy {
       case .fingerprint(let sum, let count):
         let positions = node.members.positions(from: range.lower, through: range.upper)
         if sum != node.members.fingerprint(of: positions) || count != positions.count {
-          answer.ranges.append((range.lower, range.upper))
+          diff.ranges.append((range.lower, range.upper))
         } else if range.lower <= node.key, node.key <= range.upper {
-          answer.confirmed = node.members.state(node.slot).version
+          diff.confirmedVersion = node.members.state(node.slot).version
         }
       case .entries(let count):
-        Self.compareEntries(range, count, bytes, &reader, &answer, &node)
+        Self.compareEntries(range, count, bytes, &reader, &diff, &node)
       case .wanted(let count):
         for _ in 0..<count {
           guard let entry = try? DigestEntry.read(bytes, &reader) else { return }
-          Self.noteWanted(entry, &answer, &node)
+          Self.handleWanted(entry, &diff, &node)
         }
       }
     }
@@ -66,27 +66,28 @@ extension AntiEntropy {
   private static func compare(
     _ theirs: DigestEntry,
     _ slot: Int,
-    _ answer: inout DigestAnswer,
+    _ diff: inout DigestDiff,
     _ node: inout LocalNode
   ) {
     Self.adoptCompaction(theirs.progress.compacted, slot, &node)
-    node.members.noteAnnounced(slot, theirs.progress.version)
-    if theirs.key == node.key { Self.noteReplica(theirs.progress, &answer, node) }
+    node.members.recordAnnouncedVersion(slot, theirs.progress.version)
+    if theirs.key == node.key { Self.recordOwnReplica(theirs.progress, &diff, node) }
     let own = node.members.digestEntry(slot, key: theirs.key)
     guard own != theirs else { return }
-    if node.members.state(slot).highestKnown > max(own.progress.version, theirs.progress.version),
+    if node.members.state(slot).highestKnownVersion
+      > max(own.progress.version, theirs.progress.version),
       node.members.isLive(slot)
     {
-      answer.incomplete.append(slot)
+      diff.incomplete.append(slot)
     }
-    let hasOtherStatus = own.statusHash != theirs.statusHash
-    if hasOtherStatus || own.progress.isAhead(of: theirs.progress) {
-      answer.owed.append(
-        Owed(key: own.key, replica: theirs.progress, needsStatus: hasOtherStatus)
+    let statusDiffers = own.statusHash != theirs.statusHash
+    if statusDiffers || own.progress.isAhead(of: theirs.progress) {
+      diff.missing.append(
+        PendingSection(key: own.key, replica: theirs.progress, needsStatus: statusDiffers)
       )
     }
-    if hasOtherStatus || theirs.progress.isAhead(of: own.progress) {
-      answer.wanted.append(own)
+    if statusDiffers || theirs.progress.isAhead(of: own.progress) {
+      diff.wanted.append(own)
     }
   }
 
@@ -95,36 +96,36 @@ extension AntiEntropy {
     _ count: Int,
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader,
-    _ answer: inout DigestAnswer,
+    _ diff: inout DigestDiff,
     _ node: inout LocalNode
   ) {
     let positions = node.members.positions(from: range.lower, through: range.upper)
-    var next = node.members.order.cursor(atOrAbove: range.lower)
+    var cursor = node.members.order.cursor(atOrAbove: range.lower)
     for _ in 0..<count {
       guard let theirs = try? DigestEntry.read(bytes, &reader) else { return }
-      let (passed, slot) = node.members.order.move(&next, past: theirs.key)
-      if !passed.isEmpty { answer.owe(passed, of: node.members) }
+      let (skipped, slot) = node.members.order.advance(&cursor, past: theirs.key)
+      if !skipped.isEmpty { diff.addMissing(skipped, of: node.members) }
       if let slot {
-        Self.compare(theirs, slot, &answer, &node)
+        Self.compare(theirs, slot, &diff, &node)
       } else {
-        Self.noteUnknown(theirs, &answer, &node)
+        Self.handleUnknown(theirs, &diff, &node)
       }
     }
-    answer.owe(next.rank..<positions.upperBound, of: node.members)
+    diff.addMissing(cursor.rank..<positions.upperBound, of: node.members)
   }
 
   /// Records the peer's progress with this node's own state.
   ///
   /// If the peer's compaction bound is above this node's, the peer would refuse this node's writes.
   /// This node then requests the peer's whole copy, and the reply makes it start a later instance.
-  private static func noteReplica(
+  private static func recordOwnReplica(
     _ progress: Progress,
-    _ answer: inout DigestAnswer,
+    _ diff: inout DigestDiff,
     _ node: LocalNode
   ) {
-    answer.confirmed = progress.version
+    diff.confirmedVersion = progress.version
     guard progress.compacted > node.members.state(node.slot).compacted else { return }
-    answer.wanted.append(DigestEntry(key: node.key, progress: .none, statusHash: 0))
+    diff.wanted.append(DigestEntry(key: node.key, progress: .none, statusHash: 0))
   }
 
   /// Adopts a member's compaction bound from a peer, if the local replica has reached that version.
@@ -138,24 +139,24 @@ extension AntiEntropy {
   }
 
   /// Handles a peer's request for a member.
-  private static func noteWanted(
+  private static func handleWanted(
     _ entry: DigestEntry,
-    _ answer: inout DigestAnswer,
+    _ diff: inout DigestDiff,
     _ node: inout LocalNode
   ) {
     guard let slot = node.members.slot(of: entry.key) else { return }
-    if entry.key == node.key { Self.noteReplica(entry.progress, &answer, node) }
+    if entry.key == node.key { Self.recordOwnReplica(entry.progress, &diff, node) }
     Self.adoptCompaction(entry.progress.compacted, slot, &node)
     let own = node.members.digestEntry(slot, key: entry.key)
     let isUnknown = entry.progress == .none && entry.statusHash == 0
-    let owed = Owed(
+    let section = PendingSection(
       key: entry.key,
       replica: entry.progress,
       needsIdentity: isUnknown,
       needsStatus: own.statusHash != entry.statusHash
     )
-    if owed.needsIdentity || owed.needsStatus || own.progress.isAhead(of: entry.progress) {
-      answer.owed.append(owed)
+    if section.needsIdentity || section.needsStatus || own.progress.isAhead(of: entry.progress) {
+      diff.missing.append(section)
     }
   }
 
@@ -167,38 +168,38 @@ extension AntiEntropy {
   /// If the member has a tombstone with the same status, nothing happens. If the statuses differ,
   /// the peer is sent the tombstone, at most once per second. The member is also requested unless
   /// it was replaced, because the peer may have a later incarnation.
-  private static func noteUnknown(
+  private static func handleUnknown(
     _ entry: DigestEntry,
-    _ answer: inout DigestAnswer,
+    _ diff: inout DigestDiff,
     _ node: inout LocalNode
   ) {
     if let tombstone = node.tombstones.find(entry.key) {
       guard tombstone.status.shortHash != entry.statusHash else { return }
       // If this node knows a later instance, the peer will learn of it through gossip anyway.
-      let isTold = tombstone.isReplaced && node.members.key(named: tombstone.id.name) != nil
-      if !isTold, node.tombstones.mayTell(entry.key, now: node.clock) {
-        answer.tombstones.append(entry.key)
+      let hasSuccessor = tombstone.isReplaced && node.members.key(named: tombstone.id.name) != nil
+      if !hasSuccessor, node.tombstones.allowSend(entry.key, now: node.clock) {
+        diff.tombstones.append(entry.key)
       }
       guard !tombstone.isReplaced else { return }
     }
     guard node.members.count < node.configuration.memberLimit || node.random.chance(1, outOf: 8)
     else { return }
-    answer.wanted.append(DigestEntry(key: entry.key, progress: .none, statusHash: 0))
+    diff.wanted.append(DigestEntry(key: entry.key, progress: .none, statusHash: 0))
   }
 
   /// Immediately requests members for which the peer has newer data.
   static func pull(_ keys: [MemberKey], from source: Endpoint, _ node: inout LocalNode) {
     node.metrics.pullsOut += 1
-    var answer = DigestAnswer()
+    var diff = DigestDiff()
     for key in keys.sorted() {
       if let slot = node.members.slot(of: key) {
-        answer.wanted.append(node.members[slot].digestEntry)
+        diff.wanted.append(node.members[slot].digestEntry)
       } else {
-        answer.wanted.append(DigestEntry(key: key, progress: .none, statusHash: 0))
+        diff.wanted.append(DigestEntry(key: key, progress: .none, statusHash: 0))
       }
     }
     Self.sendDigest(to: source, &node) { members, bytes, limit in
-      answer.write(to: &bytes, limit: limit, members)
+      diff.write(to: &bytes, limit: limit, members)
     }
   }
 }

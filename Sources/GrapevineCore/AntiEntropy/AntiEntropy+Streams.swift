@@ -10,7 +10,9 @@ extension AntiEntropy {
     node.streams.begin(.exchanging, on: id)
     node.streams.recordProgress(at: node.clock, on: id)
     // A node that joins alone learns all members from the peer, so they already know the peer.
-    syncs.append(StreamSync(on: id, isPeerNew: session.isInbound || node.members.liveCount > 1))
+    syncs.append(
+      StreamSync(on: id, shouldAnnouncePeer: session.isInbound || node.members.liveCount > 1)
+    )
   }
 
   /// Removes the exchange of a closed stream, and returns whether it delivered an update.
@@ -31,28 +33,28 @@ extension AntiEntropy {
     with peer: MemberKey,
     at source: Endpoint,
     isFallback: Bool,
-    longestPause: UInt64 = Exchange.streamPauseLimit,
+    maxBackoff: UInt64 = Exchange.streamBackoffLimit,
     _ node: inout LocalNode
   ) {
     guard node.phase == .active, node.streams.outboundCount < node.configuration.outboundStreamLimit
     else { return }
-    let patience: UInt64 = 1_000_000_000
+    let stallTimeout: UInt64 = 1_000_000_000
     for session in node.streams where !session.isInbound && session.purpose == .sync {
-      guard session.peer != peer, node.clock.since(session.progressAt) >= patience else {
+      guard session.peer != peer, node.clock.since(session.progressAt) >= stallTimeout else {
         return
       }
     }
     let now = node.clock
-    let told = node.members.slot(of: peer).map { node.members.endpoint(inSlot: $0) } ?? source
+    let advertised = node.members.slot(of: peer).map { node.members.endpoint(inSlot: $0) } ?? source
     let target = exchanges.update(peer) { exchange -> Endpoint? in
       guard now >= exchange.streamAllowedAt else { return nil }
-      defer { exchange.isSourceNext.toggle() }
-      exchange.fruitless = 0
-      exchange.unanswered = 0
-      exchange.introductions = 0
-      exchange.streamPause = min(max(exchange.streamPause * 2, patience / 4), longestPause)
-      exchange.streamAllowedAt = now.advanced(by: exchange.streamPause)
-      return exchange.isSourceNext ? source : told
+      defer { exchange.usesSourceAddress.toggle() }
+      exchange.noProgressCount = 0
+      exchange.unansweredCount = 0
+      exchange.introductionCount = 0
+      exchange.streamBackoff = min(max(exchange.streamBackoff * 2, stallTimeout / 4), maxBackoff)
+      exchange.streamAllowedAt = now.advanced(by: exchange.streamBackoff)
+      return exchange.usesSourceAddress ? source : advertised
     }
     guard let target else { return }
     if isFallback { node.metrics.streamFallbacks += 1 }
@@ -62,21 +64,21 @@ extension AntiEntropy {
   /// Shortens the back-off after a peer refused a stream as busy.
   ///
   /// A busy peer may have capacity again soon, whereas other failures are likely to repeat.
-  mutating func noteBusy(_ peer: MemberKey, _ node: inout LocalNode) {
+  mutating func recordBusy(_ peer: MemberKey, _ node: inout LocalNode) {
     let soon = node.clock.advanced(by: node.random.number(in: 250_000_000...1_000_000_000))
     exchanges.update(peer) { exchange in
-      exchange.streamPause /= 2
+      exchange.streamBackoff /= 2
       exchange.streamAllowedAt = min(exchange.streamAllowedAt, soon)
     }
   }
 
   /// Records that a limit made this node refuse state from a stream message of `size` bytes.
-  mutating func noteRefused(_ size: Int, by peer: MemberKey, now: Instant) {
-    exchanges.update(peer) { $0.noteRefused(size, now: now) }
+  mutating func recordOverLimit(_ size: Int, from peer: MemberKey, now: Instant) {
+    exchanges.update(peer) { $0.recordOverLimit(size, now: now) }
   }
 
   /// Resets the back-off after a stream to a peer delivered an update.
-  mutating func noteSynced(with peer: MemberKey) {
-    exchanges.update(peer) { $0.streamPause = 0 }
+  mutating func recordSync(with peer: MemberKey) {
+    exchanges.update(peer) { $0.streamBackoff = 0 }
   }
 }

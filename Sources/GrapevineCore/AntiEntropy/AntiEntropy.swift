@@ -8,7 +8,7 @@ struct AntiEntropy: Sendable {
   /// The exchanges in progress on streams that have completed the handshake.
   var syncs: [StreamSync] = []
   /// The round-robin cursor that decides which member comes first in the next delta.
-  private var rotation = MemberKey.lowest
+  private var roundRobinCursor = MemberKey.lowest
   /// The members that were recently requested because a push revealed missing updates.
   var pulls = RecentPulls()
   private(set) var catchUp = CatchUp()
@@ -18,26 +18,26 @@ struct AntiEntropy: Sendable {
 
 extension AntiEntropy {
   /// Handles a heartbeat whose fingerprint matches this node's.
-  mutating func noteAgreement(with peer: MemberKey) {
+  mutating func handleAgreement(with peer: MemberKey) {
     guard exchanges.find(peer) != nil else { return }
-    exchanges.update(peer) { $0.noteAgreement() }
+    exchanges.update(peer) { $0.reset() }
   }
 
   /// Handles a heartbeat whose fingerprint differs from this node's, usually by sending a digest.
   ///
   /// Returns whether the caller should reply with a heartbeat instead, because the peer lacks too
   /// many members for a digest to help.
-  mutating func noteDifference(
+  mutating func handleMismatch(
     in heartbeat: Heartbeat,
     from peer: MemberKey,
     at source: Endpoint,
     _ node: inout LocalNode
   ) -> Bool {
-    var isTold = false
+    var isPeerFarBehind = false
     let sender = CatchUp.Peer(key: peer, source: source, memberCount: heartbeat.memberCount)
-    switch catchUp.step(after: sender, &node) {
+    switch catchUp.nextStep(after: sender, &node) {
     case .compare: break
-    case .tell: isTold = true
+    case .notifyPeer: isPeerFarBehind = true
     case .wait: return false
     case .fetch(let best):
       requestSync(with: best.key, at: best.source, isFallback: false, &node)
@@ -45,10 +45,10 @@ extension AntiEntropy {
     }
     let isStuck = exchanges.update(peer) { exchange in
       // A peer that is far behind may delay its fetch, so its early heartbeats don't count.
-      if heartbeat.isScheduled || !isTold { exchange.unanswered += 1 }
+      if heartbeat.isScheduled || !isPeerFarBehind { exchange.unansweredCount += 1 }
       return exchange.isStuck
     }
-    guard isStuck || !isTold else { return true }
+    guard isStuck || !isPeerFarBehind else { return true }
     if isStuck { requestSync(with: peer, at: source, isFallback: true, &node) }
     Self.sendDigest(to: source, &node)
     return false
@@ -62,56 +62,56 @@ extension AntiEntropy {
   /// ones.
   ///
   /// Returns the version of this node's state that the peer has, if the digest shows it.
-  mutating func takeDigest(
+  mutating func handleDigest(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
     from peer: MemberKey,
     at source: Endpoint,
     _ node: inout LocalNode
   ) -> Version? {
-    guard !node.quirks.act(at: .muteDigest) else { return nil }
+    guard !node.injectedFaults.fires(at: .ignoredDigest) else { return nil }
     // There is no need to list more members than fit in the reply.
     let size = min(
       node.configuration.burst * node.configuration.maximumPacketSize,
-      node.outbox.packets.room(to: source)
+      node.outbox.packets.remainingQuota(for: source)
     )
-    var answer = DigestAnswer(strangerLimit: size / Section.wholeSizeMinimum)
-    Self.compare(bytes, start, &answer, &node)
+    var diff = DigestDiff(newMemberLimit: size / Section.minimumNewMemberSize)
+    Self.compare(bytes, start, &diff, &node)
     // Reserve one packet of the burst for the reply digest, one for tombstones, and one to ping a
     // replaced instance that may still be running. If the burst is too small for all three,
     // tombstones go first, because each is sent at most once per second.
-    let overtaken = answer.tombstones.filter { node.tombstones.find($0)?.isReplaced == true }
-    let reserved = (answer.tombstones.isEmpty ? 0 : 1) + (overtaken.isEmpty ? 0 : 1)
-    let room = max(0, node.configuration.burst - reserved)
+    let replaced = diff.tombstones.filter { node.tombstones.find($0)?.isReplaced == true }
+    let reserved = (diff.tombstones.isEmpty ? 0 : 1) + (replaced.isEmpty ? 0 : 1)
+    let packetBudget = max(0, node.configuration.burst - reserved)
     let hasSent =
-      room > 0
+      packetBudget > 0
       && sendDeltas(
-        answer,
+        diff,
         to: source,
-        count: max(1, room - 1),
-        keeping: answer.sizeEstimate,
+        count: max(1, packetBudget - 1),
+        reserving: diff.sizeEstimate,
         &node
       )
-    let pings =
-      !overtaken.isEmpty && (node.configuration.burst > 1 || node.random.chance(1, outOf: 2))
-    if !answer.tombstones.isEmpty, node.configuration.burst > 1 || !pings {
-      Self.sendTombstones(answer.tombstones, to: source, &node)
+    let shouldPing =
+      !replaced.isEmpty && (node.configuration.burst > 1 || node.random.chance(1, outOf: 2))
+    if !diff.tombstones.isEmpty, node.configuration.burst > 1 || !shouldPing {
+      Self.sendTombstones(diff.tombstones, to: source, &node)
     }
-    if pings {
-      node.pingExpired(overtaken[node.random.index(overtaken.count)], by: peer, at: source)
+    if shouldPing {
+      node.pingExpired(replaced[node.random.index(replaced.count)], by: peer, at: source)
     }
     let (isStuck, isRefused) = exchanges.update(peer) { [key = node.key] exchange in
-      exchange.take(answer, own: key)
+      exchange.recordDigest(diff, own: key)
       return (exchange.isStuck, exchange.isRefused)
     }
     // A peer that refuses this node gives its reason only on a stream.
     if isStuck || isRefused { requestSync(with: peer, at: source, isFallback: isStuck, &node) }
-    if !answer.isEmpty, room > (hasSent ? 1 : 0) {
+    if !diff.isEmpty, packetBudget > (hasSent ? 1 : 0) {
       Self.sendDigest(to: source, &node) { members, bytes, limit in
-        answer.write(to: &bytes, limit: limit, members)
+        diff.write(to: &bytes, limit: limit, members)
       }
     }
-    return answer.confirmed
+    return diff.confirmedVersion
   }
 
   /// Sends the updates that the peer lacks in at most `count` packets, shared fairly among members.
@@ -119,56 +119,60 @@ extension AntiEntropy {
   /// An unknown sender has a limited byte budget. Up to `reserve` bytes of it, but at most half,
   /// are kept for the reply digest. Returns whether any packet was sent.
   private mutating func sendDeltas(
-    _ answer: DigestAnswer,
+    _ diff: DigestDiff,
     to target: Endpoint,
     count: Int,
-    keeping reserve: Int,
+    reserving reserve: Int,
     _ node: inout LocalNode
   ) -> Bool {
-    guard !answer.owed.isEmpty else { return false }
-    var rest = inOrderOfNeed(answer.owed, &node)
-    let room = node.outbox.packets.room(to: target)
-    let share = room - min(reserve, room / 2)
+    guard !diff.missing.isEmpty else { return false }
+    var remaining = prioritize(diff.missing, &node)
+    let byteBudget = node.outbox.packets.remainingQuota(for: target)
+    let share = byteBudget - min(reserve, byteBudget / 2)
     let size = max(1, min(node.configuration.maximumPacketSize, share))
-    let count = min(node.quirks.act(at: .singlePacket) ? 1 : count, share / size)
+    let count = min(node.injectedFaults.fires(at: .singlePacket) ? 1 : count, share / size)
     var flags: Delta.Flags =
-      Self.isForStream(answer, node) || node.quirks.act(at: .eagerStream) ? .stream : []
+      Self.needsStream(diff, node) || node.injectedFaults.fires(at: .eagerStream) ? .stream : []
     var flagsOffset: Int?
     for packet in 0..<count {
       // Put known members first in the last packet, so a peer at its member limit still gets
       // updates.
       if packet > 0, packet == count - 1 {
-        rest = rest.filter(\.isOfKnown) + rest.filter { !$0.isOfKnown }
+        remaining = remaining.filter(\.isKnownToPeer) + remaining.filter { !$0.isKnownToPeer }
       }
-      guard let filled = Self.sendDelta(&rest, to: target, size: size, &node) else {
+      guard let sent = Self.sendDelta(&remaining, to: target, size: size, &node) else {
         // Nothing fit, so the remaining updates are too large for a packet.
-        if !rest.isEmpty { flags.insert(.stream) }
+        if !remaining.isEmpty { flags.insert(.stream) }
         break
       }
-      flagsOffset = filled.flagsOffset
-      if filled.needsStream { flags.insert(.stream) }
-      if rest.isEmpty || (packet == 0 && flags.contains(.stream)) { break }
+      flagsOffset = sent.flagsOffset
+      if sent.needsStream { flags.insert(.stream) }
+      if remaining.isEmpty || (packet == 0 && flags.contains(.stream)) { break }
     }
     if flagsOffset == nil, flags.contains(.stream) {
       flagsOffset = Self.appendDelta(to: target, &node) { _, _ in }
     }
     guard let flagsOffset else { return false }
     flags.insert(.final)
-    if !rest.isEmpty || answer.omittedCount > 0 { flags.insert(.more) }
+    if !remaining.isEmpty || diff.omittedCount > 0 { flags.insert(.more) }
     node.outbox.packets.setBits(flags.rawValue, at: flagsOffset)
     return true
   }
 
   /// Puts identity and status updates first, and the rest in round-robin order so that none
   /// starves.
-  private mutating func inOrderOfNeed(_ owed: [Owed], _ node: inout LocalNode) -> [Owed] {
-    let urgent = owed.filter { $0.needsIdentity || $0.needsStatus }
-    if node.quirks.act(at: .jumpyRotation) { rotation = MemberKey(rawValue: node.quirks.number()) }
-    let others = owed.filter { !$0.needsIdentity && !$0.needsStatus }.sorted { $0.key < $1.key }
-    let start = others.firstIndex { $0.key > rotation } ?? 0
+  private mutating func prioritize(_ sections: [PendingSection], _ node: inout LocalNode)
+    -> [PendingSection]
+  {
+    let urgent = sections.filter { $0.needsIdentity || $0.needsStatus }
+    if node.injectedFaults.fires(at: .randomRotation) {
+      roundRobinCursor = MemberKey(rawValue: node.injectedFaults.randomNumber())
+    }
+    let others = sections.filter { !$0.needsIdentity && !$0.needsStatus }.sorted { $0.key < $1.key }
+    let start = others.firstIndex { $0.key > roundRobinCursor } ?? 0
     if let last = others.last, start < others.count {
-      rotation = start == 0 ? others[0].key : others[start].key
-      if rotation >= last.key { rotation = .lowest }
+      roundRobinCursor = start == 0 ? others[0].key : others[start].key
+      if roundRobinCursor >= last.key { roundRobinCursor = .lowest }
     }
     return urgent + others[start...] + others[..<start]
   }
@@ -177,18 +181,18 @@ extension AntiEntropy {
   ///
   /// Members omitted from `diff` are assumed to be as large as the listed members that the peer
   /// doesn't know. If the estimate is wrong, a later exchange delivers the rest.
-  private static func isForStream(_ answer: DigestAnswer, _ node: LocalNode) -> Bool {
+  private static func needsStream(_ diff: DigestDiff, _ node: LocalNode) -> Bool {
     let limit = node.configuration.streamThreshold
     var size = 0
-    var strangerSize = 0
-    var strangerCount = 0
-    for item in answer.owed {
+    var newMemberSize = 0
+    var newMemberCount = 0
+    for item in diff.missing {
       guard let slot = node.members.slot(of: item.key) else { continue }
       let state = node.members.state(slot)
       switch state.offer(to: item.replica) {
       case .nothing: continue
       case .snapshot: return true
-      case .plain: break
+      case .incremental: break
       }
       let before = size
       state.forEach(after: item.replica.version) { entry in
@@ -197,16 +201,16 @@ extension AntiEntropy {
       }
       guard size <= limit else { return true }
       guard item.needsIdentity else { continue }
-      strangerCount += 1
-      strangerSize += size - before
+      newMemberCount += 1
+      newMemberSize += size - before
     }
-    return size + strangerSize * answer.omittedCount / max(strangerCount, 1) > limit
+    return size + newMemberSize * diff.omittedCount / max(newMemberCount, 1) > limit
   }
 
   /// A packet is considered full after this many consecutive sections don't fit.
   private static var missLimit: Int { 8 }
 
-  private struct Filled {
+  private struct SentDelta {
     var flagsOffset: Int
     var needsStream: Bool
   }
@@ -215,12 +219,12 @@ extension AntiEntropy {
   ///
   /// Returns nil if no packet was sent.
   private static func sendDelta(
-    _ owed: inout [Owed],
+    _ pending: inout [PendingSection],
     to target: Endpoint,
     size: Int,
     _ node: inout LocalNode
-  ) -> Filled? {
-    var rest: [Owed] = []
+  ) -> SentDelta? {
+    var remaining: [PendingSection] = []
     var isEmpty = true
     var needsStream = false
     var sentCount = 0
@@ -228,21 +232,21 @@ extension AntiEntropy {
     let entrySizeLimit =
       node.configuration.maximumPacketSize - PacketHeader.size - 1 - Section.overhead
       - Section.stateOverhead
-    let known = node.members
+    let members = node.members
     let now = node.clock
-    let items = owed
-    let isShort = node.quirks.act(at: .shortShares)
+    let items = pending
+    let usesMinimumShare = node.injectedFaults.fires(at: .shortShares)
     let flagsOffset = Self.appendDelta(to: target, size: size, &node) { bytes, limit in
       for (index, item) in items.enumerated() {
         guard limit - bytes.count > Section.overhead, missCount < Self.missLimit else {
-          rest += items[index...]
+          remaining += items[index...]
           return
         }
-        guard let slot = known.slot(of: item.key) else { continue }
+        guard let slot = members.slot(of: item.key) else { continue }
         var item = item
-        let share = isShort ? 64 : max(64, (limit - bytes.count) / (items.count - index))
+        let share = usesMinimumShare ? 64 : max(64, (limit - bytes.count) / (items.count - index))
         let size = bytes.count
-        let outcome = known[slot].write(
+        let outcome = members[slot].write(
           &item,
           to: &bytes,
           limit: limit,
@@ -251,17 +255,17 @@ extension AntiEntropy {
           now: now
         )
         isEmpty = isEmpty && bytes.count == size
-        missCount = outcome == .noRoom ? missCount + 1 : 0
+        missCount = outcome == .bufferFull ? missCount + 1 : 0
         sentCount += item.sentCount
         item.sentCount = 0
         switch outcome {
         case .complete: break
-        case .partial, .noRoom: rest.append(item)
+        case .partial, .bufferFull: remaining.append(item)
         case .needsStream: needsStream = true
         }
       }
     }
-    owed = rest
+    pending = remaining
     node.metrics.entriesOut += sentCount
     guard let flagsOffset else { return nil }
     if isEmpty, !needsStream {
@@ -269,17 +273,17 @@ extension AntiEntropy {
       node.metrics.deltasOut -= 1
       return nil
     }
-    return Filled(flagsOffset: flagsOffset, needsStream: needsStream)
+    return SentDelta(flagsOffset: flagsOffset, needsStream: needsStream)
   }
 
   /// Sends a peer the tombstones of members that it considers live, and pings some of those
   /// members.
   ///
   /// A member that is still running refutes its tombstone and rejoins.
-  private static func tellOfTombstones(
+  private static func sendTombstonesAndPings(
     _ tombstones: [MemberKey],
     to source: Endpoint,
-    of peer: MemberKey,
+    peer: MemberKey,
     _ node: inout LocalNode
   ) {
     var keys = tombstones
@@ -300,12 +304,12 @@ extension AntiEntropy {
     to target: Endpoint,
     _ node: inout LocalNode
   ) {
-    let known = node.tombstones
+    let tombstones = node.tombstones
     let now = node.clock
     let flagsOffset = Self.appendDelta(to: target, &node) { bytes, limit in
       for key in keys {
         let start = bytes.count
-        known.write(key, to: &bytes, now: now)
+        tombstones.write(key, to: &bytes, now: now)
         guard bytes.count <= limit else {
           bytes.removeLast(bytes.count - start)
           return
@@ -322,13 +326,17 @@ extension AntiEntropy {
     _ node: inout LocalNode,
     _ body: (inout [UInt8], Int) -> Void
   ) -> Int? {
-    let size = min(size, node.configuration.maximumPacketSize, node.outbox.packets.room(to: target))
+    let size = min(
+      size,
+      node.configuration.maximumPacketSize,
+      node.outbox.packets.remainingQuota(for: target)
+    )
     guard size > PacketHeader.size else { return nil }
     node.metrics.deltasOut += 1
     let start = node.send(.delta, to: target) { bytes in
       let start = bytes.count - PacketHeader.size
       bytes.append(0)
-      body(&bytes, start + (PlantedFault.overfillPackets.isPlanted ? size + 8 : size))
+      body(&bytes, start + (Mutation.overfillPackets.isEnabled ? size + 8 : size))
     }
     return start.map { $0 + PacketHeader.size }
   }
@@ -338,7 +346,7 @@ extension AntiEntropy {
 
 extension AntiEntropy {
   /// The result of applying a delta packet.
-  struct Findings {
+  struct DeltaResult {
     /// Whether the packet contained anything new.
     var hasProgress = false
     /// The members for which the sender has further updates.
@@ -348,25 +356,25 @@ extension AntiEntropy {
   }
 
   /// Continues the exchange after a delta packet; only the last packet of a burst is answered.
-  mutating func goOn(
-    after found: Findings,
+  mutating func continueExchange(
+    after result: DeltaResult,
     _ flags: Delta.Flags,
     from peer: MemberKey,
     at source: Endpoint,
     _ node: inout LocalNode
   ) {
-    if !found.tombstones.isEmpty {
-      Self.tellOfTombstones(found.tombstones, to: source, of: peer, &node)
+    if !result.tombstones.isEmpty {
+      Self.sendTombstonesAndPings(result.tombstones, to: source, peer: peer, &node)
     }
-    guard !node.isSilent else { return }
-    let isSpent = !found.tombstones.isEmpty && node.configuration.burst == 1
-    let wanted = exchanges.update(peer) { $0.take(found, isFinal: flags.contains(.final)) }
+    guard !node.isSuperseded else { return }
+    let isBurstUsedUp = !result.tombstones.isEmpty && node.configuration.burst == 1
+    let wanted = exchanges.update(peer) { $0.recordDelta(result, isFinal: flags.contains(.final)) }
     guard flags.contains(.final) else { return }
     if flags.contains(.stream) {
       requestSync(with: peer, at: source, isFallback: false, &node)
-    } else if found.hasProgress, flags.contains(.more), !isSpent {
+    } else if result.hasProgress, flags.contains(.more), !isBurstUsedUp {
       Self.sendDigest(to: source, &node)
-    } else if !wanted.isEmpty, !isSpent {
+    } else if !wanted.isEmpty, !isBurstUsedUp {
       Self.pull(wanted, from: source, &node)
     }
   }
@@ -374,25 +382,25 @@ extension AntiEntropy {
 
 extension Exchange {
   /// Updates the exchange's counters after a digest.
-  fileprivate mutating func take(_ answer: DigestAnswer, own: MemberKey) {
-    unanswered = 0
-    if !answer.wanted.isEmpty { fruitless += 1 }
-    if answer.owed.contains(where: { $0.key == own && $0.needsIdentity }) {
-      introductions += 1
-    } else if answer.confirmed != nil {
-      introductions = 0
+  fileprivate mutating func recordDigest(_ diff: DigestDiff, own: MemberKey) {
+    unansweredCount = 0
+    if !diff.wanted.isEmpty { noProgressCount += 1 }
+    if diff.missing.contains(where: { $0.key == own && $0.needsIdentity }) {
+      introductionCount += 1
+    } else if diff.confirmedVersion != nil {
+      introductionCount = 0
     }
   }
 
   /// Records the result of a delta packet; after the last of a burst, returns the members to
   /// request.
-  fileprivate mutating func take(
-    _ found: AntiEntropy.Findings,
+  fileprivate mutating func recordDelta(
+    _ result: AntiEntropy.DeltaResult,
     isFinal: Bool
   ) -> [MemberKey] {
-    unanswered = 0
-    hasProgress = hasProgress || found.hasProgress
-    for key in found.behind where !behind.contains(key) {
+    unansweredCount = 0
+    hasProgress = hasProgress || result.hasProgress
+    for key in result.behind where !behind.contains(key) {
       if behind.count < Self.behindLimit { behind.append(key) }
     }
     guard isFinal else { return [] }
@@ -401,7 +409,7 @@ extension Exchange {
       hasProgress = false
     }
     guard hasProgress else { return [] }
-    fruitless = 0
+    noProgressCount = 0
     return behind
   }
 }

@@ -6,51 +6,53 @@ package struct Exchange: Sendable {
   /// Whether the current burst contained anything new.
   package var hasProgress = false
   /// The number of consecutive requests to the peer that returned nothing new.
-  package var fruitless = 0
+  package var noProgressCount = 0
   /// The number of consecutive digests that the peer didn't answer.
-  package var unanswered = 0
+  package var unansweredCount = 0
   /// The number of consecutive digests in which the peer didn't know this node.
-  var introductions = 0
+  var introductionCount = 0
 
   /// Whether the packet exchange has stalled, which suggests that packets aren't getting through.
-  package var isStuck: Bool { fruitless >= Self.stuckCount || unanswered > Self.stuckCount }
-  package static let stuckCount = 3
+  package var isStuck: Bool {
+    noProgressCount >= Self.stuckThreshold || unansweredCount > Self.stuckThreshold
+  }
+  package static let stuckThreshold = 3
   /// Whether the peer refuses this node as a member, for example because of a name conflict.
-  var isRefused: Bool { introductions >= Self.introductionLimit }
+  var isRefused: Bool { introductionCount >= Self.introductionLimit }
   private static let introductionLimit = 8
   /// The earliest time at which another sync stream to the peer may be opened.
   package var streamAllowedAt = Instant.zero
   /// The current back-off between streams that deliver nothing new, in nanoseconds.
-  package var streamPause: UInt64 = 0
+  package var streamBackoff: UInt64 = 0
   /// Whether the next stream goes to the source address of the peer's packet.
-  package var isSourceNext = false
+  package var usesSourceAddress = false
 
   package static let behindLimit = 64
 
   /// The maximum back-off between streams that deliver nothing new, in nanoseconds.
-  static let streamPauseLimit: UInt64 = 30_000_000_000
+  static let streamBackoffLimit: UInt64 = 30_000_000_000
 
   /// The extra delay before the next stream, in nanoseconds per refused byte.
-  private static let pausePerByte: UInt64 = 300_000
+  private static let delayPerByte: UInt64 = 300_000
 
   /// Delays the next stream after a limit made this node refuse a message of `size` bytes.
   ///
   /// The next stream would deliver the same data again.
-  mutating func noteRefused(_ size: Int, now: Instant) {
-    let pause = min(UInt64(size), Self.streamPauseLimit / Self.pausePerByte) * Self.pausePerByte
-    let next = max(streamAllowedAt, now).advanced(by: pause)
-    streamAllowedAt = max(streamAllowedAt, min(next, now.advanced(by: Self.streamPauseLimit)))
+  mutating func recordOverLimit(_ size: Int, now: Instant) {
+    let delay = min(UInt64(size), Self.streamBackoffLimit / Self.delayPerByte) * Self.delayPerByte
+    let next = max(streamAllowedAt, now).advanced(by: delay)
+    streamAllowedAt = max(streamAllowedAt, min(next, now.advanced(by: Self.streamBackoffLimit)))
   }
 
   /// Resets the exchange, because both nodes have the same state.
-  package mutating func noteAgreement() {
+  package mutating func reset() {
     behind = []
     hasProgress = false
-    fruitless = 0
-    unanswered = 0
-    introductions = 0
-    streamPause = 0
-    isSourceNext = false
+    noProgressCount = 0
+    unansweredCount = 0
+    introductionCount = 0
+    streamBackoff = 0
+    usesSourceAddress = false
   }
 }
 

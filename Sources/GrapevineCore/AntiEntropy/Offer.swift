@@ -22,7 +22,7 @@ package struct Progress: Hashable, Sendable {
 package enum Offer: Hashable, Sendable {
   case nothing
   /// The entries above the replica's version, in order.
-  case plain
+  case incremental
   /// The whole state, to be applied atomically.
   case snapshot
 
@@ -32,9 +32,11 @@ package enum Offer: Hashable, Sendable {
   /// snapshot lacks.
   package static func decide(own: Progress, isWhole: Bool, replica: Progress) -> Offer {
     let isFresh = replica.version == 0
-    if isFresh, replica.compacted == 0 || replica.compacted == own.compacted { return .plain }
-    if own.compacted <= replica.version, replica.compacted <= replica.version { return .plain }
-    if own.compacted == replica.compacted { return .plain }
+    if isFresh, replica.compacted == 0 || replica.compacted == own.compacted { return .incremental }
+    if own.compacted <= replica.version, replica.compacted <= replica.version {
+      return .incremental
+    }
+    if own.compacted == replica.compacted { return .incremental }
     if own.compacted < replica.compacted { return .nothing }
     guard isWhole, own.version >= own.compacted, own.version >= replica.version else {
       return .nothing
@@ -63,13 +65,13 @@ package enum Acceptance: Hashable, Sendable {
   case foreign
 
   /// Decides whether to accept an incremental section with the given base and compaction bound.
-  package static func plain(
+  package static func incremental(
     base: Version,
     compacted: Version,
     own: Progress
   ) -> Acceptance {
-    guard own.version >= base || PlantedFault.forgetBase.isPlanted else { return .gap }
-    guard !PlantedFault.skipCompactionCheck.isPlanted else { return .accepted }
+    guard own.version >= base || Mutation.forgetBase.isEnabled else { return .gap }
+    guard !Mutation.skipCompactionCheck.isEnabled else { return .accepted }
     if compacted > max(own.version, own.compacted), own.version > 0 { return .refused }
     if compacted < own.compacted, own.version < own.compacted { return .refused }
     return .accepted
@@ -78,6 +80,6 @@ package enum Acceptance: Hashable, Sendable {
   /// Decides whether to accept a snapshot with the progress `offered`.
   package static func snapshot(_ offered: Progress, own: Progress) -> Acceptance {
     let isCurrent = offered.version >= own.version && offered.compacted >= own.compacted
-    return isCurrent || PlantedFault.skipSnapshotCheck.isPlanted ? .accepted : .refused
+    return isCurrent || Mutation.skipSnapshotCheck.isEnabled ? .accepted : .refused
   }
 }

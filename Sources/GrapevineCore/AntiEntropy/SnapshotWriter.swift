@@ -10,9 +10,9 @@ package struct SnapshotWriter: Sendable {
   package let progress: Progress
   private let base: Version
   /// The last version covered by the runs written so far.
-  private var retained: Version = 0
-  private var last: Version
-  private var hasNamedAll: Bool
+  private var lastRetained: Version = 0
+  private var lastSent: Version
+  private var hasWrittenRuns: Bool
   private var hasBegun = false
 
   package init(key: MemberKey, state: VersionedState, replica: Progress) {
@@ -20,8 +20,8 @@ package struct SnapshotWriter: Sendable {
     entries = state.log
     progress = state.progress
     base = min(replica.version, state.version)
-    last = base
-    hasNamedAll = base == 0
+    lastSent = base
+    hasWrittenRuns = base == 0
   }
 
   /// Appends the next section, and returns whether it was the last.
@@ -29,24 +29,24 @@ package struct SnapshotWriter: Sendable {
   /// The section has about `size` bytes, and at least one run or entry.
   package mutating func write(to bytes: inout [UInt8], size: Int) -> Bool {
     let limit = bytes.count + size
-    let head = Section.begin(key, in: &bytes)
-    defer { Section.end(head, in: &bytes) }
-    if !hasNamedAll {
+    let sectionMark = Section.begin(key, in: &bytes)
+    defer { Section.end(sectionMark, in: &bytes) }
+    if !hasWrittenRuns {
       let field = Section.begin(tag: Section.Tag.retained, in: &bytes)
-      hasNamedAll = writeRuns(to: &bytes, limit: limit)
+      hasWrittenRuns = writeRuns(to: &bytes, limit: limit)
       Section.end(field, in: &bytes)
     }
     let mark = Section.beginState(
       isSnapshot: true,
       isContinued: hasBegun,
       compacted: progress.compacted,
-      base: last,
+      base: lastSent,
       end: progress.version,
       horizon: progress.version,
       in: &bytes
     )
     hasBegun = true
-    let isDone = hasNamedAll && writeEntries(to: &bytes, limit: limit)
+    let isDone = hasWrittenRuns && writeEntries(to: &bytes, limit: limit)
     if isDone { Section.markComplete(mark, in: &bytes) }
     Section.end(mark, in: &bytes)
     return isDone
@@ -63,7 +63,7 @@ package struct SnapshotWriter: Sendable {
       bytes.appendVarint(run.upperBound - run.lowerBound + 1)
       written = run.upperBound
     }
-    entries.forEach(after: retained) { entry in
+    entries.forEach(after: lastRetained) { entry in
       guard entry.version <= base else { return false }
       if let open = run, open.upperBound + 1 == entry.version {
         run = open.lowerBound...entry.version
@@ -79,16 +79,16 @@ package struct SnapshotWriter: Sendable {
       return true
     }
     flush()
-    retained = max(retained, written)
+    lastRetained = max(lastRetained, written)
     return !isFull
   }
 
   private mutating func writeEntries(to bytes: inout [UInt8], limit: Int) -> Bool {
-    let first = bytes.count
-    var previous = last
+    let start = bytes.count
+    var previous = lastSent
     var isDone = true
-    entries.forEach(after: last) { entry in
-      guard bytes.count == first || bytes.count + entry.size(after: previous) <= limit else {
+    entries.forEach(after: lastSent) { entry in
+      guard bytes.count == start || bytes.count + entry.size(after: previous) <= limit else {
         isDone = false
         return false
       }
@@ -96,7 +96,7 @@ package struct SnapshotWriter: Sendable {
       previous = entry.version
       return true
     }
-    last = previous
+    lastSent = previous
     return isDone
   }
 }

@@ -11,21 +11,22 @@ extension StreamSync {
     let rangeCount = try DigestRange.validate(bytes, start)
     var reader = start
     let range = try DigestRange.read(bytes, &reader)
-    guard rangeCount == 1, case .entries(let count) = range.body, range.lower == expectedFrom else {
+    guard rangeCount == 1, case .entries(let count) = range.body, range.lower == expectedDigestKey
+    else {
       throw .malformed
     }
     // A peer that knows many members is already known to them.
-    if count > node.configuration.crowdSize { isPeerNew = false }
-    var answer = DigestAnswer()
-    AntiEntropy.compare(bytes, start, &answer, &node)
-    owed += answer.owed
+    if count > node.configuration.catchUpThreshold { shouldAnnouncePeer = false }
+    var diff = DigestDiff()
+    AntiEntropy.compare(bytes, start, &diff, &node)
+    pending += diff.missing
     // A stalled replica always ends up in a stream exchange, so check here: one member per piece.
-    if !answer.incomplete.isEmpty {
-      node.verifyHighestVersion(answer.incomplete[node.random.index(answer.incomplete.count)])
+    if !diff.incomplete.isEmpty {
+      node.verifyHighestVersion(diff.incomplete[node.random.index(diff.incomplete.count)])
     }
-    if !answer.tombstones.isEmpty { sendTombstones(answer.tombstones, &node) }
-    expectedFrom = range.upper < .highest ? MemberKey(rawValue: range.upper.rawValue + 1) : nil
-    return answer.confirmed
+    if !diff.tombstones.isEmpty { sendTombstones(diff.tombstones, &node) }
+    expectedDigestKey = range.upper < .highest ? MemberKey(rawValue: range.upper.rawValue + 1) : nil
+    return diff.confirmedVersion
   }
 
   /// Buffers a piece of a snapshot, and applies the snapshot once it is complete.
@@ -34,7 +35,7 @@ extension StreamSync {
   mutating func stage(
     _ section: Section,
     _ bytes: Span<UInt8>,
-    beside othersSize: Int,
+    othersSize: Int,
     _ node: inout LocalNode
   ) throws(MalformedDatagram) -> Bool {
     guard let state = section.state else { return false }
@@ -66,16 +67,16 @@ extension StreamSync {
     guard snapshot.add(state, bytes, limits: node.configuration.entryLimits) else {
       throw .malformed
     }
-    guard node.hasRoom(for: othersSize + snapshot.footprint, slot) else { return false }
+    guard node.checkCapacity(for: othersSize + snapshot.footprint, slot) else { return false }
     guard state.isComplete else {
       staged = (section.key, snapshot)
       return true
     }
     guard let outcome = node.apply(snapshot, to: slot) else { return false }
-    if outcome.isForeign, node.members.isLive(slot), !hasMetForeignState {
+    if outcome.isForeign, node.members.isLive(slot), !hasSeenForeignState {
       // Two processes wrote under one identity. Only a new instance can repair that.
-      hasMetForeignState = true
-      node.retire(slot)
+      hasSeenForeignState = true
+      node.forceNewGeneration(slot)
     }
     return outcome.isNew
   }

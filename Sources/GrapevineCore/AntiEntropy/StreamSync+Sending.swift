@@ -3,17 +3,17 @@ extension StreamSync {
   /// Queues the next message; returns false if there is none for now.
   mutating func prepareMessage(_ node: inout LocalNode) -> Bool {
     guard !hasSentDone else { return false }
-    if let from = digestFrom {
-      digestFrom = sendDigest(from: from, &node)
+    if let from = nextDigestKey {
+      nextDigestKey = sendDigest(from: from, &node)
       return true
     }
-    guard node.streams.requestRoom(on: stream) else { return false }
+    guard node.streams.requestCapacity(on: stream) else { return false }
     if let payload = nextSections(&node) {
       node.metrics.deltasOut += 1
       node.streams.enqueue(.delta, payload, on: stream)
       return true
     }
-    guard hasSaidAll else { return false }
+    guard hasQueuedAll else { return false }
     node.streams.enqueue(.done, on: stream)
     hasSentDone = true
     return true
@@ -44,31 +44,31 @@ extension StreamSync {
       if var writer = snapshot {
         let isDone = writer.write(to: &payload, size: limit - payload.count - 1_024)
         snapshot = isDone ? nil : writer
-        if isDone { owed[owedIndex].replica = writer.progress }
+        if isDone { pending[pendingIndex].replica = writer.progress }
         continue
       }
-      guard owedIndex < owed.count,
-        writeOwed(to: &payload, limit: limit, &node)
+      guard pendingIndex < pending.count,
+        writeNextSection(to: &payload, limit: limit, &node)
       else { break }
     }
     return payload.isEmpty ? nil : payload
   }
 
   /// Writes the next pending section; returns false if it must wait for the next message.
-  private mutating func writeOwed(
+  private mutating func writeNextSection(
     to payload: inout [UInt8],
     limit: Int,
     _ node: inout LocalNode
   ) -> Bool {
-    let position = owedIndex
-    var item = owed[position]
+    let position = pendingIndex
+    var item = pending[position]
     guard let slot = node.members.slot(of: item.key),
       !(item.needsIdentity && node.members.writeIfPacked(slot, key: item.key, to: &payload))
     else {
-      advanceOwed()
+      advancePending()
       return true
     }
-    if mayBeSnapshot(item, slot, node), node.quirks.act(at: .eagerSnapshot) {
+    if acceptsSnapshot(item, slot, node), node.injectedFaults.fires(at: .eagerSnapshot) {
       snapshot = SnapshotWriter(
         key: item.key,
         state: node.members.state(slot),
@@ -84,7 +84,7 @@ extension StreamSync {
       entryLimit: .max,
       now: node.clock
     )
-    let isStopped = outcome == .noRoom || (outcome == .partial && item.sentCount == 0)
+    let isStopped = outcome == .bufferFull || (outcome == .partial && item.sentCount == 0)
     if isStopped, payload.count < 4_096 {
       // The next entry alone is larger than a frame, so its message spans several frames.
       outcome = node.members[slot].write(
@@ -105,19 +105,19 @@ extension StreamSync {
         replica: item.replica
       )
     } else if outcome == .complete {
-      advanceOwed()
+      advancePending()
     }
-    if outcome != .complete { owed[position] = item }
+    if outcome != .complete { pending[position] = item }
     return !isStopped
   }
 
   /// Returns whether a replica that would accept an incremental update would also accept a
   /// snapshot.
-  private func mayBeSnapshot(_ item: Owed, _ slot: Int, _ node: LocalNode) -> Bool {
+  private func acceptsSnapshot(_ item: PendingSection, _ slot: Int, _ node: LocalNode) -> Bool {
     guard !item.needsIdentity, !item.needsStatus else { return false }
     let state = node.members.state(slot)
     return state.isWhole
-      && state.progress.isAhead(of: item.replica) && state.offer(to: item.replica) == .plain
+      && state.progress.isAhead(of: item.replica) && state.offer(to: item.replica) == .incremental
       && state.version >= state.compacted && state.compacted >= item.replica.compacted
   }
 

@@ -8,13 +8,13 @@ struct StreamSync: Sendable {
   ///
   /// False if the other members already know the peer, for example because this node learned of
   /// them all from the peer.
-  var isPeerNew: Bool
+  var shouldAnnouncePeer: Bool
 
   // MARK: Sending
   /// The key at which this node's digest resumes; nil once all of it is sent.
-  var digestFrom: MemberKey? = .lowest
-  var owed: [Owed] = []
-  var owedIndex = 0
+  var nextDigestKey: MemberKey? = .lowest
+  var pending: [PendingSection] = []
+  var pendingIndex = 0
   var snapshot: SnapshotWriter?
   var hasSentDone = false
 
@@ -23,10 +23,10 @@ struct StreamSync: Sendable {
   /// The member of the most recent snapshot, and the number of snapshots started for that member.
   private var lastSnapshot: (key: MemberKey, count: Int)?
   /// The key at which the peer's digest must resume; nil once all of it has arrived.
-  var expectedFrom: MemberKey? = .lowest
+  var expectedDigestKey: MemberKey? = .lowest
   var hasReceivedDone = false
   /// Whether a snapshot has contradicted a local replica; only one member per stream is notified.
-  var hasMetForeignState = false
+  var hasSeenForeignState = false
   var hasProgress = false
 
   /// The maximum number of snapshots of one member per stream.
@@ -34,24 +34,25 @@ struct StreamSync: Sendable {
   /// Several are needed if the owner compacts its tombstones during the exchange.
   private static let snapshotLimit = 8
 
-  init(on stream: StreamID, isPeerNew: Bool) {
+  init(on stream: StreamID, shouldAnnouncePeer: Bool) {
     self.stream = stream
-    self.isPeerNew = isPeerNew
+    self.shouldAnnouncePeer = shouldAnnouncePeer
   }
 
   var stagedSize: Int { staged?.snapshot.footprint ?? 0 }
 
   /// Whether this side has queued its digest and its whole reply to the peer's digest.
-  var hasSaidAll: Bool {
-    digestFrom == nil && expectedFrom == nil && owedIndex == owed.count && snapshot == nil
+  var hasQueuedAll: Bool {
+    nextDigestKey == nil && expectedDigestKey == nil && pendingIndex == pending.count
+      && snapshot == nil
   }
 
   /// Advances to the next pending section.
-  mutating func advanceOwed() {
-    owedIndex += 1
-    guard owedIndex == owed.count else { return }
-    owed = []
-    owedIndex = 0
+  mutating func advancePending() {
+    pendingIndex += 1
+    guard pendingIndex == pending.count else { return }
+    pending = []
+    pendingIndex = 0
   }
 
   /// Records the start of a snapshot; returns false if it is out of order or over the limit.

@@ -6,7 +6,7 @@ extension Audience {
   /// member and each leaf.
   func tree(withLeaves: Bool, avoiding used: [Int], _ node: inout LocalNode) -> [TreePush.Branch] {
     let avoided = used + leaves.compactMap { node.members.slot(of: $0) }
-    return node.branches(of: Arc(around: node.key), avoiding: avoided)
+    return node.branches(of: Arc(excluding: node.key), avoiding: avoided)
       .flatMap { split($0, leaves: withLeaves ? leaves : [], avoiding: avoided, &node) }
   }
 
@@ -22,9 +22,9 @@ extension Audience {
     var arcs: [Arc] = []
     if key != lower { arcs.append(Arc(lower: lower, upper: key.previous)) }
     if key != upper { arcs.append(Arc(lower: key.next, upper: upper)) }
-    let rest = arcs.flatMap { node.branches(of: $0, fanout: 1, avoiding: avoided) }
+    let subtrees = arcs.flatMap { node.branches(of: $0, fanout: 1, avoiding: avoided) }
       .flatMap { split($0, leaves: leaves, avoiding: avoided, &node) }
-    return leaf == nil ? rest : rest + node.branches(of: Arc(lower: key, upper: key))
+    return leaf == nil ? subtrees : subtrees + node.branches(of: Arc(lower: key, upper: key))
   }
 }
 

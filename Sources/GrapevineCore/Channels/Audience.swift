@@ -17,27 +17,28 @@ struct Audience {
     of recipients: inout [Recipient],
     sent: UInt64,
     window: UInt64,
-    pause: UInt64,
+    pollInterval: UInt64,
     isLinkFull: Bool,
     at now: Instant
   ) {
     acknowledged = sent
     let live = recipients.indices.filter { recipients[$0].isLive }
-    var awaited = live.filter { !recipients[$0].isStalled(pause: pause, at: now) }
+    var awaited = live.filter { !recipients[$0].isStalled(pollInterval: pollInterval, at: now) }
     // If every recipient is stalled, the problem is local, so keep waiting for them. Skip only
     // recipients that never replied, since they may not support messages.
     if awaited.isEmpty { awaited = live.filter { recipients[$0].offset != nil } }
     var positions = awaited.map { recipients[$0].position }
     if positions.contains(where: { $0 + window / 2 < sent }) { positions.sort() }
-    let pace = positions.isEmpty ? 0 : positions[positions.count * 3 / 4]
+    let leadingOffset = positions.isEmpty ? 0 : positions[positions.count * 3 / 4]
     for index in live {
       let recipient = recipients[index]
-      let isBehind = recipient.position + window / 2 < pace
-      let isSlow = recipient.lag.isCongested || recipient.stall(at: now) > 2 * pause
+      let isBehind = recipient.position + window / 2 < leadingOffset
+      let isSlow = recipient.lag.isCongested || recipient.stallDuration(at: now) > 2 * pollInterval
       // A recipient that is behind but not slow may have lost a packet, so allow a few repairs.
-      let grace = isSlow ? pause : 4 * pause
-      if isLinkFull, !recipient.lag.isCongested, !recipient.isStalled(pause: pause, at: now),
-        recipient.position + 2 * window > pace
+      let grace = isSlow ? pollInterval : 4 * pollInterval
+      if isLinkFull, !recipient.lag.isCongested,
+        !recipient.isStalled(pollInterval: pollInterval, at: now),
+        recipient.position + 2 * window > leadingOffset
       {
         // Its repairs are queued on this node's own link, and a direct copy would add to the load.
         recipients[index].lag = Lag()
@@ -47,7 +48,8 @@ struct Audience {
       classify(recipients[index], isLate: isBehind || isSlow, at: now)
     }
     indices = awaited.filter { !recipients[$0].lag.isDetached(at: now) }
-    acknowledged = indices.map { recipients[$0].position }.min() ?? (awaited.isEmpty ? sent : pace)
+    acknowledged =
+      indices.map { recipients[$0].position }.min() ?? (awaited.isEmpty ? sent : leadingOffset)
   }
 
   private mutating func classify(_ recipient: Recipient, isLate: Bool, at now: Instant) {

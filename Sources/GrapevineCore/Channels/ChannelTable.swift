@@ -24,7 +24,7 @@ struct ChannelTable<Element: ScheduledChannel>: Sendable {
   private var timers = Heap<Timer>()
 
   var count: Int { ids.count }
-  var nextDue: Instant { timers.least?.dueAt ?? .never }
+  var nextDue: Instant { timers.min?.dueAt ?? .never }
 
   subscript(id: ChannelID) -> Element? { channels[id] }
 
@@ -56,7 +56,7 @@ struct ChannelTable<Element: ScheduledChannel>: Sendable {
   ///
   /// `body` must move the channel's deadline past `now`.
   mutating func advance(to now: Instant, _ body: (inout Element) -> Void) {
-    while nextDue <= now, let timer = timers.removeLeast() {
+    while nextDue <= now, let timer = timers.popMin() {
       update(timer.id) { if $0.dueAt == timer.dueAt { body(&$0) } }
     }
   }

@@ -2,13 +2,13 @@
 extension Courier {
   /// Returns whether a message stream to a member has completed its handshake.
   static func hasStream(to key: MemberKey, _ node: inout LocalNode) -> Bool {
-    stream(to: key, &node)?.phase == .asking
+    stream(to: key, &node)?.phase == .messaging
   }
 
   /// Chooses the route for sending `size` bytes to a member.
   ///
   /// A large amount goes over a stream as soon as one is open.
-  mutating func way(to key: MemberKey, for size: Int, _ node: inout LocalNode) -> Peer {
+  mutating func chooseRoute(to key: MemberKey, for size: Int, _ node: inout LocalNode) -> Peer {
     var peer = peer(key)
     if case .relay = peer.route { return peer }
     if size > node.configuration.messages.window { openStream(to: key, &node) }
@@ -22,15 +22,15 @@ extension Courier {
   /// Messages use at most a quarter of the outbound streams.
   mutating func openStream(to key: MemberKey, _ node: inout LocalNode) {
     guard !node.streams.contains(where: { $0.purpose == .messages && $0.peer == key }),
-      openedAt[key].map({ node.clock.since($0) >= 4 * node.patience }) ?? true,
+      streamOpenedAt[key].map({ node.clock.since($0) >= 4 * node.responseTimeout }) ?? true,
       let slot = node.members.slot(of: key)
     else { return }
     closeStreams(idleFor: max(Self.streamLinger, 2 * node.roundTrip), &node)
     let count = node.streams.count { $0.owner == .courier }
     guard count < node.configuration.outboundStreamLimit / 4,
-      node.streams.outboundCount < node.configuration.reachLimit
+      node.streams.outboundCount < node.configuration.reachabilityCheckLimit
     else { return }
-    openedAt[key] = node.clock
+    streamOpenedAt[key] = node.clock
     node.open(.messages, to: slot, for: .courier)
   }
 
@@ -44,11 +44,11 @@ extension Courier {
   mutating func closeStreams(idleFor time: UInt64, _ node: inout LocalNode) {
     for session in node.streams where session.owner == .courier {
       let idleTime = (node.clock + node.configuration.streamTimeout).since(session.deadline)
-      let isAnswered = session.phase == .asking
-      guard idleTime >= (isAnswered ? time : 2 * node.patience) else { continue }
-      let isStuck = !isAnswered || node.streams.isBlocked(session.id)
+      let isEstablished = session.phase == .messaging
+      guard idleTime >= (isEstablished ? time : 2 * node.responseTimeout) else { continue }
+      let isStuck = !isEstablished || node.streams.isBlocked(session.id)
       node.streams.close(session.id, isStuck ? .abort : .finish)
-      if isAnswered, let peer = session.peer { openedAt[peer] = nil }
+      if isEstablished, let peer = session.peer { streamOpenedAt[peer] = nil }
     }
   }
 

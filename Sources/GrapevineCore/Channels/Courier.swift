@@ -21,25 +21,25 @@ struct Courier: Sendable {
   /// The earliest time at which the bytes sent so far comply with the rate limit.
   private(set) var busyUntil = Instant.zero
   /// The routes to members whose last reply arrived through a relay or a stream.
-  private var detours: [MemberKey: Route] = [:]
+  private var indirectRoutes: [MemberKey: Route] = [:]
   /// When a stream to each member was last opened, cleared when the stream is closed for being
   /// idle.
-  var openedAt: [MemberKey: Instant] = [:]
+  var streamOpenedAt: [MemberKey: Instant] = [:]
 
   /// How far the sender may run ahead of the rate limit, in nanoseconds.
-  static var slack: UInt64 { 1_000_000 }
+  static var rateLimitSlack: UInt64 { 1_000_000 }
   /// How long a stream must be idle before it is closed in favor of a stream to another member.
   static var streamLinger: UInt64 { 50_000_000 }
 
-  func peer(_ key: MemberKey) -> Peer { Peer(key: key, route: detours[key] ?? .direct) }
+  func peer(_ key: MemberKey) -> Peer { Peer(key: key, route: indirectRoutes[key] ?? .direct) }
 
-  mutating func noteAnswer(of peer: Peer) {
-    detours[peer.key] = peer.route == .direct ? nil : peer.route
+  mutating func recordReply(from peer: Peer) {
+    indirectRoutes[peer.key] = peer.route == .direct ? nil : peer.route
   }
 
   mutating func forget(_ key: MemberKey) {
-    detours[key] = nil
-    openedAt[key] = nil
+    indirectRoutes[key] = nil
+    streamOpenedAt[key] = nil
     paths.forget(key)
   }
 
@@ -49,13 +49,14 @@ struct Courier: Sendable {
   /// and the caller must retry.
   mutating func admit(_ id: ChannelID, to peer: Peer, _ node: inout LocalNode) -> Bool {
     guard peer.route == .stream else { return paths.admit(id, to: peer.key, at: node.clock) }
-    return Self.stream(to: peer.key, &node).map { node.streams.hasAmpleRoom(on: $0.id) } ?? false
+    return Self.stream(to: peer.key, &node).map { node.streams.hasSpareCapacity(on: $0.id) }
+      ?? false
   }
 
   /// Returns whether the packet queue is less than half full.
   ///
   /// The other half is reserved for state and heartbeats.
-  static func hasRoom(_ node: inout LocalNode) -> Bool {
+  static func hasPacketCapacity(_ node: inout LocalNode) -> Bool {
     node.outbox.packets.count < node.configuration.packetQueueLimit / 2
   }
 
@@ -73,23 +74,24 @@ struct Courier: Sendable {
 
 extension Courier {
   mutating func send(_ record: ChannelRecord, to peer: Peer, _ node: inout LocalNode) {
-    var next = peer.key
+    var nextHop = peer.key
     switch peer.route {
     case .direct: break
-    case .relay(let relay): next = relay
+    case .relay(let relay): nextHop = relay
     case .stream:
-      guard let stream = Self.stream(to: peer.key, &node)?.id, node.streams.hasAmpleRoom(on: stream)
+      guard let stream = Self.stream(to: peer.key, &node)?.id,
+        node.streams.hasSpareCapacity(on: stream)
       else { return }
       var bytes: [UInt8] = []
       record.write(to: &bytes)
       node.streams.enqueue(.channel, bytes, on: stream)
       node.flush(stream)
-      return charge(bytes.count, &node)
+      return chargeRateLimit(bytes.count, &node)
     }
-    guard let slot = node.members.slot(of: next) else { return }
+    guard let slot = node.members.slot(of: nextHop) else { return }
     // To a relay, this looks like a push to an arc that contains a single member.
     let branch = TreePush.Branch(slot: slot, arc: Arc(lower: peer.key, upper: peer.key))
-    begin(record, along: [branch], to: peer.key, &node)
+    originate(record, along: [branch], to: peer.key, &node)
   }
 
   /// Polls a member directly and over the last working route.
@@ -103,12 +105,12 @@ extension Courier {
   ) {
     send(record, to: Peer(key: key, route: .direct), &node)
     let silentRounds = paths.recordPoll(clock, to: key) ?? 0
-    var routes: [Route] = detours[key].map { [$0] } ?? []
+    var routes: [Route] = indirectRoutes[key].map { [$0] } ?? []
     if silentRounds >= 4 {
       let relays = node.randomLiveMembers(node.configuration.relayCount)
       routes += relays.map(node.members.key(inSlot:)).filter { $0 != key }.map { .relay($0) }
     }
-    if silentRounds >= 4, paths[key].silence(at: node.clock) >= 15 * paths.pause {
+    if silentRounds >= 4, paths[key].silenceDuration(at: node.clock) >= 15 * paths.pollInterval {
       openStream(to: key, &node)
       routes.append(.stream)
     }
@@ -120,30 +122,34 @@ extension Courier {
   /// Broadcasts a record along one push tree, or along several if there is random packet loss.
   ///
   /// Returns the members to poll now, so that the congestion window keeps advancing.
-  mutating func spread(
+  mutating func broadcast(
     _ record: ChannelRecord,
     to audience: Audience,
     _ node: inout LocalNode
   ) -> [MemberKey] {
     // On a full link, redundant copies would only lengthen the queue.
-    let sparesCopies = paths.isLinkFull(at: node.clock)
-    let treeCount = 1 + (isLossy && !sparesCopies ? node.configuration.pushRedundancy : 0)
+    let avoidsCopies = paths.isLinkFull(at: node.clock)
+    let treeCount = 1 + (isLossy && !avoidsCopies ? node.configuration.pushRedundancy : 0)
     var branches: [TreePush.Branch] = []
     for _ in 0..<treeCount {
-      branches += audience.tree(withLeaves: !sparesCopies, avoiding: branches.map(\.slot), &node)
+      branches += audience.tree(withLeaves: !avoidsCopies, avoiding: branches.map(\.slot), &node)
     }
-    begin(record, along: branches, to: nil, copyCount: branches.count / treeCount, &node)
+    originate(record, along: branches, to: nil, copyCount: branches.count / treeCount, &node)
     guard paths[nil].window.needsPoll, !branches.isEmpty else { return [] }
     // The roots got the segment directly from this node, so a poll reaches them after the segment.
     let roots = branches.map { node.members.key(inSlot: $0.slot) }
-    let prompt = roots.filter { !audience.leaves.contains($0) }
-    let (witnesses, start) = (prompt.isEmpty ? roots : prompt, node.random.index(roots.count))
-    return (0..<min(treeCount, witnesses.count)).map { witnesses[(start + $0) % witnesses.count] }
+    let punctualRoots = roots.filter { !audience.leaves.contains($0) }
+    let (pollTargets, start) = (
+      punctualRoots.isEmpty ? roots : punctualRoots, node.random.index(roots.count)
+    )
+    return (0..<min(treeCount, pollTargets.count)).map {
+      pollTargets[(start + $0) % pollTargets.count]
+    }
   }
 
   /// Forwards a push to the other members on its arc.
   mutating func forward(
-    _ head: PushHead,
+    _ head: PushHeader,
     _ bytes: Span<UInt8>,
     _ start: WireReader,
     _ node: inout LocalNode
@@ -156,7 +162,7 @@ extension Courier {
     push(copy(bytes, start.offset..<start.end), along: branches, hops: head.hops + 1, &node)
   }
 
-  private mutating func begin(
+  private mutating func originate(
     _ record: ChannelRecord,
     along branches: [TreePush.Branch],
     to member: MemberKey?,
@@ -165,13 +171,13 @@ extension Courier {
   ) {
     var section: [UInt8] = []
     section.reserveCapacity(128)
-    ChannelSection(speaker: node.key, record: record).write(to: &section)
+    ChannelSection(origin: node.key, record: record).write(to: &section)
     push(section, along: branches, hops: 1, &node)
     // Replies aren't paced, so charging them would delay this node's own messages.
     guard record.header != nil else { return }
-    let size = PacketHeader.size + PushHead.size + section.count
+    let size = PacketHeader.size + PushHeader.size + section.count
     paths.recordPackets(copyCount, ofSize: size, to: member, at: node.clock)
-    charge(branches.count * size, &node)
+    chargeRateLimit(branches.count * size, &node)
   }
 
   private mutating func push(
@@ -180,17 +186,17 @@ extension Courier {
     hops: UInt8,
     _ node: inout LocalNode
   ) {
-    guard Self.hasRoom(&node) else { return }
+    guard Self.hasPacketCapacity(&node) else { return }
     for branch in branches {
       metrics.packetsOut += 1
       node.send(.push, to: node.members.endpoint(inSlot: branch.slot)) { bytes in
-        PushHead(hops: hops, arc: branch.arc).write(to: &bytes)
+        PushHeader(hops: hops, arc: branch.arc).write(to: &bytes)
         bytes += section
       }
     }
   }
 
-  private mutating func charge(_ size: Int, _ node: inout LocalNode) {
+  private mutating func chargeRateLimit(_ size: Int, _ node: inout LocalNode) {
     let time = size * 1_000_000_000 / node.configuration.messages.rateLimit
     busyUntil = max(busyUntil, node.clock).advanced(by: UInt64(time))
   }

@@ -5,7 +5,7 @@
 /// latest messages. A message that reached one member then reaches all of them.
 struct IncomingChannel: Sendable, ScheduledChannel {
   /// The messages that a record completed, and the number of messages that were missed before them.
-  struct Yield {
+  struct Output {
     var missed: UInt64 = 0
     var messages: [[UInt8]] = []
   }
@@ -16,19 +16,19 @@ struct IncomingChannel: Sendable, ScheduledChannel {
   /// Whether this node knows its starting position in the channel.
   private var hasStarted: Bool
   /// Whether the channel has delivered or missed a message, so that this node can be a stand-in.
-  private var hasYielded = false
+  private var hasDelivered = false
   private var standIn: Transmitter?
   /// The number of immediate successors that this node serves as a stand-in.
-  private var reach = 0
+  private var successorCount = 0
   /// The node's running time since the channel last made progress.
   private var idleTime: UInt64 = 0
 
   /// The number of bytes between two unsolicited receipts.
-  private static var receiptDistance: UInt64 { 16_384 }
+  private static var receiptSpacing: UInt64 { 16_384 }
   /// How long an idle channel is remembered.
   ///
   /// This is twice the maximum retention, so no duplicate of a message can arrive later.
-  private static var memory: UInt64 { 600_000_000_000 }
+  private static var idleLifetime: UInt64 { 600_000_000_000 }
 
   init(_ header: ChannelHeader) {
     channel = Channel(header: header)
@@ -47,19 +47,19 @@ extension IncomingChannel {
   ///
   /// Without spare capacity, the channel buffers no new data except the rest of an incomplete
   /// message.
-  mutating func take(
+  mutating func handle(
     _ record: ChannelRecord,
     from peer: Courier.Peer,
     joinedAt: Instant,
-    hasRoom: Bool,
+    hasCapacity: Bool,
     _ courier: inout Courier,
     _ node: inout LocalNode
-  ) -> Yield {
+  ) -> Output {
     if let id = record.header?.sender, id.generation > channel.header.sender.generation {
       (channel.header.sender, sender) = (id, MemberKey(id))
     }
-    let (id, before, sizeBefore) = (channel.header.id, reassembly.offset, size)
-    var yield = Yield()
+    let (id, previousOffset, sizeBefore) = (channel.header.id, reassembly.offset, size)
+    var output = Output()
     switch record {
     case .segment(_, let offset, let bytes):
       hasStarted = hasStarted || offset == 0
@@ -70,36 +70,36 @@ extension IncomingChannel {
       let age = node.clock.since(joinedAt)
       let since = Instant(nanoseconds: clock.since(Instant(nanoseconds: age + age / 1_000)))
       courier.send(.startRequest(id, since: since), to: peer, &node)
-      return yield
+      return output
     case .poll(_, let clock, let first, _):
       guard first.offset > reassembly.offset, first.count > channel.log.end.count else { break }
-      guard knowsWhatIsGone(peer.key, &node) else {
+      guard trustsLossReport(peer.key, &node) else {
         // Reply anyway: silence would close the peer's congestion window for all its channels.
-        courier.send(.receipt(id, clock: clock, offset: before, gaps: []), to: peer, &node)
-        return yield
+        courier.send(.receipt(id, clock: clock, offset: previousOffset, gaps: []), to: peer, &node)
+        return output
       }
-      yield.missed = first.count - channel.log.end.count
+      output.missed = first.count - channel.log.end.count
       skip(to: first, at: node.clock)
     case .start(_, let position, let missed):
-      guard !hasStarted, missed == 0 || knowsWhatIsGone(peer.key, &node) else { return yield }
-      yield.missed = missed
+      guard !hasStarted, missed == 0 || trustsLossReport(peer.key, &node) else { return output }
+      output.missed = missed
       skip(to: position, at: missed > 0 ? node.clock : joinedAt)
     case .receipt, .startRequest:
-      standIn?.take(record, from: peer, channel, &courier, &node)
-      return yield
+      standIn?.handle(record, from: peer, channel, &courier, &node)
+      return output
     }
-    assemble(into: &yield, &node)
-    if !hasRoom { shrink(to: sizeBefore) }
-    if reassembly.offset > before { idleTime = 0 }
-    acknowledge(record, from: peer, since: before, &courier, &node)
-    return yield
+    assemble(into: &output, &node)
+    if !hasCapacity { shrink(to: sizeBefore) }
+    if reassembly.offset > previousOffset { idleTime = 0 }
+    acknowledge(record, from: peer, since: previousOffset, &courier, &node)
+    return output
   }
 
   /// Returns whether to trust a peer's report that messages are no longer available.
   ///
   /// A stand-in retains less than the sender, so it isn't trusted while the sender may still return
   /// within the retention period.
-  private func knowsWhatIsGone(_ key: MemberKey, _ node: inout LocalNode) -> Bool {
+  private func trustsLossReport(_ key: MemberKey, _ node: inout LocalNode) -> Bool {
     guard key != sender else { return true }
     guard let slot = node.members.slot(of: sender) else {
       // Without a tombstone, this node may not have heard of the sender yet.
@@ -107,40 +107,40 @@ extension IncomingChannel {
         || idleTime >= node.configuration.messages.retention.wholeNanoseconds
     }
     guard node.members.isDown(slot) else { return !node.members.isLive(slot) }
-    return node.members[slot].verdictSince <= PastInstant(node.retentionStart)
+    return node.members[slot].departedAt <= PastInstant(node.retentionStart)
   }
 
   private mutating func skip(to position: ChannelPosition, at time: Instant) {
     hasStarted = true
     channel.log.skip(to: position, at: time)
-    reassembly.move(to: position.offset)
+    reassembly.reset(to: position.offset)
   }
 
-  private mutating func assemble(into yield: inout Yield, _ node: inout LocalNode) {
+  private mutating func assemble(into output: inout Output, _ node: inout LocalNode) {
     let isBroadcast = channel.header.isBroadcast
     let limit = ClusterMessage.payloadSizeLimit + (isBroadcast ? 0 : CallMessage.headerSize)
     do {
       while let message = try reassembly.next(limit: limit) {
         channel.log.append(message, at: node.clock)
-        yield.messages.append(message)
+        output.messages.append(message)
       }
     } catch {
       node.metrics.drops[error.reason] += 1
       shrink(to: 0)
     }
-    guard yield.missed > 0 || !yield.messages.isEmpty else { return }
-    hasYielded = true
+    guard output.missed > 0 || !output.messages.isEmpty else { return }
+    hasDelivered = true
     // Members that keep up are at most one window apart, so a stand-in needs no more than two.
-    let kept = isBroadcast ? 2 * UInt64(node.configuration.messages.window) : 0
+    let retainedSize = isBroadcast ? 2 * UInt64(node.configuration.messages.window) : 0
     let end = channel.log.end.offset
-    channel.log.drop(upTo: end - min(end, kept))
-    standIn?.noteSent(upTo: end, at: node.clock)
+    channel.log.drop(upTo: end - min(end, retainedSize))
+    standIn?.recordSent(upTo: end, at: node.clock)
   }
 
   private func acknowledge(
     _ record: ChannelRecord,
     from peer: Courier.Peer,
-    since before: UInt64,
+    since previousOffset: UInt64,
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) {
@@ -152,8 +152,9 @@ extension IncomingChannel {
       return courier.send(.receipt(id, clock: clock, offset: offset, gaps: gaps), to: peer, &node)
     case .segment:
       // Each member uses a different phase, so that they don't all acknowledge the same packet.
-      let phase = node.key.rawValue % Self.receiptDistance
-      guard (offset + phase) / Self.receiptDistance > (before + phase) / Self.receiptDistance else {
+      let phase = node.key.rawValue % Self.receiptSpacing
+      guard (offset + phase) / Self.receiptSpacing > (previousOffset + phase) / Self.receiptSpacing
+      else {
         return
       }
       if channel.header.isBroadcast, peer.route != .stream { peer.route = .direct }
@@ -167,14 +168,14 @@ extension IncomingChannel {
 
 extension IncomingChannel {
   /// Drops the copies of delivered messages, and any segments that arrived out of order.
-  mutating func dropSpares() {
+  mutating func dropOptionalData() {
     channel.log.drop()
     reassembly.dropSegments()
   }
 
   private mutating func shrink(to limit: Int) {
-    dropSpares()
-    if size > limit { reassembly.move(to: channel.log.end.offset) }
+    dropOptionalData()
+    if size > limit { reassembly.reset(to: channel.log.end.offset) }
   }
 
   /// Drops expired data, and returns whether the channel itself should be kept.
@@ -187,7 +188,7 @@ extension IncomingChannel {
     // The rest of an incomplete message may be stuck in a stalled stream.
     let limit = max(node.configuration.messages.retention, node.configuration.streamTimeout)
     if size > 0, idleTime > limit.wholeNanoseconds { shrink(to: 0) }
-    guard idleTime >= Self.memory else { return true }
+    guard idleTime >= Self.idleLifetime else { return true }
     guard channel.header.isBroadcast, !isCrowded else { return false }
     return node.members.contains(sender) || node.tombstones.find(sender) != nil
   }
@@ -203,7 +204,7 @@ extension IncomingChannel {
     /// Consumes one unit of the budget, and returns whether one was left.
     ///
     /// Urgent channels have their own budget. They store messages but have no stand-in yet.
-    fileprivate mutating func take(isUrgent: Bool) -> Bool {
+    fileprivate mutating func consume(isUrgent: Bool) -> Bool {
       counts[isUrgent ? 0 : 1] -= 1
       return counts[isUrgent ? 0 : 1] >= 0
     }
@@ -212,27 +213,27 @@ extension IncomingChannel {
   /// Starts, updates or stops the stand-in, depending on whether the sender is live.
   ///
   /// Choosing recipients consumes one unit of `budget`.
-  mutating func followMembers(
+  mutating func updateStandIn(
     budget: inout Budget,
     _ courier: borrowing Courier,
     _ node: inout LocalNode
   ) {
-    guard channel.header.isBroadcast, hasYielded, idleTime < Self.memory,
+    guard channel.header.isBroadcast, hasDelivered, idleTime < Self.idleLifetime,
       !node.members.isLive(sender)
     else { return standIn = nil }
     // Members that joined late or don't support messages relay nothing, so serve more successors.
-    let silent = standIn?.recipients.count {
-      $0.offset == nil && $0.stall(at: node.clock) > node.patience
+    let silentCount = standIn?.recipients.count {
+      $0.offset == nil && $0.stallDuration(at: node.clock) > node.responseTimeout
     }
-    let wanted = min(8 + (silent ?? 0) + (standIn?.latecomerCount ?? 0), 128)
-    guard wanted > reach || standIn?.isOutdated(&node) ?? true,
-      budget.take(isUrgent: standIn == nil && size > 0)
+    let wantedCount = min(8 + (silentCount ?? 0) + (standIn?.lateJoinerCount ?? 0), 128)
+    guard wantedCount > successorCount || standIn?.isOutdated(&node) ?? true,
+      budget.consume(isUrgent: standIn == nil && size > 0)
     else { return }
-    reach = wanted
+    successorCount = wantedCount
     if standIn == nil { standIn = Transmitter(courier) }
     let keys = successors(&node)
-    standIn?.serve(keys, &node)
-    standIn?.noteSent(upTo: channel.log.end.offset, at: node.clock)
+    standIn?.setRecipients(keys, &node)
+    standIn?.recordSent(upTo: channel.log.end.offset, at: node.clock)
   }
 
   mutating func advance(_ courier: inout Courier, _ node: inout LocalNode) {
@@ -246,8 +247,8 @@ extension IncomingChannel {
 
   /// Returns the next live members on the key circle, plus further ones at doubling distances.
   private func successors(_ node: inout LocalNode) -> [MemberKey] {
-    let slots = LiveSlots(on: Arc(around: node.key), in: node.members)
-    return sequence(first: 1) { $0 < reach ? $0 + 1 : 2 * $0 }.prefix { $0 <= slots.count }
+    let slots = LiveSlots(on: Arc(excluding: node.key), in: node.members)
+    return sequence(first: 1) { $0 < successorCount ? $0 + 1 : 2 * $0 }.prefix { $0 <= slots.count }
       .map { node.members.key(inSlot: slots[$0 - 1]) }.sorted()
   }
 }

@@ -15,7 +15,7 @@ struct Lag: Sendable {
   private static var probation: UInt64 { 2_000_000_000 }
 
   func isDetached(at now: Instant) -> Bool {
-    now < detachedUntil && !PlantedFault.messageWaitsForSlowest.isPlanted
+    now < detachedUntil && !Mutation.messageWaitsForSlowest.isEnabled
   }
 
   mutating func update(isBehind: Bool, sent: UInt64, grace: UInt64, at now: Instant) {
@@ -27,7 +27,7 @@ struct Lag: Sendable {
   }
 
   /// Keeps a detached recipient detached while it catches up, even if the channel has gone idle.
-  mutating func recordShortfall(at now: Instant) {
+  mutating func extendDetachment(at now: Instant) {
     if now < detachedUntil { detachedUntil = now.advanced(by: Self.probation) }
   }
 
@@ -35,7 +35,8 @@ struct Lag: Sendable {
   ///
   /// It may not while the recipient sustains three quarters of the send rate. Waiting then costs
   /// the others little, and under heavy load some member is always the slowest.
-  mutating func yieldsRoom(lacking: UInt64, sent: UInt64, isStalled: Bool, at now: Instant) -> Bool
+  mutating func allowsDropping(lacking: UInt64, sent: UInt64, isStalled: Bool, at now: Instant)
+    -> Bool
   {
     guard isDetached(at: now), let behindSince else { return false }
     isOverrun = isOverrun || isStalled || lacking > (sent - behindSince.sent) / 4

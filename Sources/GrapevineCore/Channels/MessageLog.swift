@@ -19,12 +19,12 @@ struct MessageLog: Sendable {
   /// Samples of dropped messages: the time of each, and the message count up to it.
   ///
   /// The last sample is always the most recently dropped message.
-  private var marks: [(time: Instant, count: UInt64)] = []
+  private var dropSamples: [(time: Instant, count: UInt64)] = []
 
   static var lengthSize: Int { 3 }
   /// The memory that a message uses in addition to its payload, in bytes.
   static var overhead: Int { 80 }
-  private static var markLimit: Int { 32 }
+  private static var dropSampleLimit: Int { 32 }
 
   var count: Int { items.count - head }
 
@@ -42,7 +42,7 @@ struct MessageLog: Sendable {
     guard count > 0, items[head].end <= offset, items[head].time <= time else { return false }
     first = ChannelPosition(offset: items[head].end, count: first.count + 1)
     size -= items[head].bytes.count + Self.overhead
-    mark(items[head].time)
+    recordDrop(items[head].time)
     items[head].bytes = []
     head += 1
     if 2 * head >= items.count { (items, head) = (Array(items[head...]), 0) }
@@ -57,7 +57,7 @@ struct MessageLog: Sendable {
   mutating func skip(to position: ChannelPosition, at time: Instant) {
     drop()
     (first, end) = (position, position)
-    mark(time)
+    recordDrop(time)
   }
 
   /// Returns the bytes in `range`, which must lie between ``first`` and ``end``.
@@ -83,7 +83,7 @@ struct MessageLog: Sendable {
   func start(since time: Instant) -> (position: ChannelPosition, missed: UInt64) {
     let index = items[head...].partitionPoint { $0.time >= time }
     let offset = index < items.count ? items[index].offset : end.offset
-    let earlier = marks.last { $0.time < time }?.count ?? 0
+    let earlier = dropSamples.last { $0.time < time }?.count ?? 0
     return (
       ChannelPosition(offset: offset, count: first.count + UInt64(index - head)),
       first.count - min(earlier, first.count)
@@ -91,12 +91,12 @@ struct MessageLog: Sendable {
   }
 
   /// Records a drop, keeping about one sample per second and thinning out older samples.
-  private mutating func mark(_ time: Instant) {
-    if marks.count > 1, time.since(marks[marks.count - 2].time) < 1_000_000_000 {
-      marks.removeLast()
-    } else if marks.count == Self.markLimit {
-      marks = stride(from: 1, to: marks.count, by: 2).map { marks[$0] }
+  private mutating func recordDrop(_ time: Instant) {
+    if dropSamples.count > 1, time.since(dropSamples[dropSamples.count - 2].time) < 1_000_000_000 {
+      dropSamples.removeLast()
+    } else if dropSamples.count == Self.dropSampleLimit {
+      dropSamples = stride(from: 1, to: dropSamples.count, by: 2).map { dropSamples[$0] }
     }
-    marks.append((time, first.count))
+    dropSamples.append((time, first.count))
   }
 }

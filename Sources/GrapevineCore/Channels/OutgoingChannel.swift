@@ -9,13 +9,13 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
   private var transmitter: Transmitter
   private var sendAt = Instant.never
   /// The time at which the rate limit lets this channel send again.
-  private var turnAt = Instant.zero
+  private var rateLimitedUntil = Instant.zero
   /// The time until which a partly filled packet waits for more messages.
-  private var gatherUntil = Instant.zero
+  private var coalesceUntil = Instant.zero
   /// When a message was last added to the empty channel, or its target last made progress.
-  private(set) var activeAt = Instant.zero
+  private(set) var lastActiveAt = Instant.zero
 
-  private static var gatherTime: UInt64 { 5_000_000 }
+  private static var coalescingDelay: UInt64 { 5_000_000 }
   /// How long an empty unicast channel is kept.
   ///
   /// Reusing it is cheaper for the receiver, which has to remember every new channel.
@@ -35,19 +35,19 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
 
 extension OutgoingChannel {
   mutating func append(_ bytes: [UInt8], _ courier: inout Courier, _ node: inout LocalNode) {
-    followMembers(&node)
-    if channel.log.count == 0 { activeAt = node.clock }
+    refreshRecipients(&node)
+    if channel.log.count == 0 { lastActiveAt = node.clock }
     channel.log.append(bytes, at: node.clock)
     send(&courier, &node)
   }
 
   mutating func advance(_ courier: inout Courier, _ node: inout LocalNode) {
-    followMembers(&node)
+    refreshRecipients(&node)
     transmitter.advance(channel, &courier, &node)
     send(&courier, &node)
   }
 
-  mutating func take(
+  mutating func handle(
     _ record: ChannelRecord,
     from peer: Courier.Peer,
     _ courier: inout Courier,
@@ -57,11 +57,13 @@ extension OutgoingChannel {
       // The peer is acting as a stand-in for a previous generation of this process.
       return courier.send(.receipt(header.id, clock: clock, offset: end, gaps: []), to: peer, &node)
     }
-    let before = transmitter.recipients.first?.offset
-    transmitter.take(record, from: peer, channel, &courier, &node)
-    if target != nil, let offset = transmitter.recipients.first?.offset, offset > before ?? 0 {
+    let previousOffset = transmitter.recipients.first?.offset
+    transmitter.handle(record, from: peer, channel, &courier, &node)
+    if target != nil, let offset = transmitter.recipients.first?.offset,
+      offset > previousOffset ?? 0
+    {
       channel.log.drop(upTo: offset)
-      activeAt = node.clock
+      lastActiveAt = node.clock
     }
     // The window may have advanced. Defer the send, so that a batch of receipts needs only one scan
     // of the recipients.
@@ -70,7 +72,7 @@ extension OutgoingChannel {
 
   /// Resumes sending after waiting for capacity on a member's path, or on the shared path if nil.
   mutating func resume(_ key: MemberKey?, _ courier: inout Courier, _ node: inout LocalNode) {
-    followMembers(&node)
+    refreshRecipients(&node)
     if let key { transmitter.resume(key, channel, &courier, &node) }
     if key == target { send(&courier, &node) }
   }
@@ -79,16 +81,18 @@ extension OutgoingChannel {
     sendAt = .never
     var audience: Audience?
     while transmitter.sent < channel.log.end.offset {
-      guard turnAt.since(node.clock) <= Courier.slack, Courier.hasRoom(&node) else {
-        return sendAt = max(turnAt, node.clock.advanced(by: Courier.slack))
+      guard rateLimitedUntil.since(node.clock) <= Courier.rateLimitSlack,
+        Courier.hasPacketCapacity(&node)
+      else {
+        return sendAt = max(rateLimitedUntil, node.clock.advanced(by: Courier.rateLimitSlack))
       }
       if let target {
         guard sendSegment(to: target, &courier, &node) else { return }
       } else {
         audience = audience ?? transmitter.audience(&node)
-        guard let audience, spreadSegment(to: audience, &courier, &node) else { return }
+        guard let audience, broadcastSegment(to: audience, &courier, &node) else { return }
       }
-      turnAt = courier.busyUntil
+      rateLimitedUntil = courier.busyUntil
     }
   }
 
@@ -98,69 +102,70 @@ extension OutgoingChannel {
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) -> Bool {
-    let rest = transmitter.sent..<channel.log.end.offset
-    let peer = courier.way(to: key, for: rest.count, &node)
+    let unsent = transmitter.sent..<channel.log.end.offset
+    let peer = courier.chooseRoute(to: key, for: unsent.count, &node)
     // A receiver buffers up to four windows of segments while a lost packet is being repaired.
     let window = node.configuration.messages.window * (peer.route == .stream ? 4 : 1)
-    guard rest.lowerBound < transmitter.acknowledged(by: { _ in true }) + UInt64(window) else {
+    guard unsent.lowerBound < transmitter.acknowledged(by: { _ in true }) + UInt64(window) else {
       return false
     }
     guard courier.admit(channel.header.id, to: peer, &node) else {
-      if peer.route == .stream { sendAt = node.clock.advanced(by: courier.paths.pause) }
+      if peer.route == .stream { sendAt = node.clock.advanced(by: courier.paths.pollInterval) }
       return false
     }
     let size = courier.recordSize(to: peer, packetSize: node.configuration.maximumPacketSize)
-    let (segment, end) = channel.segment(of: rest, size: size)
+    let (segment, end) = channel.segment(of: unsent, size: size)
     courier.send(segment, to: peer, &node)
-    transmitter.noteSent(upTo: end, at: node.clock)
+    transmitter.recordSent(upTo: end, at: node.clock)
     if peer.route == .stream {
       transmitter.recordStreamed()
     } else if courier.paths.needsPoll(to: key) {
-      transmitter.probe(key, channel, &courier, &node)
+      transmitter.pollNow(key, channel, &courier, &node)
     }
     return true
   }
 
   /// Sends the next segment along the push trees, or returns false if it has to wait.
-  private mutating func spreadSegment(
+  private mutating func broadcastSegment(
     to audience: Audience,
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) -> Bool {
-    let rest = transmitter.sent..<channel.log.end.offset
+    let unsent = transmitter.sent..<channel.log.end.offset
     let size = node.configuration.maximumPacketSize - ChannelSection.overhead
-    guard node.clock >= gatherUntil || rest.count + channel.header.segmentOverhead >= size else {
-      sendAt = gatherUntil
+    guard node.clock >= coalesceUntil || unsent.count + channel.header.segmentOverhead >= size
+    else {
+      sendAt = coalesceUntil
       return false
     }
-    guard rest.lowerBound < audience.acknowledged + UInt64(node.configuration.messages.window)
+    guard unsent.lowerBound < audience.acknowledged + UInt64(node.configuration.messages.window)
     else { return false }
-    guard !audience.indices.isEmpty || courier.paths[nil].window.hasRoom else {
+    guard !audience.indices.isEmpty || courier.paths[nil].window.hasCapacity else {
       // No reply will open the window, so skip the send. Repairs will serve any member that
       // appears.
-      transmitter.noteSent(upTo: rest.upperBound, at: node.clock)
+      transmitter.recordSent(upTo: unsent.upperBound, at: node.clock)
       return true
     }
     guard courier.paths.admit(channel.header.id, to: nil, at: node.clock) else { return false }
-    let (segment, end) = channel.segment(of: rest, size: size)
-    let witnesses = courier.spread(segment, to: audience, &node)
-    transmitter.noteSent(upTo: end, at: node.clock)
-    if end == rest.upperBound { gatherUntil = node.clock.advanced(by: Self.gatherTime) }
-    for key in witnesses { transmitter.probe(key, channel, &courier, &node) }
+    let (segment, end) = channel.segment(of: unsent, size: size)
+    let pollTargets = courier.broadcast(segment, to: audience, &node)
+    transmitter.recordSent(upTo: end, at: node.clock)
+    if end == unsent.upperBound { coalesceUntil = node.clock.advanced(by: Self.coalescingDelay) }
+    for key in pollTargets { transmitter.pollNow(key, channel, &courier, &node) }
     return true
   }
 
-  private mutating func followMembers(_ node: inout LocalNode) {
+  private mutating func refreshRecipients(_ node: inout LocalNode) {
     guard transmitter.isOutdated(&node) else { return }
     if channel.header.sender != node.id {
       // Reset the recipients, so that each is polled again and learns of the new generation.
       channel.header.sender = node.id
-      transmitter.serve([], &node)
+      transmitter.setRecipients([], &node)
     }
-    if let target { return transmitter.serve([target], &node) }
+    if let target { return transmitter.setRecipients([target], &node) }
     var keys: [MemberKey] = []
     node.members.forEachKey(at: 0..<node.members.count) { keys.append($0) }
-    transmitter.serve(keys.filter { $0 != node.key }, &node)
+    transmitter.setRecipients(keys.filter { $0 != node.key }, &node)
   }
 }
 
@@ -177,26 +182,26 @@ extension OutgoingChannel {
   /// Drops the oldest messages for as long as `isNeeded` returns true.
   ///
   /// It drops only messages that are acknowledged, or that only very slow members still lack.
-  mutating func makeRoom(_ node: inout LocalNode, while isNeeded: (MessageLog) -> Bool) {
+  mutating func evictMessages(_ node: inout LocalNode, while isNeeded: (MessageLog) -> Bool) {
     guard isNeeded(channel.log) else { return }
-    followMembers(&node)
+    refreshRecipients(&node)
     let offset = transmitter.acknowledged { isAwaited($0, &node) }
     while isNeeded(channel.log), channel.log.dropFirst(upTo: offset) {}
     guard target == nil, isNeeded(channel.log), !transmitter.audience(&node).indices.isEmpty else {
       return
     }
-    let overrun = transmitter.overrun(at: node.clock)
-    let kept = transmitter.acknowledged { !overrun.contains($0.key) && isAwaited($0, &node) }
-    while isNeeded(channel.log), channel.log.dropFirst(upTo: kept) {}
+    let overrun = transmitter.overrunRecipients(at: node.clock)
+    let keepFrom = transmitter.acknowledged { !overrun.contains($0.key) && isAwaited($0, &node) }
+    while isNeeded(channel.log), channel.log.dropFirst(upTo: keepFrom) {}
   }
 
   /// Drops expired messages, and returns whether the channel itself should be kept.
   mutating func expire(_ node: inout LocalNode) -> Bool {
     if let target {
-      guard channel.log.count > 0 else { return node.clock.since(activeAt) < Self.idleLimit }
-      return node.members.isLive(target) && activeAt >= node.retentionStart
+      guard channel.log.count > 0 else { return node.clock.since(lastActiveAt) < Self.idleLimit }
+      return node.members.isLive(target) && lastActiveAt >= node.retentionStart
     }
-    followMembers(&node)
+    refreshRecipients(&node)
     guard channel.log.count > 0 else { return true }
     let offset = transmitter.acknowledged { isAwaited($0, &node) }
     channel.log.drop(upTo: offset, until: node.retentionStart)
@@ -210,7 +215,7 @@ extension OutgoingChannel {
   private func isAwaited(_ recipient: Recipient, _ node: inout LocalNode) -> Bool {
     let retention = node.configuration.messages.retention.wholeNanoseconds
     let limit = recipient.offset == nil ? min(retention, 5_000_000_000) : retention
-    return target != nil || recipient.stall(at: node.clock) < limit
+    return target != nil || recipient.stallDuration(at: node.clock) < limit
   }
 }
 

@@ -12,10 +12,10 @@ struct OutgoingChannels: Sendable {
   private var topicCount = 0
   private var shared = SharedMessages()
   /// The earliest time for the next eviction pass, after one that couldn't free enough memory.
-  private(set) var searchAt = Instant.zero
+  private(set) var nextEvictionAt = Instant.zero
 
   /// The bytes that each channel may always use, regardless of the other channels.
-  private static var reserve: Int { 4_096 }
+  private static var channelReserve: Int { 4_096 }
   /// The extra bytes that responses without a payload may use beyond the limits, across all
   /// channels.
   private static var responseReserve: Int { 1 << 20 }
@@ -44,11 +44,11 @@ struct OutgoingChannels: Sendable {
     }
     // A bare response may exceed the limits: nothing would retry it, so the caller would time out.
     let limit = node.configuration.messages.sendByteLimit + Self.responseReserve
-    if !isBareResponse || !holds(atMost: limit) {
+    if !isBareResponse || !fits(within: limit) {
       let size = bytes.count + MessageLog.overhead
-      for id in channels { try makeRoom(for: size, in: id, &node) }
-      if channels.contains(where: { (table[$0]?.size ?? 0) + size > Self.reserve }) {
-        try makeRoom(for: bytes.count + channels.count * MessageLog.overhead, &node)
+      for id in channels { try ensureCapacity(for: size, in: id, &node) }
+      if channels.contains(where: { (table[$0]?.size ?? 0) + size > Self.channelReserve }) {
+        try ensureTotalCapacity(for: bytes.count + channels.count * MessageLog.overhead, &node)
       }
     }
     shared.add(size: bytes.count, to: channels, of: table)
@@ -69,7 +69,8 @@ struct OutgoingChannels: Sendable {
     let limits = node.configuration.messages
     if address.target == nil, topicCount >= limits.topicLimit {
       let idle = table.ids.compactMap { table[$0] }.filter { $0.target == nil && $0.size == 0 }
-      guard let oldest = idle.min(by: { $0.activeAt < $1.activeAt })?.channel.header.id else {
+      guard let oldest = idle.min(by: { $0.lastActiveAt < $1.lastActiveAt })?.channel.header.id
+      else {
         throw .full(setting: "topicLimit")
       }
       remove { $0.channel.header.id == oldest }
@@ -87,7 +88,7 @@ struct OutgoingChannels: Sendable {
     return header.id
   }
 
-  private mutating func makeRoom(
+  private mutating func ensureCapacity(
     for size: Int,
     in id: ChannelID,
     _ node: inout LocalNode
@@ -98,25 +99,27 @@ struct OutgoingChannels: Sendable {
       return log.count > 0 && log.size + size > limits.queueByteLimit ? "queueByteLimit" : nil
     }
     let setting = table.update(id) { channel in
-      channel.makeRoom(&node) { reachedLimit($0) != nil }
+      channel.evictMessages(&node) { reachedLimit($0) != nil }
       return reachedLimit(channel.channel.log)
     }
     if case let setting?? = setting { throw .full(setting: setting) }
   }
 
   /// Frees memory under `sendByteLimit` by evicting delivered messages, largest channels first.
-  private mutating func makeRoom(for size: Int, _ node: inout LocalNode) throws(MessageRefusal) {
+  private mutating func ensureTotalCapacity(for size: Int, _ node: inout LocalNode)
+    throws(MessageRefusal)
+  {
     let limit = node.configuration.messages.sendByteLimit
     var share = limit
-    while !holds(atMost: limit - size) {
-      if share == 0 { searchAt = node.clock + .milliseconds(10) }
-      guard node.clock >= searchAt else { throw .full(setting: "sendByteLimit") }
-      share = share > Self.reserve ? share / 4 : 0
-      for id in table.ids { table.update(id) { $0.makeRoom(&node) { $0.size > share } } }
+    while !fits(within: limit - size) {
+      if share == 0 { nextEvictionAt = node.clock + .milliseconds(10) }
+      guard node.clock >= nextEvictionAt else { throw .full(setting: "sendByteLimit") }
+      share = share > Self.channelReserve ? share / 4 : 0
+      for id in table.ids { table.update(id) { $0.evictMessages(&node) { $0.size > share } } }
     }
   }
 
-  private mutating func holds(atMost limit: Int) -> Bool {
+  private mutating func fits(within limit: Int) -> Bool {
     table.size <= limit || table.size - shared.update(table) <= limit
   }
 

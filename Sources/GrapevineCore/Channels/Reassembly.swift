@@ -11,16 +11,16 @@ struct Reassembly: Sendable {
   private(set) var offset: UInt64 = 0
   /// The buffered segments, which are sorted by offset and may overlap.
   private var segments: [Segment] = []
-  private var segmentSize = 0
+  private var bufferedSize = 0
   /// The number of bytes of the current message's length prefix that have been read.
-  private var lengthCount = 0
+  private var lengthBytesRead = 0
   private var length = 0
   private var content: [UInt8] = []
 
   private static var segmentLimit: Int { 1_024 }
 
   /// The memory that this buffer will use once the current message is complete, in bytes.
-  var size: Int { segmentSize + segments.count * MessageLog.overhead + length }
+  var size: Int { bufferedSize + segments.count * MessageLog.overhead + length }
 
   /// Buffers a segment, dropping the highest-offset segments if the buffer exceeds `limit` bytes.
   mutating func add(_ bytes: [UInt8], at start: UInt64, limit: Int) {
@@ -28,9 +28,9 @@ struct Reassembly: Sendable {
     let index = segments.partitionPoint { $0.offset > start }
     guard segment.end > offset, index == 0 || segments[index - 1].end < segment.end else { return }
     segments.insert(segment, at: index)
-    segmentSize += bytes.count
-    while segmentSize > limit || segments.count > Self.segmentLimit {
-      segmentSize -= segments.removeLast().bytes.count
+    bufferedSize += bytes.count
+    while bufferedSize > limit || segments.count > Self.segmentLimit {
+      bufferedSize -= segments.removeLast().bytes.count
     }
   }
 
@@ -38,13 +38,13 @@ struct Reassembly: Sendable {
   mutating func next(limit: Int) throws(MalformedDatagram) -> [UInt8]? {
     while let segment = segments.first, segment.offset <= offset {
       guard segment.end > offset else {
-        segmentSize -= segments.removeFirst().bytes.count
+        bufferedSize -= segments.removeFirst().bytes.count
         continue
       }
       var rest = segment.bytes[Int(offset - segment.offset)...]
-      while lengthCount < MessageLog.lengthSize, let byte = rest.popFirst() {
-        length |= Int(byte) << (8 * lengthCount)
-        lengthCount += 1
+      while lengthBytesRead < MessageLog.lengthSize, let byte = rest.popFirst() {
+        length |= Int(byte) << (8 * lengthBytesRead)
+        lengthBytesRead += 1
         offset += 1
       }
       guard length <= limit else { throw .malformed }
@@ -53,20 +53,20 @@ struct Reassembly: Sendable {
       if !part.isEmpty { content.reserveCapacity(length) }
       content += part
       offset += UInt64(part.count)
-      guard lengthCount == MessageLog.lengthSize, content.count == length else { continue }
-      defer { move(to: offset) }
+      guard lengthBytesRead == MessageLog.lengthSize, content.count == length else { continue }
+      defer { reset(to: offset) }
       return content
     }
     return nil
   }
 
   /// Discards the incomplete message, and expects the next one at `start`.
-  mutating func move(to start: UInt64) {
-    (offset, lengthCount, length, content) = (start, 0, 0, [])
+  mutating func reset(to start: UInt64) {
+    (offset, lengthBytesRead, length, content) = (start, 0, 0, [])
   }
 
   mutating func dropSegments() {
-    (segments, segmentSize) = ([], 0)
+    (segments, bufferedSize) = ([], 0)
   }
 
   /// Returns the first few missing ranges before `end`.

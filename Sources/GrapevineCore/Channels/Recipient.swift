@@ -9,16 +9,16 @@ struct Recipient: Sendable {
   ///
   /// It is nil until the member replies, which releases without messages never do.
   private(set) var offset: UInt64?
-  private(set) var pollAt = Instant.zero
+  private(set) var nextPollAt = Instant.zero
   /// Whether a poll is waiting for capacity on the member's path.
-  private(set) var awaitsPoll = false
+  private(set) var hasQueuedPoll = false
   var lag = Lag()
   /// The end offset of the last bytes that were sent to the member over a stream.
   var streamedUpTo: UInt64 = 0
   /// The time of the first poll since the member last made progress.
   private var stalledAt = Instant.never
   /// The send time of the latest poll that the member has answered.
-  private var answeredPoll = Instant.zero
+  private var lastAnsweredPoll = Instant.zero
   /// The time of the last repair; replies to earlier polls can't show whether it arrived.
   private var repairedAt = Instant.zero
   private var repairedUpTo: UInt64 = 0
@@ -27,7 +27,7 @@ struct Recipient: Sendable {
   /// The number of repairs since the member last made progress.
   private var repairCount = 0
 
-  private static var longestPause: UInt64 { 16_000_000_000 }
+  private static var maximumBackOff: UInt64 { 16_000_000_000 }
 
   init(key: MemberKey, addedAt: Instant, firstOffset: UInt64) {
     self.key = key
@@ -41,16 +41,18 @@ struct Recipient: Sendable {
   func lacks(_ end: UInt64) -> Bool { isLive && offset ?? 0 < end }
 
   /// Returns how long the member has been polled without making progress.
-  func stall(at now: Instant) -> UInt64 { now.since(stalledAt) }
-  func isStalled(pause: UInt64, at now: Instant) -> Bool { stall(at: now) >= 10 * pause }
+  func stallDuration(at now: Instant) -> UInt64 { now.since(stalledAt) }
+  func isStalled(pollInterval: UInt64, at now: Instant) -> Bool {
+    stallDuration(at: now) >= 10 * pollInterval
+  }
 
   mutating func setLive(_ isLive: Bool) {
-    if isLive, !self.isLive { noteProgress() }
+    if isLive, !self.isLive { recordProgress() }
     self.isLive = isLive
   }
 
-  private mutating func noteProgress() {
-    (stalledAt, pollAt, repairCount) = (.never, .zero, 0)
+  private mutating func recordProgress() {
+    (stalledAt, nextPollAt, repairCount) = (.never, .zero, 0)
   }
 }
 
@@ -58,7 +60,7 @@ struct Recipient: Sendable {
 
 extension Recipient {
   /// Polls the member if its path has capacity, and otherwise queues the poll on that path.
-  mutating func pollInTurn(
+  mutating func pollOrEnqueue(
     _ channel: Channel,
     end: UInt64,
     _ courier: inout Courier,
@@ -68,10 +70,10 @@ extension Recipient {
     if isStreaming(&node) || courier.paths.admit(channel.header.id, to: key, at: now) {
       return poll(channel, end: end, &courier, &node)
     }
-    awaitsPoll = true
+    hasQueuedPoll = true
     // Waiting for a busy path doesn't count as a stall, unless the member has stopped replying.
     if courier.paths.isSilent(key, at: now) { stalledAt = min(stalledAt, now) }
-    pollAt = now.advanced(by: max(node.patience, stall(at: now) / 16))
+    nextPollAt = now.advanced(by: max(node.responseTimeout, stallDuration(at: now) / 16))
   }
 
   /// Asks the member which bytes it lacks.
@@ -83,9 +85,9 @@ extension Recipient {
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) {
-    let (now, pause) = (node.clock, courier.paths.pause)
-    (stalledAt, awaitsPoll) = (min(stalledAt, now), false)
-    let clock = courier.paths.nextPoll(at: now)
+    let (now, pollInterval) = (node.clock, courier.paths.pollInterval)
+    (stalledAt, hasQueuedPoll) = (min(stalledAt, now), false)
+    let clock = courier.paths.nextPollTimestamp(at: now)
     let record = ChannelRecord.poll(
       channel.header,
       clock: clock,
@@ -94,31 +96,31 @@ extension Recipient {
     )
     guard !isStreaming(&node) else {
       // Send the poll on the stream, since a packet would overtake the bytes that it asks about.
-      pollAt = now.advanced(by: 4 * pause)
+      nextPollAt = now.advanced(by: 4 * pollInterval)
       return courier.send(record, to: Courier.Peer(key: key, route: .stream), &node)
     }
-    let (stall, roundTrip) = (stall(at: now), courier.paths[key].delay.average ?? 0)
+    let (stall, roundTrip) = (stallDuration(at: now), courier.paths[key].delay.average ?? 0)
     // A member that still hasn't replied at all probably runs a release without messages.
-    let isDeaf = offset == nil && stalledAt < node.retentionStart
-    let backOff = isDeaf ? stall / 2 : min(stall / 16, Self.longestPause)
-    pollAt = now.advanced(by: max(backOff, 2 * roundTrip))
+    let isUnsupported = offset == nil && stalledAt < node.retentionStart
+    let backOff = isUnsupported ? stall / 2 : min(stall / 16, Self.maximumBackOff)
+    nextPollAt = now.advanced(by: max(backOff, 2 * roundTrip))
     courier.poll(key, with: record, clock: clock, &node)
   }
 
   /// Handles a receipt, and returns whether it answers a newer poll than any receipt before it.
-  mutating func take(offset reported: UInt64, poll: Instant) -> Bool {
+  mutating func handleReceipt(offset reported: UInt64, poll: Instant) -> Bool {
     let isProgress = offset.map { $0 < reported } ?? true
-    let isLatest = poll > answeredPoll
-    if isProgress { noteProgress() }
+    let isLatest = poll > lastAnsweredPoll
+    if isProgress { recordProgress() }
     // The offset moves backward if the member had to drop an incomplete message.
     if isProgress || isLatest { offset = reported }
-    if isLatest { answeredPoll = poll }
+    if isLatest { lastAnsweredPoll = poll }
     return isLatest
   }
 
   /// Returns whether bytes are in flight to the member on a stream that hasn't stalled.
   private func isStreaming(_ node: inout LocalNode) -> Bool {
-    position < streamedUpTo && stall(at: node.clock) < 2 * node.patience
+    position < streamedUpTo && stallDuration(at: node.clock) < 2 * node.responseTimeout
       && Courier.hasStream(to: key, &node)
   }
 }
@@ -133,7 +135,7 @@ extension Recipient {
     _ paths: inout Paths,
     at now: Instant
   ) {
-    guard answeredPoll > repairedAt else { return }
+    guard lastAnsweredPoll > repairedAt else { return }
     self.gaps = gaps
     // For a detached member, bytes that were never sent to it don't indicate loss.
     let isAttached = !lag.isDetached(at: now)
@@ -154,12 +156,12 @@ extension Recipient {
     -> Bool
   {
     let end = channel.log.end.offset
-    let kept = min(max(channel.log.first.offset, position), end)..<end
-    gaps = gaps.map { $0.clamped(to: kept) }.filter { !$0.isEmpty }
+    let retained = min(max(channel.log.first.offset, position), end)..<end
+    gaps = gaps.map { $0.clamped(to: retained) }.filter { !$0.isEmpty }
     guard !gaps.isEmpty else { return false }
-    let (peer, size) = way(avoidsStream: avoidsStream, &courier, &node)
-    var (rest, count) = (gaps[...], 0)
-    while count < node.configuration.burst, let gap = rest.first,
+    let (peer, size) = repairRoute(avoidsStream: avoidsStream, &courier, &node)
+    var (remaining, count) = (gaps[...], 0)
+    while count < node.configuration.burst, let gap = remaining.first,
       courier.admit(channel.header.id, to: peer, &node)
     {
       let (segment, end) = channel.segment(of: gap, size: size)
@@ -167,26 +169,26 @@ extension Recipient {
       courier.metrics.bytesResent += Int(end - gap.lowerBound)
       (repairedUpTo, count) = (end, count + 1)
       if end < gap.upperBound {
-        rest[rest.startIndex] = end..<gap.upperBound
+        remaining[remaining.startIndex] = end..<gap.upperBound
       } else {
-        rest.removeFirst()
+        remaining.removeFirst()
       }
     }
     guard count > 0 else { return false }
     gaps = []
     if peer.route == .stream { streamedUpTo = max(streamedUpTo, repairedUpTo) }
     repairCount += 1
-    let isPaced = courier.busyUntil.since(node.clock) > 4 * Courier.slack
-    repairedAt = isPaced ? courier.busyUntil : courier.paths.lastPoll
+    let isRateLimited = courier.busyUntil.since(node.clock) > 4 * Courier.rateLimitSlack
+    repairedAt = isRateLimited ? courier.busyUntil : courier.paths.lastPoll
     let fillsWindow = peer.route != .stream && courier.paths.needsPoll(to: key)
-    return !isPaced && (fillsWindow || !rest.isEmpty && repairCount == 1)
+    return !isRateLimited && (fillsWindow || !remaining.isEmpty && repairCount == 1)
   }
 
   /// Chooses the route and the record size for a repair.
   ///
   /// A path may drop large packets, and a stream may hang. After four repairs without progress,
   /// repairs therefore alternate between small packets and a stream.
-  private func way(
+  private func repairRoute(
     avoidsStream: Bool,
     _ courier: inout Courier,
     _ node: inout LocalNode

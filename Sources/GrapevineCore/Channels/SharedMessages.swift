@@ -4,11 +4,11 @@ struct SharedMessages: Sendable {
   private var messages: [(size: Int, places: [(channel: ChannelID, number: UInt64)])] = []
 
   /// The size below which a message isn't worth tracking.
-  private static var sizeMinimum: Int { 1_024 }
+  private static var minimumSize: Int { 1_024 }
 
   /// Records a message that is about to be appended to `channels`.
   mutating func add(size: Int, to channels: [ChannelID], of table: ChannelTable<OutgoingChannel>) {
-    guard channels.count > 1, size >= Self.sizeMinimum else { return }
+    guard channels.count > 1, size >= Self.minimumSize else { return }
     messages.append((size, channels.map { ($0, table[$0]?.channel.log.end.count ?? 0) }))
   }
 

@@ -6,30 +6,32 @@ struct Transmitter: Sendable {
   private(set) var sent: UInt64 = 0
   private(set) var dueAt = Instant.never
   /// The number of start requests from members that joined after the last message.
-  private(set) var latecomerCount = 0
+  private(set) var lateJoinerCount = 0
   /// The earliest time for the next round of polls.
-  private var restUntil = Instant.zero
+  private var earliestRoundAt = Instant.zero
   /// The send offset one poll interval ago, up to which all bytes should have arrived by now.
-  private var settled: UInt64 = 0
+  private var expected: UInt64 = 0
   /// The value that `expected` will have at `dueAt`.
-  private var settling: UInt64 = 0
+  private var nextExpected: UInt64 = 0
   /// The poll interval that ``Paths`` reported at the last round of polls.
-  private var pause: UInt64
+  private var pollInterval: UInt64
   private var isLinkFull = false
   /// The index of the next recipient to poll, when there are too many for one round.
   private var cursor = 0
   /// The member table's change count when the recipients were chosen.
-  private var membersAsOf: UInt64?
+  private var memberChangeCount: UInt64?
 
   private static var pollLimit: Int { 128 }
 
-  init(_ courier: borrowing Courier) { pause = courier.paths.pause }
+  init(_ courier: borrowing Courier) { pollInterval = courier.paths.pollInterval }
 
-  func isOutdated(_ node: inout LocalNode) -> Bool { membersAsOf != node.members.addressChanges }
+  func isOutdated(_ node: inout LocalNode) -> Bool {
+    memberChangeCount != node.members.membershipChanges
+  }
 
   /// Replaces the recipients with the members in `keys`, which must be sorted.
-  mutating func serve(_ keys: [MemberKey], _ node: inout LocalNode) {
-    membersAsOf = node.members.addressChanges
+  mutating func setRecipients(_ keys: [MemberKey], _ node: inout LocalNode) {
+    memberChangeCount = node.members.membershipChanges
     recipients = keys.map { key in
       var recipient =
         index(of: key).map { recipients[$0] }
@@ -37,15 +39,15 @@ struct Transmitter: Sendable {
       recipient.setLive(node.members.isLive(key))
       return recipient
     }
-    if sent > 0 { noteSent(upTo: sent, at: node.clock) }
+    if sent > 0 { recordSent(upTo: sent, at: node.clock) }
   }
 
-  mutating func noteSent(upTo end: UInt64, at now: Instant) {
+  mutating func recordSent(upTo end: UInt64, at now: Instant) {
     sent = end
-    let next = max(now.advanced(by: pause), restUntil)
-    guard dueAt > next || dueAt == now.advanced(by: pause) else { return }
+    let next = max(now.advanced(by: pollInterval), earliestRoundAt)
+    guard dueAt > next || dueAt == now.advanced(by: pollInterval) else { return }
     dueAt = next
-    settling = end
+    nextExpected = end
   }
 
   /// Records that the bytes sent so far are on a stream to the channel's only recipient.
@@ -59,7 +61,7 @@ struct Transmitter: Sendable {
       of: &recipients,
       sent: sent,
       window: window,
-      pause: pause,
+      pollInterval: pollInterval,
       isLinkFull: isLinkFull,
       at: node.clock
     )
@@ -71,13 +73,13 @@ struct Transmitter: Sendable {
   }
 
   /// Returns the sorted keys of the detached recipients whose messages a full channel may drop.
-  mutating func overrun(at now: Instant) -> [MemberKey] {
+  mutating func overrunRecipients(at now: Instant) -> [MemberKey] {
     recipients.indices.compactMap { index in
       let recipient = recipients[index]
-      let isOverrun = recipients[index].lag.yieldsRoom(
+      let isOverrun = recipients[index].lag.allowsDropping(
         lacking: sent - recipient.position,
         sent: sent,
-        isStalled: recipient.isStalled(pause: pause, at: now),
+        isStalled: recipient.isStalled(pollInterval: pollInterval, at: now),
         at: now
       )
       return isOverrun ? recipient.key : nil
@@ -87,29 +89,29 @@ struct Transmitter: Sendable {
   /// Polls the recipients that haven't acknowledged the bytes that should have reached them.
   mutating func advance(_ channel: Channel, _ courier: inout Courier, _ node: inout LocalNode) {
     guard node.clock >= dueAt else { return }
-    (settled, settling, pause) = (settling, sent, courier.paths.pause)
+    (expected, nextExpected, pollInterval) = (nextExpected, sent, courier.paths.pollInterval)
     isLinkFull = courier.paths.isLinkFull(at: node.clock)
-    var next: Instant = settled < sent ? .zero : .never
+    var next: Instant = expected < sent ? .zero : .never
     var count = 0
     let start = cursor
     for step in recipients.indices {
       let index = (start + step) % recipients.count
-      guard recipients[index].lacks(due(to: index, at: node.clock)) else { continue }
-      if recipients[index].pollAt <= node.clock, count < Self.pollLimit {
+      guard recipients[index].lacks(expectedOffset(for: index, at: node.clock)) else { continue }
+      if recipients[index].nextPollAt <= node.clock, count < Self.pollLimit {
         poll(index, channel, &courier, &node)
         count += 1
         cursor = index + 1
       }
-      next = min(next, recipients[index].pollAt)
+      next = min(next, recipients[index].nextPollAt)
     }
     // On a full link, polls use at most an eighth of the time.
-    let time = isLinkFull ? courier.paths[nil].time(forPackets: count) : 0
-    restUntil = node.clock.advanced(by: max(pause, 8 * time))
-    dueAt = max(next, restUntil, count > 0 ? courier.busyUntil : .zero)
+    let time = isLinkFull ? courier.paths[nil].sendTime(forPackets: count) : 0
+    earliestRoundAt = node.clock.advanced(by: max(pollInterval, 8 * time))
+    dueAt = max(next, earliestRoundAt, count > 0 ? courier.busyUntil : .zero)
   }
 
   /// Handles a receipt or a start request from a recipient.
-  mutating func take(
+  mutating func handle(
     _ record: ChannelRecord,
     from peer: Courier.Peer,
     _ channel: Channel,
@@ -122,20 +124,20 @@ struct Transmitter: Sendable {
       // This node may have learned of the new member before that member recorded its join time.
       if recipients[index].offset == nil { since = min(since, recipients[index].addedAt) }
       let (position, missed) = channel.log.start(since: since)
-      if missed == 0, position == channel.log.end { latecomerCount += 1 }
+      if missed == 0, position == channel.log.end { lateJoinerCount += 1 }
       courier.send(.start(id, position, missed: missed), to: peer, &node)
-      courier.noteAnswer(of: peer)
+      courier.recordReply(from: peer)
       courier.paths.handleStartRequest(from: peer.key, at: node.clock)
     case .receipt(_, let clock, let offset, let gaps) where clock <= courier.paths.lastPoll:
-      let isLatest = recipients[index].take(offset: min(offset, sent), poll: clock)
-      if recipients[index].lacks(sent) { noteSent(upTo: sent, at: node.clock) }
+      let isLatest = recipients[index].handleReceipt(offset: min(offset, sent), poll: clock)
+      if recipients[index].lacks(sent) { recordSent(upTo: sent, at: node.clock) }
       guard isLatest else { return }
-      courier.noteAnswer(of: peer)
+      courier.recordReply(from: peer)
       if recipients[index].position + 2 * UInt64(node.configuration.messages.window) < sent {
-        recipients[index].lag.recordShortfall(at: node.clock)
+        recipients[index].lag.extendDetachment(at: node.clock)
       }
       let isDetached = recipients[index].lag.isDetached(at: node.clock)
-      courier.paths.handleAnswer(to: clock, from: peer, isDetached: isDetached, &node)
+      courier.paths.handleReply(to: clock, from: peer, isDetached: isDetached, &node)
       recipients[index].lag.isCongested = courier.paths.hasOwnQueue(peer.key, at: node.clock)
       recipients[index].recordGaps(gaps, of: channel, &courier.paths, at: node.clock)
       repair(index, channel, &courier, &node)
@@ -144,14 +146,19 @@ struct Transmitter: Sendable {
   }
 
   /// Polls a member immediately; its reply shows that all earlier bytes have left the network.
-  mutating func probe(
+  mutating func pollNow(
     _ key: MemberKey,
     _ channel: Channel,
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) {
     guard let index = index(of: key) else { return }
-    recipients[index].poll(channel, end: due(to: index, at: node.clock), &courier, &node)
+    recipients[index].poll(
+      channel,
+      end: expectedOffset(for: index, at: node.clock),
+      &courier,
+      &node
+    )
   }
 
   /// Resumes repairs and polls for a member whose path has capacity again.
@@ -161,11 +168,12 @@ struct Transmitter: Sendable {
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) {
-    guard let index = index(of: key), recipients[index].lacks(due(to: index, at: node.clock))
+    guard let index = index(of: key),
+      recipients[index].lacks(expectedOffset(for: index, at: node.clock))
     else { return }
     repair(index, channel, &courier, &node)
-    if recipients[index].awaitsPoll { poll(index, channel, &courier, &node) }
-    noteSent(upTo: sent, at: node.clock)
+    if recipients[index].hasQueuedPoll { poll(index, channel, &courier, &node) }
+    recordSent(upTo: sent, at: node.clock)
   }
 
   private mutating func repair(
@@ -179,7 +187,7 @@ struct Transmitter: Sendable {
     guard recipients[index].repair(channel, avoidsStream: avoidsStream, &courier, &node) else {
       return
     }
-    probe(recipients[index].key, channel, &courier, &node)
+    pollNow(recipients[index].key, channel, &courier, &node)
   }
 
   private mutating func poll(
@@ -188,14 +196,19 @@ struct Transmitter: Sendable {
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) {
-    recipients[index].pollInTurn(channel, end: due(to: index, at: node.clock), &courier, &node)
+    recipients[index].pollOrEnqueue(
+      channel,
+      end: expectedOffset(for: index, at: node.clock),
+      &courier,
+      &node
+    )
   }
 
   /// Returns the offset that a recipient should have reached by now.
   ///
   /// No push is in flight to a detached recipient, so it is asked about everything that was sent.
-  private func due(to index: Int, at now: Instant) -> UInt64 {
-    recipients[index].lag.isDetached(at: now) ? sent : settled
+  private func expectedOffset(for index: Int, at now: Instant) -> UInt64 {
+    recipients[index].lag.isDetached(at: now) ? sent : expected
   }
 
   private func index(of key: MemberKey) -> Int? {

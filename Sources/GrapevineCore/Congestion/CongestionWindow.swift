@@ -14,7 +14,7 @@ struct CongestionWindow: Sendable {
   ///
   /// Only the least delayed one is used, since a single late reply doesn't indicate a queue.
   private var samples = [PathDelay.Sample]()
-  private var isStartingUp = true
+  private var isInSlowStart = true
   /// The window size at which a queue last overflowed.
   private var overflowSize = UInt64.max
   /// The value of `sent` when the window was last full.
@@ -31,33 +31,33 @@ struct CongestionWindow: Sendable {
   /// it.
   private static var backlogLimit: UInt64 { 18_000 }
   /// The minimum size charged per packet, since a small packet costs the receiver almost as much.
-  private static var chargeMinimum: Int { 256 }
+  private static var minimumCharge: Int { 256 }
   private static var pollLimit: Int { 64 }
   private static var sampleCount: Int { 3 }
   /// The delay below which scheduling jitter can't be distinguished from queueing.
   private static var jitter: UInt64 { 1_000_000 }
   /// The queueing delay at or above which loss is treated as a queue overflow.
-  private static var queueDelay: UInt64 { 5_000_000 }
+  private static var queueingThreshold: UInt64 { 5_000_000 }
   /// The queueing delay at which the window shrinks even without loss, to keep heartbeats on time.
   private static var delayLimit: UInt64 { 100_000_000 }
 
-  var hasRoom: Bool { sent - drained < size || PlantedFault.messageIgnoresCongestion.isPlanted }
+  var hasCapacity: Bool { sent - drained < size || Mutation.messageIgnoresCongestion.isEnabled }
   var oldestPoll: Instant? { polls.first?.clock }
-  var seesQueue: Bool { sample.queueing >= Self.queueDelay }
-  var wasLastDelayed: Bool { samples.last?.queueing ?? 0 >= 2 * Self.queueDelay }
+  var isQueueing: Bool { bestSample.queueing >= Self.queueingThreshold }
+  var isLastSampleDelayed: Bool { samples.last?.queueing ?? 0 >= 2 * Self.queueingThreshold }
   /// Whether a poll should be sent now to keep the window advancing.
-  var needsPoll: Bool { !hasRoom || sent - (polls.last?.sent ?? drained) >= size / 2 }
+  var needsPoll: Bool { !hasCapacity || sent - (polls.last?.sent ?? drained) >= size / 2 }
 
-  private var sample: PathDelay.Sample { samples.min() ?? PathDelay.Sample() }
+  private var bestSample: PathDelay.Sample { samples.min() ?? PathDelay.Sample() }
 
   /// Returns how long `count` small packets take to send on a full link.
-  func time(forPackets count: Int, roundTrip: UInt64) -> UInt64 {
-    UInt64(count * Self.chargeMinimum) * roundTrip / size
+  func sendTime(forPackets count: Int, roundTrip: UInt64) -> UInt64 {
+    UInt64(count * Self.minimumCharge) * roundTrip / size
   }
 
   mutating func recordPackets(_ count: Int, ofSize packetSize: Int) {
-    sent += UInt64(count * max(packetSize, Self.chargeMinimum))
-    if !hasRoom { limitedUpTo = sent }
+    sent += UInt64(count * max(packetSize, Self.minimumCharge))
+    if !hasCapacity { limitedUpTo = sent }
   }
 
   mutating func recordPoll(_ clock: Instant) {
@@ -68,7 +68,7 @@ struct CongestionWindow: Sendable {
 
   /// Handles the reply to a poll, or returns false if a later poll has already been answered.
   @discardableResult
-  mutating func handleAnswer(to clock: Instant, _ new: PathDelay.Sample?, at now: Instant) -> Bool {
+  mutating func handleReply(to clock: Instant, _ new: PathDelay.Sample?, at now: Instant) -> Bool {
     guard let index = polls.lastIndex(where: { $0.clock <= clock }) else { return false }
     let (count, wasLimited) = (polls[index].sent - drained, drained < limitedUpTo)
     drained += count
@@ -76,10 +76,10 @@ struct CongestionWindow: Sendable {
     if let new { samples.append(new) }
     if samples.count > Self.sampleCount { samples.removeFirst() }
     guard now >= recoveryEnd else { return true }
-    let (delay, share) = (sample.queueing, min(count, size))
-    let backlog = delay < Self.jitter ? 0 : size * (delay / 1_000) / (sample.total / 1_000)
+    let (delay, share) = (bestSample.queueing, min(count, size))
+    let backlog = delay < Self.jitter ? 0 : size * (delay / 1_000) / (bestSample.total / 1_000)
     if backlog > Self.backlogLimit || delay >= Self.delayLimit {
-      (size, isStartingUp) = (max(size - share / 8, Self.packetSize), false)
+      (size, isInSlowStart) = (max(size - share / 8, Self.packetSize), false)
     } else if wasLimited {
       size = min(size + growth(backlog: backlog) * share / size, Self.sizeLimit)
     }
@@ -92,9 +92,9 @@ struct CongestionWindow: Sendable {
   /// initial size.
   mutating func handleLoss(at now: Instant, recoveryTime: UInt64) {
     guard now >= recoveryEnd else { return }
-    let isLong = { (sample: PathDelay.Sample) in sample.total >= Self.queueDelay }
-    (isStartingUp, recoveryEnd) = (false, now.advanced(by: recoveryTime))
-    if seesQueue {
+    let isLong = { (sample: PathDelay.Sample) in sample.total >= Self.queueingThreshold }
+    (isInSlowStart, recoveryEnd) = (false, now.advanced(by: recoveryTime))
+    if isQueueing {
       (overflowSize, size) = (size, max(size / 2, min(size, 3 * Self.packetSize)))
     } else if now < baselineEnd || samples.count(where: isLong) < Self.sampleCount {
       size = max(size * 7 / 10, min(2 * size, Self.initialSize))
@@ -107,13 +107,15 @@ struct CongestionWindow: Sendable {
   /// Returns the number of bytes by which the window grows per round trip.
   private func growth(backlog: UInt64) -> UInt64 {
     guard let worst = samples.max()?.queueing, samples.count == Self.sampleCount,
-      worst < 2 * Self.queueDelay
+      worst < 2 * Self.queueingThreshold
     else {
       // As in CUBIC, grow slowly just below the size that caused loss.
       let isNearLoss = size > overflowSize / 8 * 5 && size < overflowSize
       return max(Self.packetSize / 8, size / 32) / (isNearLoss ? 3 : 1)
     }
-    guard worst < Self.queueDelay, backlog < Self.backlogLimit / 2 else { return Self.packetSize }
-    return isStartingUp ? size : max(Self.packetSize, size / 8)
+    guard worst < Self.queueingThreshold, backlog < Self.backlogLimit / 2 else {
+      return Self.packetSize
+    }
+    return isInSlowStart ? size : max(Self.packetSize, size / 8)
   }
 }

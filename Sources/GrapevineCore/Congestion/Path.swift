@@ -2,7 +2,7 @@
 /// it.
 struct Path: Sendable {
   /// A channel that is waiting to send to one member, or to all members if `member` is nil.
-  struct Turn: Hashable {
+  struct Waiter: Hashable {
     let channel: ChannelID
     let member: MemberKey?
   }
@@ -16,36 +16,36 @@ struct Path: Sendable {
   private var roundEnd = Instant.zero
   /// The time at which one more packet may bypass a full window, in case all replies were lost.
   private(set) var retryAt = Instant.zero
-  private var turns = Queue<Turn>()
-  private var waiting: Set<Turn> = []
+  private var waiters = Queue<Waiter>()
+  private var waiting: Set<Waiter> = []
 
-  private static var retryTimes: ClosedRange<UInt64> { 5_000_000...1_000_000_000 }
+  private static var retryDelayRange: ClosedRange<UInt64> { 5_000_000...1_000_000_000 }
   /// The round-trip time assumed for a member that hasn't replied yet.
   private static var assumedRoundTrip: UInt64 { 25_000_000 }
 
-  var hasWaiters: Bool { !turns.isEmpty }
+  var hasWaiters: Bool { !waiters.isEmpty }
 
-  func isOpen(at now: Instant) -> Bool { window.hasRoom || now >= retryAt }
-  func silence(at now: Instant) -> UInt64 { now.since(silentSince) }
+  func isOpen(at now: Instant) -> Bool { window.hasCapacity || now >= retryAt }
+  func silenceDuration(at now: Instant) -> UInt64 { now.since(silentSince) }
 
   /// Returns how long `count` small packets take to send on a full link.
-  func time(forPackets count: Int) -> UInt64 {
-    window.time(forPackets: count, roundTrip: delay.average ?? 0)
+  func sendTime(forPackets count: Int) -> UInt64 {
+    window.sendTime(forPackets: count, roundTrip: delay.average ?? 0)
   }
 
-  mutating func enqueue(_ turn: Turn) {
-    if waiting.insert(turn).inserted { turns.append(turn) }
+  mutating func enqueue(_ waiter: Waiter) {
+    if waiting.insert(waiter).inserted { waiters.append(waiter) }
   }
 
-  mutating func dequeue() -> Turn? {
-    turns.next().flatMap { waiting.remove($0) }
+  mutating func dequeue() -> Waiter? {
+    waiters.next().flatMap { waiting.remove($0) }
   }
 
   mutating func recordPackets(_ count: Int, ofSize size: Int, at now: Instant) {
     window.recordPackets(count, ofSize: size)
-    let time = max(2 * (delay.average ?? Self.assumedRoundTrip), silence(at: now) / 2)
+    let time = max(2 * (delay.average ?? Self.assumedRoundTrip), silenceDuration(at: now) / 2)
     retryAt = now.advanced(
-      by: min(max(time, Self.retryTimes.lowerBound), Self.retryTimes.upperBound)
+      by: min(max(time, Self.retryDelayRange.lowerBound), Self.retryDelayRange.upperBound)
     )
   }
 
@@ -60,5 +60,5 @@ struct Path: Sendable {
     return roundCount - 1
   }
 
-  mutating func recordAnswer() { (silentSince, roundCount) = (.never, 0) }
+  mutating func recordReply() { (silentSince, roundCount) = (.never, 0) }
 }

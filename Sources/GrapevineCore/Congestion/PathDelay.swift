@@ -10,7 +10,7 @@ struct PathDelay: Sendable {
 
   /// The smoothed round-trip time, or nil before the first reply.
   private(set) var average: UInt64?
-  private var least: (current: UInt64, previous: UInt64) = (.max, .max)
+  private var minimum: (current: UInt64, previous: UInt64) = (.max, .max)
   private var periodEnd = Instant.zero
 
   /// The period over which the minimum round trip is tracked.
@@ -22,9 +22,9 @@ struct PathDelay: Sendable {
   mutating func add(_ time: UInt64, at now: Instant) -> Sample {
     average = average.map { (7 * $0 + time) / 8 } ?? time
     if now >= periodEnd {
-      (least, periodEnd) = ((.max, least.current), now.advanced(by: Self.period))
+      (minimum, periodEnd) = ((.max, minimum.current), now.advanced(by: Self.period))
     }
-    least.current = min(least.current, time)
-    return Sample(total: time, queueing: time - min(least.current, least.previous))
+    minimum.current = min(minimum.current, time)
+    return Sample(total: time, queueing: time - min(minimum.current, minimum.previous))
   }
 }

@@ -20,7 +20,7 @@ struct Paths: Sendable {
   /// The next check of each path that has waiting channels; timers with other times are stale.
   private var dueTimes: [Key: Instant] = [:]
   /// The waiter that was just dequeued from the shared path, and may bypass its queue.
-  private var sharedTurn: Path.Turn?
+  private var activeSharedWaiter: Path.Waiter?
   private var timers = Heap<Timer>()
   /// The average round-trip time of all members that aren't detached.
   private var roundTrip: UInt64 = 0
@@ -30,9 +30,9 @@ struct Paths: Sendable {
   private var linkFullUntil = Instant.zero
   private(set) var lastPoll = Instant.zero
 
-  var nextDue: Instant { timers.least?.dueAt ?? .never }
+  var nextDue: Instant { timers.min?.dueAt ?? .never }
   /// The time between two polls, which is long enough for a push to traverse a tree.
-  var pause: UInt64 { max(25_000_000, 2 * roundTrip) }
+  var pollInterval: UInt64 { max(25_000_000, 2 * roundTrip) }
 
   subscript(key: Key) -> Path {
     _read { yield paths[key, default: Path()] }
@@ -42,14 +42,14 @@ struct Paths: Sendable {
   mutating func forget(_ key: MemberKey) { (paths[key], dueTimes[key]) = (nil, nil) }
 
   /// Returns a unique timestamp for a poll, so that a reply identifies the poll that it answers.
-  mutating func nextPoll(at now: Instant) -> Instant {
+  mutating func nextPollTimestamp(at now: Instant) -> Instant {
     lastPoll = max(now, lastPoll.advanced(by: 1))
     return lastPoll
   }
 
   /// Returns whether a member has been silent for so long that it is excluded from the shared path.
   func isSilent(_ member: MemberKey, at now: Instant) -> Bool {
-    self[member].silence(at: now) > 4 * pause
+    self[member].silenceDuration(at: now) > 4 * pollInterval
   }
 
   /// Returns whether packets to all members are queueing, which means this node's own link is full.
@@ -59,7 +59,7 @@ struct Paths: Sendable {
   ///
   /// On a full link every round trip is long, so the member's must exceed twice the average.
   func hasOwnQueue(_ member: MemberKey, at now: Instant) -> Bool {
-    self[member].window.wasLastDelayed && !self[nil].window.seesQueue
+    self[member].window.isLastSampleDelayed && !self[nil].window.isQueueing
       && (!isLinkFull(at: now) || self[member].delay.average ?? 0 > 2 * roundTrip)
   }
 
@@ -76,26 +76,26 @@ struct Paths: Sendable {
       guard !isSilent(member, at: now) else { return true }
       key = nil
     }
-    let turn = Path.Turn(channel: id, member: member)
+    let waiter = Path.Waiter(channel: id, member: member)
     // Serve waiters first, or the capacity that a member's reply frees would always go back to that
     // member.
-    let isNext = turn == sharedTurn || !self[nil].hasWaiters
+    let isNext = waiter == activeSharedWaiter || !self[nil].hasWaiters
     guard key != nil || !isNext || !self[nil].isOpen(at: now) else { return true }
-    self[key].enqueue(turn)
+    self[key].enqueue(waiter)
     schedule(key, at: now)
     return false
   }
 
   /// Dequeues the next waiting channel that may send now.
-  mutating func nextTurn(at now: Instant) -> Path.Turn? {
-    sharedTurn = nil
-    while nextDue <= now, let timer = timers.least {
+  mutating func nextWaiter(at now: Instant) -> Path.Waiter? {
+    activeSharedWaiter = nil
+    while nextDue <= now, let timer = timers.min {
       let isCurrent = dueTimes[timer.key] == timer.dueAt
-      if isCurrent, self[timer.key].isOpen(at: now), let turn = self[timer.key].dequeue() {
-        if timer.key == nil { sharedTurn = turn }
-        return turn
+      if isCurrent, self[timer.key].isOpen(at: now), let waiter = self[timer.key].dequeue() {
+        if timer.key == nil { activeSharedWaiter = waiter }
+        return waiter
       }
-      _ = timers.removeLeast()
+      _ = timers.popMin()
       guard isCurrent else { continue }
       dueTimes[timer.key] = nil
       schedule(timer.key, at: now)
@@ -119,7 +119,7 @@ struct Paths: Sendable {
 
   /// Records a poll, and returns the member's unanswered rounds if the poll starts a new round.
   mutating func recordPoll(_ clock: Instant, to member: MemberKey) -> Int? {
-    let roundTime = max(pause, 2 * (self[member].delay.average ?? 0))
+    let roundTime = max(pollInterval, 2 * (self[member].delay.average ?? 0))
     if !isSilent(member, at: clock) { self[nil].recordPoll(clock, roundTime: roundTime) }
     return self[member].recordPoll(clock, roundTime: roundTime)
   }
@@ -127,41 +127,41 @@ struct Paths: Sendable {
   /// Handles a member's reply to a poll.
   ///
   /// The delay of a detached member doesn't affect the shared path.
-  mutating func handleAnswer(
+  mutating func handleReply(
     to poll: Instant,
     from peer: Courier.Peer,
     isDetached: Bool,
     _ node: inout LocalNode
   ) {
     let now = node.clock
-    self[peer.key].recordAnswer()
+    self[peer.key].recordReply()
     // A stream has its own congestion control, and its own queue.
-    let time = peer.route == .stream ? nil : min(now.since(poll), node.patience)
+    let time = peer.route == .stream ? nil : min(now.since(poll), node.responseTimeout)
     let sample = time.map { self[peer.key].delay.add($0, at: now) }
-    self[peer.key].window.handleAnswer(to: poll, sample, at: now)
-    let isFirst = self[nil].window.handleAnswer(to: poll, isDetached ? nil : sample, at: now)
-    self[nil].recordAnswer()
-    if self[nil].window.seesQueue { linkFullUntil = now + .milliseconds(300) }
+    self[peer.key].window.handleReply(to: poll, sample, at: now)
+    let isFirst = self[nil].window.handleReply(to: poll, isDetached ? nil : sample, at: now)
+    self[nil].recordReply()
+    if self[nil].window.isQueueing { linkFullUntil = now + .milliseconds(300) }
     for key in [peer.key, nil] { schedule(key, at: now) }
     guard let time, !isDetached else { return }
     if isFirst { self[nil].delay.add(time, at: now) }
     // Cap the sample, so that one paused member doesn't slow down the repairs for all members.
-    roundTrip = (7 * roundTrip + min(time, pause)) / 8
+    roundTrip = (7 * roundTrip + min(time, pollInterval)) / 8
   }
 
   /// Handles a start request, which may be the reply to any of the member's outstanding polls.
   mutating func handleStartRequest(from member: MemberKey, at now: Instant) {
     let oldest = self[member].window.oldestPoll ?? .zero
     for (key, poll) in [(member, lastPoll), (nil, oldest)] {
-      self[key].recordAnswer()
-      self[key].window.handleAnswer(to: poll, nil, at: now)
+      self[key].recordReply()
+      self[key].window.handleReply(to: poll, nil, at: now)
       schedule(key, at: now)
     }
   }
 
   mutating func handleLoss(on key: Key, at now: Instant) {
     // A poll asks about bytes that were sent up to two poll intervals earlier.
-    let time = 2 * pause + (self[key].delay.average ?? 0)
+    let time = 2 * pollInterval + (self[key].delay.average ?? 0)
     self[key].window.handleLoss(at: now, recoveryTime: time)
     schedule(key, at: now)
   }

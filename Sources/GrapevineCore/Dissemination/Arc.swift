@@ -9,7 +9,7 @@ package struct Arc: Hashable, Sendable {
   }
 
   /// Creates the arc that covers every key except `key`.
-  package init(around key: MemberKey) {
+  package init(excluding key: MemberKey) {
     self.init(lower: key.next, upper: key.previous)
   }
 
@@ -29,22 +29,22 @@ extension MemberKey {
 struct LiveSlots: RandomAccessCollection {
   private let table: MemberTable
   /// The number of live members with keys below the start of the arc.
-  private let first: Int
+  private let startRank: Int
   let endIndex: Int
   var startIndex: Int { 0 }
 
   init(on arc: Arc, in table: MemberTable) {
     self.table = table
-    first = table.liveRank(atOrAbove: arc.lower)
+    startRank = table.liveRank(atOrAbove: arc.lower)
     // `next` would wrap around at the highest key, so use the total count there.
     let end = arc.upper == .highest ? table.liveCount : table.liveRank(atOrAbove: arc.upper.next)
-    let overTheTop = arc.lower > arc.upper ? table.liveCount : 0
-    endIndex = end + overTheTop - first
+    let wrapOffset = arc.lower > arc.upper ? table.liveCount : 0
+    endIndex = end + wrapOffset - startRank
   }
 
   /// - Complexity: O(log(members)).
   subscript(index: Int) -> Int {
-    let rank = first + index
+    let rank = startRank + index
     return table.slot(atLiveRank: rank < table.liveCount ? rank : rank - table.liveCount)
   }
 
@@ -54,7 +54,7 @@ struct LiveSlots: RandomAccessCollection {
   func index(of key: MemberKey) -> Int? {
     guard !isEmpty else { return nil }
     let rank = table.liveRank(atOrAbove: key)
-    let index = rank < first ? rank + table.liveCount - first : rank - first
+    let index = rank < startRank ? rank + table.liveCount - startRank : rank - startRank
     guard index < endIndex, table.key(inSlot: self[index]) == key else { return nil }
     return index
   }

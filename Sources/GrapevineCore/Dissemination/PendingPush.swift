@@ -7,7 +7,7 @@ package struct PendingPush: Sendable {
   /// The members in `statuses` whose liveness connection to this node has ended.
   var exits: [MemberKey] = []
   /// New members that other nodes may not know yet.
-  package var newcomers: [MemberKey] = []
+  package var newMembers: [MemberKey] = []
   var dueAt = Instant.never
   /// Whether some updates were dropped from the queue, and are left to heartbeats.
   package var isIncomplete = false
@@ -19,16 +19,16 @@ package struct PendingPush: Sendable {
 
   package init() {}
 
-  var isEmpty: Bool { ownBase == nil && statuses.isEmpty && newcomers.isEmpty }
+  var isEmpty: Bool { ownBase == nil && statuses.isEmpty && newMembers.isEmpty }
 
   /// Returns the members with queued updates, starting with this node if its state changed.
   func members(own: MemberKey) -> [MemberKey] {
     var keys = ownBase == nil ? [] : [own]
-    for key in statuses + newcomers where !keys.contains(key) { keys.append(key) }
+    for key in statuses + newMembers where !keys.contains(key) { keys.append(key) }
     return keys
   }
 
-  mutating func removeStatuses(but own: MemberKey) {
+  mutating func removeStatuses(except own: MemberKey) {
     statuses.removeAll { $0 != own }
     exits = []
   }
@@ -45,10 +45,10 @@ package struct PendingPush: Sendable {
     if !statuses.contains(key) { statuses.insert(key, at: 0) }
   }
 
-  package mutating func add(newcomer key: MemberKey) {
-    guard !newcomers.contains(key) else { return }
-    guard newcomers.count < Self.limit else { return isIncomplete = true }
-    newcomers.append(key)
+  package mutating func add(newMember key: MemberKey) {
+    guard !newMembers.contains(key) else { return }
+    guard newMembers.count < Self.limit else { return isIncomplete = true }
+    newMembers.append(key)
   }
 }
 
@@ -57,15 +57,15 @@ package struct RecentPulls: Sendable {
   private var pulls: [(key: MemberKey, end: Version, at: Instant)] = []
   package static let limit = 32
   /// The time after which a pull is considered lost, in nanoseconds.
-  package static let patience: UInt64 = 20_000_000
+  package static let timeout: UInt64 = 20_000_000
 
   package init() {}
 
   package var count: Int { pulls.count }
 
   /// Returns whether to request `key` up to version `end`, and if so records the request.
-  package mutating func mayPull(_ key: MemberKey, end: Version, now: Instant) -> Bool {
-    pulls.removeAll { now.since($0.at) >= Self.patience }
+  package mutating func allowPull(_ key: MemberKey, end: Version, now: Instant) -> Bool {
+    pulls.removeAll { now.since($0.at) >= Self.timeout }
     guard !pulls.contains(where: { $0.key == key && $0.end >= end }) else { return false }
     if pulls.count >= Self.limit { pulls.removeFirst() }
     pulls.append((key, end, now))

@@ -2,42 +2,44 @@
 struct PushSections: Sendable {
   private(set) var bytes: [UInt8] = []
   /// Whether the push has only status changes, which are rate limited; see ``PushHeader``.
-  private(set) var isRationed = true
-  private(set) var isAboutSelf = false
+  private(set) var isRateLimited = true
+  private(set) var includesSelf = false
   private let limit: Int
   private let own: MemberKey
 
   init(limit: Int, own: MemberKey) {
-    self.limit = limit - PacketHeader.size - PushHead.size
+    self.limit = limit - PacketHeader.size - PushHeader.size
     self.own = own
   }
 
   var isEmpty: Bool { bytes.isEmpty }
 
   mutating func removeAll() {
-    self = PushSections(limit: limit + PacketHeader.size + PushHead.size, own: own)
+    self = PushSections(limit: limit + PacketHeader.size + PushHeader.size, own: own)
   }
 
   /// Adds an exit mark to this node's suspicion of a member, if it fits and is not yet refuted.
   mutating func addExitMark(for record: MemberRecord) {
     guard bytes.count + ExitMark.sectionSize <= limit, record.status.suspectedBy.contains(own)
     else { return }
-    let head = Section.begin(record.key, in: &bytes)
+    let mark = Section.begin(record.key, in: &bytes)
     ExitMark(incarnation: record.status.incarnation, observer: own).write(to: &bytes)
-    Section.end(head, in: &bytes)
+    Section.end(mark, in: &bytes)
   }
 
   /// Adds a member's pending section if all of it fits, and otherwise adds nothing.
   ///
   /// - Returns: `.complete`, `.bufferFull` if it may fit in an empty packet, or `.needsStream`.
-  mutating func add(_ owed: Owed, _ record: MemberRecord, now: Instant) -> SectionOutcome {
-    let isNews =
-      owed.needsIdentity
-      ? record.status.incarnation == 0 : owed.replica != record.state.progress
-    var owed = owed
+  mutating func add(_ pending: PendingSection, _ record: MemberRecord, now: Instant)
+    -> SectionOutcome
+  {
+    let isExemptFromLimit =
+      pending.needsIdentity
+      ? record.status.incarnation == 0 : pending.replica != record.state.progress
+    var pending = pending
     let start = bytes.count
     let outcome = record.write(
-      &owed,
+      &pending,
       to: &bytes,
       limit: limit,
       share: limit,
@@ -45,11 +47,11 @@ struct PushSections: Sendable {
       now: now
     )
     guard outcome != .complete else {
-      isRationed = isRationed && !isNews
-      isAboutSelf = isAboutSelf || record.key == own
+      isRateLimited = isRateLimited && !isExemptFromLimit
+      includesSelf = includesSelf || record.key == own
       return .complete
     }
     bytes.removeLast(bytes.count - start)
-    return start > 0 ? .noRoom : .needsStream
+    return start > 0 ? .bufferFull : .needsStream
   }
 }

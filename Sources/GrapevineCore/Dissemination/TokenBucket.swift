@@ -2,29 +2,30 @@
 package struct TokenBucket: Sendable {
   package let capacity: Int
   /// The time to refill one token, in nanoseconds.
-  private let pause: UInt64
+  private let refillInterval: UInt64
   private var count: Int
   /// The time up to which refills are included in `count`.
-  private var filledAt: Instant
+  private var refilledAt: Instant
 
-  package init(capacity: Int, pause: UInt64, now: Instant) {
+  package init(capacity: Int, refillInterval: UInt64, now: Instant) {
     self.capacity = capacity
-    self.pause = max(1, pause)
+    self.refillInterval = max(1, refillInterval)
     count = capacity
-    filledAt = now
+    refilledAt = now
   }
 
   /// Returns the number of available tokens.
-  package func level(now: Instant) -> Int {
-    count + Int(min(now.since(filledAt) / pause, UInt64(capacity - count)))
+  package func available(now: Instant) -> Int {
+    count + Int(min(now.since(refilledAt) / refillInterval, UInt64(capacity - count)))
   }
 
   /// Consumes `tokens` tokens if that many are available, and returns whether it did.
-  package mutating func take(_ wanted: Int, now: Instant) -> Bool {
-    let level = level(now: now)
-    guard level >= wanted else { return false }
-    filledAt = level == capacity ? now : filledAt.advanced(by: UInt64(level - count) * pause)
-    count = level - wanted
+  package mutating func consume(_ tokens: Int, now: Instant) -> Bool {
+    let level = available(now: now)
+    guard level >= tokens else { return false }
+    refilledAt =
+      level == capacity ? now : refilledAt.advanced(by: UInt64(level - count) * refillInterval)
+    count = level - tokens
     return true
   }
 }

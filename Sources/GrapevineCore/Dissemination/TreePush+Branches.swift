@@ -24,17 +24,17 @@ extension TreePush {
     in table: MemberTable,
     random: inout Xoshiro256
   ) -> [Branch] {
-    var cutter = Cutter(table: table, avoided: avoided, lossAt: lossAt)
+    var splitter = ArcSplitter(table: table, avoided: avoided, lossAt: lossAt)
     guard lossAt != nil else {
       let slots = LiveSlots(on: arc, in: table)
-      cutter.cut(slots, around: slots.index(of: own), own, arc, fanout, &random)
-      return cutter.branches
+      splitter.split(slots, around: slots.index(of: own), own, arc, fanout, &random)
+      return splitter.branches
     }
     let unsuspected = table.liveSlots(on: arc)
       .filter { !table.isSuspected($0) || table.key(inSlot: $0) == own }
     let position = unsuspected.firstIndex { table.key(inSlot: $0) == own }
-    cutter.cut(unsuspected, around: position, own, arc, fanout, &random)
-    return cutter.branches
+    splitter.split(unsuspected, around: position, own, arc, fanout, &random)
+    return splitter.branches
   }
 
   /// Returns how many of `fanout` parts go to the side with `count` of `total` members.
@@ -47,7 +47,7 @@ extension TreePush {
     return min(max(fair, 1), fanout - 1)
   }
 
-  private struct Cutter {
+  private struct ArcSplitter {
     let table: MemberTable
     let avoided: [Int]
     let lossAt: Instant?
@@ -61,7 +61,7 @@ extension TreePush {
 
     /// Splits the members on both sides of `own` into parts; `position` is its index, if it has
     /// one.
-    mutating func cut<Slots: RandomAccessCollection<Int>>(
+    mutating func split<Slots: RandomAccessCollection<Int>>(
       _ slots: Slots,
       around position: Int?,
       _ own: MemberKey,
@@ -71,17 +71,17 @@ extension TreePush {
     ) where Slots.Index == Int {
       let count = min(fanout, slots.count - (position == nil ? 0 : 1))
       if count > 1 { branches.reserveCapacity(count) }
-      guard let position else { return cut(slots[...], arc, fanout, &random) }
+      guard let position else { return split(slots[...], arc, fanout, &random) }
       let before = slots[..<position]
       let after = slots[(position + 1)...]
       let share = TreePush.partCount(before.count, of: before.count + after.count, fanout)
-      cut(before, Arc(lower: arc.lower, upper: own.previous), share, &random)
-      cut(after, Arc(lower: own.next, upper: arc.upper), fanout - share, &random)
+      split(before, Arc(lower: arc.lower, upper: own.previous), share, &random)
+      split(after, Arc(lower: own.next, upper: arc.upper), fanout - share, &random)
     }
 
     /// Splits members, given in circle order, into at most `partCount` parts that together cover
     /// `arc`.
-    private mutating func cut<Slots: RandomAccessCollection<Int>>(
+    private mutating func split<Slots: RandomAccessCollection<Int>>(
       _ slots: Slots,
       _ arc: Arc,
       _ partCount: Int,
@@ -94,14 +94,14 @@ extension TreePush {
       for part in 1...count {
         let end = slots.startIndex + slots.count * part / count
         let upper = part == count ? arc.upper : table.key(inSlot: slots[end]).previous
-        let chosen = choose(slots[start..<end], &random)
+        let chosen = chooseReceiver(slots[start..<end], &random)
         branches.append(Branch(slot: chosen, arc: Arc(lower: lower, upper: upper)))
         start = end
         lower = upper.next
       }
     }
 
-    private func choose<Slots: RandomAccessCollection<Int>>(
+    private func chooseReceiver<Slots: RandomAccessCollection<Int>>(
       _ slots: Slots,
       _ random: inout Xoshiro256
     ) -> Int where Slots.Index == Int {
@@ -110,10 +110,10 @@ extension TreePush {
         let heard = slots.filter { table.heardAt($0) >= lossAt }
         return heard.isEmpty ? chosen : heard[random.index(heard.count)]
       }
-      var tries = 0
-      while slots.count > 1, tries < 4, table.isSuspected(chosen) || avoided.contains(chosen) {
+      var attempts = 0
+      while slots.count > 1, attempts < 4, table.isSuspected(chosen) || avoided.contains(chosen) {
         chosen = slots[slots.startIndex + random.index(slots.count)]
-        tries += 1
+        attempts += 1
       }
       return chosen
     }

@@ -3,9 +3,9 @@
 /// Changes that don't fit in a push are left to heartbeats and anti-entropy.
 package struct TreePush: Sendable {
   private(set) var pending = PendingPush()
-  private var allowedAt = Instant.zero
+  private var nextPushAt = Instant.zero
   /// The earliest time at which other members' statuses may be pushed again.
-  private var othersAllowedAt = Instant.zero
+  private var nextStatusPushAt = Instant.zero
   /// The number of pushes started in this round.
   private(set) var count = 0
   /// The packet budget for pushes that carry only status changes.
@@ -15,7 +15,7 @@ package struct TreePush: Sendable {
     let limit = node.configuration.membershipPushLimit
     membershipBudget = TokenBucket(
       capacity: limit,
-      pause: node.interval * 4 / UInt64(limit),
+      refillInterval: node.interval * 4 / UInt64(limit),
       now: node.clock
     )
   }
@@ -23,10 +23,10 @@ package struct TreePush: Sendable {
   /// The result of adding an update.
   enum Outcome {
     /// Nothing was sent yet; queued updates go out later in one batch.
-    case waits
+    case deferred
     case pushed
     /// Some updates were not pushed, so heartbeats must deliver them.
-    case leftOver
+    case leftToHeartbeats
   }
 
   mutating func beginRound() { count = 0 }
@@ -34,9 +34,9 @@ package struct TreePush: Sendable {
   /// Returns whether there are more membership updates than pushes should carry.
   ///
   /// In that case, pushes use a single tree, and no early heartbeats are sent.
-  func isFlooded(_ outlook: Outlook, _ node: LocalNode) -> Bool {
-    outlook.lossAt != nil
-      || membershipBudget.level(now: node.clock)
+  func isFlooded(_ outlook: NetworkHealth, _ node: LocalNode) -> Bool {
+    outlook.massFailureStart != nil
+      || membershipBudget.available(now: node.clock)
         < min(2 * node.configuration.pushFanout, membershipBudget.capacity)
   }
 }
@@ -47,7 +47,7 @@ extension TreePush {
   /// Pushes this node's changes after version `base`.
   mutating func add(
     ownStateSince base: Version,
-    _ outlook: Outlook,
+    _ outlook: NetworkHealth,
     _ node: inout LocalNode
   ) -> Outcome {
     pending.ownBase = min(pending.ownBase ?? base, base)
@@ -60,7 +60,7 @@ extension TreePush {
   /// failure many nodes push the same updates.
   mutating func add(
     status key: MemberKey,
-    _ outlook: Outlook,
+    _ outlook: NetworkHealth,
     _ node: inout LocalNode
   ) -> Outcome {
     guard key != node.key else {
@@ -68,109 +68,111 @@ extension TreePush {
       return schedule(outlook, &node)
     }
     pending.add(status: key)
-    return schedule(notBefore: othersAllowedAt, outlook, &node)
+    return schedule(notBefore: nextStatusPushAt, outlook, &node)
   }
 
   /// Pushes a member's status with this node's ``ExitMark``.
-  mutating func add(exit key: MemberKey, _ outlook: Outlook, _ node: inout LocalNode) -> Outcome {
+  mutating func add(exit key: MemberKey, _ outlook: NetworkHealth, _ node: inout LocalNode)
+    -> Outcome
+  {
     if !pending.exits.contains(key) { pending.exits.append(key) }
     return add(status: key, outlook, &node)
   }
 
   /// Pushes a new member that joined through this node.
   mutating func add(
-    newcomer key: MemberKey,
-    _ outlook: Outlook,
+    newMember key: MemberKey,
+    _ outlook: NetworkHealth,
     _ node: inout LocalNode
   ) -> Outcome {
-    pending.add(newcomer: key)
+    pending.add(newMember: key)
     return schedule(outlook, &node)
   }
 
   /// Discards the queued statuses of other members.
-  mutating func removeStatuses(but own: MemberKey) { pending.removeStatuses(but: own) }
+  mutating func removeStatuses(except own: MemberKey) { pending.removeStatuses(except: own) }
 
   /// Sends the first update immediately, and batches the updates that follow within `pushPause`.
   private mutating func schedule(
     notBefore earliest: Instant = .zero,
-    _ outlook: Outlook,
+    _ outlook: NetworkHealth,
     _ node: inout LocalNode
   ) -> Outcome {
-    guard !node.isSilent else { return .waits }
+    guard !node.isSuperseded else { return .deferred }
     guard node.configuration.push == .tree, node.members.liveCount > 1 else {
       pending = PendingPush()
-      return .leftOver
+      return .leftToHeartbeats
     }
-    let allowedAt = max(allowedAt, earliest)
+    let allowedAt = max(nextPushAt, earliest)
     guard node.clock < allowedAt else { return flush(outlook, &node) }
     pending.dueAt = min(pending.dueAt, allowedAt)
-    return .waits
+    return .deferred
   }
 }
 
 // MARK: Sending
 
 extension TreePush {
-  mutating func flush(_ outlook: Outlook, _ node: inout LocalNode) -> Outcome {
-    guard !node.isSilent else { return .waits }
-    var news = pending
+  mutating func flush(_ outlook: NetworkHealth, _ node: inout LocalNode) -> Outcome {
+    guard !node.isSuperseded else { return .deferred }
+    var updates = pending
     pending = PendingPush()
-    guard !news.isEmpty else { return .waits }
+    guard !updates.isEmpty else { return .deferred }
     // Peers fetch this many members by stream; pushes would deliver only some, at a higher cost.
-    if news.newcomers.count > node.configuration.crowdSize {
-      (news.newcomers, news.isIncomplete) = ([], true)
+    if updates.newMembers.count > node.configuration.catchUpThreshold {
+      (updates.newMembers, updates.isIncomplete) = ([], true)
     }
-    allowedAt = node.clock + node.configuration.pushPause
-    if news.statuses.contains(where: { $0 != node.key }) {
-      othersAllowedAt = node.clock.advanced(by: node.interval / 4)
+    nextPushAt = node.clock + node.configuration.pushPause
+    if updates.statuses.contains(where: { $0 != node.key }) {
+      nextStatusPushAt = node.clock.advanced(by: node.interval / 4)
     }
-    let isComplete = send(news, outlook, &node) && !news.isIncomplete
-    return isComplete ? .pushed : .leftOver
+    let isComplete = send(updates, outlook, &node) && !updates.isIncomplete
+    return isComplete ? .pushed : .leftToHeartbeats
   }
 
   /// Pushes the updates that fit in packets and in the budget, and returns whether all of them did.
   private mutating func send(
-    _ news: PendingPush,
-    _ outlook: Outlook,
+    _ updates: PendingPush,
+    _ outlook: NetworkHealth,
     _ node: inout LocalNode
   ) -> Bool {
     var sections = PushSections(limit: node.configuration.maximumPacketSize, own: node.key)
     var isComplete = true
-    for key in news.members(own: node.key) {
+    for key in updates.members(own: node.key) {
       guard let slot = node.members.slot(of: key) else { continue }
-      let isNewcomer = news.newcomers.contains(key)
-      var owed = Owed(
+      let isNewMember = updates.newMembers.contains(key)
+      var section = PendingSection(
         key: key,
         replica: node.members.state(slot).progress,
-        needsIdentity: isNewcomer,
-        needsStatus: isNewcomer || news.statuses.contains(key)
+        needsIdentity: isNewMember,
+        needsStatus: isNewMember || updates.statuses.contains(key)
       )
-      if isNewcomer {
-        owed.replica = .none
-      } else if key == node.key, let base = news.ownBase {
-        owed.replica.version = base
+      if isNewMember {
+        section.replica = .none
+      } else if key == node.key, let base = updates.ownBase {
+        section.replica.version = base
       }
-      var outcome = sections.add(owed, node.members[slot], now: node.clock)
-      if outcome == .noRoom {
-        guard begin(sections, outlook, &node) else { return false }
+      var outcome = sections.add(section, node.members[slot], now: node.clock)
+      if outcome == .bufferFull {
+        guard startPush(sections, outlook, &node) else { return false }
         sections.removeAll()
-        outcome = sections.add(owed, node.members[slot], now: node.clock)
+        outcome = sections.add(section, node.members[slot], now: node.clock)
       }
-      if outcome != .complete, owed.needsStatus {
+      if outcome != .complete, section.needsStatus {
         // The entries don't fit, so push the member's identity and status without them.
-        owed.replica = node.members.state(slot).progress
-        _ = sections.add(owed, node.members[slot], now: node.clock)
+        section.replica = node.members.state(slot).progress
+        _ = sections.add(section, node.members[slot], now: node.clock)
       }
-      if news.exits.contains(key) { sections.addExitMark(for: node.members[slot]) }
+      if updates.exits.contains(key) { sections.addExitMark(for: node.members[slot]) }
       isComplete = isComplete && outcome == .complete
     }
-    return (sections.isEmpty || begin(sections, outlook, &node)) && isComplete
+    return (sections.isEmpty || startPush(sections, outlook, &node)) && isComplete
   }
 
   /// Sends one packet of sections along one or more trees; returns false if the budget is used up.
-  private mutating func begin(
+  private mutating func startPush(
     _ sections: PushSections,
-    _ outlook: Outlook,
+    _ outlook: NetworkHealth,
     _ node: inout LocalNode
   ) -> Bool {
     let configuration = node.configuration
@@ -178,22 +180,22 @@ extension TreePush {
     // Use one extra tree under packet loss, and a single tree during a flood of updates.
     let treeCount =
       isFlooded(outlook, node) ? 1 : configuration.pushRedundancy + (outlook.isLossy ? 1 : 0)
-    if sections.isRationed {
+    if sections.isRateLimited {
       // This node's refutation ignores the budget, because no other node can send it.
       let cost = min(treeCount * configuration.pushFanout, membershipBudget.capacity)
-      let isAllowed = membershipBudget.take(cost, now: node.clock)
-      guard isAllowed || sections.isAboutSelf else { return false }
+      let isAllowed = membershipBudget.consume(cost, now: node.clock)
+      guard isAllowed || sections.includesSelf else { return false }
     }
     count += 1
     node.metrics.pushesOut += 1
     var avoided: [Int] = []
     for _ in 0..<treeCount {
       let branches = Self.branches(
-        of: Arc(around: node.key),
+        of: Arc(excluding: node.key),
         own: node.key,
         fanout: configuration.pushFanout,
         avoiding: avoided,
-        lossAt: outlook.lossAt,
+        lossAt: outlook.massFailureStart,
         in: node.members,
         random: &node.random
       )
@@ -213,27 +215,27 @@ extension TreePush {
   ) {
     node.metrics.pushPacketsOut += 1
     node.send(.push, to: node.members.endpoint(inSlot: branch.slot)) { bytes in
-      PushHead(hops: hops, arc: branch.arc).write(to: &bytes)
+      PushHeader(hops: hops, arc: branch.arc).write(to: &bytes)
       body(&bytes)
     }
   }
 
   /// Forwards a push to the members on this node's arc, even if this node already has the updates.
   mutating func forward(
-    _ head: PushHead,
+    _ header: PushHeader,
     _ bytes: Span<UInt8>,
     _ start: WireReader,
     lossAt: Instant?,
     _ node: inout LocalNode
   ) {
-    guard node.configuration.push == .tree, Int(head.hops) < node.configuration.pushHopLimit,
+    guard node.configuration.push == .tree, Int(header.hops) < node.configuration.pushHopLimit,
       // A push larger than this node's packet size limit is left to heartbeats.
       start.end <= node.configuration.maximumPacketSize
     else { return }
-    let isRationed = PushHead.isRationed(bytes, start)
-    guard !isRationed || membershipBudget.level(now: node.clock) > 0 else { return }
+    let isRateLimited = PushHeader.isRateLimited(bytes, start)
+    guard !isRateLimited || membershipBudget.available(now: node.clock) > 0 else { return }
     let branches = Self.branches(
-      of: head.arc,
+      of: header.arc,
       own: node.key,
       fanout: node.configuration.pushFanout,
       lossAt: lossAt,
@@ -241,9 +243,9 @@ extension TreePush {
       random: &node.random
     )
     for branch in branches {
-      guard !node.quirks.act(at: .prunedPush) else { continue }
-      guard !isRationed || membershipBudget.take(1, now: node.clock) else { return }
-      Self.send(to: branch, hops: head.hops + 1, &node) { output in
+      guard !node.injectedFaults.fires(at: .prunedPush) else { continue }
+      guard !isRateLimited || membershipBudget.consume(1, now: node.clock) else { return }
+      Self.send(to: branch, hops: header.hops + 1, &node) { output in
         for index in start.offset..<start.end { output.append(bytes[index]) }
       }
     }

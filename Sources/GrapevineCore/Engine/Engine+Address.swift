@@ -12,7 +12,7 @@ extension Engine {
       $0.endpoint = endpoint
       if isKnown { $0.status = MemberStatus(incarnation: incarnation + 1) }
     }
-    node.tell(.moved(endpoint))
+    node.emit(.moved(endpoint))
     if isKnown { pushStatus(of: node.key) }
   }
 

@@ -12,20 +12,20 @@ extension Engine {
       return try handle(kind, bytes, reader, inSync: sync, session)
     }
     switch (kind, session.phase) {
-    case (.hello, .greeting) where session.peerID == nil:
-      try takeHello(bytes, reader, session)
-    case (.refusal, .greeting) where !session.isInbound:
-      try takeRefusal(bytes, reader, session)
-    case (.leaveAcknowledged, .greeting) where session.owner == .leave:
-      joins.leaving?.noteAcknowledged(by: session.peer)
+    case (.hello, .handshake) where session.peerID == nil:
+      try handleHello(bytes, reader, session)
+    case (.refusal, .handshake) where !session.isInbound:
+      try handleRefusal(bytes, reader, session)
+    case (.leaveAcknowledged, .handshake) where session.owner == .leave:
+      joins.leaving?.recordAck(from: session.peer)
       node.streams.close(id, .finish)
       finishLeaveStream(id)
-    case (.channel, .asking) where session.purpose == .messages:
+    case (.channel, .messaging) where session.purpose == .messages:
       guard let peer = session.peer else { throw .malformed }
       let record = try ChannelRecord.read(bytes, reader)
-      messaging.take(record, from: Courier.Peer(key: peer, route: .stream), &node)
-    case (.inquiry, .asking) where session.purpose == .inquiry:
-      try takeInquiry(bytes, reader, session)
+      messaging.handle(record, from: Courier.Peer(key: peer, route: .stream), &node)
+    case (.inquiry, .messaging) where session.purpose == .inquiry:
+      try handleInquiry(bytes, reader, session)
     default:
       throw .malformed
     }
@@ -46,15 +46,15 @@ extension Engine {
     switch kind {
     case .digest:
       let confirmed = try antiEntropy.syncs[sync].handleDigest(bytes, reader, &node)
-      noteConfirmed(confirmed, by: peer)
+      recordConfirmedVersion(confirmed, by: peer)
       // Trust the stream's digest over packets, which may predate the peer losing its state.
-      queries.spreads.end(for: peer, holding: confirmed ?? 0, &node)
-      if !session.isInbound { inquiries.noteStreamAnswer(of: peer, &node) }
+      queries.replication.confirm(by: peer, version: confirmed ?? 0, &node)
+      if !session.isInbound { inquiries.recordStreamReply(from: peer, &node) }
     case .delta:
       try handleSections(bytes, reader, from: peer, on: session.id)
     case .done where bytes.isEmpty:
       antiEntropy.syncs[sync].hasReceivedDone = true
-      if antiEntropy.syncs[sync].hasProgress, session.isInbound { noteUpdate() }
+      if antiEntropy.syncs[sync].hasProgress, session.isInbound { announceUpdate() }
     default:
       throw .malformed
     }
@@ -73,22 +73,23 @@ extension Engine {
     let refusedBefore = node.metrics.stateRefused
     defer {
       if node.metrics.stateRefused > refusedBefore {
-        antiEntropy.noteRefused(bytes.count, by: sender, now: node.clock)
+        antiEntropy.recordOverLimit(bytes.count, from: sender, now: node.clock)
       }
     }
     while !reader.isAtEnd {
-      let section = try Section.reread(bytes, &reader)
-      let isNewcomer =
+      let section = try Section.readValidated(bytes, &reader)
+      let isNewMember =
         section.key == sender && !node.members.contains(section.key)
-        && antiEntropy.indexOfSync(on: id).map { antiEntropy.syncs[$0].isPeerNew } == true
-      var isNew = apply(section, bytes, by: .exchange, from: sender).hasProgress
-      if isNewcomer, node.members.contains(section.key) { pushNewcomer(section.key) }
+        && antiEntropy.indexOfSync(on: id).map { antiEntropy.syncs[$0].shouldAnnouncePeer } == true
+      var isNew = apply(section, bytes, via: .exchange, from: sender).hasProgress
+      if isNewMember, node.members.contains(section.key) { pushNewMember(section.key) }
       // Applying the section may have superseded this node, which closes all streams.
       guard let sync = antiEntropy.indexOfSync(on: id) else { continue }
       if section.state?.isSnapshot == true {
-        let othersSize = antiEntropy.stagedSize - antiEntropy.syncs[sync].stagedSize
+        let otherStagedSize = antiEntropy.stagedSize - antiEntropy.syncs[sync].stagedSize
         isNew =
-          try antiEntropy.syncs[sync].stage(section, bytes, beside: othersSize, &node) || isNew
+          try antiEntropy.syncs[sync].stage(section, bytes, othersSize: otherStagedSize, &node)
+          || isNew
       }
       guard isNew else { continue }
       antiEntropy.syncs[sync].hasProgress = true
@@ -108,14 +109,14 @@ extension Engine {
     else { return }
     node.streams.close(id, .finish)
     if antiEntropy.endSync(on: id) {
-      noteUpdate()
-      antiEntropy.noteSynced(with: MemberKey(peer))
+      announceUpdate()
+      antiEntropy.recordSync(with: MemberKey(peer))
     }
     guard let ticket = session.owner.joinTicket else { return }
-    let isHeld = node.members.contains(MemberKey(peer)) || node.hasRoom(for: peer)
+    let isAdmitted = node.members.contains(MemberKey(peer)) || node.hasCapacity(for: peer)
     joins.finish(
       ticket,
-      isHeld ? .joined(peer) : .full(memberLimit: node.configuration.memberLimit),
+      isAdmitted ? .joined(peer) : .full(memberLimit: node.configuration.memberLimit),
       &node
     )
   }

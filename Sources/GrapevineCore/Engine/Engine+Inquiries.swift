@@ -6,19 +6,19 @@ extension Engine {
 
   /// Adds a member that joined or came back to all requests that need an answer from every live
   /// member.
-  mutating func widen(to key: MemberKey, isReturning: Bool) {
+  mutating func addToPendingRequests(_ key: MemberKey, isReturning: Bool) {
     locks.add(key, isReturning: isReturning, isJoining: !joins.pending.isEmpty, &node)
-    queries.spreads.widen(to: key)
+    queries.replication.addMember(key)
   }
 
-  mutating func takeRequest(
+  mutating func handleRequest(
     _ request: Inquiry.Request,
     _ sequence: SequenceNumber,
     from peer: MemberKey,
     at source: Endpoint
   ) {
     if case .relayed(let question, let route) = request, route.target != node.key {
-      return inquiries.passOn(question, sequence, route, from: peer, at: source, &node)
+      return inquiries.forward(question, sequence, route, from: peer, at: source, &node)
     }
     node.metrics.requestsIn += 1
     node.send(answer(request, to: peer), sequence, to: source)
@@ -33,25 +33,25 @@ extension Engine {
     }
   }
 
-  mutating func takeReply(
+  mutating func handleReply(
     _ reply: Inquiry.Reply,
     _ sequence: SequenceNumber,
     from peer: MemberKey,
     at source: Endpoint
   ) {
-    if inquiries.take(reply, sequence, from: peer, at: source, &node) {
-      take(reply, sequence, from: peer)
+    if inquiries.handleReply(reply, sequence, from: peer, at: source, &node) {
+      deliverReply(reply, sequence, from: peer)
     }
   }
 
-  private mutating func take(
+  private mutating func deliverReply(
     _ reply: Inquiry.Reply,
     _ sequence: SequenceNumber,
     from peer: MemberKey
   ) {
     switch reply {
     case .version(let version):
-      queries.spreads.end(for: peer, holding: version, to: sequence, &node)
+      queries.replication.confirm(by: peer, version: version, sequence: sequence, &node)
       locks.recordSingleReply(from: peer)
     case .lock(let lock): locks.handle(lock, sequence, from: peer, &node)
     case .locks(let batch): locks.handle(batch, sequence, from: peer, &node)
@@ -59,7 +59,7 @@ extension Engine {
   }
 
   /// Handles a request on an inbound stream, or a reply on an outbound one.
-  mutating func takeInquiry(
+  mutating func handleInquiry(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
     _ session: StreamSession
@@ -69,7 +69,7 @@ extension Engine {
     if session.isInbound {
       let (sequence, request) = try Inquiry.readRequest(bytes, &reader)
       if case .relayed = request { throw .malformed }
-      guard session.receivedCount <= Inquiries.streamQuestionLimit else { throw .malformed }
+      guard session.receivedCount <= Inquiries.streamRequestLimit else { throw .malformed }
       node.metrics.requestsIn += 1
       var reply: [UInt8] = []
       Inquiry.write(answer(request, to: peer), sequence, to: &reply)
@@ -78,7 +78,7 @@ extension Engine {
     let (sequence, reply) = try Inquiry.readReply(bytes, &reader)
     node.metrics.repliesIn += 1
     if session.receivedCount == session.sentCount { node.streams.close(session.id, .finish) }
-    inquiries.noteStreamAnswer(of: peer, &node)
-    take(reply, sequence, from: peer)
+    inquiries.recordStreamReply(from: peer, &node)
+    deliverReply(reply, sequence, from: peer)
   }
 }

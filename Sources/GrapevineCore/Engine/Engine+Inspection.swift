@@ -17,7 +17,7 @@ extension Engine {
   package var hasLeft: Bool { node.phase == .left }
 
   /// Whether the node has given up its name, and no longer sends or handles anything.
-  package var isSuperseded: Bool { node.isSilent }
+  package var isSuperseded: Bool { node.isSuperseded }
 
   /// Whether the node has stopped refuting; see ``FlapDamping``.
   package var isDamped: Bool { detector.damping.isActive }
@@ -32,9 +32,9 @@ extension Engine {
   /// The number of liveness connections to observed members (`watched`) and from observers
   /// (`held`).
   package var livenessCounts: (watched: Int, held: Int) {
-    (liveness.watchedCount, liveness.heldCount)
+    (liveness.outboundCount, liveness.inboundCount)
   }
-  package var spreadCount: Int { queries.spreads.waits.count }
+  package var replicationWaitCount: Int { queries.replication.waits.count }
   /// The number of name takeovers that are being tracked.
   package var takeoverCount: Int { names.takeovers.count }
   /// The maximum number of lock packets sent at one deadline, excluding packets to relays.
@@ -47,30 +47,30 @@ extension Engine {
   package var earliestDue: Instant {
     var earliest = Instant.never
     for session in node.streams { earliest = min(earliest, session.deadline) }
-    for join in joins.pending where join.isHeld { earliest = min(earliest, join.deadline) }
-    guard !node.isSilent else { return earliest }
+    for join in joins.pending where join.isSuspended { earliest = min(earliest, join.deadline) }
+    guard !node.isSuperseded else { return earliest }
     earliest = min(earliest, heartbeats.nextDue, detector.rings.dueAt, detector.damping.dueAt)
     earliest = min(earliest, push.pending.dueAt, names.check?.retryAt ?? .never, messaging.nextDue)
     for observation in detector.observations { earliest = min(earliest, observation.dueAt) }
     for index in detector.suspicions.indices {
       earliest = min(earliest, detector.suspicions[index].dueAt)
       // Suspects beyond the batch limit wait for the next batch.
-      let askAt = detector.suspicions[index].askAt
-      let turnAt = node.clock.advanced(by: max(node.interval / 16, 1))
-      earliest = min(earliest, askAt > node.clock ? askAt : turnAt)
+      let pingAt = detector.suspicions[index].nextPingAt
+      let nextBatchAt = node.clock.advanced(by: max(node.interval / 16, 1))
+      earliest = min(earliest, pingAt > node.clock ? pingAt : nextBatchAt)
     }
     earliest = min(earliest, detector.exits.nextDue)
-    for challenge in detector.challenges.open { earliest = min(earliest, challenge.dueAt) }
-    for spread in queries.spreads.waits { earliest = min(earliest, spread.dueAt) }
-    for reach in queries.reaches.attempts { earliest = min(earliest, reach.deadline) }
+    for challenge in detector.challenges.pending { earliest = min(earliest, challenge.dueAt) }
+    for wait in queries.replication.waits { earliest = min(earliest, wait.dueAt) }
+    for reach in queries.reachability.checks { earliest = min(earliest, reach.deadline) }
     for takeover in names.takeovers { earliest = min(earliest, takeover.dueAt) }
     earliest = min(earliest, locks.earliestTimer)
     return node.phase == .active ? min(earliest, state.nextDue) : earliest
   }
 
   /// The pending waits for replication, with their target versions.
-  package var openSpreads: [(ticket: SpreadTicket, version: Version)] {
-    queries.spreads.waits.map { ($0.ticket, $0.version) }
+  package var pendingReplicationWaits: [(ticket: ReplicationTicket, version: Version)] {
+    queries.replication.waits.map { ($0.ticket, $0.version) }
   }
 
   /// The open suspicions, sorted by member key.
@@ -79,7 +79,7 @@ extension Engine {
   }
 
   /// Whether a relayed request is still stored after its timeout.
-  package var hasStaleRelay: Bool { inquiries.relays.contains { $0.endsAt <= node.clock } }
+  package var hasStaleRelay: Bool { inquiries.relays.contains { $0.expiresAt <= node.clock } }
 
   /// Returns whether this node itself suspects a member that has not refuted the suspicion yet.
   package func suspects(_ key: MemberKey) -> Bool {
@@ -93,7 +93,7 @@ extension Engine {
 
   /// Returns whether an instance's replica has everything that the owner had at that version, or
   /// nil if the instance is unknown.
-  package func isWhole(_ key: MemberKey) -> Bool? {
+  package func isReplicaComplete(_ key: MemberKey) -> Bool? {
     node.members.slot(of: key).map {
       node.members.state($0).version >= node.members.state($0).horizon
     }
@@ -124,17 +124,17 @@ extension Engine {
   }
 
   /// The engine's current resource usage.
-  package var holdings: Holdings {
-    Holdings(
+  package var resourceUsage: ResourceUsage {
+    ResourceUsage(
       members: node.members.count,
-      buried: node.tombstones.count,
+      memberTombstones: node.tombstones.count,
       streams: node.streams.count,
-      streamBytes: node.streams.heldSize + node.streams.unsentSize,
+      streamBytes: node.streams.bufferedSize + node.streams.unsentSize,
       stagedBytes: antiEntropy.stagedSize,
       packets: node.outbox.packets.count,
-      questions: inquiries.relays.count + detector.challenges.open.count
-        + queries.spreads.waits.count
-        + queries.reaches.attempts.count + names.takeovers.count,
+      pendingRequests: inquiries.relays.count + detector.challenges.pending.count
+        + queries.replication.waits.count
+        + queries.reachability.checks.count + names.takeovers.count,
       exchanges: antiEntropy.exchanges.count + antiEntropy.pulls.count
     )
   }
@@ -142,7 +142,7 @@ extension Engine {
   /// Returns whether another member could confirm a suspicion of `suspected`.
   ///
   /// Such a member is a live, unsuspected peer that was heard from at or after `time`.
-  package func hasOtherJudge(than suspected: MemberKey, heardSince time: Instant) -> Bool {
+  package func hasHealthyPeer(besides suspected: MemberKey, heardSince time: Instant) -> Bool {
     (0..<node.members.count).contains { slot in
       let key = node.members.key(inSlot: slot)
       return key != node.key && key != suspected && node.members.isLive(slot)
@@ -161,9 +161,9 @@ extension Engine {
 }
 
 /// The resources that an engine is using, by kind.
-package struct Holdings: Sendable, Hashable {
+package struct ResourceUsage: Sendable, Hashable {
   package var members: Int
-  package var buried: Int
+  package var memberTombstones: Int
   package var streams: Int
   /// The bytes of partly received messages and of unsent data.
   package var streamBytes: Int
@@ -173,7 +173,7 @@ package struct Holdings: Sendable, Hashable {
   package var packets: Int
   /// The number of relayed requests, challenges, replication waits, reachability checks and
   /// takeovers.
-  package var questions: Int
+  package var pendingRequests: Int
   /// The number of tracked exchanges and pulls.
   package var exchanges: Int
 }

@@ -26,7 +26,7 @@ extension Engine: SelfVerifying {
     }
     try verifyObservations(of: configuration)
     try verifySuspicions()
-    try verifyQuestions(of: configuration)
+    try verifyPendingRequests(of: configuration)
     try verifyDissemination(of: configuration)
     try locks.verifyInvariants()
   }
@@ -45,7 +45,7 @@ extension Engine: SelfVerifying {
   package func verifyLimits(of configuration: GossipConfiguration) throws(BrokenInvariant) {
     try require(node.members.count <= configuration.memberLimit, "\(node.members.count) members")
     try require(
-      node.tombstones.count <= configuration.graveLimit,
+      node.tombstones.count <= configuration.memberTombstoneLimit,
       "\(node.tombstones.count) member tombstones"
     )
     // Allow slack: the last update may use more memory than its size, for example by growing a key
@@ -74,32 +74,32 @@ extension Engine: SelfVerifying {
       "\(detector.suspicions.count) suspected members"
     )
     try require(
-      detector.challenges.open.count <= configuration.verificationLimit,
-      "\(detector.challenges.open.count) checks of reports that a member is down"
+      detector.challenges.pending.count <= configuration.verificationLimit,
+      "\(detector.challenges.pending.count) checks of reports that a member is down"
     )
     try require(
       inquiries.relays.count <= configuration.relayLimit,
       "\(inquiries.relays.count) indirect probes for others"
     )
     try require(
-      queries.spreads.waits.count <= configuration.spreadLimit,
-      "\(queries.spreads.waits.count) waits for replication"
+      queries.replication.waits.count <= configuration.replicationWaitLimit,
+      "\(queries.replication.waits.count) waits for replication"
     )
-    try require(inquiries.detourCount < node.members.count, "\(inquiries.detourCount) detours")
+    try require(inquiries.routeCount < node.members.count, "\(inquiries.routeCount) detours")
     try require(
-      queries.reaches.attempts.count <= reachLimit,
-      "\(queries.reaches.attempts.count) attempts to reach"
+      queries.reachability.checks.count <= reachabilityCheckLimit,
+      "\(queries.reachability.checks.count) attempts to reach"
     )
     try require(names.takeovers.count <= Takeover.limit, "\(names.takeovers.count) checks of names")
     try require(push.count <= configuration.pushLimit, "\(push.count) pushes")
     // This node's own status may exceed the limit by one.
     try require(
       push.pending.statuses.count <= PendingPush.limit + 1
-        && push.pending.newcomers.count <= PendingPush.limit,
-      "\(push.pending.statuses.count) and \(push.pending.newcomers.count) pending updates"
+        && push.pending.newMembers.count <= PendingPush.limit,
+      "\(push.pending.statuses.count) and \(push.pending.newMembers.count) pending updates"
     )
     try require(
-      max(locks.memory.count, locks.rivals.lockCount) <= configuration.lockMemoryLimit,
+      max(locks.memory.count, locks.possibleHolders.lockCount) <= configuration.lockMemoryLimit,
       "\(locks.memory.count) lock promises"
     )
     try messaging.verifyLimits(configuration.messages)
@@ -110,9 +110,9 @@ extension Engine: SelfVerifying {
   /// Checks that owners that remove their own ack entries don't leak any.
   private func verifyAcks() throws(BrokenInvariant) {
     let awaited: [(AckTable.Owner, Int)] = [
-      (.challenge, detector.challenges.open.count), (.relay, inquiries.relays.count),
-      (.reach, queries.reaches.attempts.count),
-      (.takeover, names.takeovers.count { $0.stage == .asking }),
+      (.challenge, detector.challenges.pending.count), (.relay, inquiries.relays.count),
+      (.reach, queries.reachability.checks.count),
+      (.takeover, names.takeovers.count { $0.stage == .probing }),
     ]
     for (owner, count) in awaited {
       try require(node.acks.count(of: owner) == count, "\(count) pings of \(owner) await no ack")
@@ -133,7 +133,7 @@ extension Engine: SelfVerifying {
     )
     // One name check and the leave notifications may exceed the limit.
     try require(
-      node.streams.outboundCount <= configuration.outboundStreamLimit + Leaving.askedLimit + 1,
+      node.streams.outboundCount <= configuration.outboundStreamLimit + Leaving.notifyLimit + 1,
       "\(node.streams.outboundCount) outbound streams"
     )
     let checkCount = node.streams.count { $0.owner == .exitCheck }
@@ -155,20 +155,23 @@ extension Engine: SelfVerifying {
       )
       try require(observation.key != node.key, "the node observes itself")
       try require(
-        observation.rhythm.window.count <= configuration.arrivalWindow,
+        observation.schedule.window.count <= configuration.arrivalWindow,
         "a window is too long"
       )
       try require(
-        (1...Observation.cautionLimit).contains(observation.caution),
-        "a caution of \(observation.caution)"
+        (1...Observation.flapPenaltyLimit).contains(observation.flapPenalty),
+        "a caution of \(observation.flapPenalty)"
       )
       try require(
-        !observation.isSuspected || observation.verification == nil,
+        !observation.isSuspected || observation.probe == nil,
         "a suspected member is still being probed"
       )
     }
-    let verified = detector.observations.count { $0.verification != nil }
-    try require(verified <= configuration.verificationLimit, "\(verified) members are being probed")
+    let probeCount = detector.observations.count { $0.probe != nil }
+    try require(
+      probeCount <= configuration.verificationLimit,
+      "\(probeCount) members are being probed"
+    )
     if let observers = detector.rings.observers {
       try require(observers.count <= configuration.observerCount, "\(observers.count) observers")
       try require(Set(observers).count == observers.count, "an observer is listed twice")
@@ -197,18 +200,18 @@ extension Engine: SelfVerifying {
         throw BrokenInvariant("an unknown member is suspected")
       }
       let status = node.members.status(slot)
-      try require(status.verdict == .alive, "a member is suspected that is down or has left")
+      try require(status.state == .alive, "a member is suspected that is down or has left")
       try require(!status.suspectedBy.isEmpty, "a suspicion has no observer")
       try require(
         status.incarnation == suspicion.incarnation,
         "a refuted suspicion is still open"
       )
       try require(
-        (suspicion.secondAt != nil) == (status.suspectedBy.count > 1),
+        (suspicion.secondSuspectedAt != nil) == (status.suspectedBy.count > 1),
         "a second suspecting observer and its time do not match"
       )
       try require(suspicion.dueAt < .never, "a suspicion is never due")
-      try require(detector.suspicions.askAt < .never, "a suspected member is never asked")
+      try require(detector.suspicions.nextPingAt < .never, "a suspected member is never asked")
     }
     let suspected = (0..<node.members.count).count {
       node.members.isLive($0) && node.members.isSuspected($0)
@@ -220,23 +223,23 @@ extension Engine: SelfVerifying {
     try require(!node.members.isSuspected(node.slot), "the node has not refuted a suspicion")
   }
 
-  private func verifyQuestions(
+  private func verifyPendingRequests(
     of configuration: GossipConfiguration
   ) throws(BrokenInvariant) {
     try require(
-      Set(detector.challenges.open.map(\.key)).count == detector.challenges.open.count,
+      Set(detector.challenges.pending.map(\.key)).count == detector.challenges.pending.count,
       "a report that a member is down is checked twice"
     )
-    for challenge in detector.challenges.open {
+    for challenge in detector.challenges.pending {
       try require(
-        challenge.claim.status.verdict == .down,
+        challenge.claim.status.state == .down,
         "a report is checked that does not say down"
       )
     }
-    for spread in queries.spreads.waits {
-      try require(!spread.waiting.isEmpty, "a wait for replication has no members left")
+    for wait in queries.replication.waits {
+      try require(!wait.unconfirmed.isEmpty, "a wait for replication has no members left")
       try require(
-        spread.cursor < spread.waiting.count,
+        wait.cursor < wait.unconfirmed.count,
         "a wait for replication has asked past its last member"
       )
     }
@@ -250,10 +253,10 @@ extension Engine: SelfVerifying {
       "an update is pending twice"
     )
     try require(
-      Set(push.pending.newcomers).count == push.pending.newcomers.count,
+      Set(push.pending.newMembers).count == push.pending.newMembers.count,
       "an update is pending twice"
     )
-    guard !node.isSilent else { return }
+    guard !node.isSuperseded else { return }
     try require(
       push.pending.isEmpty == (push.pending.dueAt == .never),
       "pending updates and their deadline do not match"

@@ -6,19 +6,19 @@ extension Engine {
   package mutating func leave(now: Instant) {
     tick(now)
     guard node.phase == .active else {
-      node.tell(.leaveFinished(asked: [], acknowledged: []))
+      node.emit(.leaveFinished(asked: [], acknowledged: []))
       return
     }
-    locks.giveUp(&node)
+    locks.shutDown(&node)
     node.phase = .left
     let time = PastInstant(node.clock)
     node.members.update(node.slot) {
-      $0.status.verdict = .left
-      $0.verdictSince = time
+      $0.status.state = .left
+      $0.departedAt = time
     }
     detector.rings.invalidate(&node)
     liveness.abortAll(&node)
-    joins.endAll(.closed, &node)
+    joins.failAll(.closed, &node)
     node.streams.abortAll(where: \.isUnansweredJoin)
     joins.leaving = Leaving()
     pushStatus(of: node.key)
@@ -26,7 +26,7 @@ extension Engine {
   }
 
   mutating func finishLeaveStream(_ id: StreamID) {
-    if joins.leaving?.noteEnded(id) == true { advanceLeave() }
+    if joins.leaving?.handleStreamClosed(id) == true { advanceLeave() }
   }
 
   /// Notifies more members if necessary, and ends the leave once it is finished.

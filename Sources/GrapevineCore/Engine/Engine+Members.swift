@@ -2,7 +2,7 @@
 // instance.
 extension Engine {
   /// How a section reached this node.
-  enum Path: Sendable {
+  enum SectionOrigin: Sendable {
     /// Without delay: in a push, or directly from the member.
     case push
     /// Through anti-entropy: from any member, and possibly outdated.
@@ -11,7 +11,7 @@ extension Engine {
     case challenge
   }
 
-  struct Applied: Sendable {
+  struct ApplyResult: Sendable {
     /// Whether the section contained anything new.
     var hasProgress = false
     /// Whether the sender has more of the member's state than this node does.
@@ -24,35 +24,38 @@ extension Engine {
   mutating func apply(
     _ section: Section,
     _ bytes: Span<UInt8>,
-    by path: Path,
+    via origin: SectionOrigin,
     from sender: MemberKey?
-  ) -> Applied {
-    guard let (slot, isNew) = takeMember(section, bytes, from: sender) else {
-      return Applied(isBehind: node.isUnknown(section), hasTombstone: node.hasTombstone(section))
+  ) -> ApplyResult {
+    guard let (slot, isNew) = findOrAdmitMember(section, bytes, from: sender) else {
+      return ApplyResult(
+        isBehind: node.refersToUnknownMember(section),
+        hasTombstone: node.contradictsTombstone(section)
+      )
     }
-    var applied = Applied(hasProgress: isNew)
+    var result = ApplyResult(hasProgress: isNew)
     if !isNew, let claim = section.claim {
-      applied.hasProgress = merge(claim, slot, by: path)
+      result.hasProgress = merge(claim, slot, via: origin)
     }
     if let state = section.state, !state.isSnapshot,
       let (isNew, isBehind) = node.apply(state, bytes, to: slot)
     {
-      applied.hasProgress = applied.hasProgress || isNew
-      applied.isBehind = isBehind
+      result.hasProgress = result.hasProgress || isNew
+      result.isBehind = isBehind
     }
-    return applied
+    return result
   }
 
   /// Returns the slot of the section's member, adding the member if it is new.
   ///
   /// Returns nil if the section is about this node or is rejected.
-  private mutating func takeMember(
+  private mutating func findOrAdmitMember(
     _ section: Section,
     _ bytes: Span<UInt8>,
     from sender: MemberKey?
   ) -> (slot: Int, isNew: Bool)? {
     guard section.key != node.key else {
-      takeUpdateOfSelf(section)
+      handleUpdateAboutSelf(section)
       return nil
     }
     var id: MemberID?
@@ -76,7 +79,7 @@ extension Engine {
       node.metrics.drops[.gap] += 1
       return nil
     }
-    return admit(id, section.key, claim, isOwnWord: sender == section.key).map { ($0, true) }
+    return admit(id, section.key, claim, isFirstHand: sender == section.key).map { ($0, true) }
   }
 
   /// Adds a member and returns its slot, or nil if the member is rejected.
@@ -87,77 +90,77 @@ extension Engine {
     _ id: MemberID,
     _ key: MemberKey,
     _ claim: Section.Claim,
-    isOwnWord: Bool
+    isFirstHand: Bool
   ) -> Int? {
-    if let tombstone = node.tombstones.find(key), !PlantedFault.forgetGraves.isPlanted {
+    if let tombstone = node.tombstones.find(key), !Mutation.ignoreMemberTombstones.isEnabled {
       guard !tombstone.isReplaced, claim.status.incarnation > tombstone.status.incarnation else {
         node.metrics.drops[.stale] += 1
         node.metrics.gravesHit += 1
         return nil
       }
     }
-    var lifetime: UInt64 { node.configuration.memberExpiry.wholeNanoseconds / 1_000_000 }
-    guard claim.status.verdict == .alive || claim.age < lifetime else {
+    var expiryMilliseconds: UInt64 { node.configuration.memberExpiry.wholeNanoseconds / 1_000_000 }
+    guard claim.status.state == .alive || claim.age < expiryMilliseconds else {
       node.metrics.drops[.stale] += 1
       return nil
     }
     var replaced: MemberRecord?
     if let holder = node.members.key(named: id.name), let slot = node.members.slot(of: holder) {
       let isLater = id.generation > node.members.id(inSlot: slot).generation
-      guard isLater || PlantedFault.acceptOlderGeneration.isPlanted else {
+      guard isLater || Mutation.acceptOlderGeneration.isEnabled else {
         node.metrics.drops[.stale] += 1
         return nil
       }
       guard holder != node.key else {
-        if claim.status.verdict == .alive {
-          check(rival: id, at: claim.endpoint, isHeldByOthers: !isOwnWord)
-        } else if node.phase == .active, names.mayRaise {
+        if claim.status.state == .alive {
+          beginNameCheck(of: id, at: claim.endpoint, isKnownToPeers: !isFirstHand)
+        } else if node.phase == .active, names.canRaiseGeneration {
           // A later instance with this name has ended, but some members still remember it.
           raiseGeneration(above: id.generation)
         }
         return nil
       }
-      guard !isOwnWord || !node.members.isLive(slot) || names.isVacant(slot, &node) else {
+      guard !isFirstHand || !node.members.isLive(slot) || names.isVacant(slot, &node) else {
         return nil
       }
       replaced = node.members.remove(holder)
-    } else if !node.hasRoom(for: id) {
-      node.noteMemberRefused(id)
+    } else if !node.hasCapacity(for: id) {
+      node.recordMemberRefused(id)
       return nil
     }
     node.tombstones.remove(key)
     node.add(id, key, claim, replacing: replaced)
-    detector.noteRingChange(by: key, &node)
+    detector.handleRingChange(by: key, &node)
     if let replaced {
-      detector.noteRingChange(by: replaced.key, &node)
+      detector.handleRingChange(by: replaced.key, &node)
       forgetMember(replaced.key)
     }
     let slot = node.members.count - 1
-    handleStatus(slot, key, before: nil)
+    handleStatusChange(slot, key, before: nil)
     return slot
   }
 
   /// Merges a status claim about a known member, and returns whether anything was new.
   ///
   /// A report that the member is down is challenged first if this node has no evidence for it.
-  mutating func merge(_ claim: Section.Claim, _ slot: Int, by path: Path) -> Bool {
-    if path != .challenge,
-      let isNew = detector.challenge(claim, slot, isPushed: path == .push, &node)
+  mutating func merge(_ claim: Section.Claim, _ slot: Int, via origin: SectionOrigin) -> Bool {
+    if origin != .challenge,
+      let isNew = detector.challenge(claim, slot, isPushed: origin == .push, &node)
     {
       return isNew
     }
     guard let before = node.merge(claim, slot) else { return false }
     let key = node.members.key(inSlot: slot)
-    handleStatus(slot, key, before: before)
+    handleStatusChange(slot, key, before: before)
     return true
   }
 
   /// Notifies the other parts of a member's new status; `before` is nil for a new member.
-  private mutating func handleStatus(_ slot: Int, _ key: MemberKey, before: MemberStatus?) {
-    detector.note(slot, before: before, &node)
-    messaging.noteMembersChanged(at: node.clock)
-    if node.members.isLive(slot), before?.verdict != .alive {
-      widen(to: key, isReturning: before != nil)
+  private mutating func handleStatusChange(_ slot: Int, _ key: MemberKey, before: MemberStatus?) {
+    detector.handleStatusChange(slot, before: before, &node)
+    messaging.membersDidChange(at: node.clock)
+    if node.members.isLive(slot), before?.state != .alive {
+      addToPendingRequests(key, isReturning: before != nil)
     } else if !node.members.isLive(slot) {
       locks.handleDeparture(&node)
     }

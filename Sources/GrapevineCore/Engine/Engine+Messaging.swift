@@ -53,6 +53,6 @@ extension Engine {
   ///
   /// If not, ``MessageEvent/progress`` signals when to check again.
   package mutating func hasDeliveredMessages() -> Bool {
-    node.isSilent || messaging.isDelivered(&node)
+    node.isSuperseded || messaging.isDelivered(&node)
   }
 }

@@ -12,9 +12,9 @@ extension Engine {
   }
 
   /// The faults that a simulation injects; empty in production.
-  package var quirks: Quirks {
-    get { node.quirks }
-    set { node.quirks = newValue }
+  package var injectedFaults: InjectedFaults {
+    get { node.injectedFaults }
+    set { node.injectedFaults = newValue }
   }
 }
 
@@ -73,15 +73,15 @@ extension Engine {
     guard let key = node.members.key(named: name), let slot = node.members.slot(of: key) else {
       return nil
     }
-    return view(slot, now: now, withEntries: true)
+    return makeMember(slot, now: now, withEntries: true)
   }
 
   package func localMember(now: Instant) -> Member {
-    view(node.slot, now: now, withEntries: true)
+    makeMember(node.slot, now: now, withEntries: true)
   }
 
   package func localSummary(now: Instant) -> Member {
-    view(node.slot, now: now, withEntries: false)
+    makeMember(node.slot, now: now, withEntries: false)
   }
 
   /// Returns a member's entry for a key in O(1), or nil if it is missing or deleted.
@@ -118,7 +118,7 @@ extension Engine {
   }
 
   /// Returns the known observers that suspect a member, or suspected it when it was declared down.
-  package func suspectedBy(of name: String) -> [MemberID] {
+  package func suspectingObservers(of name: String) -> [MemberID] {
     guard let key = node.members.key(named: name), let slot = node.members.slot(of: key) else {
       return []
     }
@@ -128,14 +128,14 @@ extension Engine {
   }
 
   private func sortedMembers(now: Instant, withEntries: Bool) -> [Member] {
-    var places = (0..<node.members.count).map {
+    var order = (0..<node.members.count).map {
       (name: NamePrefix(node.members.id(inSlot: $0).name), slot: $0)
     }
-    places.sort {
+    order.sort {
       $0.name == $1.name
         ? node.members.id(inSlot: $0.slot) < node.members.id(inSlot: $1.slot) : $0.name < $1.name
     }
-    return places.map { view($0.slot, now: now, withEntries: withEntries) }
+    return order.map { makeMember($0.slot, now: now, withEntries: withEntries) }
   }
 
   /// The maximum length of a decimal weight that is parsed, in bytes.
@@ -156,20 +156,20 @@ extension Engine {
     return MemberSealing(text: entry.entry.text)
   }
 
-  func view(_ slot: Int, now: Instant, withEntries: Bool) -> Member {
+  func makeMember(_ slot: Int, now: Instant, withEntries: Bool) -> Member {
     let record = node.members[slot]
-    let elapsed = Int64(clamping: max(now, node.clock).since(record.verdictSince))
-    let rest = node.configuration.memberExpiry - .nanoseconds(elapsed)
+    let elapsed = Int64(clamping: max(now, node.clock).since(record.departedAt))
+    let remaining = node.configuration.memberExpiry - .nanoseconds(elapsed)
     return Member(
       id: record.id,
       address: record.endpoint,
       version: record.state.version,
-      hasLeft: record.status.verdict == .left,
+      hasLeft: record.status.state == .left,
       isLeaving: record.isLive && record.state.find(ReservedKeys.leaving)?.isDeleted == false,
-      isDown: record.status.verdict == .down,
+      isDown: record.status.state == .down,
       weight: weight(of: record.state),
       sealing: sealing(of: record.state),
-      expiry: record.isLive ? nil : max(.zero, rest),
+      expiry: record.isLive ? nil : max(.zero, remaining),
       isSelf: record.key == node.key,
       content: withEntries ? MemberEntries(record.state) : MemberEntries([])
     )

@@ -5,7 +5,7 @@ extension Engine {
   /// - Complexity: O(members × log members + entries of this node that some peer lacks).
   package func report(now: Instant) -> EngineReport {
     let own = node.members[node.slot]
-    let backlog = Backlog(own.state, after: leastConfirmed)
+    let backlog = Backlog(own.state, after: lowestConfirmedVersion)
     var peers: [PeerReport] = []
     peers.reserveCapacity(node.members.count)
     for slot in 0..<node.members.count where node.members.key(inSlot: slot) != node.key {
@@ -23,16 +23,16 @@ extension Engine {
       peers: peers.sorted { $0.id < $1.id },
       heldLockCount: locks.claims.count { $0.value.isHeld },
       detections: node.outbox.detections,
-      livenessConnectionCount: liveness.watchedCount,
+      livenessConnectionCount: liveness.outboundCount,
       metrics: node.metrics
     )
   }
 
-  private var leastConfirmed: Version {
+  private var lowestConfirmedVersion: Version {
     var least = Version.max
     for slot in 0..<node.members.count
     where node.members.key(inSlot: slot) != node.key && node.members.isLive(slot) {
-      least = min(least, node.members[slot].confirmed)
+      least = min(least, node.members[slot].confirmedVersion)
     }
     return least
   }
@@ -40,28 +40,29 @@ extension Engine {
   private func report(on slot: Int, _ backlog: Backlog, now: Instant) -> PeerReport {
     let record = node.members[slot]
     let observation = record.isLive ? detector.observations.index(of: record.key) : nil
-    let rhythm = observation.map { detector.observations[$0] }.flatMap {
-      $0.isSample ? nil : $0.rhythm
+    let schedule = observation.map { detector.observations[$0] }.flatMap {
+      $0.isSample ? nil : $0.schedule
     }
     let silence = record.heardAt == .zero ? nil : now.since(record.heardAt)
     let lag =
-      record.announced > record.state.version ? record.announced - record.state.version : 0
-    let lacks = record.isLive && record.confirmed < backlog.version
+      record.announcedVersion > record.state.version
+      ? record.announcedVersion - record.state.version : 0
+    let isBehind = record.isLive && record.confirmedVersion < backlog.version
     return PeerReport(
       id: record.id,
       address: record.endpoint,
       isLive: record.isLive,
       isAccused: record.isLive && node.members.isSuspected(slot),
       phi: observation.flatMap { index in
-        rhythm?.phi(heardAt: detector.observations[index].heardAt, now: now)
+        schedule?.phi(heardAt: detector.observations[index].heardAt, now: now)
       },
-      missedHeartbeats: rhythm?.window.missedCount,
+      missedHeartbeats: schedule?.window.missedCount,
       silence: silence.map { .nanoseconds(Int64(clamping: $0)) },
       roundTrip: record.roundTrip == 0 ? nil : .microseconds(Int64(record.roundTrip)),
       version: record.state.version,
       versionLag: record.isLive ? lag : 0,
-      unconfirmedVersions: lacks ? backlog.version - record.confirmed : 0,
-      unconfirmedBytes: lacks ? backlog.size(after: record.confirmed) : 0,
+      unconfirmedVersions: isBehind ? backlog.version - record.confirmedVersion : 0,
+      unconfirmedBytes: isBehind ? backlog.size(after: record.confirmedVersion) : 0,
       stateSize: record.state.footprint,
       flaps: Int(record.flapCount)
     )
@@ -71,7 +72,7 @@ extension Engine {
     var counts = MemberCounts()
     for slot in 0..<node.members.count {
       let record = node.members[slot]
-      switch record.status.verdict {
+      switch record.status.state {
       case .down: counts.down += 1
       case .left: counts.left += 1
       case .alive:
@@ -114,10 +115,10 @@ private struct Backlog {
   /// Suffix sums: the size of each entry plus all later entries.
   private var sizes: [Int] = []
 
-  init(_ state: VersionedState, after least: Version) {
+  init(_ state: VersionedState, after base: Version) {
     version = state.version
-    guard least < version else { return }
-    state.forEach(after: least) { entry in
+    guard base < version else { return }
+    state.forEach(after: base) { entry in
       versions.append(entry.version)
       sizes.append(entry.size)
       return true

@@ -72,16 +72,16 @@ extension Engine {
   /// The address is remembered as a seed.
   package mutating func join(_ target: Endpoint, now: Instant) -> JoinTicket {
     tick(now)
-    let ticket = JoinTicket(rawValue: node.outbox.takeTicket())
+    let ticket = JoinTicket(rawValue: node.outbox.nextTicket())
     switch node.phase {
     case .left:
-      node.tell(.joinFinished(ticket, .failed(.closed)))
-    case .superseded(let rival):
-      node.tell(.joinFinished(ticket, .failed(.nameTaken(by: rival, at: target))))
+      node.emit(.joinFinished(ticket, .failed(.closed)))
+    case .superseded(let competitor):
+      node.emit(.joinFinished(ticket, .failed(.nameTaken(by: competitor, at: target))))
     case .active where target == node.endpoint:
-      node.tell(.joinFinished(ticket, .isSelf))
+      node.emit(.joinFinished(ticket, .isSelf))
     case .active where joins.pending.count >= node.configuration.joinLimit:
-      node.tell(.joinFinished(ticket, .failed(.busy)))
+      node.emit(.joinFinished(ticket, .failed(.busy)))
     case .active:
       addSeeds([target], now: now)
       joins.begin(ticket, target, &node)
@@ -123,11 +123,11 @@ extension Engine {
   /// Returns whether the node holds a lock at `now`, accounting for a pause that the engine has not
   /// processed yet.
   package func holds(_ id: LockID, epoch: LockEpoch, now: Instant) -> Bool {
-    lockEpoch(of: id) == epoch && locks.survives(now.since(heartbeats.roundAt), node)
+    lockEpoch(of: id) == epoch && locks.survivesPause(now.since(heartbeats.nextRoundAt), node)
   }
 
   /// Returns whether the node's `lockGrace` period is over.
-  package func mayTakeLocks(now: Instant) -> Bool { now >= locks.allowedAt }
+  package func canAcquireLocks(now: Instant) -> Bool { now >= locks.graceEndsAt }
 
   /// Returns whether the node holds or is acquiring a lock.
   package func isClaiming(_ id: LockID) -> Bool { locks.claims[id] != nil }
@@ -136,24 +136,24 @@ extension Engine {
   /// `deadline`.
   ///
   /// An event reports the outcome.
-  package mutating func spread(
+  package mutating func beginReplicationWait(
     upTo version: Version,
     deadline: Instant,
     now: Instant
-  ) -> SpreadTicket {
+  ) -> ReplicationTicket {
     tick(now)
-    return queries.spreads.begin(version, deadline: deadline, &node)
+    return queries.replication.begin(version, deadline: deadline, &node)
   }
 
   /// Whether the number of pending waits has reached `replicationWaitLimit`.
-  package var isSpreadRefused: Bool {
-    queries.spreads.waits.count >= node.configuration.spreadLimit
+  package var isAtReplicationWaitLimit: Bool {
+    queries.replication.waits.count >= node.configuration.replicationWaitLimit
   }
 
   /// Cancels a wait for replication; no event follows.
-  package mutating func cancelSpread(_ ticket: SpreadTicket, now: Instant) {
+  package mutating func cancelReplicationWait(_ ticket: ReplicationTicket, now: Instant) {
     tick(now)
-    queries.spreads.cancel(ticket)
+    queries.replication.cancel(ticket)
   }
 
   /// Checks whether a member is reachable by packet, by stream and through relays.
@@ -161,20 +161,20 @@ extension Engine {
   /// An event reports the outcome once all paths have answered, or at `deadline`. Returns nil if
   /// this node is not active, the member is unknown or is this node, or too many checks or streams
   /// are in progress.
-  package mutating func reach(
+  package mutating func checkReachability(
     _ name: String,
     deadline: Instant,
     now: Instant
-  ) -> ReachTicket? {
+  ) -> ReachabilityTicket? {
     tick(now)
-    return queries.reaches.begin(name, deadline: deadline, &node)
+    return queries.reachability.begin(name, deadline: deadline, &node)
   }
 
   /// Cancels a reachability check; no event follows.
-  package mutating func cancelReach(_ ticket: ReachTicket, now: Instant) {
+  package mutating func cancelReachabilityCheck(_ ticket: ReachabilityTicket, now: Instant) {
     tick(now)
-    queries.reaches.cancel(ticket, &node)
+    queries.reachability.cancel(ticket, &node)
   }
 
-  package var reachLimit: Int { node.configuration.reachLimit }
+  package var reachabilityCheckLimit: Int { node.configuration.reachabilityCheckLimit }
 }

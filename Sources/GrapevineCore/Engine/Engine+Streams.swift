@@ -4,12 +4,12 @@ extension Engine {
   package mutating func streamAccepted(from source: Endpoint, now: Instant) -> StreamID {
     tick(now)
     node.metrics.streamsIn += 1
-    guard !node.isSilent else { return node.streams.turnAway(as: nil) }
+    guard !node.isSuperseded else { return node.streams.reject(reason: nil) }
     guard node.streams.inboundCount < node.configuration.inboundStreamLimit,
-      !node.quirks.act(at: .busyListener)
+      !node.injectedFaults.fires(at: .busyListener)
     else {
       node.metrics.streamsRefused += 1
-      return node.streams.turnAway(as: .busy)
+      return node.streams.reject(reason: .busy)
     }
     return node.streams.add(.sync, with: source, for: .peer, now: node.clock)
   }
@@ -18,10 +18,10 @@ extension Engine {
   package mutating func streamOpened(_ id: StreamID, from port: UInt16 = 0, now: Instant) {
     tick(now)
     guard let session = node.streams.find(id), session.phase == .connecting else { return }
-    var greeting = hello(session.purpose)
-    if session.purpose == .liveness { greeting.appendFixed(UInt64(port), size: 2) }
-    node.streams.greet(greeting, on: id)
-    produce(id)
+    var payload = makeHello(session.purpose)
+    if session.purpose == .liveness { payload.appendFixed(UInt64(port), size: 2) }
+    node.streams.beginHandshake(payload, on: id)
+    produceOutput(id)
   }
 
   package mutating func streamReceived(_ id: StreamID, _ bytes: Span<UInt8>, now: Instant) {
@@ -37,14 +37,14 @@ extension Engine {
       node.metrics.drops[error.reason] += 1
       fail(id, .notGrapevine, .abort)
     }
-    if node.streams.recordUnfinished(on: id, now: node.clock) {
-      while let oldest = node.streams.oldestInExcess {
+    if node.streams.recordIncomplete(on: id, now: node.clock) {
+      while let oldest = node.streams.evictionCandidate {
         node.metrics.drops[.limit] += 1
         fail(oldest, .interrupted, .abort)
       }
     }
-    produce(id)
-    resumeHeldBack()
+    produceOutput(id)
+    resumeThrottledStreams()
   }
 
   /// Records that the socket accepted `count` of the queued bytes.
@@ -52,72 +52,74 @@ extension Engine {
     tick(now)
     guard node.streams.isOpen(id) else { return }
     node.streams.recordWritten(count, on: id, now: node.clock)
-    produce(id)
-    resumeHeldBack()
+    produceOutput(id)
+    resumeThrottledStreams()
   }
 
   package mutating func streamClosed(_ id: StreamID, _ closure: StreamClosure, now: Instant) {
     tick(now)
-    defer { resumeHeldBack() }
-    guard let session = node.streams.find(id) else { return handleEnd(closure, ofKept: id) }
+    defer { resumeThrottledStreams() }
+    guard let session = node.streams.find(id) else { return handleLivenessClose(closure, on: id) }
     guard session.isInbound, session.purpose != .sync || hasReceivedDone(id) else {
-      return fail(id, JoinFailure(closure), .reported)
+      return fail(id, JoinFailure(closure), .alreadyClosed)
     }
-    node.streams.close(id, .reported)
+    node.streams.close(id, .alreadyClosed)
     antiEntropy.endSync(on: id)
   }
 
   // MARK: Timeouts
 
   var streamDeadline: Instant {
-    PlantedFault.neverCloseStream.isPlanted ? .never : node.streams.nextDue
+    Mutation.neverCloseStream.isEnabled ? .never : node.streams.nextDue
   }
 
   mutating func expireStreams() {
-    guard !PlantedFault.neverCloseStream.isPlanted else { return }
+    guard !Mutation.neverCloseStream.isEnabled else { return }
     for session in node.streams where node.clock >= session.deadline {
       fail(session.id, .timedOut, .abort)
     }
-    resumeHeldBack()
+    resumeThrottledStreams()
   }
 
   // MARK: Output
 
   /// Produces and flushes a stream's outgoing data, up to the queue limit.
-  mutating func produce(_ id: StreamID) {
+  mutating func produceOutput(_ id: StreamID) {
     while node.flush(id), let index = antiEntropy.indexOfSync(on: id),
       antiEntropy.syncs[index].prepareMessage(&node)
     {
       // The fault fires per message, not per frame, so that large states still get through.
-      if node.quirks.act(at: .brokenStream) { return fail(id, .interrupted, .abort) }
+      if node.injectedFaults.fires(at: .brokenStream) { return fail(id, .interrupted, .abort) }
     }
     finishSyncIfDone(id)
   }
 
-  private mutating func resumeHeldBack() {
-    for id in node.streams.heldBack { produce(id) }
+  private mutating func resumeThrottledStreams() {
+    for id in node.streams.throttled { produceOutput(id) }
   }
 
   // MARK: Outcomes
 
   /// Closes a failed stream, and notifies its owner.
-  mutating func fail(_ id: StreamID, _ failure: JoinFailure, _ end: Streams.End) {
+  mutating func fail(_ id: StreamID, _ failure: JoinFailure, _ end: Streams.CloseMode) {
     guard let session = node.streams.close(id, end) else { return }
     node.metrics.streamsFailed += 1
-    if antiEntropy.endSync(on: id) { noteUpdate() }
+    if antiEntropy.endSync(on: id) { announceUpdate() }
     switch session.owner {
     case .join(let ticket): joins.finish(ticket, .failed(failure), &node)
     case .liveness: liveness.handleFailure(failure, of: session, &node)
     case .exitCheck: detector.exits.handle(.failure(failure), of: id, &node)
     case .leave: finishLeaveStream(id)
-    case .nameCheck: handleNameCheck(failure)
+    case .nameCheck: handleNameCheckFailure(failure)
     case .takeover:
       let isConnected = session.phase != .connecting
-      answer(names.takeAnswer(by: id, .failure(failure), isConnected: isConnected, &node))
-    case .peer, .antiEntropy, .inquiries, .courier, .probe, .reach, .nobody: break
+      completeTakeover(
+        names.handleStreamResult(on: id, .failure(failure), isConnected: isConnected, &node)
+      )
+    case .peer, .antiEntropy, .inquiries, .courier, .probe, .reachability, .announcement: break
     }
     if failure == .busy, session.purpose == .sync, let peer = session.peer {
-      antiEntropy.noteBusy(peer, &node)
+      antiEntropy.recordBusy(peer, &node)
     }
   }
 
@@ -125,18 +127,19 @@ extension Engine {
   mutating func finishPing(_ session: StreamSession, by peer: MemberID, isSelf: Bool) {
     let key = MemberKey(peer)
     node.streams.close(session.id, .finish)
-    push(detector.noteAnswer(by: key, &node))
+    pushRefutation(detector.recordAnswer(from: key, &node))
     // The address is another address of this node, so it is useless as a seed.
     if isSelf { heartbeats.removeSeeds { $0 == session.endpoint } }
     switch session.owner {
-    case .reach: queries.reaches.takeAnswer(by: session.id, of: key, &node)
-    case .probe: handleProbeAnswer(on: session.id, by: key)
+    case .reachability: queries.reachability.handleStreamReply(on: session.id, from: key, &node)
+    case .probe: handleProbeAnswer(on: session.id, from: key)
     case .exitCheck: detector.exits.handle(.success(key), of: session.id, &node)
-    case .takeover where !isSelf: answer(names.takeAnswer(by: session.id, .success(key), &node))
+    case .takeover where !isSelf:
+      completeTakeover(names.handleStreamResult(on: session.id, .success(key), &node))
     case .nameCheck:
-      let isTwin = !isSelf && peer.name.hasSameBytes(as: node.id.name)
-      if isTwin { names.noteRival(peer) }
-      carryOut(names.finishCheck(isAlive: isTwin, &node))
+      let hasSameName = !isSelf && peer.name.hasSameBytes(as: node.id.name)
+      if hasSameName { names.updateCompetitor(peer) }
+      applyNameDecision(names.finishCheck(isAlive: hasSameName, &node))
     default: break
     }
   }

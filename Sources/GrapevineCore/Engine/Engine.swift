@@ -55,10 +55,10 @@ package struct Engine: Sendable {
   mutating func tick(_ now: Instant) {
     let before = node.clock
     node.clock = max(node.clock, now)
-    let lateness = node.clock.since(heartbeats.roundAt)
-    guard !node.isSilent, lateness > node.interval / 2 else { return }
-    heartbeats.makeUp(at: node.clock)
-    detector.notePause(lateness: lateness, since: before, &node)
+    let lateness = node.clock.since(heartbeats.nextRoundAt)
+    guard !node.isSuperseded, lateness > node.interval / 2 else { return }
+    heartbeats.rescheduleRound(at: node.clock)
+    detector.handlePause(lateness: lateness, since: before, &node)
     locks.handlePause(lateness: lateness, &node)
   }
 }
@@ -74,24 +74,24 @@ extension Engine {
     joins.advance(&node)
     // Any step below may free a stream that a join is waiting for.
     defer { if !joins.pending.isEmpty { joins.advance(&node) } }
-    guard !node.isSilent else { return }
+    guard !node.isSuperseded else { return }
     names.advanceCheck(&node)
-    while let answer = names.nextAnswer(&node) { self.answer(answer) }
+    while let result = names.nextTakeoverResult(&node) { self.completeTakeover(result) }
     var base = ownVersion
-    while state.expire(&node) {
+    while state.expireNextKey(&node) {
       pushOwnState(since: base)
       base = ownVersion
     }
-    if node.clock >= heartbeats.roundAt { runRound() }
-    guard !node.isSilent else { return }
-    if node.clock >= heartbeats.earlyAt {
+    if node.clock >= heartbeats.nextRoundAt { runRound() }
+    guard !node.isSuperseded else { return }
+    if node.clock >= heartbeats.nextEarlyAt {
       let observers = detector.currentObservers(&node)
-      heartbeats.beatEarly(to: observers, outlook, isFlooded: isFlooded, &node)
+      heartbeats.sendEarly(to: observers, networkHealth, isFlooded: isFlooded, &node)
     }
     detectFailures()
-    if node.clock >= push.pending.dueAt { noteUpdate(after: push.flush(outlook, &node)) }
-    ask(queries.spreads.advance(&node))
-    queries.reaches.advance(&node)
+    if node.clock >= push.pending.dueAt { announceUpdate(after: push.flush(networkHealth, &node)) }
+    ask(queries.replication.advance(&node))
+    queries.reachability.advance(&node)
     ask(locks.advance(&node))
     if node.clock >= messaging.nextDue { messaging.advance(&node) }
     advanceLeave()
@@ -104,7 +104,7 @@ extension Engine {
       let limit = node.configuration.joinStreamLimit
       deadline = min(deadline, joins.nextDue(node.streams, streamLimit: limit))
     }
-    guard !node.isSilent else { return deadline }
+    guard !node.isSuperseded else { return deadline }
     deadline = min(deadline, heartbeats.nextDue)
     deadline = min(deadline, min(names.nextDue, messaging.nextDue))
     deadline = min(deadline, min(detector.nextDue, push.pending.dueAt))
@@ -114,40 +114,40 @@ extension Engine {
   }
 
   private mutating func runRound() {
-    let lateness = node.clock.since(heartbeats.roundAt)
-    detector.health.noteTick(lateness: lateness, interval: node.interval, now: node.clock)
+    let lateness = node.clock.since(heartbeats.nextRoundAt)
+    detector.health.recordTick(lateness: lateness, interval: node.interval, now: node.clock)
     heartbeats.beginRound(&node)
     push.beginRound()
     // Acks are rare, so decay the estimate. Otherwise one slow ack would inflate timeouts forever.
     node.roundTrip -= node.roundTrip / 64
     for key in node.expireMembers() { forgetMember(key) }
-    heartbeats.noteMemberCount(node.members.count)
-    inquiries.forgetLateRelays(&node)
+    heartbeats.recordMemberCount(node.members.count)
+    inquiries.expireRelays(&node)
     node.acks.expire(interval: node.interval, now: node.clock)
     if node.phase == .left {
       let lifetime = node.configuration.memberExpiry.wholeNanoseconds
-      if node.clock.since(node.members[node.slot].verdictSince) >= lifetime {
-        fallSilent(after: node.id)
+      if node.clock.since(node.members[node.slot].departedAt) >= lifetime {
+        stopAfterLeaving(successor: node.id)
       }
-      guard !node.isSilent else { return }
+      guard !node.isSuperseded else { return }
     }
-    if state.compact(&node) { noteUpdate() }
-    names.lookForSharedAddress(inRound: heartbeats.roundCount, &node)
-    if node.phase == .active { actForNoReason() }
+    if state.compact(&node) { announceUpdate() }
+    names.scanForSharedAddress(inRound: heartbeats.roundCount, &node)
+    if node.phase == .active { injectFaults() }
     let observers = detector.currentObservers(&node)
-    let outlook = outlook
+    let network = networkHealth
     // A damped node doesn't refute, so only its heartbeats show other members that it is alive.
-    let reachesFurther = push.isFlooded(outlook, node) || detector.damping.isActive
-    heartbeats.beat(to: observers, outlook, reachesFurther: reachesFurther, &node)
+    let widensFanout = push.isFlooded(network, node) || detector.damping.isActive
+    heartbeats.sendScheduled(to: observers, network, widensFanout: widensFanout, &node)
     detector.probeRandomMember(inRound: heartbeats.roundCount, &node)
     liveness.runRound(observing: detector.observations, &node)
-    heartbeats.contactLost(&node)
-    if messaging.hasChannels { messaging.runRound(isLossy: outlook.isLossy, &node) }
+    heartbeats.attemptReconnect(&node)
+    if messaging.hasChannels { messaging.runRound(isLossy: network.isLossy, &node) }
   }
 
   /// Injects a needless refutation or a spurious suspicion; see ``InjectedFaults``.
-  private mutating func actForNoReason() {
-    if node.quirks.act(at: .needlessRefutation),
+  private mutating func injectFaults() {
+    if node.injectedFaults.fires(at: .needlessRefutation),
       node.members.status(node.slot).incarnation < .max - 1
     {
       node.members.update(node.slot) {
@@ -156,6 +156,6 @@ extension Engine {
       node.metrics.refutations += 1
       pushStatus(of: node.key)
     }
-    if let suspected = detector.suspectForNoReason(&node) { pushStatus(of: suspected) }
+    if let suspected = detector.injectSuspicion(&node) { pushStatus(of: suspected) }
   }
 }

@@ -6,7 +6,7 @@
 package struct ArrivalWindow: Sendable {
   package static let unit: UInt64 = 1_024
   /// The number of rounds of history below which the minimum deviation is doubled.
-  package static let cautiousCount = 8
+  package static let warmUpCount = 8
 
   private let limit: Int
   private let gapLimit: UInt64
@@ -36,21 +36,21 @@ package struct ArrivalWindow: Sendable {
       let old = UInt64(gaps[head])
       sum -= old
       squareSum -= old * old
-      missedCount -= Self.missed(in: old)
+      missedCount -= Self.missedHeartbeats(in: old)
       gaps[head] = UInt32(gap)
       head = (head + 1) % limit
     }
     sum += gap
     squareSum += gap * gap
-    missedCount += Self.missed(in: gap)
+    missedCount += Self.missedHeartbeats(in: gap)
   }
 
   /// Returns the gap, in nanoseconds, at which the suspicion level reaches `phi`.
   ///
   /// The mean is at least one interval. The deviation is at least a quarter of an interval, or half
   /// an interval during warm-up. Each stored gap counts as `period` rounds of warm-up.
-  package func gap(phi: Int, interval: UInt64, pace: UInt64 = 1) -> UInt64 {
-    let (mean, deviation) = distribution(pace: pace)
+  package func gap(phi: Int, interval: UInt64, period: UInt64 = 1) -> UInt64 {
+    let (mean, deviation) = distribution(period: period)
     let units = mean + deviation * PhiAccrual.deviations(phi: phi) / 1_000
     let bounded = min(units, gapLimit)
     let (product, overflow) = bounded.multipliedReportingOverflow(by: interval)
@@ -58,26 +58,27 @@ package struct ArrivalWindow: Sendable {
   }
 
   /// Returns phi for a silence of the given length.
-  package func phi(of nanoseconds: UInt64, interval: UInt64, pace: UInt64 = 1) -> Double {
-    let (mean, deviation) = distribution(pace: pace)
+  package func phi(of nanoseconds: UInt64, interval: UInt64, period: UInt64 = 1) -> Double {
+    let (mean, deviation) = distribution(period: period)
     let units = Double(nanoseconds) * Double(Self.unit) / Double(max(1, interval))
     return PhiAccrual.phi(deviations: (units - Double(mean)) / Double(deviation))
   }
 
-  private func distribution(pace: UInt64) -> (mean: UInt64, deviation: UInt64) {
+  private func distribution(period: UInt64) -> (mean: UInt64, deviation: UInt64) {
     var mean = Self.unit
-    let isCautious = count < max(2, Self.cautiousCount / Int(pace))
-    var deviation = isCautious ? Self.unit / 2 : Self.unit / 4
+    let isWarmingUp = count < max(2, Self.warmUpCount / Int(period))
+    var deviation = isWarmingUp ? Self.unit / 2 : Self.unit / 4
     if count > 0 {
-      let number = UInt64(count)
-      mean = max(mean, sum / number)
-      let variance = (squareSum * number - min(sum * sum, squareSum * number)) / (number * number)
+      let samples = UInt64(count)
+      mean = max(mean, sum / samples)
+      let variance =
+        (squareSum * samples - min(sum * sum, squareSum * samples)) / (samples * samples)
       deviation = max(deviation, UInt64(Double(variance).squareRoot()))
     }
     return (mean, deviation)
   }
 
-  private static func missed(in gap: UInt64) -> Int {
+  private static func missedHeartbeats(in gap: UInt64) -> Int {
     max(0, Int((gap + unit / 2) / unit) - 1)
   }
 }

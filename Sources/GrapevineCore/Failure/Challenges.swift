@@ -14,10 +14,10 @@ struct Challenges: Sendable {
     var dueAt: Instant
   }
 
-  private(set) var open: [Challenge] = []
+  private(set) var pending: [Challenge] = []
 
   @inline(__always)
-  var nextDue: Instant { open.reduce(.never) { min($0, $1.dueAt) } }
+  var nextDue: Instant { pending.reduce(.never) { min($0, $1.dueAt) } }
 
   /// Starts a challenge by pinging the member with the report.
   ///
@@ -29,19 +29,19 @@ struct Challenges: Sendable {
     _ node: inout LocalNode
   ) -> Bool {
     let key = node.members.key(inSlot: slot)
-    guard !open.contains(where: { $0.key == key }),
-      open.count < node.configuration.verificationLimit
+    guard !pending.contains(where: { $0.key == key }),
+      pending.count < node.configuration.verificationLimit
     else { return false }
     let end = node.clock.advanced(by: grace)
     let sequence = node.expectAck(for: .challenge)
-    open.append(
+    pending.append(
       Challenge(
         key: key,
         sequence: sequence,
         claim: claim,
         startedAt: node.clock,
         endsAt: end,
-        dueAt: Self.nextAsking(before: end, node)
+        dueAt: Self.nextRetry(before: end, node)
       )
     )
     node.metrics.challengesOut += 1
@@ -52,23 +52,27 @@ struct Challenges: Sendable {
   /// Returns whether an ack answers a pending challenge, in which case the member may confirm that
   /// it is down.
   func expects(_ sequence: SequenceNumber, from key: MemberKey) -> Bool {
-    open.contains { $0.key == key && $0.sequence == sequence }
+    pending.contains { $0.key == key && $0.sequence == sequence }
   }
 
   /// Ends a member's challenge if its new incarnation refutes the report.
-  mutating func noteIncarnation(_ incarnation: UInt64, of key: MemberKey, _ node: inout LocalNode) {
-    guard let index = open.firstIndex(where: { $0.key == key }),
-      open[index].claim.status.incarnation < incarnation
+  mutating func handleNewIncarnation(
+    _ incarnation: UInt64,
+    of key: MemberKey,
+    _ node: inout LocalNode
+  ) {
+    guard let index = pending.firstIndex(where: { $0.key == key }),
+      pending[index].claim.status.incarnation < incarnation
     else { return }
-    node.acks.remove(open.remove(at: index).sequence)
+    node.acks.remove(pending.remove(at: index).sequence)
     node.metrics.challengesRefuted += 1
   }
 
   /// Postpones all challenges by the length of a process pause.
   mutating func shift(by length: UInt64) {
-    for index in open.indices {
-      open[index].startedAt = open[index].startedAt.advanced(by: length)
-      open[index].endsAt = open[index].endsAt.advanced(by: length)
+    for index in pending.indices {
+      pending[index].startedAt = pending[index].startedAt.advanced(by: length)
+      pending[index].endsAt = pending[index].endsAt.advanced(by: length)
     }
   }
 
@@ -77,15 +81,15 @@ struct Challenges: Sendable {
   /// If a packet arrived from the member in the meantime, it is alive and merely missed the pings.
   /// The report is then dropped until anti-entropy delivers it again.
   mutating func nextUnrefuted(_ node: inout LocalNode) -> (claim: Section.Claim, slot: Int)? {
-    while let index = open.firstIndex(where: { $0.dueAt <= node.clock }) {
-      let challenge = open[index]
+    while let index = pending.firstIndex(where: { $0.dueAt <= node.clock }) {
+      let challenge = pending[index]
       let slot = node.members.slot(of: challenge.key)
       guard node.clock >= challenge.endsAt else {
-        open[index].dueAt = Self.nextAsking(before: challenge.endsAt, node)
+        pending[index].dueAt = Self.nextRetry(before: challenge.endsAt, node)
         if let slot { node.ping(slot, challenge.sequence, claim: challenge.claim) }
         continue
       }
-      node.acks.remove(open.remove(at: index).sequence)
+      node.acks.remove(pending.remove(at: index).sequence)
       if let slot, node.members.heardAt(slot) <= challenge.startedAt {
         return (challenge.claim, slot)
       }
@@ -94,7 +98,7 @@ struct Challenges: Sendable {
   }
 
   /// Returns when to ping again, in case the ping or its ack was lost.
-  private static func nextAsking(before end: Instant, _ node: LocalNode) -> Instant {
+  private static func nextRetry(before end: Instant, _ node: LocalNode) -> Instant {
     min(end, node.clock.advanced(by: max(node.interval / 4, min(node.roundTrip, node.interval))))
   }
 }

@@ -7,10 +7,10 @@
 struct ExitChecks: Sendable {
   private struct Check: Sendable {
     let key: MemberKey
-    let firstWitness: MemberKey
+    let firstObserver: MemberKey
     var isConfirmed = false
     var attemptCount = 0
-    var askedAt = Instant.zero
+    var pingedAt = Instant.zero
     var stream: StreamID?
     /// Whether the last connection attempt showed that the member no longer listens on its port.
     var isPortGone = false
@@ -24,7 +24,7 @@ struct ExitChecks: Sendable {
   /// The maximum number of connection attempts per member.
   static let attemptLimit = 4
   /// The minimum time to wait for an ack, in nanoseconds.
-  static let shortestSilence: UInt64 = 5_000_000
+  static let minimumAckTimeout: UInt64 = 5_000_000
 
   var count: Int { checks.count }
 
@@ -35,16 +35,16 @@ struct ExitChecks: Sendable {
   ///
   /// `needsSecond` is false if there is no other observer. One report is then enough.
   mutating func record(
-    _ witness: MemberKey,
-    against key: MemberKey,
+    _ observer: MemberKey,
+    about key: MemberKey,
     needsSecond: Bool,
     _ node: inout LocalNode
   ) {
     if checks.count < Self.limit, !checks.contains(where: { $0.key == key }) {
-      checks.append(Check(key: key, firstWitness: witness))
+      checks.append(Check(key: key, firstObserver: observer))
     }
     for index in checks.indices where !checks[index].isConfirmed {
-      guard !needsSecond || (checks[index].key == key && checks[index].firstWitness != witness)
+      guard !needsSecond || (checks[index].key == key && checks[index].firstObserver != observer)
       else { continue }
       checks[index].isConfirmed = true
       checks[index].dueAt = node.clock
@@ -74,9 +74,9 @@ struct ExitChecks: Sendable {
     switch outcome {
     case .success(check.key): break
     case .success, .failure(.refused):
-      let roundTrip = max(node.clock.since(check.askedAt), node.roundTrip)
+      let roundTrip = max(node.clock.since(check.pingedAt), node.roundTrip)
       checks[index].isPortGone = true
-      checks[index].dueAt = check.askedAt.advanced(by: max(2 * roundTrip, Self.shortestSilence))
+      checks[index].dueAt = check.pingedAt.advanced(by: max(2 * roundTrip, Self.minimumAckTimeout))
     case .failure(.interrupted):
       // A dying process may close its listener last, which resets the connections in its backlog.
       checks[index].dueAt = node.clock.advanced(by: 500_000 << UInt64(2 * check.attemptCount - 2))
@@ -86,18 +86,18 @@ struct ExitChecks: Sendable {
 
   /// Runs the attempts that are due, and returns the slot of the next member whose process has
   /// exited.
-  mutating func nextGone(_ node: inout LocalNode) -> Int? {
+  mutating func nextExited(_ node: inout LocalNode) -> Int? {
     while let index = checks.firstIndex(where: { $0.dueAt <= node.clock }) {
       let check = checks[index]
       checks[index].dueAt = .never
       guard node.phase == .active, let slot = node.members.slot(of: check.key) else { continue }
       // A packet received since the ping may have been sent before the exit, so try again.
-      if check.isPortGone, node.members.heardAt(slot) < check.askedAt { return slot }
-      guard check.attemptCount < Self.attemptLimit, node.confront(slot) else { continue }
-      let deadline = node.clock.advanced(by: node.patience)
+      if check.isPortGone, node.members.heardAt(slot) < check.pingedAt { return slot }
+      guard check.attemptCount < Self.attemptLimit, node.pingWithStatus(slot) else { continue }
+      let deadline = node.clock.advanced(by: node.responseTimeout)
       checks[index].stream = node.open(.ping, to: slot, for: .exitCheck, deadline: deadline)
       checks[index].attemptCount += 1
-      checks[index].askedAt = node.clock
+      checks[index].pingedAt = node.clock
       checks[index].isPortGone = false
     }
     return nil

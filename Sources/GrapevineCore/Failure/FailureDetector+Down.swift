@@ -2,25 +2,25 @@
 // member is down.
 extension FailureDetector {
   /// Declares down the next suspect whose grace period has expired; returns nil if there is none.
-  mutating func judgeNext(_ pass: inout Pass, _ node: inout LocalNode) -> Finding? {
+  mutating func declareNextDown(_ pass: inout Pass, _ node: inout LocalNode) -> Finding? {
     guard suspicions.dueAt <= node.clock else { return nil }
-    while pass.judged < suspicions.count {
-      let suspicion = suspicions[pass.judged]
+    while pass.suspicionIndex < suspicions.count {
+      let suspicion = suspicions[pass.suspicionIndex]
       guard suspicion.dueAt <= node.clock else {
-        pass.judged += 1
+        pass.suspicionIndex += 1
         continue
       }
       if let slot = node.members.slot(of: suspicion.key),
-        isDown(pass.judged, slot, &pass.witnessed, &node)
+        shouldDeclareDown(pass.suspicionIndex, slot, &pass.peerHeardAt, &node)
       {
         // Removal moves the last suspicion to this index, so the index doesn't advance.
         let observers = node.members.status(slot).suspectedBy
         declareDown(slot, by: .silence, &node)
-        return Self.isSpeaker(among: observers, node) ? .update(suspicion.key) : .known
+        return Self.isAnnouncer(among: observers, node) ? .pushStatus(suspicion.key) : .declaredDown
       }
-      pass.judged += 1
+      pass.suspicionIndex += 1
     }
-    suspicions.findNextDue()
+    suspicions.recomputeBounds()
     return nil
   }
 
@@ -28,8 +28,8 @@ extension FailureDetector {
   /// is no such peer.
   ///
   /// A peer qualifies if it is live and not suspected.
-  private static func lastSignOfOthers(_ node: LocalNode) -> Instant? {
-    let heard = node.members.lastHeard(since: .zero).last { !node.members.isSuspected($0) }
+  private static func lastHeardFromHealthyPeer(_ node: LocalNode) -> Instant? {
+    let heard = node.members.recentlyHeard(since: .zero).last { !node.members.isSuspected($0) }
     if let heard { return node.members.heardAt(heard) }
     var last: Instant?
     for slot in 0..<node.members.count
@@ -41,52 +41,52 @@ extension FailureDetector {
   }
 
   /// Returns whether a suspect should be declared down now, and schedules its next evaluation.
-  private mutating func isDown(
+  private mutating func shouldDeclareDown(
     _ index: Int,
     _ slot: Int,
-    _ witnessed: inout Instant??,
+    _ cachedPeerHeardAt: inout Instant??,
     _ node: inout LocalNode
   ) -> Bool {
     let suspicion = suspicions[index]
-    guard !PlantedFault.believeOneAccuser.isPlanted else { return true }
+    guard !Mutation.trustSingleSuspicion.isEnabled else { return true }
     let grace = Self.grace(node)
-    let hasTwo = suspicion.secondAt.map { node.clock.since($0) >= grace } ?? false
-    let lonely = node.interval.multipliedClamping(node.configuration.loneAccuserGrace)
-    let hasStoodLong = node.clock.since(suspicion.firstAt) >= max(lonely, grace)
-    suspicions[index].dueAt = Self.timeToJudge(node.clock.advanced(by: node.interval), node)
+    let isConfirmed = suspicion.secondSuspectedAt.map { node.clock.since($0) >= grace } ?? false
+    let singleGrace = node.interval.multipliedClamping(node.configuration.singleSuspicionGrace)
+    let hasTimedOut = node.clock.since(suspicion.firstSuspectedAt) >= max(singleGrace, grace)
+    suspicions[index].dueAt = Self.evaluationTime(node.clock.advanced(by: node.interval), node)
     // A node that has left receives no pushes, so it would miss a refutation.
     guard node.phase == .active else { return false }
     let heardAt = node.members.heardAt(slot)
-    if heardAt > suspicion.since {
+    if heardAt > suspicion.graceStart {
       // The member is alive but unaware of the suspicion. Restart the grace period from its last
       // packet.
-      suspicions[index].restart(at: heardAt, askAt: Self.timeToAsk(node))
+      suspicions[index].restart(at: heardAt, pingAt: Self.nextPingTime(node))
       return false
     }
-    guard !PlantedFault.neverJudge.isPlanted else { return false }
-    guard suspicions.unanswered(index, now: node.clock) >= grace / 4 else {
+    guard !Mutation.neverDeclareDown.isEnabled else { return false }
+    guard suspicions.unansweredTime(index, now: node.clock) >= grace / 4 else {
       // The suspect hasn't had time to answer: this node ran late, or had many suspects to ping.
-      suspicions[index].dueAt = Self.timeToAsk(node)
+      suspicions[index].dueAt = Self.nextPingTime(node)
       return false
     }
-    if !hasTwo, hasStoodLong { node.metrics.loneVerdicts += 1 }
-    if hasTwo || hasStoodLong { return true }
+    if !isConfirmed, hasTimedOut { node.metrics.loneVerdicts += 1 }
+    if isConfirmed || hasTimedOut { return true }
     // If no healthy peer has been heard since just before the suspicion, none is left to confirm
     // it.
-    let shortlyBefore = Instant(
-      nanoseconds: suspicion.firstAt.since(Instant(nanoseconds: 2 * node.interval))
+    let cutoff = Instant(
+      nanoseconds: suspicion.firstSuspectedAt.since(Instant(nanoseconds: 2 * node.interval))
     )
-    guard node.clock.since(suspicion.firstAt) >= grace else { return false }
-    let witnessedAt = witnessed ?? Self.lastSignOfOthers(node)
-    witnessed = .some(witnessedAt)
-    return witnessedAt.map { $0 < shortlyBefore } ?? true
+    guard node.clock.since(suspicion.firstSuspectedAt) >= grace else { return false }
+    let peerHeardAt = cachedPeerHeardAt ?? Self.lastHeardFromHealthyPeer(node)
+    cachedPeerHeardAt = .some(peerHeardAt)
+    return peerHeardAt.map { $0 < cutoff } ?? true
   }
 
   /// Rounds `time` up to the next point at which suspicions are evaluated.
   ///
   /// All suspicions share 16 such points per interval. This bounds the number of passes over
   /// suspicions and members, however many suspicions arrive.
-  static func timeToJudge(_ time: Instant, _ node: LocalNode) -> Instant {
+  static func evaluationTime(_ time: Instant, _ node: LocalNode) -> Instant {
     let step = max(node.interval / 16, 1)
     return time.advanced(by: (step - time.nanoseconds % step) % step)
   }
@@ -95,22 +95,22 @@ extension FailureDetector {
     let before = node.members.status(slot)
     let now = PastInstant(node.clock)
     node.members.update(slot) {
-      $0.status.verdict = .down
-      $0.verdictSince = now
+      $0.status.state = .down
+      $0.departedAt = now
     }
     node.metrics.verdictsOut += 1
     node.emitDown(node.members.id(inSlot: slot), by: detection)
-    note(slot, before: before, &node)
+    handleStatusChange(slot, before: before, &node)
   }
 
   /// Returns whether this node is the first unsuspected observer, which announces that the member
   /// is down.
-  private static func isSpeaker(among observers: [MemberKey], _ node: LocalNode) -> Bool {
-    let speaker = observers.first { key in
+  private static func isAnnouncer(among observers: [MemberKey], _ node: LocalNode) -> Bool {
+    let announcer = observers.first { key in
       guard let slot = node.members.slot(of: key) else { return false }
       return key == node.key || (node.members.isLive(slot) && !node.members.isSuspected(slot))
     }
-    return speaker == node.key
+    return announcer == node.key
   }
 
   // MARK: Reports from other nodes
@@ -124,9 +124,9 @@ extension FailureDetector {
     isPushed: Bool,
     _ node: inout LocalNode
   ) -> Bool? {
-    let isDoubtful =
-      isDoubtful(claim, slot, &node) || (isPushed && isDoubtedForNoReason(claim, slot, &node))
-    return isDoubtful ? challenges.begin(claim, slot, grace: Self.grace(node), &node) : nil
+    let isUnverified =
+      needsChallenge(claim, slot, &node) || (isPushed && injectsChallenge(claim, slot, &node))
+    return isUnverified ? challenges.begin(claim, slot, grace: Self.grace(node), &node) : nil
   }
 
   /// Returns whether a report declares a live member down without local evidence to support it.
@@ -134,31 +134,31 @@ extension FailureDetector {
   /// Normally this node learns of a suspicion first, and gives the member time to refute it. A
   /// report without that history may be forged, or come from a node that can send but not receive.
   /// It must not take down a member that still answers.
-  private func isDoubtful(
+  private func needsChallenge(
     _ claim: Section.Claim,
     _ slot: Int,
     _ node: inout LocalNode
   ) -> Bool {
     let status = node.members.status(slot)
-    guard claim.status.verdict == .down, status.verdict == .alive,
+    guard claim.status.state == .down, status.state == .alive,
       claim.status.incarnation >= status.incarnation
     else { return false }
     guard claim.status.incarnation == status.incarnation,
       let index = suspicions.index(of: node.members.key(inSlot: slot))
     else { return true }
     // A member that was pinged only recently may be about to refute the suspicion.
-    return node.members.heardAt(slot) > suspicions[index].firstAt
-      || suspicions.unanswered(index, now: node.clock) < Self.grace(node) / 2
+    return node.members.heardAt(slot) > suspicions[index].firstSuspectedAt
+      || suspicions.unansweredTime(index, now: node.clock) < Self.grace(node) / 2
   }
 
   /// Returns whether fault injection forces an unnecessary challenge; see ``InjectedFaults``.
-  private func isDoubtedForNoReason(
+  private func injectsChallenge(
     _ claim: Section.Claim,
     _ slot: Int,
     _ node: inout LocalNode
   ) -> Bool {
-    claim.status.verdict == .down && node.members.isLive(slot)
+    claim.status.state == .down && node.members.isLive(slot)
       && claim.status.incarnation >= node.members.status(slot).incarnation
-      && node.quirks.act(at: .doubtedVerdict)
+      && node.injectedFaults.fires(at: .needlessChallenge)
   }
 }

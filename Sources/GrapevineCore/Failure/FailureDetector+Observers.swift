@@ -5,13 +5,13 @@ extension FailureDetector {
   ///
   /// Only members near this node or near its observed members matter. In a cluster of thousands,
   /// very few do.
-  mutating func noteRingChange(by key: MemberKey, isLoss: Bool = false, _ node: inout LocalNode) {
+  mutating func handleRingChange(by key: MemberKey, isLoss: Bool = false, _ node: inout LocalNode) {
     guard
       rings.depends(on: key) || observations.index(of: key) != nil
-        || lossAt(node.members) != nil
+        || massFailureStart(node.members) != nil
     else { return }
     rings.invalidate(&node)
-    if isLoss { rings.noteLoss(node) }
+    if isLoss { rings.recordMemberLoss(node) }
   }
 
   /// Returns the members that observe this node, recomputing the rings if necessary.
@@ -22,62 +22,62 @@ extension FailureDetector {
 
   /// Computes which members observe this node and which members it observes.
   mutating func updateRings(_ node: inout LocalNode) {
-    var current = ObserverRings(
+    var newRings = ObserverRings(
       table: node.members,
       ringCount: node.configuration.observerCount,
-      own: node.slot
+      ownSlot: node.slot
     )
     let isInherited = rings.hasLostObservers
-    var toldSlots: [Int]?
-    let lossAt = lossAt(node.members)
-    if lossAt != nil {
-      toldSlots = current.observers(of: node.slot)
+    var heartbeatTargets: [Int]?
+    let failureStart = massFailureStart(node.members)
+    if failureStart != nil {
+      heartbeatTargets = newRings.observers(of: node.slot)
       // During a mass failure, skip members that didn't answer the first round of their probe.
-      for observation in observations where observation.verification?.round == 2 {
-        if let slot = node.members.slot(of: observation.key) { current.remove(slot) }
+      for observation in observations where observation.probe?.round == 2 {
+        if let slot = node.members.slot(of: observation.key) { newRings.remove(slot) }
       }
     }
-    let found = current.lookAround()
+    let assignment = newRings.neighborhood()
     rings = RingCache(
-      observers: (toldSlots ?? found.observers).map { node.members.key(inSlot: $0) },
-      reach: lossAt == nil ? found.reach : nil
+      observers: (heartbeatTargets ?? assignment.observers).map { node.members.key(inSlot: $0) },
+      arcs: failureStart == nil ? assignment.reach : nil
     )
     guard node.phase == .active else {
       observations = []
       return
     }
-    observe(found.observed, isInherited, &node)
-    if let lossAt { probeUnheard(since: lossAt, node) }
+    updateObservations(assignment.observed, isInherited, &node)
+    if let failureStart { probeSilentMembers(since: failureStart, node) }
   }
 
   /// Immediately probes observed members that have been silent since a mass failure began.
   ///
   /// No other observer may be left to alert this node, so it doesn't wait for its round-robin turn.
-  private mutating func probeUnheard(since lossAt: Instant, _ node: LocalNode) {
+  private mutating func probeSilentMembers(since failureStart: Instant, _ node: LocalNode) {
     for index in observations.indices
-    where observations[index].heardAt < lossAt && observations[index].awaitsTurn(node) {
+    where observations[index].heardAt < failureStart && observations[index].isAwaitingTurn(node) {
       observations[index].isInherited = true
-      observations[index].probe(at: node.clock)
+      observations[index].scheduleProbe(at: node.clock)
     }
   }
 
-  private mutating func observe(
+  private mutating func updateObservations(
     _ observed: [ObserverRings.Observed],
     _ isInherited: Bool,
     _ node: inout LocalNode
   ) {
-    var former = observations[...]
+    var previous = observations[...]
     var current: [Observation] = []
     for member in observed.sorted(by: { $0.key < $1.key }) {
       let key = member.key
-      while let next = former.first, next.key < key {
-        if next.isKept(node.members) { current.append(next) }
-        former.removeFirst()
+      while let next = previous.first, next.key < key {
+        if next.shouldKeep(node.members) { current.append(next) }
+        previous.removeFirst()
       }
       var observation =
-        former.first?.key == key
-        ? former.removeFirst() : Observation(of: key, isInherited: isInherited, node)
-      observation.place(among: member.observers, rank: member.rank)
+        previous.first?.key == key
+        ? previous.removeFirst() : Observation(of: key, isInherited: isInherited, node)
+      observation.setObservers(member.observers, rank: member.rank)
       // A random sample that has answered has no timer, so start one now that it is observed.
       if observation.dueAt == .never, !observation.isSuspected {
         observation.dueAt = node.clock.advanced(by: node.interval)
@@ -85,7 +85,7 @@ extension FailureDetector {
       }
       current.append(observation)
     }
-    observations = current + former.filter { $0.isKept(node.members) }
+    observations = current + previous.filter { $0.shouldKeep(node.members) }
   }
 
   /// Probes a random unobserved member every 16 rounds, or every round during a mass failure.
@@ -95,22 +95,23 @@ extension FailureDetector {
   mutating func probeRandomMember(inRound round: UInt64, _ node: inout LocalNode) {
     guard node.phase == .active else { return }
     observations.removeAll { $0.isSample && $0.dueAt == .never && !$0.isSuspected }
-    guard round % 16 == 8 || lossAt(node.members) != nil, let slot = node.randomLiveMember(),
-      !node.members.isSuspected(slot), node.members.heardAt(slot) < recently(node)
+    guard round % 16 == 8 || massFailureStart(node.members) != nil,
+      let slot = node.randomLiveMember(),
+      !node.members.isSuspected(slot), node.members.heardAt(slot) < recentCutoff(node)
     else { return }
     let key = node.members.key(inSlot: slot)
     guard observations.index(of: key) == nil else { return }
-    var probe = Observation(of: key, isInherited: true, node)
-    probe.isSample = true
-    observations.insert(probe, at: observations.firstIndex { $0.key > key } ?? observations.count)
+    var sample = Observation(of: key, isInherited: true, node)
+    sample.isSample = true
+    observations.insert(sample, at: observations.firstIndex { $0.key > key } ?? observations.count)
   }
 }
 
 extension Observation {
   /// Stores the member's observers and this node's rank among them.
-  fileprivate mutating func place(among observers: [MemberKey], rank: Int) {
+  fileprivate mutating func setObservers(_ observers: [MemberKey], rank: Int) {
     if rank != self.rank || observers.count != otherObservers.count + 1 {
-      rhythm.restart(observerCount: observers.count)
+      schedule.restart(observerCount: observers.count)
     }
     self.rank = rank
     otherObservers = observers.filter { $0 != observers[rank] }
@@ -122,7 +123,7 @@ extension Observation {
   ///
   /// A node that suspects a member waits for its refutation, and the probe of a random sample runs
   /// to completion.
-  fileprivate func isKept(_ members: MemberTable) -> Bool {
-    (isSuspected || (isSample && verification != nil)) && members.isLive(key)
+  fileprivate func shouldKeep(_ members: MemberTable) -> Bool {
+    (isSuspected || (isSample && probe != nil)) && members.isLive(key)
   }
 }

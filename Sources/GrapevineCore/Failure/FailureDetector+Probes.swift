@@ -1,60 +1,60 @@
 // Decides when a silent member is pinged and probed, and handles the answers.
 extension FailureDetector {
   /// Records that a packet arrived directly from a member.
-  mutating func noteHeard(
+  mutating func recordHeard(
     _ key: MemberKey,
     isScheduled: Bool = false,
     _ node: inout LocalNode
   ) {
     guard let slot = node.members.slot(of: key) else { return }
-    heardAnyAt = node.clock
-    silenceExcusedUntil = nil
-    node.members.noteHeard(slot, at: node.clock)
+    lastPacketAt = node.clock
+    suspicionsDeferredUntil = nil
+    node.members.recordHeard(slot, at: node.clock)
     guard let index = observations.index(of: key) else { return }
     if isScheduled {
-      observations[index].rhythm.noteArrival(at: node.clock)
-      observations[index].hasToldStreamOnly = false
+      observations[index].schedule.recordArrival(at: node.clock)
+      observations[index].hasReportedStreamOnly = false
     }
-    noteLife(index, &node)
+    markAlive(index, &node)
   }
 
   /// Records direct or indirect proof that an observed member is alive, and resets its deadlines.
-  mutating func noteLife(_ index: Int, _ node: inout LocalNode) {
+  mutating func markAlive(_ index: Int, _ node: inout LocalNode) {
     observations[index].heardAt = node.clock
     observations[index].isInherited = false
-    observations[index].verification = nil
+    observations[index].probe = nil
     if observations[index].isSuspected { return }
     guard !observations[index].isSample else {
       observations[index].dueAt = .never
       return
     }
-    let caution =
-      node.clock < observations[index].cautionEndsAt ? observations[index].caution : 1
-    let phi = node.configuration.suspicionThreshold * health.multiplier * caution
-    let deadlines = observations[index].rhythm.deadlines(heardAt: node.clock, phi: phi)
+    let penalty =
+      node.clock < observations[index].flapPenaltyEndsAt ? observations[index].flapPenalty : 1
+    let phi = node.configuration.suspicionThreshold * health.multiplier * penalty
+    let deadlines = observations[index].schedule.deadlines(heardAt: node.clock, phi: phi)
     observations[index].dueAt = deadlines.ping
     observations[index].probeAt = deadlines.probe
   }
 
   /// Handles a pause or overload of this process, so that the gap is not mistaken for silence of
   /// other members.
-  mutating func notePause(
+  mutating func handlePause(
     lateness: UInt64,
-    since before: Instant,
+    since lastRunAt: Instant,
     _ node: inout LocalNode
   ) {
-    health.notePause(interval: node.interval, now: node.clock)
+    health.recordPause(interval: node.interval, now: node.clock)
     timedPing = TimedPing()
     guard lateness >= node.interval else { return }
     node.metrics.pauses += 1
-    node.tell(.wasPaused(.nanoseconds(Int64(clamping: lateness))))
-    heardAnyAt = node.clock
+    node.emit(.wasPaused(.nanoseconds(Int64(clamping: lateness))))
+    lastPacketAt = node.clock
     // Shift all timers by the time since the process last ran, as if the pause had not happened.
-    let length = node.clock.since(before)
-    node.members.shiftHeard(by: length)
+    let length = node.clock.since(lastRunAt)
+    node.members.shiftHeardTimes(by: length)
     for index in observations.indices {
-      observations[index].rhythm.skipGap()
-      noteLife(index, &node)
+      observations[index].schedule.skipGap()
+      markAlive(index, &node)
     }
     suspicions.shift(by: length)
     challenges.shift(by: length)
@@ -64,13 +64,13 @@ extension FailureDetector {
   /// Restarts all silence timers and grace periods after this node was declared down.
   ///
   /// The node was probably cut off, so the silence it measured says nothing about other members.
-  mutating func distrustSilence(_ node: inout LocalNode) {
-    for index in observations.indices { noteLife(index, &node) }
+  mutating func resetSilenceTimers(_ node: inout LocalNode) {
+    for index in observations.indices { markAlive(index, &node) }
     for index in suspicions.indices {
-      suspicions[index].restart(at: node.clock, askAt: Self.timeToAsk(node))
+      suspicions[index].restart(at: node.clock, pingAt: Self.nextPingTime(node))
       suspicions[index].dueAt = node.clock.advanced(by: Self.grace(node))
     }
-    suspicions.findNextDue()
+    suspicions.recomputeBounds()
   }
 
   // MARK: Probes
@@ -78,17 +78,17 @@ extension FailureDetector {
   /// Takes the next step for an overdue member: pings it, probes it, or suspects it.
   ///
   /// Returns the member's key if there is a new suspicion to push.
-  mutating func lookInto(_ index: Int, _ node: inout LocalNode) -> MemberKey? {
+  mutating func advanceProbe(_ index: Int, _ node: inout LocalNode) -> MemberKey? {
     guard observations[index].dueAt <= node.clock else { return nil }
     guard node.phase == .active, !observations[index].isSuspected,
       let slot = node.members.slot(of: observations[index].key), node.members.isLive(slot)
     else {
-      observations[index].verification = nil
+      observations[index].probe = nil
       observations[index].dueAt = .never
       return nil
     }
-    guard !PlantedFault.accuseUnasked.isPlanted else { return suspect(index, slot, &node) }
-    guard let verification = observations[index].verification else {
+    guard !Mutation.suspectWithoutProbe.isEnabled else { return suspect(index, slot, &node) }
+    guard let probe = observations[index].probe else {
       if node.clock < observations[index].probeAt {
         pingOverdue(index, slot, &node)
       } else {
@@ -96,17 +96,17 @@ extension FailureDetector {
       }
       return nil
     }
-    guard verification.round > 1 else {
-      probeAgain(index, slot, verification, &node)
+    guard probe.round > 1 else {
+      beginSecondRound(index, slot, probe, &node)
       return nil
     }
     guard node.members.status(slot).suspectedBy.count < 2 else {
       // Two observers already suspect the member, which is enough. Wait for the outcome.
-      observations[index].verification = nil
+      observations[index].probe = nil
       observations[index].dueAt = node.clock.advanced(by: Self.grace(node))
       return nil
     }
-    let allowedAt = suspicionAllowedAt(verification, observations[index], &node)
+    let allowedAt = suspicionAllowedAt(probe, observations[index], &node)
     guard node.clock >= allowedAt else {
       observations[index].dueAt = allowedAt
       return nil
@@ -116,89 +116,89 @@ extension FailureDetector {
 
   /// Pings a member whose heartbeat is overdue; any packet from it counts as an answer.
   private mutating func pingOverdue(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
-    node.ping(slot, node.takeSequence())
-    let next = node.clock.advanced(by: node.patience / 2)
+    node.ping(slot, node.nextSequence())
+    let next = node.clock.advanced(by: node.responseTimeout / 2)
     observations[index].dueAt = min(next, observations[index].probeAt)
   }
 
   /// Returns whether at least `count` members are being probed.
-  func isProbing(_ count: Int) -> Bool {
-    var missing = count
-    for observation in observations where observation.verification != nil {
-      missing -= 1
-      if missing <= 0 { return true }
+  func isProbing(atLeast count: Int) -> Bool {
+    var remaining = count
+    for observation in observations where observation.probe != nil {
+      remaining -= 1
+      if remaining <= 0 { return true }
     }
     return false
   }
 
   private mutating func beginProbing(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
-    guard !isProbing(node.configuration.verificationLimit) else {
+    guard !isProbing(atLeast: node.configuration.verificationLimit) else {
       observations[index].dueAt = node.clock.advanced(by: node.interval / 4)
       return
     }
-    let first = Observation.Verification(
+    let first = Observation.Probe(
       sequence: node.expectAck(for: .probe),
       startedAt: node.clock,
       isInherited: observations[index].isInherited
     )
-    guard probe(index, slot, first, &node) else { return }
+    guard sendProbe(index, slot, first, &node) else { return }
     if !observations[index].isSample { node.metrics.suspicions += 1 }
-    observations[index].dueAt = node.clock.advanced(by: node.patience / 2)
+    observations[index].dueAt = node.clock.advanced(by: node.responseTimeout / 2)
     guard !observations[index].isInherited else { return }
     probeByStream(index, slot, &node)
-    if observations[index].rhythm.isInTurn { pingWitness(besides: slot, &node) }
+    if observations[index].schedule.isRoundRobin { checkConnectivity(excluding: slot, &node) }
   }
 
   /// Pings a recently heard peer to check that this node can receive packets at all.
   ///
   /// With round-robin heartbeats, two intervals without a packet don't prove that the node is cut
   /// off.
-  private func pingWitness(besides slot: Int, _ node: inout LocalNode) {
-    guard node.clock.since(heardAnyAt) >= node.interval / 2, !isProbing(2),
-      let witness = node.members.lastHeard(since: .zero).last(where: { $0 != slot })
+  private func checkConnectivity(excluding slot: Int, _ node: inout LocalNode) {
+    guard node.clock.since(lastPacketAt) >= node.interval / 2, !isProbing(atLeast: 2),
+      let peer = node.members.recentlyHeard(since: .zero).last(where: { $0 != slot })
     else { return }
-    node.ping(witness, node.takeSequence())
+    node.ping(peer, node.nextSequence())
   }
 
-  private mutating func probeAgain(
+  private mutating func beginSecondRound(
     _ index: Int,
     _ slot: Int,
-    _ first: Observation.Verification,
+    _ first: Observation.Probe,
     _ node: inout LocalNode
   ) {
     var second = first
     second.round = 2
-    guard probe(index, slot, second, &node) else { return }
+    guard sendProbe(index, slot, second, &node) else { return }
     observations[index].dueAt = max(
-      first.startedAt.advanced(by: node.patience),
+      first.startedAt.advanced(by: node.responseTimeout),
       node.clock.advanced(by: 1)
     )
     if first.isInherited { probeByStream(index, slot, &node) }
-    if lossAt(node.members) != nil { rings.noteLoss(node) }
+    if massFailureStart(node.members) != nil { rings.recordMemberLoss(node) }
   }
 
   private mutating func probeByStream(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
     guard let stream = node.pingByStream(slot) else { return }
-    observations[index].verification?.stream = stream
+    observations[index].probe?.stream = stream
   }
 
   /// Pings a silent member directly and through relays.
   ///
   /// If the ping can't be queued, this schedules a retry and returns false. A member must not be
   /// suspected for missing a ping that was never sent.
-  private mutating func probe(
+  private mutating func sendProbe(
     _ index: Int,
     _ slot: Int,
-    _ verification: Observation.Verification,
+    _ probe: Observation.Probe,
     _ node: inout LocalNode
   ) -> Bool {
-    guard node.ping(slot, verification.sequence) else {
+    guard node.ping(slot, probe.sequence) else {
       observations[index].dueAt = node.clock.advanced(by: node.interval / 4)
       return false
     }
-    observations[index].verification = verification
+    observations[index].probe = probe
     for relay in relays(for: observations[index], &node) {
-      node.requestPing(of: observations[index].key, by: relay, verification.sequence)
+      node.requestPing(of: observations[index].key, via: relay, probe.sequence)
     }
     return true
   }
@@ -206,17 +206,17 @@ extension FailureDetector {
   // MARK: Answers
 
   /// Handles an ack to a probe, from the member itself or from a relay.
-  mutating func take(_ ack: Ping, from peer: MemberKey, _ node: inout LocalNode) {
+  mutating func handleAck(_ ack: Ping, from peer: MemberKey, _ node: inout LocalNode) {
     guard let index = observations.index(of: ack.target),
-      let verification = observations[index].verification,
-      verification.sequence == ack.sequence
+      let probe = observations[index].probe,
+      probe.sequence == ack.sequence
     else {
       if peer == ack.target { measureRoundTrip(to: peer, &node) }
       return
     }
     if peer == ack.target {
-      if verification.round == 1 {
-        node.noteRoundTrip(node.clock.since(verification.startedAt), to: peer)
+      if probe.round == 1 {
+        node.recordRoundTrip(node.clock.since(probe.startedAt), to: peer)
       } else {
         measureRoundTrip(to: peer, &node)
       }
@@ -225,7 +225,7 @@ extension FailureDetector {
       node.metrics.relayAnswers += 1
       observations[index].relay = peer
     }
-    noteLife(index, &node)
+    markAlive(index, &node)
   }
 
   private mutating func measureRoundTrip(to peer: MemberKey, _ node: inout LocalNode) {
@@ -237,26 +237,26 @@ extension FailureDetector {
   /// over a stream too.
   ///
   /// While the member's heartbeats don't arrive, nothing else reveals that the two states differ.
-  mutating func takeAnswer(
-    by stream: StreamID,
-    of peer: MemberKey,
+  mutating func handleStreamAnswer(
+    on stream: StreamID,
+    from peer: MemberKey,
     _ node: inout LocalNode
   ) -> Bool {
-    guard let index = observations.firstIndex(where: { $0.verification?.stream == stream }),
+    guard let index = observations.firstIndex(where: { $0.probe?.stream == stream }),
       observations[index].key == peer
     else { return false }
     node.metrics.streamAnswers += 1
     streamAnswerAt = node.clock
     // The member is alive and could confirm suspicions, so this node is not the last survivor.
-    noteHeard(peer, &node)
+    recordHeard(peer, &node)
     // Only the member's observers sync with it, not every node that samples it at random.
     guard !observations[index].isSample, let slot = node.members.slot(of: peer) else {
       return false
     }
-    if !observations[index].hasToldStreamOnly {
-      node.tell(.answersByStreamOnly(node.members.id(inSlot: slot)))
+    if !observations[index].hasReportedStreamOnly {
+      node.emit(.answersByStreamOnly(node.members.id(inSlot: slot)))
     }
-    observations[index].hasToldStreamOnly = true
+    observations[index].hasReportedStreamOnly = true
     return true
   }
 }

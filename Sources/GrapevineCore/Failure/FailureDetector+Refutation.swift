@@ -4,7 +4,7 @@ extension FailureDetector {
   /// The kind of claim that this node refuted.
   enum Refutation: Sendable {
     case suspicion
-    case verdict
+    case down
   }
 
   /// Refutes a claim against this node by raising its incarnation, unless ``FlapDamping`` prevents
@@ -12,10 +12,10 @@ extension FailureDetector {
   mutating func refute(_ claimed: MemberStatus, _ node: inout LocalNode) -> Refutation? {
     let own = node.members.status(node.slot)
     guard node.phase == .active, claimed.incarnation >= own.incarnation,
-      claimed.incarnation < .max, claimed != own, !PlantedFault.neverRefute.isPlanted,
+      claimed.incarnation < .max, claimed != own, !Mutation.neverRefute.isEnabled,
       damping.permitsRefutation(of: claimed.incarnation, now: node.clock)
     else { return nil }
-    return refute(claimed.incarnation, isDown: claimed.verdict == .down, &node)
+    return refute(claimed.incarnation, isDown: claimed.state == .down, &node)
   }
 
   private mutating func refute(
@@ -25,18 +25,18 @@ extension FailureDetector {
   ) -> Refutation {
     node.members.update(node.slot) { $0.status = MemberStatus(incarnation: incarnation + 1) }
     node.metrics.refutations += 1
-    if isDown { distrustSilence(&node) }
-    return isDown ? .verdict : .suspicion
+    if isDown { resetSilenceTimers(&node) }
+    return isDown ? .down : .suspicion
   }
 
   /// Returns the status that this node reports for itself in reply to `claim`.
   ///
   /// A damped node confirms a claim that it is down. Members that can still reach it then agree
   /// with the rest of the cluster.
-  func answer(to claim: Section.Claim, _ node: LocalNode) -> Section.Claim {
+  func ownStatus(inReplyTo claim: Section.Claim, _ node: LocalNode) -> Section.Claim {
     let own = node.members[node.slot].claim(now: node.clock)
     let isConceded =
-      damping.isActive && node.phase == .active && claim.status.verdict == .down
+      damping.isActive && node.phase == .active && claim.status.state == .down
       && claim.status.incarnation >= own.status.incarnation
     return isConceded ? claim : own
   }
@@ -44,7 +44,7 @@ extension FailureDetector {
   // MARK: Reachability checks
 
   /// Returns whether this node is damped and about to start another reachability check.
-  func beginsCheckWhileDamped(_ node: LocalNode) -> Bool {
+  func isDampedCheckDue(_ node: LocalNode) -> Bool {
     damping.isActive && damping.dueAt <= node.clock && damping.check == nil
       && node.phase == .active
   }
@@ -58,48 +58,48 @@ extension FailureDetector {
     }
     guard let check = damping.check else { return beginCheck(&node) }
     guard node.clock >= check.endsAt else {
-      ask(check, &node)
+      sendPings(check, &node)
       return nil
     }
     let wasActive = damping.isActive
-    damping.noteFailure(now: node.clock)
-    if damping.isActive, !wasActive { node.tell(.damped(true)) }
+    damping.recordFailure(now: node.clock)
+    if damping.isActive, !wasActive { node.emit(.damped(true)) }
     return nil
   }
 
   private mutating func beginCheck(_ node: inout LocalNode) -> Refutation? {
     // Skip the check during a mass failure, when most members may be down.
-    let asked =
-      lossAt(node.members) == nil || damping.isActive ? Self.membersToAsk(&node) : []
-    guard !asked.isEmpty else { return endDamping(&node) }
+    let targets =
+      massFailureStart(node.members) == nil || damping.isActive ? Self.checkTargets(&node) : []
+    guard !targets.isEmpty else { return endDamping(&node) }
     let check = FlapDamping.Check(
       sequence: node.expectAck(for: .damping),
       endsAt: node.clock.advanced(
-        by: max(node.patience, UInt64(FlapDamping.length) * node.interval)
+        by: max(node.responseTimeout, UInt64(FlapDamping.checkTimeout) * node.interval)
       ),
-      waiting: asked
+      waiting: targets
     )
     damping.check = check
-    ask(check, &node)
-    if damping.isActive, let slot = damping.contact.flatMap({ node.members.slot(of: $0) }) {
+    sendPings(check, &node)
+    if damping.isActive, let slot = damping.lastResponder.flatMap({ node.members.slot(of: $0) }) {
       node.ping(slot, check.sequence)
     }
     return nil
   }
 
-  private mutating func ask(_ check: FlapDamping.Check, _ node: inout LocalNode) {
+  private mutating func sendPings(_ check: FlapDamping.Check, _ node: inout LocalNode) {
     damping.dueAt = min(check.endsAt, node.clock.advanced(by: node.interval))
     for key in check.waiting {
       guard let slot = node.members.slot(of: key) else { continue }
       node.ping(slot, check.sequence)
-      if check.hasStreams { _ = node.pingByStream(slot) }
+      if check.usesStreams { _ = node.pingByStream(slot) }
     }
     // Every second attempt also uses streams, in case only UDP is failing.
-    damping.check?.hasStreams = !check.hasStreams
+    damping.check?.usesStreams = !check.usesStreams
   }
 
   /// Returns a few random live members, or down members if no peer is live.
-  private static func membersToAsk(_ node: inout LocalNode) -> [MemberKey] {
+  private static func checkTargets(_ node: inout LocalNode) -> [MemberKey] {
     let count = node.configuration.verificationLimit
     let live = node.randomLiveMembers(count)
     guard live.isEmpty else { return live.map { node.members.key(inSlot: $0) } }
@@ -109,11 +109,13 @@ extension FailureDetector {
   }
 
   /// Records a member's direct answer, by packet or by stream, for the current reachability check.
-  mutating func noteAnswer(by peer: MemberKey, _ node: inout LocalNode) -> Refutation? {
+  mutating func recordAnswer(from peer: MemberKey, _ node: inout LocalNode) -> Refutation? {
     guard node.phase == .active, damping.check != nil else { return nil }
-    damping.contact = peer
+    damping.lastResponder = peer
     damping.check?.waiting.removeAll { $0 == peer }
-    guard damping.check?.isPassed == true, damping.noteSuccess(now: node.clock) else { return nil }
+    guard damping.check?.hasPassed == true, damping.recordSuccess(now: node.clock) else {
+      return nil
+    }
     return endDamping(&node)
   }
 
@@ -121,7 +123,7 @@ extension FailureDetector {
     let wasActive = damping.isActive
     damping.end()
     guard wasActive else { return nil }
-    node.tell(.damped(false))
+    node.emit(.damped(false))
     guard damping.incarnation >= node.members.status(node.slot).incarnation else { return nil }
     return refute(damping.incarnation, isDown: true, &node)
   }
@@ -130,9 +132,9 @@ extension FailureDetector {
   ///
   /// A damped node suspects members only rarely, because its own network is unreliable. The limit
   /// is lifted if it has heard from no peer for a long time, as it may be the only node left.
-  func suspectsAt(_ node: LocalNode) -> Instant {
+  func nextSuspicionTime(_ node: LocalNode) -> Instant {
     let isAlone =
-      node.clock.since(heardAnyAt) >= UInt64(3 * FlapDamping.pause) * node.interval
-    return damping.isActive && !isAlone ? damping.suspectsAt : .zero
+      node.clock.since(lastPacketAt) >= UInt64(3 * FlapDamping.checkDelay) * node.interval
+    return damping.isActive && !isAlone ? damping.nextSuspicionAt : .zero
   }
 }

@@ -10,13 +10,14 @@ extension FailureDetector {
   /// inherited probe.
   func relays(for observation: Observation, _ node: inout LocalNode) -> [Int] {
     let count = node.configuration.relayCount
-    guard !isProbing(3), let verification = observation.verification,
-      verification.round > 1 || !verification.isInherited, count > 0
+    guard !isProbing(atLeast: 3), let probe = observation.probe,
+      probe.round > 1 || !probe.isInherited, count > 0
     else { return [] }
-    let alerts =
-      observation.rhythm.isInTurn && (verification.round == 1 || verification.isInherited)
-    let known = (observation.relay.map { [$0] } ?? []) + (alerts ? observation.otherObservers : [])
-    var heard = node.members.lastHeard(since: recently(node))
+    let alertsObservers =
+      observation.schedule.isRoundRobin && (probe.round == 1 || probe.isInherited)
+    let preferred =
+      (observation.relay.map { [$0] } ?? []) + (alertsObservers ? observation.otherObservers : [])
+    var heard = node.members.recentlyHeard(since: recentCutoff(node))
     node.random.shuffle(&heard)
     var chosen: [Int] = []
     func consider(_ slot: Int) {
@@ -26,7 +27,7 @@ extension FailureDetector {
       else { return }
       chosen.append(slot)
     }
-    for slot in known.compactMap(node.members.slot(of:)) + heard { consider(slot) }
+    for slot in preferred.compactMap(node.members.slot(of:)) + heard { consider(slot) }
     // Keys are hashes, so consecutive members from a random start are a random sample.
     let liveCount = node.members.liveCount
     let start = node.random.index(liveCount)
@@ -42,11 +43,11 @@ extension FailureDetector {
   ///
   /// Otherwise this node would start only after its own round-robin turn. It waits briefly, because
   /// the member may answer the ping that this node has just relayed.
-  mutating func noteProbe(of key: MemberKey, by peer: MemberKey, _ node: inout LocalNode) {
-    guard let index = observations.index(of: key), observations[index].awaitsTurn(node),
+  mutating func handlePeerProbe(of key: MemberKey, by peer: MemberKey, _ node: inout LocalNode) {
+    guard let index = observations.index(of: key), observations[index].isAwaitingTurn(node),
       observations[index].otherObservers.contains(peer)
     else { return }
     let soon = node.clock.advanced(by: node.interval / 32)
-    observations[index].probe(at: min(soon, observations[index].probeAt))
+    observations[index].scheduleProbe(at: min(soon, observations[index].probeAt))
   }
 }

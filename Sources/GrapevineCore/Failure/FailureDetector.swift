@@ -22,51 +22,60 @@ struct FailureDetector: Sendable {
   var health: LocalHealth
   var damping: FlapDamping
   /// When the last packet from any member arrived.
-  var heardAnyAt: Instant
+  var lastPacketAt: Instant
   /// When a probed member last answered over a stream; nil if none has.
   var streamAnswerAt: Instant?
   /// The time until which suspicions are deferred because all peers are silent; nil while packets
   /// arrive.
-  var silenceExcusedUntil: Instant?
+  var suspicionsDeferredUntil: Instant?
 
   init(_ node: LocalNode) {
     health = LocalHealth(limit: node.configuration.healthLimit)
     damping = FlapDamping(interval: node.interval)
-    heardAnyAt = node.clock
+    lastPacketAt = node.clock
   }
 
   @inline(__always)
   var nextDue: Instant {
     var deadline = min(rings.dueAt, damping.dueAt)
-    guard !PlantedFault.sleepLate.isPlanted else { return deadline }
+    guard !Mutation.ignoreDetectorDeadlines.isEnabled else { return deadline }
     for observation in observations { deadline = min(deadline, observation.dueAt) }
-    return min(deadline, suspicions.dueAt, suspicions.askAt, min(challenges.nextDue, exits.nextDue))
+    return min(
+      deadline,
+      suspicions.dueAt,
+      suspicions.nextPingAt,
+      min(challenges.nextDue, exits.nextDue)
+    )
   }
 
   /// Estimates the network's health from missed heartbeats and open suspicions.
-  func outlook(_ members: MemberTable) -> Outlook {
+  func networkHealth(_ members: MemberTable) -> NetworkHealth {
     var missed = 0
-    var seen = 0
+    var received = 0
     for observation in observations {
-      missed += observation.rhythm.window.missedCount
-      seen += observation.rhythm.window.count
+      missed += observation.schedule.window.missedCount
+      received += observation.schedule.window.count
     }
-    return Outlook(lossAt: lossAt(members), missed: missed, seen: seen)
+    return NetworkHealth(
+      massFailureStart: massFailureStart(members),
+      missed: missed,
+      received: received
+    )
   }
 
   /// Returns when the current mass failure began, or nil if there is none.
   ///
   /// A mass failure means that at least four members, and at least one in 64 live members, are
   /// suspected.
-  func lossAt(_ members: MemberTable) -> Instant? {
-    suspicions.count >= max(4, members.liveCount / 64) ? suspicions.first : nil
+  func massFailureStart(_ members: MemberTable) -> Instant? {
+    suspicions.count >= max(4, members.liveCount / 64) ? suspicions.earliestStart : nil
   }
 
   /// Returns the time since which a member must have been heard to count as recently heard.
   ///
   /// This is two intervals ago, or the start of the mass failure if there is one.
-  func recently(_ node: LocalNode) -> Instant {
-    lossAt(node.members)
+  func recentCutoff(_ node: LocalNode) -> Instant {
+    massFailureStart(node.members)
       ?? Instant(nanoseconds: node.clock.since(Instant(nanoseconds: 2 * node.interval)))
   }
 
@@ -74,7 +83,7 @@ struct FailureDetector: Sendable {
   static func grace(_ node: LocalNode) -> UInt64 {
     max(
       node.interval.multipliedClamping(node.configuration.suspicionGrace),
-      2 * node.patience
+      2 * node.responseTimeout
     )
   }
 
@@ -92,40 +101,40 @@ extension FailureDetector {
   enum Finding: Sendable {
     /// This node must push the member's status, because it suspects the member or announces it as
     /// down.
-    case update(MemberKey)
+    case pushStatus(MemberKey)
     /// This node declared a member down, and doesn't need to push that.
-    case known
+    case declaredDown
     /// The member in the given slot was reported down, and did not refute the report in time.
-    case report(Section.Claim, Int)
+    case unrefutedReport(Section.Claim, Int)
   }
 
   /// The cursor of one pass over all due observations and suspicions.
   struct Pass: Sendable {
-    var observed: Range<Int>
-    var judged = 0
-    var hasJudged = false
+    var remainingObservations: Range<Int>
+    var suspicionIndex = 0
+    var hasEvaluatedSuspicions = false
     /// The cached result of `lastHeardFromHealthyPeer`; nil until it is computed.
-    var witnessed: Instant??
+    var peerHeardAt: Instant??
   }
 
-  mutating func beginPass() -> Pass { Pass(observed: observations.indices) }
+  mutating func beginPass() -> Pass { Pass(remainingObservations: observations.indices) }
 
   /// Continues the pass until the next finding; returns nil when the pass is complete.
   mutating func next(_ pass: inout Pass, _ node: inout LocalNode) -> Finding? {
-    if let slot = exits.nextGone(&node) {
+    if let slot = exits.nextExited(&node) {
       // Every node runs its own exit check, so no push is needed.
       declareDown(slot, by: .exit, &node)
-      return .known
+      return .declaredDown
     }
-    while let index = pass.observed.popFirst() {
-      if let suspected = lookInto(index, &node) { return .update(suspected) }
+    while let index = pass.remainingObservations.popFirst() {
+      if let suspected = advanceProbe(index, &node) { return .pushStatus(suspected) }
     }
-    if !pass.hasJudged {
-      if let down = judgeNext(&pass, &node) { return down }
-      pass.hasJudged = true
-      askSuspected(&node)
+    if !pass.hasEvaluatedSuspicions {
+      if let down = declareNextDown(&pass, &node) { return down }
+      pass.hasEvaluatedSuspicions = true
+      pingSuspects(&node)
     }
-    return challenges.nextUnrefuted(&node).map { .report($0.claim, $0.slot) }
+    return challenges.nextUnrefuted(&node).map { .unrefutedReport($0.claim, $0.slot) }
   }
 }
 

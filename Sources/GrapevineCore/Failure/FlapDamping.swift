@@ -13,32 +13,32 @@ package struct FlapDamping: Sendable {
   package var dueAt = Instant.never
   package var check: Check?
   /// The earliest time at which this node may suspect another member while it is damped.
-  package var suspectsAt = Instant.zero
+  package var nextSuspicionAt = Instant.zero
   /// The member that answered last, which every check pings so that this node stays in contact with
   /// a peer.
-  package var contact: MemberKey?
+  package var lastResponder: MemberKey?
 
   private var failureCount = 0
   private var successCount = 0
   /// The number of consecutive checks that must pass before damping ends.
-  package private(set) var goal = 0
+  package private(set) var requiredSuccesses = 0
   private var beganAt = Instant.zero
   private let interval: UInt64
 
   /// The number of consecutive failed checks after which this node stops refuting.
   package static let failureLimit = 2
   /// The initial ``requiredSuccesses``, which doubles each time damping starts again.
-  package static let firstGoal = 2
+  package static let initialRequiredSuccesses = 2
   /// The upper limit of ``requiredSuccesses``.
-  package static let goalLimit = 8
+  package static let requiredSuccessesLimit = 8
   /// How many intervals a check waits for answers, allowing for distant members.
-  package static let length = 4
+  package static let checkTimeout = 4
   /// The number of intervals between checks while this node is damped.
-  package static let pause = 4
+  package static let checkDelay = 4
   /// The number of intervals after which an earlier damping is forgotten: half an hour by default.
-  package static let memory = 3_600
+  package static let historyLifetime = 3_600
   /// The minimum number of intervals between two suspicions by a damped node.
-  package static let suspicionPause = 20
+  package static let suspicionDelay = 20
 
   package init(interval: UInt64) {
     self.interval = interval
@@ -52,7 +52,7 @@ package struct FlapDamping: Sendable {
     /// The members that have not answered yet.
     package var waiting: [MemberKey]
     /// Whether the next attempt also pings over streams.
-    package var hasStreams = false
+    package var usesStreams = false
 
     package init(sequence: SequenceNumber, endsAt: Instant, waiting: [MemberKey]) {
       self.sequence = sequence
@@ -62,7 +62,7 @@ package struct FlapDamping: Sendable {
     }
 
     /// Whether at least half of the members have answered.
-    package var isPassed: Bool { 2 * waiting.count <= count }
+    package var hasPassed: Bool { 2 * waiting.count <= count }
   }
 
   /// Records a claim against this node, and returns whether the node may refute it now.
@@ -76,26 +76,29 @@ package struct FlapDamping: Sendable {
   }
 
   /// Records a failed check, and starts damping after `failureLimit` failures in a row.
-  package mutating func noteFailure(now: Instant) {
+  package mutating func recordFailure(now: Instant) {
     check = nil
     successCount = 0
     failureCount += 1
     if !isActive, failureCount >= Self.failureLimit {
-      let isRepeated = goal > 0 && now.since(beganAt) < UInt64(Self.memory) * interval
-      goal = isRepeated ? min(2 * goal, Self.goalLimit) : Self.firstGoal
+      let isRepeated =
+        requiredSuccesses > 0 && now.since(beganAt) < UInt64(Self.historyLifetime) * interval
+      requiredSuccesses =
+        isRepeated
+        ? min(2 * requiredSuccesses, Self.requiredSuccessesLimit) : Self.initialRequiredSuccesses
       beganAt = now
       isActive = true
     }
-    dueAt = now.advanced(by: isActive ? UInt64(Self.pause) * interval : 1)
+    dueAt = now.advanced(by: isActive ? UInt64(Self.checkDelay) * interval : 1)
   }
 
   /// Records a passed check, and returns whether damping should end.
-  package mutating func noteSuccess(now: Instant) -> Bool {
+  package mutating func recordSuccess(now: Instant) -> Bool {
     check = nil
     failureCount = 0
     successCount += 1
-    dueAt = isActive ? now.advanced(by: UInt64(Self.pause) * interval) : .never
-    return isActive && successCount >= goal
+    dueAt = isActive ? now.advanced(by: UInt64(Self.checkDelay) * interval) : .never
+    return isActive && successCount >= requiredSuccesses
   }
 
   /// Ends damping and any running check, so that this node refutes again.

@@ -7,7 +7,7 @@ package struct LocalHealth: Sendable {
   private var score = 0
   private var ticksOnTime = 0
   /// The time before which this node must not suspect any member.
-  package private(set) var calmAt = Instant.zero
+  package private(set) var healthyAt = Instant.zero
 
   /// The number of on-time ticks after which the score drops by one.
   package static let recoveryCount = 4
@@ -20,7 +20,7 @@ package struct LocalHealth: Sendable {
   package var multiplier: Int { 1 + score }
 
   /// Records a tick that ran `lateness` nanoseconds late.
-  package mutating func noteTick(lateness: UInt64, interval: UInt64, now: Instant) {
+  package mutating func recordTick(lateness: UInt64, interval: UInt64, now: Instant) {
     guard lateness > interval / 4 else {
       ticksOnTime += 1
       if ticksOnTime >= Self.recoveryCount, score > 0 {
@@ -31,11 +31,11 @@ package struct LocalHealth: Sendable {
     }
     ticksOnTime = 0
     score = min(score + 1, limit - 1)
-    calmAt = max(calmAt, now.advanced(by: 2 * interval))
+    healthyAt = max(healthyAt, now.advanced(by: 2 * interval))
   }
 
   /// Records a process pause as a late tick.
-  package mutating func notePause(interval: UInt64, now: Instant) {
-    noteTick(lateness: .max, interval: interval, now: now)
+  package mutating func recordPause(interval: UInt64, now: Instant) {
+    recordTick(lateness: .max, interval: interval, now: now)
   }
 }

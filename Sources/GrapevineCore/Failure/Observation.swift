@@ -2,7 +2,7 @@
 /// current probe.
 package struct Observation: Sendable {
   package let key: MemberKey
-  package var rhythm: Rhythm
+  package var schedule: HeartbeatSchedule
   /// This node's position among the member's observers.
   package var rank = 0
   package var otherObservers: [MemberKey] = []
@@ -12,45 +12,45 @@ package struct Observation: Sendable {
   package var dueAt: Instant
   /// When to probe the member if it stays silent; until then it is only pinged.
   package var probeAt: Instant
-  package var verification: Verification?
+  package var probe: Probe?
   /// Whether this node suspects the member and the member has not refuted that.
   package var isSuspected = false
   /// The multiplier of the suspicion threshold, raised when the member refutes a suspicion by this
   /// node.
-  package var caution = 1
-  package var cautionEndsAt = Instant.zero
+  package var flapPenalty = 1
+  package var flapPenaltyEndsAt = Instant.zero
   /// The relay through which the member last answered.
   package var relay: MemberKey?
   /// Whether an event has already reported that the member answers only over streams.
-  package var hasToldStreamOnly = false
+  package var hasReportedStreamOnly = false
   /// Whether the member was picked for a single random probe, and is dropped once it answers.
   package var isSample = false
   /// Whether the member may have lost another observer and has not been heard from since.
   package var isInherited: Bool
 
-  package static let cautionLimit = 8
+  package static let flapPenaltyLimit = 8
 
   /// Starts observing a member; an inherited member is probed immediately.
   init(of key: MemberKey, isInherited: Bool, _ node: LocalNode) {
     self.key = key
     self.isInherited = isInherited
-    rhythm = Rhythm(node.configuration)
+    schedule = HeartbeatSchedule(node.configuration)
     heardAt = node.clock
-    let usual = rhythm.deadlines(heardAt: heardAt, phi: node.configuration.suspicionThreshold)
-    (dueAt, probeAt) = isInherited ? (heardAt, heardAt) : (usual.ping, usual.probe)
+    let deadlines = schedule.deadlines(heardAt: heardAt, phi: node.configuration.suspicionThreshold)
+    (dueAt, probeAt) = isInherited ? (heardAt, heardAt) : (deadlines.ping, deadlines.probe)
   }
 
   /// Returns whether the member has been silent for an interval, and is not probed yet only because
   /// its heartbeats go round robin.
-  func awaitsTurn(_ node: LocalNode) -> Bool {
-    rhythm.isInTurn && verification == nil && !isSuspected && node.clock < probeAt
+  func isAwaitingTurn(_ node: LocalNode) -> Bool {
+    schedule.isRoundRobin && probe == nil && !isSuspected && node.clock < probeAt
       && node.clock.since(heardAt) >= node.interval
   }
 
-  mutating func probe(at time: Instant) { (dueAt, probeAt) = (time, time) }
+  mutating func scheduleProbe(at time: Instant) { (dueAt, probeAt) = (time, time) }
 
   /// A probe of a silent member: two rounds of pings, followed by a suspicion if both fail.
-  package struct Verification: Sendable {
+  package struct Probe: Sendable {
     package var sequence: SequenceNumber
     package var startedAt: Instant
     package var round = 1
@@ -68,39 +68,39 @@ package struct Suspicion: Sendable {
   package let key: MemberKey
   package let incarnation: UInt64
   /// When this node learned of the first suspecting observer.
-  package var firstAt: Instant
+  package var firstSuspectedAt: Instant
   /// When this node learned of the second suspecting observer.
-  package var secondAt: Instant?
+  package var secondSuspectedAt: Instant?
   /// When the suspicion is next evaluated.
   package var dueAt: Instant
   /// When to ping the suspect next.
-  package var askAt: Instant
+  package var nextPingAt: Instant
   /// When this node first pinged the suspect.
-  package var askedAt: Instant?
+  package var firstPingedAt: Instant?
 
   package init(
     key: MemberKey,
     incarnation: UInt64,
-    firstAt: Instant,
+    firstSuspectedAt: Instant,
     dueAt: Instant,
-    askAt: Instant
+    nextPingAt: Instant
   ) {
     self.key = key
     self.incarnation = incarnation
-    self.firstAt = firstAt
+    self.firstSuspectedAt = firstSuspectedAt
     self.dueAt = dueAt
-    self.askAt = askAt
+    self.nextPingAt = nextPingAt
   }
 
   /// When the grace period began.
-  var since: Instant { secondAt ?? firstAt }
+  var graceStart: Instant { secondSuspectedAt ?? firstSuspectedAt }
 
   /// Restarts the suspicion at `time`, as if the suspect had not been pinged yet.
-  mutating func restart(at time: Instant, askAt: Instant) {
-    firstAt = time
-    if secondAt != nil { secondAt = time }
-    askedAt = nil
-    self.askAt = min(self.askAt, askAt)
+  mutating func restart(at time: Instant, pingAt: Instant) {
+    firstSuspectedAt = time
+    if secondSuspectedAt != nil { secondSuspectedAt = time }
+    firstPingedAt = nil
+    self.nextPingAt = min(self.nextPingAt, pingAt)
   }
 }
 

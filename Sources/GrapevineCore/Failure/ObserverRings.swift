@@ -8,26 +8,26 @@ import GrapevineHashing
 /// table.
 package struct ObserverRings {
   private let table: MemberTable
-  private let own: Int
+  private let ownSlot: Int
   private let keysBySlot: [MemberKey]
   /// The position of each member on each ring, indexed by ring and then by slot.
-  private let places: [[UInt64]]
+  private let positions: [[UInt64]]
   private var isOnRings: [Bool]
 
   /// The maximum number of members whose successors are found by linear scans.
   ///
   /// Sorting the full rings costs about as much as this many scans.
-  package static let walkLimit = 32
+  package static let scanLimit = 32
 
   /// - Complexity: O(members × rings).
-  package init(table: MemberTable, ringCount: Int, own: Int) {
+  package init(table: MemberTable, ringCount: Int, ownSlot: Int) {
     self.table = table
-    self.own = own
+    self.ownSlot = ownSlot
     let keys = table.keysBySlot
     keysBySlot = keys
-    places = (0..<UInt64(ringCount)).map { ring in keys.map { mix64($0.rawValue, ring) } }
+    positions = (0..<UInt64(ringCount)).map { ring in keys.map { mix64($0.rawValue, ring) } }
     isOnRings = (0..<table.count).map {
-      $0 == own || (table.isLive($0) && !table.isSuspected($0))
+      $0 == ownSlot || (table.isLive($0) && !table.isSuspected($0))
     }
   }
 
@@ -46,7 +46,7 @@ package struct ObserverRings {
   /// Returns a member's observers in ring order, each with its distance on its ring.
   private func successors(of slot: Int) -> [(slot: Int, distance: UInt64)] {
     var observers: [(slot: Int, distance: UInt64)] = []
-    for ring in places {
+    for ring in positions {
       let start = ring[slot]
       var best: Int?
       var leastDistance = UInt64.max
@@ -74,7 +74,7 @@ package struct ObserverRings {
   ) -> [(slot: Int, distance: UInt64)] {
     var observers: [(slot: Int, distance: UInt64)] = []
     // Positions on a ring are unique, because they are a bijection of the keys.
-    for (ring, order) in zip(places, orders) {
+    for (ring, order) in zip(positions, orders) {
       let lower = order.partitionPoint { $0.place >= ring[slot] }
       let circle = [order[lower...], order[..<lower]].joined()
       let next = circle.first { other in
@@ -87,9 +87,9 @@ package struct ObserverRings {
   }
 
   /// Returns the members of each ring, sorted by position.
-  private func sorted() -> [[(place: UInt64, slot: Int)]] {
+  private func sortedRings() -> [[(place: UInt64, slot: Int)]] {
     let members = isOnRings.indices.filter { isOnRings[$0] }
-    return places.map { ring in
+    return positions.map { ring in
       members.map { (ring[$0], $0) }.sorted { $0.0 < $1.0 }
     }
   }
@@ -101,49 +101,49 @@ package struct ObserverRings {
   /// all of them chosen on earlier rings. So only a few candidates need checking.
   /// - Complexity: O(members × rings²), or O(members × rings × (log(members) + rings)) if many
   ///   members are suspected and therefore candidates.
-  package func observedByOwn() -> [Observed] { lookAround().observed }
+  package func observedMembers() -> [Observed] { neighborhood().observed }
 
   /// Computes this node's observers, the members it observes, and the ring arcs that determine
   /// both.
-  package func lookAround() -> (observers: [Int], observed: [Observed], reach: Reach) {
-    var reached = Reach()
+  package func neighborhood() -> (observers: [Int], observed: [Observed], reach: Arcs) {
+    var arcs = Arcs()
     var isCandidate = [Bool](repeating: false, count: table.count)
-    for (number, ring) in places.enumerated() {
+    for (ringIndex, ring) in positions.enumerated() {
       var nearest: [UInt64] = []
-      for other in ring.indices where other != own && isOnRings[other] {
-        let distance = ring[own] &- ring[other]
-        if nearest.count > number, let last = nearest.last, distance >= last { continue }
+      for other in ring.indices where other != ownSlot && isOnRings[other] {
+        let distance = ring[ownSlot] &- ring[other]
+        if nearest.count > ringIndex, let last = nearest.last, distance >= last { continue }
         let index = nearest.firstIndex { $0 > distance } ?? nearest.count
         nearest.insert(distance, at: index)
-        if nearest.count > number + 1 { nearest.removeLast() }
+        if nearest.count > ringIndex + 1 { nearest.removeLast() }
       }
-      let reach = nearest.count > number ? nearest[number] : .max
-      reached.add(ring: number, from: ring[own] &- reach, length: reach)
-      for other in ring.indices where ring[own] &- ring[other] <= reach {
-        if other != own, table.isLive(other) { isCandidate[other] = true }
+      let span = nearest.count > ringIndex ? nearest[ringIndex] : .max
+      arcs.add(ring: ringIndex, from: ring[ownSlot] &- span, length: span)
+      for other in ring.indices where ring[ownSlot] &- ring[other] <= span {
+        if other != ownSlot, table.isLive(other) { isCandidate[other] = true }
       }
     }
     /// A member that lands between a member and its observer on a ring replaces that observer.
-    func note(_ slot: Int, _ successors: [(slot: Int, distance: UInt64)]) {
-      for number in places.indices {
-        let length = number < successors.count ? successors[number].distance : .max
-        reached.add(ring: number, from: places[number][slot], length: length)
+    func addArcs(_ slot: Int, _ successors: [(slot: Int, distance: UInt64)]) {
+      for ringIndex in positions.indices {
+        let length = ringIndex < successors.count ? successors[ringIndex].distance : .max
+        arcs.add(ring: ringIndex, from: positions[ringIndex][slot], length: length)
       }
     }
     let candidates = isCandidate.indices.filter { isCandidate[$0] }
-    let orders = candidates.count > Self.walkLimit ? sorted() : nil
-    let observers = successors(of: own)
-    note(own, observers)
+    let orders = candidates.count > Self.scanLimit ? sortedRings() : nil
+    let observers = successors(of: ownSlot)
+    addArcs(ownSlot, observers)
     var observed: [Observed] = []
     for slot in candidates {
       let successors =
         orders.map { self.successors(of: slot, in: $0) } ?? self.successors(of: slot)
-      note(slot, successors)
-      guard let rank = successors.firstIndex(where: { $0.slot == own }) else { continue }
+      addArcs(slot, successors)
+      guard let rank = successors.firstIndex(where: { $0.slot == ownSlot }) else { continue }
       let observers = successors.map { keysBySlot[$0.slot] }
       observed.append(Observed(slot: slot, key: keysBySlot[slot], observers: observers, rank: rank))
     }
-    return (observers.map(\.slot), observed, reached)
+    return (observers.map(\.slot), observed, arcs)
   }
 
   /// A member that this node observes.
@@ -157,23 +157,23 @@ package struct ObserverRings {
   }
 
   /// The ring arcs that determine a node's observers and the members it observes.
-  package struct Reach: Sendable {
-    private var parts: [Part] = []
+  package struct Arcs: Sendable {
+    private var segments: [Segment] = []
 
-    private struct Part {
+    private struct Segment {
       var ring: UInt64
       var start: UInt64
       var length: UInt64
     }
 
     fileprivate mutating func add(ring: Int, from start: UInt64, length: UInt64) {
-      parts.append(Part(ring: UInt64(ring), start: start, length: length))
+      segments.append(Segment(ring: UInt64(ring), start: start, length: length))
     }
 
     /// Returns whether a member lies on one of the arcs, so that adding or removing it could change
     /// the node's neighborhood.
-    package func holds(_ member: MemberKey) -> Bool {
-      parts.contains { mix64(member.rawValue, $0.ring) &- $0.start <= $0.length }
+    package func contains(_ member: MemberKey) -> Bool {
+      segments.contains { mix64(member.rawValue, $0.ring) &- $0.start <= $0.length }
     }
   }
 }

@@ -22,9 +22,9 @@ package enum PhiAccrual {
   package static func phi(deviations: Double) -> Double {
     let thousandths = deviations * 1_000
     // Half of all gaps exceed the mean, so phi at the mean is log₁₀(2).
-    let share = thousandths / Double(table[0])
-    guard share > 0 else { return max(0, 0.301_03 * (1 + share)) }
-    guard share > 1 else { return 0.301_03 + 0.698_97 * share }
+    let fraction = thousandths / Double(table[0])
+    guard fraction > 0 else { return max(0, 0.301_03 * (1 + fraction)) }
+    guard fraction > 1 else { return 0.301_03 + 0.698_97 * fraction }
     guard let above = table.firstIndex(where: { Double($0) >= thousandths }) else {
       return Double(phiMaximum)
     }

@@ -5,21 +5,21 @@ struct RingCache: Sendable {
   private(set) var observers: [MemberKey]?
   private(set) var dueAt = Instant.never
   /// The arcs on which a membership change affects this node; nil if any change does.
-  private var reach: ObserverRings.Reach?
+  private var arcs: ObserverRings.Arcs?
   /// Whether a member may have dropped off the rings since they were computed.
   private(set) var hasLostObservers = false
 
-  init(observers: [MemberKey]? = nil, reach: ObserverRings.Reach? = nil) {
+  init(observers: [MemberKey]? = nil, arcs: ObserverRings.Arcs? = nil) {
     self.observers = observers
-    self.reach = reach
+    self.arcs = arcs
   }
 
   /// Returns whether adding or removing this member could change the cached result.
-  func depends(on key: MemberKey) -> Bool { observers == nil || reach?.holds(key) != false }
+  func depends(on key: MemberKey) -> Bool { observers == nil || arcs?.contains(key) != false }
 
   /// Marks the rings for recomputation by the next round.
   mutating func invalidate(_ node: inout LocalNode) {
-    if node.quirks.act(at: .lateRings) {
+    if node.injectedFaults.fires(at: .staleRings) {
       dueAt = min(dueAt, node.clock.advanced(by: node.interval))
     } else {
       observers = nil
@@ -28,7 +28,7 @@ struct RingCache: Sendable {
 
   /// Schedules an early recomputation, so that the members observed by a lost member get a new
   /// observer.
-  mutating func noteLoss(_ node: LocalNode) {
+  mutating func recordMemberLoss(_ node: LocalNode) {
     hasLostObservers = true
     dueAt = min(dueAt, node.clock.advanced(by: node.interval / 16))
   }

@@ -4,29 +4,29 @@
 /// O(1), even if all members are suspected.
 package struct SuspicionList: Sendable {
   private var suspicions: [Suspicion] = []
-  private var places: [MemberKey: Int] = [:]
+  private var indexByKey: [MemberKey: Int] = [:]
   /// A lower bound on the `dueAt` of all suspicions.
   package private(set) var dueAt = Instant.never
   /// A lower bound on the `nextPingAt` of all suspicions.
-  package private(set) var askAt = Instant.never
+  package private(set) var nextPingAt = Instant.never
   /// The index at which the round-robin search for suspects to ping resumes.
-  private var turn = 0
+  private var cursor = 0
   /// A lower bound on the `firstSuspectedAt` of all suspicions; `never` if there are none.
-  private var bound = Instant.never
+  private var oldestSuspectedAt = Instant.never
 
   /// The maximum number of suspects pinged in one batch, which bounds traffic after a mass failure.
-  package static let askLimit = 4
+  package static let pingBatchLimit = 4
   /// The number of suspects that can be pinged within two intervals.
   ///
   /// With more suspects than this, a member may be declared down without having been pinged.
-  package static let crowdSize = 128
+  package static let pingCapacity = 128
 
   package init() {}
 
   package var count: Int { suspicions.count }
   package var indices: Range<Int> { suspicions.indices }
 
-  package func index(of key: MemberKey) -> Int? { places[key] }
+  package func index(of key: MemberKey) -> Int? { indexByKey[key] }
 
   /// Accesses a suspicion, whose key must not change.
   package subscript(index: Int) -> Suspicion {
@@ -34,32 +34,34 @@ package struct SuspicionList: Sendable {
     set {
       precondition(newValue.key == suspicions[index].key, "a suspicion of another member")
       dueAt = min(dueAt, newValue.dueAt)
-      bound = min(bound, newValue.firstAt)
-      if newValue.askAt != suspicions[index].askAt { askAt = min(askAt, newValue.askAt) }
+      oldestSuspectedAt = min(oldestSuspectedAt, newValue.firstSuspectedAt)
+      if newValue.nextPingAt != suspicions[index].nextPingAt {
+        nextPingAt = min(nextPingAt, newValue.nextPingAt)
+      }
       suspicions[index] = newValue
     }
   }
 
   /// Adds a suspicion for a member that has none, and returns its index.
   package mutating func append(_ suspicion: Suspicion) -> Int {
-    precondition(places[suspicion.key] == nil, "a second suspicion of one member")
-    places[suspicion.key] = suspicions.count
-    bound = min(bound, suspicion.firstAt)
+    precondition(indexByKey[suspicion.key] == nil, "a second suspicion of one member")
+    indexByKey[suspicion.key] = suspicions.count
+    oldestSuspectedAt = min(oldestSuspectedAt, suspicion.firstSuspectedAt)
     dueAt = min(dueAt, suspicion.dueAt)
-    askAt = min(askAt, suspicion.askAt)
+    nextPingAt = min(nextPingAt, suspicion.nextPingAt)
     suspicions.append(suspicion)
     return suspicions.count - 1
   }
 
   package mutating func remove(_ key: MemberKey) {
-    guard let index = places.removeValue(forKey: key), let last = suspicions.popLast() else {
+    guard let index = indexByKey.removeValue(forKey: key), let last = suspicions.popLast() else {
       return
     }
     if index < suspicions.count {
       suspicions[index] = last
-      places[last.key] = index
+      indexByKey[last.key] = index
     }
-    if suspicions.isEmpty { (dueAt, askAt, bound) = (.never, .never, .never) }
+    if suspicions.isEmpty { (dueAt, nextPingAt, oldestSuspectedAt) = (.never, .never, .never) }
   }
 
   /// Returns the indices of the suspects to ping now, and reschedules each for the time that
@@ -67,56 +69,60 @@ package struct SuspicionList: Sendable {
   ///
   /// If more than ``pingBatchLimit`` are due, the rest go first in the next batch, at
   /// `nextBatchAt`.
-  package mutating func takeTurns(
+  package mutating func nextPingBatch(
     now: Instant,
-    othersAt: Instant,
-    againAt: (Suspicion) -> Instant
+    nextBatchAt: Instant,
+    nextPing: (Suspicion) -> Instant
   ) -> [Int] {
-    var asked: [Int] = []
-    askAt = .never
+    var batch: [Int] = []
+    nextPingAt = .never
     for _ in suspicions.indices {
-      guard asked.count < Self.askLimit else {
-        askAt = othersAt
+      guard batch.count < Self.pingBatchLimit else {
+        nextPingAt = nextBatchAt
         break
       }
-      turn = (turn + 1) % suspicions.count
-      if suspicions[turn].askAt <= now {
-        suspicions[turn].askAt = againAt(suspicions[turn])
-        asked.append(turn)
+      cursor = (cursor + 1) % suspicions.count
+      if suspicions[cursor].nextPingAt <= now {
+        suspicions[cursor].nextPingAt = nextPing(suspicions[cursor])
+        batch.append(cursor)
       }
-      askAt = min(askAt, suspicions[turn].askAt)
+      nextPingAt = min(nextPingAt, suspicions[cursor].nextPingAt)
     }
-    return asked
+    return batch
   }
 
   /// Returns the time since a suspect was first pinged, or since it was first suspected if the list
   /// exceeds ``pingCapacity``.
-  package func unanswered(_ index: Int, now: Instant) -> UInt64 {
+  package func unansweredTime(_ index: Int, now: Instant) -> UInt64 {
     let suspicion = suspicions[index]
-    return now.since(count > Self.crowdSize ? suspicion.firstAt : suspicion.askedAt ?? now)
+    return now.since(
+      count > Self.pingCapacity ? suspicion.firstSuspectedAt : suspicion.firstPingedAt ?? now
+    )
   }
 
   /// Postpones all suspicions by the length of a process pause.
   mutating func shift(by length: UInt64) {
     for index in suspicions.indices {
-      suspicions[index].firstAt = suspicions[index].firstAt.advanced(by: length)
-      suspicions[index].secondAt = suspicions[index].secondAt?.advanced(by: length)
-      suspicions[index].askedAt = suspicions[index].askedAt?.advanced(by: length)
+      suspicions[index].firstSuspectedAt = suspicions[index].firstSuspectedAt.advanced(by: length)
+      suspicions[index].secondSuspectedAt = suspicions[index].secondSuspectedAt?.advanced(
+        by: length
+      )
+      suspicions[index].firstPingedAt = suspicions[index].firstPingedAt?.advanced(by: length)
       suspicions[index].dueAt = suspicions[index].dueAt.advanced(by: length)
     }
-    findNextDue()
+    recomputeBounds()
   }
 
   /// Recomputes the earliest deadline and the start of the oldest suspicion.
   ///
   /// - Complexity: O(suspicions).
-  package mutating func findNextDue() {
+  package mutating func recomputeBounds() {
     dueAt = suspicions.reduce(.never) { min($0, $1.dueAt) }
-    bound = suspicions.reduce(.never) { min($0, $1.firstAt) }
+    oldestSuspectedAt = suspicions.reduce(.never) { min($0, $1.firstSuspectedAt) }
   }
 
   /// When the oldest suspicion began; nil if there are none.
   ///
   /// Suspicions removed since the last ``recomputeBounds()`` still count.
-  package var first: Instant? { suspicions.isEmpty ? nil : bound }
+  package var earliestStart: Instant? { suspicions.isEmpty ? nil : oldestSuspectedAt }
 }

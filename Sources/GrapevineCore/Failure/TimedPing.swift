@@ -16,7 +16,7 @@ struct TimedPing: Sendable {
   mutating func receive(_ ack: Ping, _ node: inout LocalNode) {
     guard pending?.sequence == ack.sequence, let elapsed = age(node) else { return }
     pending = nil
-    node.noteRoundTrip(elapsed, to: ack.target)
+    node.recordRoundTrip(elapsed, to: ack.target)
   }
 
   /// Returns the age of the pending ping, or nil if there is none or it has timed out.

@@ -4,11 +4,11 @@
 /// One observer gets a heartbeat each interval. Random members, seeds and down members get one
 /// occasionally. After an update, a few extra heartbeats are sent early.
 struct Heartbeats: Sendable {
-  private(set) var roundAt: Instant
+  private(set) var nextRoundAt: Instant
   private(set) var roundCount: UInt64 = 0
   /// The number of known members when the round began.
-  private(set) var countAtRound = 1
-  private(set) var earlyAt = Instant.never
+  private(set) var memberCountAtRoundStart = 1
+  private(set) var nextEarlyAt = Instant.never
   private var earlyCount = 0
   /// How many times to repeat the next early heartbeats.
   private var earlyRepeats = 0
@@ -18,20 +18,20 @@ struct Heartbeats: Sendable {
   private var isVeryLossy = false
 
   /// Addresses that are contacted periodically for as long as no live member has them.
-  private(set) var seeds: [Endpoint] = [] { didSet { lostAsOf = nil } }
-  /// The addresses of down members and unconnected seeds, cached until the table's `addressChanges`
+  private(set) var seeds: [Endpoint] = [] { didSet { reconnectTargetsVersion = nil } }
+  /// The addresses of down members and unconnected seeds, cached until the table's `membershipChanges`
   /// counter moves.
-  private var lost: [Endpoint] = []
-  private var lostAsOf: UInt64?
-  private var lostCursor = 0
+  private var reconnectTargets: [Endpoint] = []
+  private var reconnectTargetsVersion: UInt64?
+  private var reconnectCursor = 0
 
   private static let earlyLimit = 4
 
   init(_ node: inout LocalNode) {
-    roundAt = node.clock.advanced(by: node.random.below(max(1, node.interval)))
+    nextRoundAt = node.clock.advanced(by: node.random.below(max(1, node.interval)))
   }
 
-  var nextDue: Instant { min(roundAt, earlyAt) }
+  var nextDue: Instant { min(nextRoundAt, nextEarlyAt) }
 }
 
 // MARK: Rounds
@@ -40,15 +40,17 @@ extension Heartbeats {
   /// Starts a round, and schedules the next one an interval later with ±10% jitter.
   mutating func beginRound(_ node: inout LocalNode) {
     let jitter = node.interval / 10
-    roundAt = node.clock.advanced(by: node.interval - jitter + node.random.below(2 * jitter + 1))
+    nextRoundAt = node.clock.advanced(
+      by: node.interval - jitter + node.random.below(2 * jitter + 1)
+    )
     roundCount += 1
     earlyCount = 0
   }
 
-  mutating func noteMemberCount(_ count: Int) { countAtRound = count }
+  mutating func recordMemberCount(_ count: Int) { memberCountAtRoundStart = count }
 
   /// Reschedules a round that was missed during a process pause.
-  mutating func makeUp(at time: Instant) { roundAt = time }
+  mutating func rescheduleRound(at time: Instant) { nextRoundAt = time }
 
   /// Sends this round's heartbeats: one to the next observer, and occasionally one to a random
   /// member.
@@ -56,28 +58,29 @@ extension Heartbeats {
   /// Under heavy packet loss or mass failure, all observers get a heartbeat. With `widensFanout`,
   /// that many heartbeats are sent in any case, for example when they must carry updates instead of
   /// pushes.
-  mutating func beat(
+  mutating func sendScheduled(
     to observers: [MemberKey],
-    _ outlook: Outlook,
-    reachesFurther: Bool,
+    _ network: NetworkHealth,
+    widensFanout: Bool,
     _ node: inout LocalNode
   ) {
     // Use hysteresis, so that the mode doesn't flip back and forth.
-    isVeryLossy = outlook.loses(oneIn: isVeryLossy ? 10 : 6)
-    let isInTurn = !isVeryLossy && outlook.lossAt == nil
+    isVeryLossy = network.lossExceeds(oneIn: isVeryLossy ? 10 : 6)
+    let isRoundRobin = !isVeryLossy && network.massFailureStart == nil
     let turn = Int(roundCount % UInt64(max(1, observers.count)))
-    let told = isInTurn ? observers[turn...].prefix(1) : observers[...]
-    Self.send(to: told, isScheduled: true, &node)
-    if isInTurn, reachesFurther { Self.sendInPlace(of: observers, &node) }
-    if roundCount % (isInTurn && !reachesFurther ? 16 : 4) == 0 { Self.sendToRandomMember(&node) }
-    if let lossAt = outlook.lossAt { Self.sendToSurvivor(heardSince: lossAt, &node) }
+    let targets = isRoundRobin ? observers[turn...].prefix(1) : observers[...]
+    Self.send(to: targets, isScheduled: true, &node)
+    if isRoundRobin, widensFanout { Self.sendToRandomMembers(insteadOf: observers, &node) }
+    if roundCount % (isRoundRobin && !widensFanout ? 16 : 4) == 0 { Self.sendToRandomMember(&node) }
+    if let start = network.massFailureStart { Self.sendToSurvivor(heardSince: start, &node) }
   }
 
   /// Sends one heartbeat to a random member for each observer that is skipped in this round.
   ///
   /// This keeps the observers' schedule regular. Older nodes that don't know round robin would read
   /// a mix of short and long gaps as jitter, and be slow to detect a crash.
-  private static func sendInPlace(of observers: [MemberKey], _ node: inout LocalNode) {
+  private static func sendToRandomMembers(insteadOf observers: [MemberKey], _ node: inout LocalNode)
+  {
     for slot in node.randomLiveMembers(max(0, observers.count - 1)) {
       let isObserver = observers.contains(node.members.key(inSlot: slot))
       send(to: node.members.endpoint(inSlot: slot), isScheduled: !isObserver, &node)
@@ -104,8 +107,8 @@ extension Heartbeats {
   ///
   /// The observers may be among the failed members, and the survivors still need to compare their
   /// state.
-  private static func sendToSurvivor(heardSince lossAt: Instant, _ node: inout LocalNode) {
-    let survivors = node.members.lastHeard(since: lossAt)
+  private static func sendToSurvivor(heardSince failureStart: Instant, _ node: inout LocalNode) {
+    let survivors = node.members.recentlyHeard(since: failureStart)
     guard !survivors.isEmpty else { return }
     let slot = survivors[node.random.index(survivors.count)]
     send(to: node.members.endpoint(inSlot: slot), isScheduled: true, &node)
@@ -129,7 +132,7 @@ extension Heartbeats {
   ///
   /// They are sent at most four times per round, and never while pushes are flooding the network.
   /// Under packet loss they are repeated, so that they reach members that missed the update.
-  mutating func hasten(
+  mutating func announceUpdate(
     within milliseconds: UInt64?,
     isLossy: Bool,
     isFlooded: Bool,
@@ -137,20 +140,20 @@ extension Heartbeats {
   ) {
     unconfirmedCount += 1
     earlyRepeats = isVeryLossy ? 3 : isLossy ? 2 : 0
-    planEarly(within: milliseconds, isFlooded: isFlooded, &node)
+    scheduleEarly(within: milliseconds, isFlooded: isFlooded, &node)
   }
 
-  private mutating func planEarly(
+  private mutating func scheduleEarly(
     within milliseconds: UInt64? = nil,
     isFlooded: Bool,
     _ node: inout LocalNode
   ) {
-    guard !node.isSilent, !isFlooded, earlyCount < Self.earlyLimit,
+    guard !node.isSuperseded, !isFlooded, earlyCount < Self.earlyLimit,
       node.members.count > 1 || !seeds.isEmpty
     else { return }
     let range = milliseconds.map { 1_000_000...($0 * 1_000_000) } ?? 20_000_000...60_000_000
     let delay = node.random.number(in: range)
-    earlyAt = min(earlyAt, node.clock.advanced(by: min(delay, node.interval)))
+    nextEarlyAt = min(nextEarlyAt, node.clock.advanced(by: min(delay, node.interval)))
   }
 
   /// Records a duplicate push, which confirms that its update also arrived along a second tree.
@@ -161,26 +164,26 @@ extension Heartbeats {
   /// If there is no sign of loss, only the first observer gets one. That is enough, because each
   /// member is the first observer of one other member. Otherwise all observers and a random member
   /// get one.
-  mutating func beatEarly(
+  mutating func sendEarly(
     to observers: [MemberKey],
-    _ outlook: Outlook,
+    _ network: NetworkHealth,
     isFlooded: Bool,
     _ node: inout LocalNode
   ) {
-    let suspectsLoss = unconfirmedCount > 0 || outlook.missed > 0 || earlyRepeats > 0
+    let suspectsLoss = unconfirmedCount > 0 || network.missed > 0 || earlyRepeats > 0
     unconfirmedCount = 0
-    earlyAt = .never
+    nextEarlyAt = .never
     earlyCount += 1
     if earlyRepeats > 0 {
       earlyRepeats -= 1
-      planEarly(isFlooded: isFlooded, &node)
+      scheduleEarly(isFlooded: isFlooded, &node)
     }
     Self.send(to: suspectsLoss ? observers[...] : observers.prefix(1), isScheduled: false, &node)
     if suspectsLoss { Self.sendToRandomMember(&node) }
   }
 
   /// Cancels the pending early heartbeats.
-  mutating func fallSilent() { earlyAt = .never }
+  mutating func cancelEarly() { nextEarlyAt = .never }
 }
 
 // MARK: Seeds and reconnection
@@ -195,37 +198,39 @@ extension Heartbeats {
     node.members.watch(seeds + [node.endpoint])
   }
 
-  mutating func removeSeeds(where isGone: (Endpoint) -> Bool) {
-    seeds.removeAll(where: isGone)
+  mutating func removeSeeds(where shouldRemove: (Endpoint) -> Bool) {
+    seeds.removeAll(where: shouldRemove)
   }
 
   /// Sends a heartbeat to one address that may come back, every other round.
   ///
   /// The candidates are down members, seeds that no live member has, and expired members with a
   /// tombstone.
-  mutating func contactLost(_ node: inout LocalNode) {
+  mutating func attemptReconnect(_ node: inout LocalNode) {
     guard roundCount % 2 == 0, node.phase == .active else { return }
-    updateLost(&node)
+    updateReconnectTargets(&node)
     // Alternate between tombstones and the other candidates, so that neither group starves.
-    if lost.isEmpty || roundCount % 4 == 0,
-      let former = node.tombstones.nextContact(now: node.clock, random: &node.random)
+    if reconnectTargets.isEmpty || roundCount % 4 == 0,
+      let expired = node.tombstones.nextContact(now: node.clock, random: &node.random)
     {
-      Self.send(to: former, &node)
-    } else if !lost.isEmpty {
-      lostCursor = (lostCursor + 1) % lost.count
-      Self.send(to: lost[lostCursor], &node)
+      Self.send(to: expired, &node)
+    } else if !reconnectTargets.isEmpty {
+      reconnectCursor = (reconnectCursor + 1) % reconnectTargets.count
+      Self.send(to: reconnectTargets[reconnectCursor], &node)
     }
   }
 
   /// Rebuilds the reconnect targets if an address or status has changed, so an idle cluster does no
   /// work here.
-  private mutating func updateLost(_ node: inout LocalNode) {
-    guard lostAsOf != node.members.addressChanges else { return }
-    lostAsOf = node.members.addressChanges
+  private mutating func updateReconnectTargets(_ node: inout LocalNode) {
+    guard reconnectTargetsVersion != node.members.membershipChanges else { return }
+    reconnectTargetsVersion = node.members.membershipChanges
     node.members.watch(seeds + [node.endpoint])
     let members = node.members
-    lost = members.departed.filter(members.isDown).map(members.endpoint(inSlot:))
-    let ofDown = Set(lost)
-    lost += seeds.filter { members.liveCount(at: $0) == 0 && !ofDown.contains($0) }
+    reconnectTargets = members.departed.filter(members.isDown).map(members.endpoint(inSlot:))
+    let downEndpoints = Set(reconnectTargets)
+    reconnectTargets += seeds.filter {
+      members.liveCount(at: $0) == 0 && !downEndpoints.contains($0)
+    }
   }
 }

@@ -3,7 +3,7 @@ extension Endpoint: LosslessStringConvertible {
   /// Parses `127.0.0.1:7000`, `[::1]:7000` or `[fe80::1%2]:7000`; nil for anything else.
   public init?(_ text: String) {
     guard let colon = text.utf8.lastIndex(of: UInt8(ascii: ":")),
-      let port = Self.decimal(text.utf8[text.utf8.index(after: colon)...], maximum: 65_535)
+      let port = Self.parseDecimal(text.utf8[text.utf8.index(after: colon)...], maximum: 65_535)
     else { return nil }
     var host = text[..<colon]
     if host.utf8.first == UInt8(ascii: "[") {
@@ -27,13 +27,15 @@ extension Endpoint: LosslessStringConvertible {
       )
       var scope: UInt64 = 0
       if parts.count == 2 {
-        guard let number = Self.decimal(parts[1], maximum: UInt64(UInt32.max)) else { return nil }
+        guard let number = Self.parseDecimal(parts[1], maximum: UInt64(UInt32.max)) else {
+          return nil
+        }
         scope = number
       }
-      guard let (high, low) = Self.ipv6(Array(parts[0])) else { return nil }
+      guard let (high, low) = Self.parseIPv6(Array(parts[0])) else { return nil }
       self.init(ipv6: high, low, scope: UInt32(scope), port: port)
     } else {
-      guard let number = Self.ipv4(Array(text.utf8)) else { return nil }
+      guard let number = Self.parseIPv4(Array(text.utf8)) else { return nil }
       self.init(ipv4: number, port: port)
     }
   }
@@ -51,22 +53,22 @@ extension Endpoint: LosslessStringConvertible {
     let groups = (0..<8).map { group in
       (group < 4 ? high >> (48 - 16 * group) : low >> (48 - 16 * (group - 4))) & 0xFFFF
     }
-    var best = 0..<0
+    var longestZeroRun = 0..<0
     var start = 0
     while start < 8 {
       var end = start
       while end < 8, groups[end] == 0 { end += 1 }
-      if end - start > max(1, best.count) { best = start..<end }
+      if end - start > max(1, longestZeroRun.count) { longestZeroRun = start..<end }
       start = max(end, start + 1)
     }
     let hex = groups.map { String($0, radix: 16) }
     let suffix = scope == 0 ? "" : "%\(scope)"
-    guard !best.isEmpty else { return hex.joined(separator: ":") + suffix }
-    return hex[..<best.lowerBound].joined(separator: ":") + "::"
-      + hex[best.upperBound...].joined(separator: ":") + suffix
+    guard !longestZeroRun.isEmpty else { return hex.joined(separator: ":") + suffix }
+    return hex[..<longestZeroRun.lowerBound].joined(separator: ":") + "::"
+      + hex[longestZeroRun.upperBound...].joined(separator: ":") + suffix
   }
 
-  private static func decimal(_ digits: Substring.UTF8View, maximum: UInt64) -> UInt64? {
+  private static func parseDecimal(_ digits: Substring.UTF8View, maximum: UInt64) -> UInt64? {
     guard !digits.isEmpty, digits.count <= 10 else { return nil }
     var value: UInt64 = 0
     for digit in digits {
@@ -76,7 +78,7 @@ extension Endpoint: LosslessStringConvertible {
     return value <= maximum ? value : nil
   }
 
-  private static func ipv4(_ text: [UInt8]) -> UInt32? {
+  private static func parseIPv4(_ text: [UInt8]) -> UInt32? {
     var address: UInt32 = 0
     let parts = text.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
     guard parts.count == 4 else { return nil }
@@ -93,7 +95,7 @@ extension Endpoint: LosslessStringConvertible {
     return address
   }
 
-  private static func ipv6(_ text: [UInt8]) -> (UInt64, UInt64)? {
+  private static func parseIPv6(_ text: [UInt8]) -> (UInt64, UInt64)? {
     var head: [UInt64] = []
     var tail: [UInt64] = []
     var hasGap = false
@@ -105,7 +107,7 @@ extension Endpoint: LosslessStringConvertible {
     while index < text.count {
       var end = index
       while end < text.count, text[end] != 58 { end += 1 }
-      guard let groups = Self.groups(text[index..<end], isLast: end == text.count) else {
+      guard let groups = Self.parseGroups(text[index..<end], isLast: end == text.count) else {
         return nil
       }
       if hasGap { tail += groups } else { head += groups }
@@ -130,9 +132,9 @@ extension Endpoint: LosslessStringConvertible {
     )
   }
 
-  private static func groups(_ text: ArraySlice<UInt8>, isLast: Bool) -> [UInt64]? {
+  private static func parseGroups(_ text: ArraySlice<UInt8>, isLast: Bool) -> [UInt64]? {
     if isLast, text.contains(UInt8(ascii: ".")) {
-      guard let embedded = ipv4(Array(text)) else { return nil }
+      guard let embedded = parseIPv4(Array(text)) else { return nil }
       return [UInt64(embedded >> 16), UInt64(embedded & 0xFFFF)]
     }
     guard !text.isEmpty, text.count <= 4 else { return nil }

@@ -8,23 +8,23 @@ struct Inquiries: Sendable {
   /// Limits the rate of requests that this node sends through relays.
   private var relayBudget: TokenBucket
   /// The routing state of members that have an unanswered request or last answered indirectly.
-  private var detours: [MemberKey: Detour] = [:]
+  private var routes: [MemberKey: IndirectRoute] = [:]
 
   /// The maximum number of requests on one stream.
-  static let streamQuestionLimit = 256
+  static let streamRequestLimit = 256
 
   init(_ node: LocalNode) {
     relayBudget = TokenBucket(
       capacity: node.configuration.relayLimit,
-      pause: node.interval / UInt64(node.configuration.relayLimit),
+      refillInterval: node.interval / UInt64(node.configuration.relayLimit),
       now: node.clock
     )
   }
 
-  var detourCount: Int { detours.count }
+  var routeCount: Int { routes.count }
 
   /// Drops the route of a removed member.
-  mutating func forget(_ key: MemberKey) { detours[key] = nil }
+  mutating func forget(_ key: MemberKey) { routes[key] = nil }
 }
 
 // MARK: Requests
@@ -43,36 +43,41 @@ extension Inquiries {
     let (request, sequence) = (question.request, question.sequence)
     let key = node.members.key(inSlot: slot)
     node.send(request, sequence, to: node.members.endpoint(inSlot: slot))
-    let patience = node.questionPatience
-    var detour = detours[key] ?? Detour()
+    let timeout = node.directReplyTimeout
+    var routing = routes[key] ?? IndirectRoute()
     // Don't count an old request as unanswered, because its answer may no longer have been needed.
-    if node.clock.since(detour.lastAskedAt) >= max(8 * patience, 4 * node.interval) {
-      detour.askedAt = nil
+    if node.clock.since(routing.lastSentAt) >= max(8 * timeout, 4 * node.interval) {
+      routing.waitingSince = nil
     }
-    let silence = node.clock.since(detour.askedAt ?? node.clock)
-    detour.askedAt = detour.askedAt ?? node.clock
-    detour.lastAskedAt = node.clock
-    let isOverdue = silence >= patience
+    let silence = node.clock.since(routing.waitingSince ?? node.clock)
+    routing.waitingSince = routing.waitingSince ?? node.clock
+    routing.lastSentAt = node.clock
+    let isOverdue = silence >= timeout
     if isOverdue {
-      detour.relay = nil
-      detour.hops = silence < 3 * patience ? 1 : Inquiry.Route.hopLimit
-      detour.asked = Self.nextRelays(to: key, for: node.key, after: detour.asked.last, &node)
+      routing.relay = nil
+      routing.hops = silence < 3 * timeout ? 1 : Inquiry.Route.hopLimit
+      routing.triedRelays = Self.nextRelays(
+        to: key,
+        for: node.key,
+        after: routing.triedRelays.last,
+        &node
+      )
     }
-    for relay in detour.relay.map({ [$0] }) ?? (isOverdue ? detour.asked : []) {
-      let route = Inquiry.Route(target: key, hops: detour.hops)
-      send(.relayed(request, route), sequence, as: node.key, by: relay, &node)
+    for relay in routing.relay.map({ [$0] }) ?? (isOverdue ? routing.triedRelays : []) {
+      let route = Inquiry.Route(target: key, hops: routing.hops)
+      send(.relayed(request, route), sequence, as: node.key, via: relay, &node)
     }
-    let hasRelays = isOverdue && !detour.asked.isEmpty
-    if detour.isByStream || silence >= (hasRelays ? 2 : 1) * patience {
-      Self.askByStream(request, sequence, of: slot, &detour, &node)
+    let hasRelays = isOverdue && !routing.triedRelays.isEmpty
+    if routing.usesStream || silence >= (hasRelays ? 2 : 1) * timeout {
+      Self.askByStream(request, sequence, of: slot, &routing, &node)
     }
-    detours[key] = detour
+    routes[key] = routing
   }
 
   /// Returns the next relays to try for `target`, round robin over the live members.
   private static func nextRelays(
     to target: MemberKey,
-    for asker: MemberKey,
+    for requester: MemberKey,
     after last: MemberKey?,
     _ node: inout LocalNode
   ) -> [MemberKey] {
@@ -85,7 +90,7 @@ extension Inquiries {
     where chosen.count < node.configuration.relayCount {
       let key = node.members.key(inSlot: node.members.slot(atLiveRank: rank % count))
       rank += 1
-      if key != node.key, key != asker, key != target { chosen.append(key) }
+      if key != node.key, key != requester, key != target { chosen.append(key) }
     }
     return chosen
   }
@@ -93,14 +98,14 @@ extension Inquiries {
   private mutating func send(
     _ request: Inquiry.Request,
     _ sequence: SequenceNumber,
-    as asker: MemberKey,
-    by relay: MemberKey,
+    as requester: MemberKey,
+    via relay: MemberKey,
     _ node: inout LocalNode
   ) {
-    guard let slot = node.members.slot(of: relay), relayBudget.take(1, now: node.clock) else {
+    guard let slot = node.members.slot(of: relay), relayBudget.consume(1, now: node.clock) else {
       return
     }
-    node.send(request, sequence, as: asker, to: node.members.endpoint(inSlot: slot))
+    node.send(request, sequence, as: requester, to: node.members.endpoint(inSlot: slot))
   }
 
   /// Sends a request over a stream instead of a packet.
@@ -111,28 +116,28 @@ extension Inquiries {
     _ request: Inquiry.Request,
     _ sequence: SequenceNumber,
     of slot: Int,
-    _ detour: inout Detour,
+    _ routing: inout IndirectRoute,
     _ node: inout LocalNode
   ) {
     let key = node.members.key(inSlot: slot)
     let purpose: StreamPurpose = request == .version ? .sync : .inquiry
     var stream = node.streams.last {
       !$0.isInbound && $0.purpose == purpose && $0.peer == key
-        && (purpose == .sync || $0.sentCount < streamQuestionLimit)
+        && (purpose == .sync || $0.sentCount < streamRequestLimit)
     }?.id
     if stream == nil {
       // Reserve half of the outbound streams for the node's own protocol traffic.
-      guard node.streams.outboundCount < node.configuration.reachLimit,
-        purpose != .sync || node.clock >= detour.syncAllowedAt
+      guard node.streams.outboundCount < node.configuration.reachabilityCheckLimit,
+        purpose != .sync || node.clock >= routing.syncAllowedAt
       else { return }
       stream = node.open(purpose, to: slot, for: .inquiries)
-      if purpose == .sync { detour.syncAllowedAt = node.clock.advanced(by: node.interval / 2) }
+      if purpose == .sync { routing.syncAllowedAt = node.clock.advanced(by: node.interval / 2) }
     }
     guard purpose == .inquiry, let stream else { return }
-    var question: [UInt8] = []
-    Inquiry.write(request, sequence, to: &question)
+    var payload: [UInt8] = []
+    Inquiry.write(request, sequence, to: &payload)
     node.metrics.requestsOut += 1
-    node.streams.enqueue(.inquiry, question, on: stream)
+    node.streams.enqueue(.inquiry, payload, on: stream)
     node.flush(stream)
   }
 }
@@ -141,7 +146,7 @@ extension Inquiries {
 
 extension Inquiries {
   /// Forwards a reply to a relayed request, and returns whether the reply is for this node instead.
-  mutating func take(
+  mutating func handleReply(
     _ reply: Inquiry.Reply,
     _ sequence: SequenceNumber,
     from peer: MemberKey,
@@ -149,19 +154,19 @@ extension Inquiries {
     _ node: inout LocalNode
   ) -> Bool {
     node.metrics.repliesIn += 1
-    noteAnswer(of: peer, at: source, &node)
-    guard let relay = takeRelay(sequence, peer, &node) else { return true }
-    node.send(reply, relay.askerSequence, as: peer, to: relay.asker)
+    recordReply(from: peer, at: source, &node)
+    guard let relay = removeRelay(sequence, peer, &node) else { return true }
+    node.send(reply, relay.requesterSequence, as: peer, to: relay.requester)
     return false
   }
 
   /// Forwards the ack of a relayed ping to the member that requested it.
-  mutating func take(_ ack: Ping, _ node: inout LocalNode) {
-    guard let relay = takeRelay(ack.sequence, ack.target, &node) else { return }
-    node.acknowledge(relay.askerSequence, relay.target, to: relay.asker)
+  mutating func forwardAck(_ ack: Ping, _ node: inout LocalNode) {
+    guard let relay = removeRelay(ack.sequence, ack.target, &node) else { return }
+    node.acknowledge(relay.requesterSequence, relay.target, to: relay.requester)
   }
 
-  private mutating func takeRelay(
+  private mutating func removeRelay(
     _ sequence: SequenceNumber,
     _ target: MemberKey,
     _ node: inout LocalNode
@@ -173,24 +178,26 @@ extension Inquiries {
   }
 
   /// Records the route of a member's reply, so that the next request uses that route immediately.
-  private mutating func noteAnswer(
-    of peer: MemberKey,
+  private mutating func recordReply(
+    from peer: MemberKey,
     at source: Endpoint,
     _ node: inout LocalNode
   ) {
-    guard let detour = detours[peer] else { return }
-    let relay = detour.asked.first { key in
+    guard let routing = routes[peer] else { return }
+    let relay = routing.triedRelays.first { key in
       node.members.slot(of: key).map { node.members.endpoint(inSlot: $0) } == source
     }
-    detours[peer] = relay.map { Detour(relay: $0, hops: detour.hops, asked: detour.asked) }
+    routes[peer] = relay.map {
+      IndirectRoute(relay: $0, hops: routing.hops, triedRelays: routing.triedRelays)
+    }
   }
 
   /// Switches a member to streams if it replied over a stream after the packet timeout had passed.
-  mutating func noteStreamAnswer(of peer: MemberKey, _ node: inout LocalNode) {
-    guard let detour = detours[peer], let askedAt = detour.askedAt,
-      detour.isByStream || node.clock.since(askedAt) >= node.questionPatience
+  mutating func recordStreamReply(from peer: MemberKey, _ node: inout LocalNode) {
+    guard let routing = routes[peer], let askedAt = routing.waitingSince,
+      routing.usesStream || node.clock.since(askedAt) >= node.directReplyTimeout
     else { return }
-    detours[peer] = Detour(isByStream: true, syncAllowedAt: detour.syncAllowedAt)
+    routes[peer] = IndirectRoute(usesStream: true, syncAllowedAt: routing.syncAllowedAt)
   }
 }
 
@@ -200,8 +207,8 @@ extension Inquiries {
   /// Forwards a request on behalf of `peer`, and records where to send the reply.
   ///
   /// As with pings, only known members can use this node as a relay.
-  mutating func passOn(
-    _ question: Inquiry.Request,
+  mutating func forward(
+    _ request: Inquiry.Request,
     _ sequence: SequenceNumber,
     _ route: Inquiry.Route,
     from peer: MemberKey,
@@ -214,28 +221,33 @@ extension Inquiries {
       node.metrics.drops[.misdirected] += 1
       return
     }
-    guard hasRoomForRelay(&node) else { return }
+    guard hasRelayCapacity(&node) else { return }
     node.metrics.requestsIn += 1
     let relayed = addRelay(to: target, for: source, sequence, &node)
-    node.send(question, relayed, as: peer, to: node.members.endpoint(inSlot: slot))
+    node.send(request, relayed, as: peer, to: node.members.endpoint(inSlot: slot))
     guard route.hops > 1 else { return }
-    var detour = detours[target] ?? Detour()
-    if let next = detour.relay, next != peer {
-      detour.asked = [next]
+    var routing = routes[target] ?? IndirectRoute()
+    if let next = routing.relay, next != peer {
+      routing.triedRelays = [next]
     } else {
-      detour.asked = Self.nextRelays(to: target, for: peer, after: detour.asked.last, &node)
+      routing.triedRelays = Self.nextRelays(
+        to: target,
+        for: peer,
+        after: routing.triedRelays.last,
+        &node
+      )
     }
-    detours[target] = detour
-    let rest = Inquiry.Route(target: target, hops: route.hops - 1)
-    for next in detour.asked {
-      send(.relayed(question, rest), relayed, as: peer, by: next, &node)
+    routes[target] = routing
+    let remainingRoute = Inquiry.Route(target: target, hops: route.hops - 1)
+    for next in routing.triedRelays {
+      send(.relayed(request, remainingRoute), relayed, as: peer, via: next, &node)
     }
   }
 
   /// Pings a member on behalf of `peer`, and records where to send the ack.
   ///
   /// Only known members can request this, so that unknown senders can't use up the relay capacity.
-  mutating func passOn(
+  mutating func forward(
     _ request: PingRequest,
     from peer: MemberKey,
     at source: Endpoint,
@@ -245,7 +257,7 @@ extension Inquiries {
       node.metrics.drops[.misdirected] += 1
       return
     }
-    guard hasRoomForRelay(&node) else { return }
+    guard hasRelayCapacity(&node) else { return }
     node.metrics.relaysIn += 1
     guard request.target != node.key else {
       return node.acknowledge(request.sequence, node.key, to: source)
@@ -253,9 +265,9 @@ extension Inquiries {
     node.ping(slot, addRelay(to: request.target, for: source, request.sequence, &node))
   }
 
-  private mutating func hasRoomForRelay(_ node: inout LocalNode) -> Bool {
-    forgetLateRelays(&node)
-    guard relays.count >= node.configuration.relayLimit, !PlantedFault.keepRelays.isPlanted else {
+  private mutating func hasRelayCapacity(_ node: inout LocalNode) -> Bool {
+    expireRelays(&node)
+    guard relays.count >= node.configuration.relayLimit, !Mutation.keepRelays.isEnabled else {
       return true
     }
     node.metrics.drops[.limit] += 1
@@ -266,27 +278,27 @@ extension Inquiries {
   /// carry.
   private mutating func addRelay(
     to target: MemberKey,
-    for asker: Endpoint,
-    _ askerSequence: SequenceNumber,
+    for requester: Endpoint,
+    _ requesterSequence: SequenceNumber,
     _ node: inout LocalNode
   ) -> SequenceNumber {
     let relay = Relay(
       sequence: node.expectAck(for: .relay),
       target: target,
-      asker: asker,
-      askerSequence: askerSequence,
-      endsAt: node.clock.advanced(by: 2 * node.patience)
+      requester: requester,
+      requesterSequence: requesterSequence,
+      expiresAt: node.clock.advanced(by: 2 * node.responseTimeout)
     )
     relays.append(relay)
     return relay.sequence
   }
 
   /// Removes relayed requests whose answer has timed out.
-  mutating func forgetLateRelays(_ node: inout LocalNode) {
-    guard !relays.isEmpty, !PlantedFault.keepRelays.isPlanted else { return }
+  mutating func expireRelays(_ node: inout LocalNode) {
+    guard !relays.isEmpty, !Mutation.keepRelays.isEnabled else { return }
     let now = node.clock
-    for relay in relays where relay.endsAt <= now { node.acks.remove(relay.sequence) }
-    relays.removeAll { $0.endsAt <= now }
+    for relay in relays where relay.expiresAt <= now { node.acks.remove(relay.sequence) }
+    relays.removeAll { $0.expiresAt <= now }
   }
 }
 
@@ -294,25 +306,25 @@ extension Inquiries {
 struct Relay: Sendable {
   let sequence: SequenceNumber
   let target: MemberKey
-  let asker: Endpoint
-  let askerSequence: SequenceNumber
-  let endsAt: Instant
+  let requester: Endpoint
+  let requesterSequence: SequenceNumber
+  let expiresAt: Instant
 }
 
 /// The routing state for a member that has not answered a request directly.
-private struct Detour: Sendable {
+private struct IndirectRoute: Sendable {
   /// When the oldest unanswered request was sent; nil if there is none.
-  var askedAt: Instant?
+  var waitingSince: Instant?
   /// When the latest request was sent.
-  var lastAskedAt = Instant.zero
+  var lastSentAt = Instant.zero
   /// The relay through which the last reply arrived.
   var relay: MemberKey?
   /// The maximum number of relays that a request may pass through.
   var hops: UInt8 = 1
   /// The relays that were tried most recently.
-  var asked: [MemberKey] = []
+  var triedRelays: [MemberKey] = []
   /// Whether the last reply arrived over a stream.
-  var isByStream = false
+  var usesStream = false
   /// The earliest time for the next full sync with the member.
   var syncAllowedAt = Instant.zero
 }

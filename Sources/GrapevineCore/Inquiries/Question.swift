@@ -7,11 +7,11 @@ package struct Question: Sendable {
   let members: [MemberKey]
 
   /// The maximum number of members that are asked in one batch.
-  package static let chunk = 64
+  package static let batchSize = 64
   /// The delay between batches, in nanoseconds.
-  static let pause: UInt64 = 5_000_000
+  static let batchDelay: UInt64 = 5_000_000
   /// The minimum time to wait for a direct reply, in nanoseconds.
-  static let patience: UInt64 = 250_000_000
+  static let minimumTimeout: UInt64 = 250_000_000
 
   init(_ request: Inquiry.Request, _ sequence: SequenceNumber, _ members: [MemberKey]) {
     self.request = request
@@ -22,17 +22,17 @@ package struct Question: Sendable {
 
 extension LocalNode {
   /// How long to wait for a direct reply before using relays, in nanoseconds.
-  var questionPatience: UInt64 { max(Question.patience, 2 * roundTrip) }
+  var directReplyTimeout: UInt64 { max(Question.minimumTimeout, 2 * roundTrip) }
 
   /// Sends a request to a member or a relay, on behalf of `requester` if one is given.
   mutating func send(
     _ request: Inquiry.Request,
     _ sequence: SequenceNumber,
-    as asker: MemberKey? = nil,
+    as requester: MemberKey? = nil,
     to target: Endpoint
   ) {
     metrics.requestsOut += 1
-    sendIfItFits(.request, to: target, as: asker) { Inquiry.write(request, sequence, to: &$0) }
+    sendIfItFits(.request, to: target, as: requester) { Inquiry.write(request, sequence, to: &$0) }
   }
 
   /// Sends a reply, on behalf of `member` if one is given.

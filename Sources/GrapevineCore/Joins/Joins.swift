@@ -21,13 +21,13 @@ struct Joins: Sendable {
   ) {
     guard let index = index(of: ticket) else { return }
     pending.remove(at: index)
-    node.tell(.joinFinished(ticket, outcome))
+    node.emit(.joinFinished(ticket, outcome))
     advance(&node)
   }
 
   /// Fails all joins because the node has left or given up its name.
-  mutating func endAll(_ failure: JoinFailure, _ node: inout LocalNode) {
-    for join in pending { node.tell(.joinFinished(join.ticket, .failed(failure))) }
+  mutating func failAll(_ failure: JoinFailure, _ node: inout LocalNode) {
+    for join in pending { node.emit(.joinFinished(join.ticket, .failed(failure))) }
     pending = []
   }
 
@@ -35,19 +35,19 @@ struct Joins: Sendable {
   /// answered.
   mutating func retry(_ index: Int, at time: Instant, wasAnswered: Bool) {
     pending[index].dueAt = time
-    if wasAnswered { pending[index].turnCount = 0 }
+    if wasAnswered { pending[index].preemptionCount = 0 }
   }
 
   /// Suspends a join until the conflict over this node's name is resolved.
-  mutating func hold(_ index: Int) {
-    pending[index].isHeld = true
+  mutating func suspend(_ index: Int) {
+    pending[index].isSuspended = true
     pending[index].dueAt = .never
   }
 
   /// Resumes all suspended joins at `time`.
   mutating func resume(at time: Instant) {
-    for index in pending.indices where pending[index].isHeld {
-      pending[index].isHeld = false
+    for index in pending.indices where pending[index].isSuspended {
+      pending[index].isSuspended = false
       pending[index].dueAt = time
     }
   }
@@ -58,24 +58,24 @@ struct Joins: Sendable {
 extension Joins {
   /// Fails expired joins, and starts due ones while streams are available.
   mutating func advance(_ node: inout LocalNode) {
-    endTurns(&node)
+    preemptUnanswered(&node)
     var index = 0
     while index < pending.count {
       let join = pending[index]
       if node.clock >= join.deadline, !node.streams.contains(where: { $0.owner == join.owner }) {
         pending.remove(at: index)
-        let hasTried = join.isHeld || join.turnCount > 0
-        node.tell(.joinFinished(join.ticket, .failed(hasTried ? .timedOut : .busy)))
+        let hasTried = join.isSuspended || join.preemptionCount > 0
+        node.emit(.joinFinished(join.ticket, .failed(hasTried ? .timedOut : .busy)))
         continue
       }
       if node.clock >= join.dueAt, node.streams.outboundCount < node.configuration.joinStreamLimit {
         pending[index].dueAt = .never
         pending[index].deadline = min(join.deadline, node.clock + node.configuration.streamTimeout)
-        pending[index].turnEndsAt = node.clock.advanced(by: join.turnLength)
-        let deadline = join.turnCount > 0 ? join.deadline : nil
+        pending[index].sliceEndsAt = node.clock.advanced(by: join.timeSlice)
+        let deadline = join.preemptionCount > 0 ? join.deadline : nil
         let stream = node.open(.sync, to: join.endpoint, for: join.owner, deadline: deadline)
         // Mark a retry as stalled, so that a dead address doesn't delay large syncs with members.
-        if join.turnCount > 0 { node.streams.recordProgress(at: .zero, on: stream) }
+        if join.preemptionCount > 0 { node.streams.recordProgress(at: .zero, on: stream) }
       }
       index += 1
     }
@@ -86,19 +86,20 @@ extension Joins {
   ///
   /// A preempted join is retried later with a longer slice. This way many dead addresses can't
   /// delay a working one.
-  private mutating func endTurns(_ node: inout LocalNode) {
-    var lackingCount =
+  private mutating func preemptUnanswered(_ node: inout LocalNode) {
+    var streamsNeeded =
       pending.count { node.clock >= $0.dueAt } + node.streams.outboundCount
       - node.configuration.joinStreamLimit
-    for session in node.streams where lackingCount > 0 && session.isUnansweredJoin {
-      guard let index = index(of: session.owner.joinTicket), node.clock >= pending[index].turnEndsAt
+    for session in node.streams where streamsNeeded > 0 && session.isUnansweredJoin {
+      guard let index = index(of: session.owner.joinTicket),
+        node.clock >= pending[index].sliceEndsAt
       else { continue }
       node.streams.close(session.id, .abort)
       var join = pending.remove(at: index)
-      join.dueAt = node.clock.advanced(by: join.turnLength)
-      join.turnCount += 1
+      join.dueAt = node.clock.advanced(by: join.timeSlice)
+      join.preemptionCount += 1
       pending.append(join)
-      lackingCount -= 1
+      streamsNeeded -= 1
     }
   }
 
@@ -106,17 +107,17 @@ extension Joins {
   func nextDue(_ streams: Streams, streamLimit: Int) -> Instant {
     var (deadline, dueAt) = (Instant.never, Instant.never)
     // A join with an open stream is covered by that stream's deadline.
-    for join in pending where join.isHeld || join.dueAt < .never {
+    for join in pending where join.isSuspended || join.dueAt < .never {
       deadline = min(deadline, join.deadline)
       dueAt = min(dueAt, join.dueAt)
     }
     guard streams.outboundCount >= streamLimit else { return min(deadline, dueAt) }
-    var turnEndsAt = Instant.never
+    var sliceEndsAt = Instant.never
     for session in streams where session.isUnansweredJoin {
       guard let index = index(of: session.owner.joinTicket) else { continue }
-      turnEndsAt = min(turnEndsAt, pending[index].turnEndsAt)
+      sliceEndsAt = min(sliceEndsAt, pending[index].sliceEndsAt)
     }
-    return min(deadline, max(dueAt, turnEndsAt))
+    return min(deadline, max(dueAt, sliceEndsAt))
   }
 }
 
@@ -130,18 +131,18 @@ struct PendingJoin: Sendable {
   /// When the next attempt may start; `never` while a stream is open or the join is suspended.
   var dueAt: Instant
   /// Whether the join is waiting for a conflict over this node's name to be resolved.
-  var isHeld = false
+  var isSuspended = false
   /// How often the join lost its stream to another join because the peer didn't answer.
-  var turnCount = 0
+  var preemptionCount = 0
   /// When an unanswered attempt may be preempted.
-  var turnEndsAt = Instant.never
+  var sliceEndsAt = Instant.never
 
   var owner: StreamOwner { .join(ticket) }
 
   /// How long an unanswered attempt keeps its stream while other joins wait.
   ///
   /// It starts at 250 ms and doubles after each preemption, to allow for distant peers.
-  var turnLength: UInt64 { 250_000_000 << min(UInt64(turnCount), 16) }
+  var timeSlice: UInt64 { 250_000_000 << min(UInt64(preemptionCount), 16) }
 }
 
 extension GossipConfiguration {

@@ -7,28 +7,28 @@ struct Leaving: Sendable {
     let overdueAt: Instant
   }
 
-  private var asked: [MemberID] = []
+  private var notified: [MemberID] = []
   private var acknowledged: [MemberID] = []
   private var unanswered: [Unanswered] = []
 
   /// The number of acknowledgments to collect, if there are that many members.
-  private static let goal = 3
+  private static let requiredAcks = 3
   /// The maximum number of members to notify, however few of them acknowledge.
-  static let askedLimit = 12
+  static let notifyLimit = 12
   /// The number of oldest members from which one is picked at random.
-  private static let elderCount = 8
+  private static let candidateCount = 8
 
   /// Returns when the next notification becomes overdue.
   func nextDue(after now: Instant) -> Instant {
     unanswered.reduce(.never) { $1.overdueAt > now ? min($0, $1.overdueAt) : $0 }
   }
 
-  mutating func noteAcknowledged(by peer: MemberKey?) {
-    if let id = asked.first(where: { MemberKey($0) == peer }) { acknowledged.append(id) }
+  mutating func recordAck(from peer: MemberKey?) {
+    if let id = notified.first(where: { MemberKey($0) == peer }) { acknowledged.append(id) }
   }
 
   /// Handles a closed stream, and returns whether it carried a leave notification.
-  mutating func noteEnded(_ stream: StreamID) -> Bool {
+  mutating func handleStreamClosed(_ stream: StreamID) -> Bool {
     guard let index = unanswered.firstIndex(where: { $0.stream == stream }) else { return false }
     unanswered.remove(at: index)
     return true
@@ -37,21 +37,21 @@ struct Leaving: Sendable {
   /// Notifies more members to replace overdue or unreachable ones, and returns whether the leave is
   /// finished.
   mutating func advance(_ node: inout LocalNode) -> Bool {
-    while asked.count < Self.askedLimit {
+    while notified.count < Self.notifyLimit {
       let awaitedCount = unanswered.count { $0.overdueAt > node.clock }
-      guard acknowledged.count + awaitedCount < Self.goal, let slot = nextToTell(&node)
+      guard acknowledged.count + awaitedCount < Self.requiredAcks, let slot = nextToNotify(&node)
       else { break }
       let record = node.members[slot]
       let stream = node.open(.leave, to: slot, for: .leave)
-      let patience = node.configuration.streamTimeout.wholeNanoseconds / 8
-      asked.append(record.id)
+      let timeout = node.configuration.streamTimeout.wholeNanoseconds / 8
+      notified.append(record.id)
       unanswered.append(
-        Unanswered(stream: stream, overdueAt: node.clock.advanced(by: patience))
+        Unanswered(stream: stream, overdueAt: node.clock.advanced(by: timeout))
       )
     }
     let hasAnswer = !acknowledged.isEmpty
     guard unanswered.allSatisfy({ $0.overdueAt <= node.clock && hasAnswer }) else { return false }
-    node.tell(.leaveFinished(asked: asked, acknowledged: acknowledged))
+    node.emit(.leaveFinished(asked: notified, acknowledged: acknowledged))
     return true
   }
 
@@ -59,26 +59,26 @@ struct Leaving: Sendable {
   ///
   /// Old members are preferred, because recent ones may be leaving along with many others. One pick
   /// in three is random, because members of the same age may also leave together.
-  private func nextToTell(_ node: inout LocalNode) -> Int? {
-    let asked = asked.map { MemberKey($0) }
+  private func nextToNotify(_ node: inout LocalNode) -> Int? {
+    let notifiedKeys = notified.map { MemberKey($0) }
     guard !node.random.chance(1, outOf: 3) else {
-      return node.randomLiveMembers(asked.count + 1).first {
-        !asked.contains(node.members.key(inSlot: $0))
+      return node.randomLiveMembers(notifiedKeys.count + 1).first {
+        !notifiedKeys.contains(node.members.key(inSlot: $0))
       }
     }
     let members = node.members
     func rank(_ slot: Int) -> (Int, UInt64) {
       (members.isSuspected(slot) ? 1 : 0, members.id(inSlot: slot).generation)
     }
-    var elders: [Int] = []
+    var oldest: [Int] = []
     for slot in 0..<members.count where members.isLive(slot) {
       let key = members.key(inSlot: slot)
-      guard key != node.key, !asked.contains(key) else { continue }
-      let index = elders.firstIndex { rank(slot) < rank($0) } ?? elders.count
-      guard index < Self.elderCount else { continue }
-      elders.insert(slot, at: index)
-      if elders.count > Self.elderCount { elders.removeLast() }
+      guard key != node.key, !notifiedKeys.contains(key) else { continue }
+      let index = oldest.firstIndex { rank(slot) < rank($0) } ?? oldest.count
+      guard index < Self.candidateCount else { continue }
+      oldest.insert(slot, at: index)
+      if oldest.count > Self.candidateCount { oldest.removeLast() }
     }
-    return elders.isEmpty ? nil : elders[node.random.index(elders.count)]
+    return oldest.isEmpty ? nil : oldest[node.random.index(oldest.count)]
   }
 }

@@ -17,28 +17,28 @@ struct Liveness: Sendable {
     let key: MemberKey
     var state: State
     /// The number of intervals to wait after the next failure.
-    var pause: UInt64 = 1
+    var backOffDelay: UInt64 = 1
   }
 
   private var watches: [Watch] = []
   /// The connections accepted from this node's observers, oldest first.
-  private var held: [(observer: MemberKey, stream: StreamID)] = []
+  private var accepted: [(observer: MemberKey, stream: StreamID)] = []
 
   /// The maximum number of connections in each direction.
   static let limit = 32
   /// The longest back-off, in intervals.
-  static let pauseLimit: UInt64 = 128
+  static let backOffLimit: UInt64 = 128
 
   /// The number of open connections to observed members.
-  var watchedCount: Int { watches.count { if case .open = $0.state { true } else { false } } }
-  var heldCount: Int { held.count }
+  var outboundCount: Int { watches.count { if case .open = $0.state { true } else { false } } }
+  var inboundCount: Int { accepted.count }
 
   /// Connects to members that have been observed for a round, and resets connections that are no
   /// longer needed.
   mutating func runRound(observing observations: [Observation], _ node: inout LocalNode) {
     guard node.configuration.fastDetection, node.phase == .active else { return }
-    for index in held.indices.reversed() where !node.members.isLive(held[index].observer) {
-      node.streams.abort(kept: held.remove(at: index).stream)
+    for index in accepted.indices.reversed() where !node.members.isLive(accepted[index].observer) {
+      node.streams.abort(keptOpen: accepted.remove(at: index).stream)
     }
     for index in watches.indices.reversed() {
       let key = watches[index].key
@@ -60,7 +60,7 @@ struct Liveness: Sendable {
   /// Resets all connections when this instance ends but its process keeps running.
   mutating func abortAll(_ node: inout LocalNode) {
     for watch in watches { Self.abort(watch, &node) }
-    for connection in held { node.streams.abort(kept: connection.stream) }
+    for connection in accepted { node.streams.abort(keptOpen: connection.stream) }
     self = Liveness()
   }
 
@@ -68,7 +68,7 @@ struct Liveness: Sendable {
     switch watch.state {
     case .waiting: break
     case .connecting(let stream): node.streams.close(stream, .abort)
-    case .open(let stream, _): node.streams.abort(kept: stream)
+    case .open(let stream, _): node.streams.abort(keptOpen: stream)
     }
   }
 }
@@ -77,11 +77,11 @@ struct Liveness: Sendable {
 
 extension Liveness {
   /// Keeps a connection that `peer` accepted, if `peer` is the intended member.
-  mutating func handleAnswer(by peer: MemberKey, on stream: StreamID, _ node: inout LocalNode) {
+  mutating func handleHello(from peer: MemberKey, on stream: StreamID, _ node: inout LocalNode) {
     guard let index = watches.firstIndex(where: { $0.state == .connecting(stream) }) else { return }
-    let isMeant = watches[index].key == peer
-    node.streams.close(stream, isMeant ? .keep : .abort)
-    guard isMeant else { return backOff(index, node) }
+    let isIntendedPeer = watches[index].key == peer
+    node.streams.close(stream, isIntendedPeer ? .keepOpen : .abort)
+    guard isIntendedPeer else { return backOff(index, node) }
     watches[index].state = .open(stream, since: node.clock)
   }
 
@@ -95,26 +95,26 @@ extension Liveness {
       return
     }
     // Older releases treat this hello as malformed and reset the connection, so don't retry.
-    let isDeclined = failure == .closed || (failure == .interrupted && session.phase == .greeting)
+    let isDeclined = failure == .closed || (failure == .interrupted && session.phase == .handshake)
     guard isDeclined else { return backOff(index, node) }
     watches[index].state = .waiting(until: .never)
   }
 
   /// Handles the close of an established connection, and returns the member if the close means that
   /// its process exited.
-  mutating func handleEnd(
+  mutating func handleClose(
     _ closure: StreamClosure,
     of stream: StreamID,
     _ node: inout LocalNode
   ) -> MemberKey? {
-    held.removeAll { $0.stream == stream }
+    accepted.removeAll { $0.stream == stream }
     for index in watches.indices {
       guard case .open(stream, let since) = watches[index].state else { continue }
-      if node.clock.since(since) >= watches[index].pause * node.interval {
-        watches[index].pause = 1
+      if node.clock.since(since) >= watches[index].backOffDelay * node.interval {
+        watches[index].backOffDelay = 1
       }
       backOff(index, node)
-      let isExit = closure == .ended || PlantedFault.trustReset.isPlanted
+      let isExit = closure == .ended || Mutation.trustReset.isEnabled
       return isExit ? watches[index].key : nil
     }
     return nil
@@ -123,15 +123,15 @@ extension Liveness {
   /// Resets an established connection that received data, because liveness connections must stay
   /// idle.
   mutating func handleBytes(on stream: StreamID, _ node: inout LocalNode) {
-    let before = (watchedCount, heldCount)
-    _ = handleEnd(.reset, of: stream, &node)
-    if (watchedCount, heldCount) != before { node.streams.abort(kept: stream) }
+    let before = (outboundCount, inboundCount)
+    _ = handleClose(.reset, of: stream, &node)
+    if (outboundCount, inboundCount) != before { node.streams.abort(keptOpen: stream) }
   }
 
   private mutating func backOff(_ index: Int, _ node: LocalNode) {
-    let pause = watches[index].pause
-    watches[index].state = .waiting(until: node.clock.advanced(by: pause * node.interval))
-    watches[index].pause = min(2 * pause, Self.pauseLimit)
+    let delay = watches[index].backOffDelay
+    watches[index].state = .waiting(until: node.clock.advanced(by: delay * node.interval))
+    watches[index].backOffDelay = min(2 * delay, Self.backOffLimit)
   }
 }
 
@@ -148,17 +148,18 @@ extension Liveness {
     from port: UInt16,
     _ node: inout LocalNode
   ) -> RefusalCode? {
-    let isDirect = port == session.endpoint.port || PlantedFault.trustProxy.isPlanted
+    let isDirect = port == session.endpoint.port || Mutation.trustProxy.isEnabled
     guard node.configuration.fastDetection, node.phase == .active, isDirect else { return .closing }
     return node.members.isLive(observer) ? nil : .busy
   }
 
   /// Keeps an observer's connection, replacing that observer's previous one or, at the limit, the
   /// oldest one.
-  mutating func hold(_ stream: StreamID, for observer: MemberKey, _ node: inout LocalNode) {
-    let former = held.firstIndex { $0.observer == observer } ?? (held.count < Self.limit ? nil : 0)
-    if let former { node.streams.abort(kept: held.remove(at: former).stream) }
-    node.streams.close(stream, .keep)
-    held.append((observer, stream))
+  mutating func accept(_ stream: StreamID, for observer: MemberKey, _ node: inout LocalNode) {
+    let replaced =
+      accepted.firstIndex { $0.observer == observer } ?? (accepted.count < Self.limit ? nil : 0)
+    if let replaced { node.streams.abort(keptOpen: accepted.remove(at: replaced).stream) }
+    node.streams.close(stream, .keepOpen)
+    accepted.append((observer, stream))
   }
 }

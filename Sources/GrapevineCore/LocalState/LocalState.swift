@@ -10,10 +10,10 @@ struct LocalState: Sendable {
 
   /// Applies all changes with consecutive versions, or none.
   mutating func update(_ changes: [Change], _ node: inout LocalNode) throws(StateError) {
-    try node.checkMayChange()
+    try node.checkWritable()
     for change in changes { try change.check(node.configuration) }
     let limit = node.configuration.entryLimit
-    guard node.members.state(node.slot).hasRoom(for: changes, limit: limit) else {
+    guard node.members.state(node.slot).hasCapacity(for: changes, limit: limit) else {
       throw .tooManyEntries(limit: limit)
     }
     for change in changes { apply(change, &node) }
@@ -25,18 +25,18 @@ struct LocalState: Sendable {
     _ value: [UInt8],
     _ node: inout LocalNode
   ) throws(StateError) {
-    try node.checkMayChange()
-    Self.makeRoom(for: key, &node)
+    try node.checkWritable()
+    Self.compactIfFull(for: key, &node)
     _ = node.members.update(node.slot) { $0.state.set(key: key, value: value) }
   }
 
   private mutating func apply(_ change: Change, _ node: inout LocalNode) {
     switch change {
     case .set(let key, let value, let duration):
-      Self.makeRoom(for: key, &node)
+      Self.compactIfFull(for: key, &node)
       _ = node.members.update(node.slot) { $0.state.set(key: key, value: value) }
       guard let duration else {
-        if !PlantedFault.keepOldTimeToLive.isPlanted { timeToLive.set(key, version: 0, dueAt: nil) }
+        if !Mutation.keepOldTimeToLive.isEnabled { timeToLive.set(key, version: 0, dueAt: nil) }
         return
       }
       let version = node.members.state(node.slot).find(key)?.version ?? 0
@@ -50,12 +50,14 @@ struct LocalState: Sendable {
     let slot = node.slot
     guard node.members.update(slot, { $0.state.delete(key: key) }) else { return }
     timeToLive.set(key, version: 0, dueAt: nil)
-    tombstones.note(node.members.state(slot), at: node.clock)
+    tombstones.recordTombstone(node.members.state(slot), at: node.clock)
   }
 
   /// Deletes the next key whose time to live has passed; returns false if there is none.
-  mutating func expire(_ node: inout LocalNode) -> Bool {
-    guard node.phase == .active, let key = timeToLive.nextKey(now: node.clock) else { return false }
+  mutating func expireNextKey(_ node: inout LocalNode) -> Bool {
+    guard node.phase == .active, let key = timeToLive.popExpired(now: node.clock) else {
+      return false
+    }
     delete(key, &node)
     return true
   }
@@ -68,11 +70,11 @@ extension LocalState {
   ///
   /// Replicas count tombstones toward the entry limit, so the owner must stay within it too. A
   /// replica that missed the dropped tombstones gets a snapshot.
-  private static func makeRoom(for key: String, _ node: inout LocalNode) {
+  private static func compactIfFull(for key: String, _ node: inout LocalNode) {
     let slot = node.slot
     guard node.members.state(slot).entryCount >= node.configuration.entryLimits.entryCount,
       node.members.state(slot).find(key) == nil,
-      let bound = node.members.state(slot).middleTombstone
+      let bound = node.members.state(slot).medianTombstone
     else { return }
     node.members.update(slot) { $0.state.compact(upTo: bound) }
     node.metrics.compactions += 1
@@ -81,11 +83,11 @@ extension LocalState {
   /// Drops the old tombstones if there are enough of them, and returns whether it did.
   mutating func compact(_ node: inout LocalNode) -> Bool {
     let slot = node.slot
-    let isHasty = node.quirks.act(at: .hastyCompaction)
-    let bound = tombstones.bound(
+    let isForced = node.injectedFaults.fires(at: .earlyCompaction)
+    let bound = tombstones.compactionBound(
       for: node.members.state(slot),
-      threshold: isHasty ? 1 : node.configuration.compactThreshold,
-      age: isHasty ? 0 : node.configuration.tombstoneAge.wholeNanoseconds,
+      threshold: isForced ? 1 : node.configuration.compactThreshold,
+      age: isForced ? 0 : node.configuration.tombstoneAge.wholeNanoseconds,
       now: node.clock
     )
     guard let bound else { return false }
@@ -99,7 +101,7 @@ extension LocalState {
 
 extension VersionedState {
   /// Returns whether the number of live entries stays within `limit` at each step of `changes`.
-  fileprivate func hasRoom(for changes: [Change], limit: Int) -> Bool {
+  fileprivate func hasCapacity(for changes: [Change], limit: Int) -> Bool {
     var count = liveCount
     guard count + changes.count > limit else { return true }
     /// Whether each changed key has a value after the changes so far.
@@ -121,7 +123,7 @@ extension VersionedState {
 }
 
 extension LocalNode {
-  func checkMayChange() throws(StateError) {
+  func checkWritable() throws(StateError) {
     switch phase {
     case .active: break
     case .left: throw .hasLeft

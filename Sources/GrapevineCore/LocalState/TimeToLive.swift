@@ -20,7 +20,7 @@ struct TimeToLive: Sendable {
 
   init() {}
 
-  var nextDue: Instant { heap.least?.dueAt ?? .never }
+  var nextDue: Instant { heap.min?.dueAt ?? .never }
 
   /// Sets the expiry time of `key`, or clears it if `dueAt` is nil.
   mutating func set(_ key: String, version: Version, dueAt: Instant?) {
@@ -37,9 +37,9 @@ struct TimeToLive: Sendable {
   }
 
   /// Removes and returns the next key that has expired.
-  mutating func nextKey(now: Instant) -> String? {
-    while let least = heap.least, least.dueAt <= now {
-      _ = heap.removeLeast()
+  mutating func popExpired(now: Instant) -> String? {
+    while let least = heap.min, least.dueAt <= now {
+      _ = heap.popMin()
       let name = NameKey(name: least.key)
       guard dueTimes[name] == least.dueAt else { continue }
       dueTimes[name] = nil

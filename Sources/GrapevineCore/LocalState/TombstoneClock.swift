@@ -5,7 +5,7 @@ struct TombstoneClock: Sendable {
   init() {}
 
   /// Records that the latest change to `state` created a tombstone.
-  mutating func note(_ state: VersionedState, at time: Instant) {
+  mutating func recordTombstone(_ state: VersionedState, at time: Instant) {
     if times.count > 2 * state.tombstoneCount + 1_024 { removeStale(state) }
     times.append((state.version, time))
   }
@@ -13,7 +13,7 @@ struct TombstoneClock: Sendable {
   /// Returns the version up to which to compact `state`.
   ///
   /// Returns nil unless at least `threshold` tombstones are at least `age` nanoseconds old.
-  mutating func bound(
+  mutating func compactionBound(
     for state: VersionedState,
     threshold: Int,
     age: UInt64,

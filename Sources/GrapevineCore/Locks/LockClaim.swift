@@ -8,7 +8,7 @@ struct LockClaim: Sendable {
     case refused
   }
 
-  struct Wait: Sendable {
+  struct PendingReply: Sendable {
     let member: MemberKey
     var stage = Stage.unasked
   }
@@ -16,11 +16,11 @@ struct LockClaim: Sendable {
   /// The claimed epoch, or zero while the claim is suspended by a grace period or a higher claim.
   var epoch: LockEpoch = 0
   var isHeld = false
-  var waiting: [Wait] = []
+  var pendingReplies: [PendingReply] = []
   /// The sequence number after which requests belong to this claim; older replies are ignored.
   var sequence: SequenceNumber = 0
   /// The ``Locks/activeTime(_:)`` at which the node sent its first request.
-  var askingSince: UInt64 = 0
+  var requestedAt: UInt64 = 0
   /// The epoch that the next attempt must exceed.
   var outbidBy: LockEpoch = 0
   /// The member that replied that it holds the lock.
@@ -28,42 +28,42 @@ struct LockClaim: Sendable {
   /// Whether the user has been notified that only ``holder`` blocks the claim.
   var isQueued = false
   /// The members that requested the lock while it was held, and are notified of its release.
-  private(set) var askers: [MemberKey] = []
+  private(set) var contenders: [MemberKey] = []
   /// Higher epochs that other members claimed while the lock was held, and that are known to have
   /// failed.
   private(set) var voidEpochs: [LockEpoch] = []
   /// A higher claim by another member whose outcome is unknown.
   ///
   /// The claim becomes void when that member agrees to this node's lock.
-  var doubt: LockPromise?
+  var unresolvedClaim: LockPromise?
 
   /// The maximum length of ``contenders`` and of ``voidEpochs``.
   static let listLimit = 16
 
-  func stage(of member: MemberKey) -> Stage? { waiting.first { $0.member == member }?.stage }
+  func stage(of member: MemberKey) -> Stage? { pendingReplies.first { $0.member == member }?.stage }
 
   /// Sets the stage of the request to a member; nil stops waiting for that member.
   mutating func setStage(_ stage: Stage?, of member: MemberKey) {
-    let index = waiting.firstIndex { $0.member == member }
+    let index = pendingReplies.firstIndex { $0.member == member }
     switch (index, stage) {
-    case (let index?, let stage?): waiting[index].stage = stage
-    case (let index?, nil): waiting.remove(at: index)
-    case (nil, let stage?): waiting.append(Wait(member: member, stage: stage))
+    case (let index?, let stage?): pendingReplies[index].stage = stage
+    case (let index?, nil): pendingReplies.remove(at: index)
+    case (nil, let stage?): pendingReplies.append(PendingReply(member: member, stage: stage))
     case (nil, nil): break
     }
   }
 
   /// Moves a member from `stage` to `next`, or returns false if it isn't at `stage`.
   mutating func move(_ member: MemberKey, from stage: Stage, to next: Stage) -> Bool {
-    guard let index = waiting.firstIndex(where: { $0.member == member }),
-      waiting[index].stage == stage
+    guard let index = pendingReplies.firstIndex(where: { $0.member == member }),
+      pendingReplies[index].stage == stage
     else { return false }
-    waiting[index].stage = next
+    pendingReplies[index].stage = next
     return true
   }
 
-  mutating func addAsker(_ member: MemberKey) {
-    if askers.count < Self.listLimit, !askers.contains(member) { askers.append(member) }
+  mutating func addContender(_ member: MemberKey) {
+    if contenders.count < Self.listLimit, !contenders.contains(member) { contenders.append(member) }
   }
 
   /// Records that this node, as the holder, has refused a member's claim.
@@ -74,8 +74,8 @@ struct LockClaim: Sendable {
     guard epoch > self.epoch, !voidEpochs.contains(epoch) else { return }
     if stage(of: member) == nil {
       addVoidEpoch(epoch)
-    } else if doubt == nil || doubt?.owner == member {
-      doubt = LockPromise(epoch: epoch, owner: member)
+    } else if unresolvedClaim == nil || unresolvedClaim?.owner == member {
+      unresolvedClaim = LockPromise(epoch: epoch, owner: member)
     }
   }
 

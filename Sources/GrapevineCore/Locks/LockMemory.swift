@@ -9,7 +9,7 @@ struct LockMemory: Sendable {
     /// The highest epoch that is known to have been granted.
     var granted: LockEpoch = 0
     /// The previous promise, made to a different member that may have crashed unnoticed.
-    var earlier: Promise?
+    var previous: Promise?
     /// The most recent older promise whose owner was no longer live when it was replaced.
     var orphaned: Promise?
   }
@@ -39,8 +39,8 @@ struct LockMemory: Sendable {
   ) {
     var record = records[id] ?? makeRecord(for: owner)
     if record.owner != owner {
-      if let earlier = record.earlier, !members.isLive(earlier.owner) { record.orphaned = earlier }
-      record.earlier = (record.promised, record.owner)
+      if let earlier = record.previous, !members.isLive(earlier.owner) { record.orphaned = earlier }
+      record.previous = (record.promised, record.owner)
     }
     (record.promised, record.owner) = (epoch, owner)
     records[id] = record
@@ -91,7 +91,7 @@ extension LockMemory {
     if epoch > self.epoch(of: id) { promise(id, epoch, to: peer, node.members) }
     recordGrant(id, epoch)
     if let granted = records[id]?.granted, granted > epoch,
-      !PlantedFault.lockForgetsGrants.isPlanted
+      !Mutation.lockForgetsGrants.isEnabled
     {
       return LockReply(id: id, epoch: granted, answer: .outbid)
     }
@@ -106,12 +106,12 @@ extension LockMemory {
     -> [LockPromise]
   {
     guard let record = records[request.id] else { return [] }
-    let open = [record.earlier, (record.promised, record.owner), record.orphaned]
+    let competing = [record.previous, (record.promised, record.owner), record.orphaned]
       .compactMap { $0 }.filter { $0.epoch > request.epoch && $0.owner != peer }
       .map { LockPromise(epoch: $0.epoch, owner: node.members.isLive($0.owner) ? $0.owner : nil) }
     let others =
-      open.filter { $0.owner == nil } + open.filter { ($0.owner ?? node.key) != node.key }
+      competing.filter { $0.owner == nil } + competing.filter { ($0.owner ?? node.key) != node.key }
     // Report this node's own claim only if there is no other, since it can't have succeeded.
-    return others.isEmpty ? Array(open.prefix(1)) : others
+    return others.isEmpty ? Array(competing.prefix(1)) : others
   }
 }

@@ -92,14 +92,14 @@ extension Engine {
     switch value {
     case .announcement(let bytes):
       tick(now)
-      let before = ownVersion
+      let previousVersion = ownVersion
       guard (try? state.set(reserved: scope.key, bytes, &node)) != nil else { return }
       // Delete the changes explicitly: an unchanged announcement keeps its version, so it wouldn't
       // supersede them.
       state.delete(scope.changesKey, &node)
-      pushOwnState(since: before)
+      pushOwnState(since: previousVersion)
     case .changes(let bytes):
-      if hasRoomForChanges(in: scope) { _ = try? setReserved(scope.changesKey, bytes, now: now) }
+      if canStoreChanges(in: scope) { _ = try? setReserved(scope.changesKey, bytes, now: now) }
     }
   }
 
@@ -107,10 +107,10 @@ extension Engine {
   package mutating func close(_ scope: LockScope, now: Instant) {
     tick(now)
     guard node.phase == .active else { return }
-    let before = node.members.state(node.slot).version
+    let previousVersion = node.members.state(node.slot).version
     state.delete(scope.key, &node)
     state.delete(scope.changesKey, &node)
-    pushOwnState(since: before)
+    pushOwnState(since: previousVersion)
   }
 
   /// Returns the members of a scope and their entries.
@@ -124,7 +124,7 @@ extension Engine {
       let changes = state.find(scope.changesKey)
       members.append(
         RingSnapshot.Entries(
-          member: view(slot, now: now, withEntries: false),
+          member: makeMember(slot, now: now, withEntries: false),
           announcement: entry,
           changes: changes.flatMap { !$0.isDeleted && $0.version > entry.version ? $0 : nil }
         )
@@ -132,9 +132,9 @@ extension Engine {
     }
     return RingSnapshot(
       members: members.sorted { $0.member.id < $1.member.id },
-      acceptsChanges: hasRoomForChanges(in: scope) && !locks.knowsEarlierRelease(node),
+      acceptsChanges: canStoreChanges(in: scope) && !locks.knowsEarlierRelease(node),
       clusterSize: node.members.liveCount,
-      locksAllowedAt: locks.allowedAt
+      locksAllowedAt: locks.graceEndsAt
     )
   }
 
@@ -142,7 +142,7 @@ extension Engine {
   ///
   /// Replicas allow only ``ReservedKeys/count`` entries beyond the limit, and that allowance
   /// doesn't cover this entry.
-  private func hasRoomForChanges(in scope: LockScope) -> Bool {
+  private func canStoreChanges(in scope: LockScope) -> Bool {
     let state = node.members.state(node.slot)
     return state.liveCount < node.configuration.entryLimit
       || state.find(scope.changesKey)?.isDeleted == false

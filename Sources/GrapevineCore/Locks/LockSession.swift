@@ -9,61 +9,62 @@ struct LockSession: Sendable {
   var refused: [LockID] = []
   /// The release notifications that haven't been sent to the member yet.
   var released = Queue<LockReply>()
-  var dialect = LockDialect()
+  var batchSupport = LockBatchSupport()
   /// Whether the member may be unable to hear this node.
   ///
   /// This is the case if it has suspected this node, and hasn't replied to a lock request since.
-  var mayBeDeaf = false
+  var mayNotHearUs = false
   /// The time until which the member is treated as paused, so that its refutation can propagate.
-  var sparedUntil = Instant.zero
+  var presumedPausedUntil = Instant.zero
   /// Whether ``LockSessions/active`` lists the member.
   fileprivate var isActive = false
 
   private(set) var roundEndsAt = Instant.never
   private var unansweredCount = 0
-  private var hasAnswer = false
-  private var pause: UInt64 = 0
+  private var hasReply = false
+  private var roundLength: UInt64 = 0
   /// The time from which each round lasts twice as long as the previous one.
   private var backsOffAt = Instant.zero
   private var retriesRefusedAt = Instant.zero
 
   /// The maximum number of unanswered packets.
-  private var window: Int { dialect.asksSingly ? 64 : 4 }
+  private var window: Int { batchSupport.usesSingleRequests ? 64 : 4 }
 
-  var hasRoom: Bool { unansweredCount < window }
+  var hasCapacity: Bool { unansweredCount < window }
 
   var hasPacketsToSend: Bool {
-    !released.isEmpty || dialect.isGreetingDue || (hasRoom && !unasked.isEmpty)
+    !released.isEmpty || batchSupport.isHandshakeDue || (hasCapacity && !unasked.isEmpty)
   }
 
   /// Whether more requests are queued than fit in one packet, so retries could overload the member.
   private var isCongested: Bool { unasked.count > LockFormat.batchLimit }
 
   /// Resets the back-off for a new request, unless the session is congested.
-  mutating func hurry(_ node: inout LocalNode) {
+  mutating func resetBackOff(_ node: inout LocalNode) {
     guard !isCongested else { return }
-    pause = node.lockRoundLength
+    roundLength = node.lockRoundLength
     backsOffAt = node.clock.advanced(by: node.lockSilenceLimit)
-    shortenRound(to: node.clock.advanced(by: pause))
+    shortenRound(to: node.clock.advanced(by: roundLength))
   }
 
   mutating func shortenRound(to end: Instant) {
     if roundEndsAt != .never { roundEndsAt = min(roundEndsAt, end) }
   }
 
-  mutating func recordQuestion() { unansweredCount += 1 }
+  mutating func recordRequest() { unansweredCount += 1 }
 
-  mutating func recordAnswer() {
+  mutating func recordReply() {
     unansweredCount = max(0, unansweredCount - 1)
-    hasAnswer = true
+    hasReply = true
   }
 
   /// Begins a round, unless one is in progress or no request is outstanding.
   mutating func beginRound(_ node: inout LocalNode) {
-    let isOpen = !asked.isEmpty || !refused.isEmpty || !hasRoom || dialect.hasAsked
-    guard roundEndsAt == .never, isOpen else { return }
-    pause = max(pause, node.lockRoundLength)
-    roundEndsAt = node.clock.advanced(by: pause)
+    let hasOutstanding =
+      !asked.isEmpty || !refused.isEmpty || !hasCapacity || batchSupport.hasSentRequest
+    guard roundEndsAt == .never, hasOutstanding else { return }
+    roundLength = max(roundLength, node.lockRoundLength)
+    roundEndsAt = node.clock.advanced(by: roundLength)
   }
 
   /// Ends the round, and returns the locks whose requests must be sent again.
@@ -71,15 +72,15 @@ struct LockSession: Sendable {
     let unanswered = asked
     // Under load, replies are more likely late than lost, so reopen only part of the window.
     unansweredCount = isCongested ? max(0, min(window, unansweredCount) - window / 4) : 0
-    let backsOff = isCongested ? !hasAnswer : node.clock >= backsOffAt
-    if backsOff { pause = min(2 * pause, node.interval) }
-    (asked, hasAnswer, roundEndsAt) = ([], false, .never)
-    dialect.endRound()
+    let backsOff = isCongested ? !hasReply : node.clock >= backsOffAt
+    if backsOff { roundLength = min(2 * roundLength, node.interval) }
+    (asked, hasReply, roundEndsAt) = ([], false, .never)
+    batchSupport.endRound()
     guard node.clock >= retriesRefusedAt, !refused.isEmpty else { return (unanswered, []) }
     // A holder announces its releases, so these retries only cover a lost announcement. Retry long
     // lists less often.
     let rounds = UInt64(refused.count / LockFormat.batchLimit)
-    retriesRefusedAt = node.clock.advanced(by: min(rounds * pause, node.interval))
+    retriesRefusedAt = node.clock.advanced(by: min(rounds * roundLength, node.interval))
     defer { refused = [] }
     return (unanswered, refused)
   }
@@ -88,14 +89,14 @@ struct LockSession: Sendable {
   mutating func removeAll() -> [LockID] {
     var locks = asked + refused
     while let id = unasked.next() { locks.append(id) }
-    self = LockSession(dialect: dialect.atRest, isActive: isActive)
+    self = LockSession(batchSupport: batchSupport.afterDeparture, isActive: isActive)
     return locks
   }
 }
 
 extension LockSession {
-  fileprivate init(dialect: LockDialect, isActive: Bool) {
-    self.dialect = dialect
+  fileprivate init(batchSupport: LockBatchSupport, isActive: Bool) {
+    self.batchSupport = batchSupport
     self.isActive = isActive
   }
 }
@@ -109,9 +110,12 @@ struct LockSessions: Sendable {
   var isEmpty: Bool { byMember.isEmpty }
 
   subscript(member: MemberKey) -> LockSession {
-    get { byMember[member] ?? LockSession(dialect: LockDialect(), isActive: false) }
+    get { byMember[member] ?? LockSession(batchSupport: LockBatchSupport(), isActive: false) }
     _modify {
-      yield &byMember[member, default: LockSession(dialect: LockDialect(), isActive: false)]
+      yield &byMember[
+        member,
+        default: LockSession(batchSupport: LockBatchSupport(), isActive: false)
+      ]
     }
   }
 

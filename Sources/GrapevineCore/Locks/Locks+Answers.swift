@@ -6,11 +6,16 @@ extension Locks {
     _ node: inout LocalNode
   ) -> LockReply {
     // The peer may have mistaken this node for an earlier release, so send it a batch.
-    if node.members.isLive(peer) { greet(peer, &node) }
-    var reply = answer(request, to: peer, sparing: pausedMembers(against: peer, &node), &node)
+    if node.members.isLive(peer) { scheduleHandshake(peer, &node) }
+    var reply = answer(
+      request,
+      to: peer,
+      pausedHolders: possiblyPausedMembers(for: peer, &node),
+      &node
+    )
     // This node's own claim is known to have failed, so don't report it as a possible grant.
     if reply.promise?.owner == node.key { reply.promise = nil }
-    return reply.single
+    return reply.unbatched
   }
 
   /// Replies to as many requests as fit in one packet; the peer retries the rest.
@@ -20,25 +25,27 @@ extension Locks {
     _ node: inout LocalNode
   ) -> LockBatch<LockReply> {
     if node.members.contains(peer) {
-      updateDialect(of: peer, &node) { $0.record(batch) }
+      updateBatchSupport(of: peer, &node) { $0.record(batch) }
       if batch.requestsConfirmation, !claims.isEmpty { confirm(with: [peer], &node) }
     }
     // The seed's requests can overtake its reply to the join. Replying *wait* would mark this node
     // as a possible holder, and a crash of this node would then stall the claim.
     guard !isNew else { return node.lockBatch([]) }
-    let spared = pausedMembers(against: peer, &node)
-    var room = node.configuration.maximumPacketSize - LockFormat.headSize
+    let paused = possiblyPausedMembers(for: peer, &node)
+    var remainingSize = node.configuration.maximumPacketSize - LockFormat.headerSize
     var replies: [LockReply] = []
-    for request in batch.items where room >= LockFormat.itemSize + LockFormat.promiseSize {
-      let reply = answer(request, to: peer, sparing: spared, &node)
+    for request in batch.items where remainingSize >= LockFormat.itemSize + LockFormat.promiseSize {
+      let reply = answer(request, to: peer, pausedHolders: paused, &node)
       // The first promise may be void, so report each additional promise in a separate reply.
-      let further =
+      let additional =
         reply.promise == nil ? [] : memory.promises(against: request, of: peer, node).dropFirst()
       let size = LockFormat.itemSize + (reply.promise == nil ? 0 : LockFormat.promiseSize)
-      room -= (1 + further.count) * size
-      guard room >= 0, replies.count + further.count < LockFormat.batchLimit else { break }
+      remainingSize -= (1 + additional.count) * size
+      guard remainingSize >= 0, replies.count + additional.count < LockFormat.batchLimit else {
+        break
+      }
       replies.append(reply)
-      for promise in further {
+      for promise in additional {
         replies.append(LockReply(id: reply.id, epoch: reply.epoch, answer: .free, promise: promise))
       }
     }
@@ -48,27 +55,28 @@ extension Locks {
   private mutating func answer(
     _ request: LockRequest,
     to peer: MemberKey,
-    sparing spared: [MemberKey],
+    pausedHolders: [MemberKey],
     _ node: inout LocalNode
   ) -> LockReply {
     let id = request.id
     let wait = LockReply(id: id, epoch: request.epoch, answer: .wait)
     recordContact(with: peer, about: id, mayHold: true, &node)
     if request.isHeld, !node.members.contains(peer) {
-      rivals.noteStranger(holding: id, for: 2 * node.interval, now: node.clock)
-      rest(id, until: rivals.freeAt(id))
+      possibleHolders.recordUnknownHolder(of: id, for: 2 * node.interval, now: node.clock)
+      suspendClaim(id, until: possibleHolders.blockedUntil(id))
     }
     guard node.phase == .active, node.members.isLive(peer) else { return wait }
     if let own = epoch(of: id) {
       guard request.isHeld, own < request.epoch else {
-        claims[id]?.addAsker(peer)
+        claims[id]?.addContender(peer)
         if !request.isHeld { claims[id]?.recordRefusal(of: request.epoch, to: peer) }
         return LockReply(id: id, epoch: own, answer: .held)
       }
       // If there are two holders, such as after a partition, the higher epoch wins.
       concede(id, &node)
     }
-    guard request.isHeld || !spared.contains(where: { rivals.mayHold($0, id) }) else { return wait }
+    guard request.isHeld || !pausedHolders.contains(where: { possibleHolders.mayHold($0, id) })
+    else { return wait }
     let reply =
       request.isHeld
       ? memory.answerHolder(request, peer, &node) : memory.answerClaim(request, of: peer, &node)
@@ -78,8 +86,8 @@ extension Locks {
       request.isHeld
       ? claim.stage(of: peer) == nil || claim.epoch <= request.epoch : reply.answer == .free
     if isOutbid {
-      let pause = node.interval / 8 + node.random.below(max(1, node.interval / 2))
-      rest(id, until: node.clock.advanced(by: pause))
+      let backOff = node.interval / 8 + node.random.below(max(1, node.interval / 2))
+      suspendClaim(id, until: node.clock.advanced(by: backOff))
     }
     return reply
   }
@@ -89,23 +97,23 @@ extension Locks {
   ///
   /// Such a member has checked the pause limits of all members that it knows, but `peer` may have
   /// joined since then.
-  private mutating func pausedMembers(against peer: MemberKey, _ node: inout LocalNode)
+  private mutating func possiblyPausedMembers(for peer: MemberKey, _ node: inout LocalNode)
     -> [MemberKey]
   {
-    guard node.pauseLimit > node.shortestPauseLimit else { return [] }
+    guard node.pauseLimit > node.minimumPauseLimit else { return [] }
     // Pause limits are transmitted in whole milliseconds.
-    let limit = max(node.shortestPauseLimit, sessions[peer].dialect.pauseLimit ?? 0)
+    let limit = max(node.minimumPauseLimit, sessions[peer].batchSupport.pauseLimit ?? 0)
     guard node.pauseLimit / 1_000_000 > limit / 1_000_000 else { return [] }
     let candidates = node.livePeers.filter {
-      $0 != peer && sessions[$0].dialect.pauseLimit ?? 0 > limit
+      $0 != peer && sessions[$0].batchSupport.pauseLimit ?? 0 > limit
     }
     for member in candidates {
       guard let slot = node.members.slot(of: member), node.members.isSuspected(slot) else {
         continue
       }
-      sessions[member].sparedUntil = node.clock.advanced(by: 3 * node.interval)
+      sessions[member].presumedPausedUntil = node.clock.advanced(by: 3 * node.interval)
     }
-    return candidates.filter { sessions[$0].sparedUntil > node.clock }
+    return candidates.filter { sessions[$0].presumedPausedUntil > node.clock }
   }
 
   /// Records whether a member may hold a lock, and restarts its silence timeout.
@@ -118,20 +126,20 @@ extension Locks {
     _ node: inout LocalNode
   ) {
     guard node.members.contains(peer) else { return }
-    rivals.note(peer, id, mayHold: mayHold)
-    rivals.wait(for: peer, until: node.clock.advanced(by: node.lockSilenceLimit))
+    possibleHolders.record(peer, id, mayHold: mayHold)
+    possibleHolders.wait(for: peer, until: node.clock.advanced(by: node.lockSilenceLimit))
   }
 
-  private mutating func updateDialect(
+  private mutating func updateBatchSupport(
     of peer: MemberKey,
     _ node: inout LocalNode,
-    _ body: (inout LockDialect) -> Void
+    _ body: (inout LockBatchSupport) -> Void
   ) {
-    let wasEarlierRelease = sessions[peer].dialect.isEarlierRelease
-    body(&sessions[peer].dialect)
+    let wasEarlierRelease = sessions[peer].batchSupport.isEarlierRelease
+    body(&sessions[peer].batchSupport)
     guard wasEarlierRelease else { return }
-    if hasRings { node.tell(.peerChanged(node.id)) }
-    greet(peer, &node)
+    if hasRings { node.emit(.peerChanged(node.id)) }
+    scheduleHandshake(peer, &node)
   }
 }
 
@@ -139,7 +147,9 @@ extension Locks {
 extension Locks {
   /// Records an unbatched reply, which any release could have sent.
   mutating func recordSingleReply(from peer: MemberKey) {
-    if sessions[peer].dialect.hasAsked { sessions[peer].dialect.recordSingleReply() }
+    if sessions[peer].batchSupport.hasSentRequest {
+      sessions[peer].batchSupport.recordSingleReply()
+    }
   }
 
   mutating func handle(
@@ -155,7 +165,7 @@ extension Locks {
       // An unbatched *outbid* may mean only a promise. Only a batch reply distinguishes a promise
       // from a grant.
       let promise = LockPromise(epoch: reply.epoch, owner: nil)
-      let isFinal = sessions[peer].dialect.answersSinglyOnly
+      let isFinal = sessions[peer].batchSupport.ignoresBatches
       reply.answer = isFinal ? .free : .wait
       (reply.epoch, reply.promise) = (epoch(of: reply.id) ?? 0, promise)
     }
@@ -169,13 +179,14 @@ extension Locks {
     _ node: inout LocalNode
   ) {
     guard node.members.contains(peer) else { return }
-    if batch.items.isEmpty, sessions[peer].dialect.pauseLimit == nil, !sessions[peer].asked.isEmpty
+    if batch.items.isEmpty, sessions[peer].batchSupport.pauseLimit == nil,
+      !sessions[peer].asked.isEmpty
     {
       // The peer was still joining, which takes much less than a round, so retry soon.
-      sessions[peer].shortenRound(to: node.clock.advanced(by: Question.pause))
+      sessions[peer].shortenRound(to: node.clock.advanced(by: Question.batchDelay))
       nextDue = min(nextDue, sessions[peer].roundEndsAt)
     }
-    updateDialect(of: peer, &node) { $0.record(batch) }
+    updateBatchSupport(of: peer, &node) { $0.record(batch) }
     handle(batch.items, sequence, from: peer, &node)
   }
 
@@ -185,9 +196,9 @@ extension Locks {
     from peer: MemberKey,
     _ node: inout LocalNode
   ) {
-    if let first = replies.first, first.answer != .released { sessions[peer].recordAnswer() }
-    if replies.first?.answer != .released { sessions[peer].mayBeDeaf = false }
-    for reply in decisive(among: replies) {
+    if let first = replies.first, first.answer != .released { sessions[peer].recordReply() }
+    if replies.first?.answer != .released { sessions[peer].mayNotHearUs = false }
+    for reply in decisiveReplies(among: replies) {
       guard let (stage, isHeld, isRecent) = status(of: reply.id, with: peer, sequence) else {
         continue
       }
@@ -196,17 +207,18 @@ extension Locks {
         askAgain([peer], about: reply.id, &node)
       } else if isRecent {
         let agrees =
-          isHeld ? handleForHeld(reply, peer, &node) : handleForClaimed(reply, peer, &node)
+          isHeld
+          ? handleConfirmationReply(reply, peer, &node) : handleClaimReply(reply, peer, &node)
         recordContact(with: peer, about: reply.id, mayHold: !agrees, &node)
         if agrees { claims[reply.id]?.setStage(nil, of: peer) }
-        conclude(reply.id, &node)
+        tryGrant(reply.id, &node)
       }
     }
     if sessions[peer].hasPacketsToSend { nextDue = min(nextDue, node.clock) }
   }
 
   /// Keeps one reply per lock: the first whose promise isn't void, or otherwise the last.
-  private func decisive(among replies: [LockReply]) -> [LockReply] {
+  private func decisiveReplies(among replies: [LockReply]) -> [LockReply] {
     var kept: [LockReply] = []
     kept.reserveCapacity(replies.count)
     for reply in replies {
@@ -233,7 +245,7 @@ extension Locks {
   }
 
   /// Handles a reply about a lock that this node is acquiring, and returns whether `peer` agrees.
-  private mutating func handleForClaimed(
+  private mutating func handleClaimReply(
     _ reply: LockReply,
     _ peer: MemberKey,
     _ node: inout LocalNode
@@ -243,18 +255,21 @@ extension Locks {
     case .free: return reply.epoch == epoch
     case .outbid where reply.epoch >= epoch:
       claims[id]?.outbidBy = reply.epoch
-      rest(id, until: node.clock.advanced(by: 1 + node.random.below(max(1, node.interval / 4))))
+      suspendClaim(
+        id,
+        until: node.clock.advanced(by: 1 + node.random.below(max(1, node.interval / 4)))
+      )
     case .held:
       memory.recordGrant(id, reply.epoch)
       claims[id]?.holder = peer
-      postpone(id, with: peer)
+      retryLater(id, with: peer)
     case .outbid, .wait, .released: break
     }
     return false
   }
 
   /// Handles a reply about a lock that this node holds, and returns whether `peer` agrees.
-  private mutating func handleForHeld(
+  private mutating func handleConfirmationReply(
     _ reply: LockReply,
     _ peer: MemberKey,
     _ node: inout LocalNode
@@ -267,8 +282,8 @@ extension Locks {
       return false
     }
     guard reply.epoch == epoch else { return false }
-    for promise in [claims[id]?.doubt, reply.promise] {
-      if let promise, promise.owner == peer { dismiss(promise, about: id, &node) }
+    for promise in [claims[id]?.unresolvedClaim, reply.promise] {
+      if let promise, promise.owner == peer { markVoid(promise, about: id, &node) }
     }
     guard let promise = reply.promise, promise.epoch >= epoch,
       claims[id]?.voidEpochs.contains(promise.epoch) == false
@@ -278,12 +293,13 @@ extension Locks {
       concede(id, &node)
       return false
     }
-    let isAsking = claims[id]?.doubt?.owner.map { claims[id]?.stage(of: $0) != nil } == true
-    if !isAsking, owner != node.key, node.members.isLive(owner) {
-      claims[id]?.doubt = promise
+    let isResolving =
+      claims[id]?.unresolvedClaim?.owner.map { claims[id]?.stage(of: $0) != nil } == true
+    if !isResolving, owner != node.key, node.members.isLive(owner) {
+      claims[id]?.unresolvedClaim = promise
       askAgain([owner], about: id, &node)
     }
-    postpone(id, with: peer)
+    retryLater(id, with: peer)
     return false
   }
 
@@ -291,14 +307,14 @@ extension Locks {
   ///
   /// The other members are asked again. They may have promised epochs to earlier claims, which can
   /// be resolved only while their owners are live.
-  private mutating func dismiss(_ claim: LockPromise, about id: LockID, _ node: inout LocalNode) {
-    if claims[id]?.doubt == claim { claims[id]?.doubt = nil }
+  private mutating func markVoid(_ claim: LockPromise, about id: LockID, _ node: inout LocalNode) {
+    if claims[id]?.unresolvedClaim == claim { claims[id]?.unresolvedClaim = nil }
     guard claims[id]?.addVoidEpoch(claim.epoch) == true else { return }
     askAgain(node.livePeers.filter { $0 != claim.owner }, about: id, &node)
   }
 
   /// Schedules a later retry for a member that replied without agreeing.
-  private mutating func postpone(_ id: LockID, with peer: MemberKey) {
+  private mutating func retryLater(_ id: LockID, with peer: MemberKey) {
     guard claims[id]?.move(peer, from: .asked, to: .refused) == true else { return }
     sessions[peer].refused.append(id)
   }

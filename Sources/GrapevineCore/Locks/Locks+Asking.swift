@@ -6,15 +6,15 @@ extension Locks {
   /// Runs the timers that are due, and returns the requests to send.
   mutating func advance(_ node: inout LocalNode) -> [Question] {
     guard nextDue <= node.clock else { return [] }
-    lostTime += node.clock.since(nextDue)
+    totalLateness += node.clock.since(nextDue)
     nextDue = node.clock
     for member in sessions.active where !node.members.isLive(member) {
       stopWaiting(for: member, &node)
     }
-    while let timer = timers.least, timer.dueAt <= node.clock {
-      _ = timers.removeLeast()
-      if claims[timer.lock]?.epoch == 0 { start(timer.lock, &node) }
-      conclude(timer.lock, &node)
+    while let timer = timers.min, timer.dueAt <= node.clock {
+      _ = timers.popMin()
+      if claims[timer.lock]?.epoch == 0 { startClaim(timer.lock, &node) }
+      tryGrant(timer.lock, &node)
     }
     if confirmation.dueAt <= node.clock {
       let members = confirmation.members.sorted().filter { node.members.isLive($0) }
@@ -22,36 +22,36 @@ extension Locks {
       askAgain(members, &node)
     }
     var questions: [Question] = []
-    var room = Self.packetLimit
+    var packetBudget = Self.packetLimit
     for member in sessions.active where sessions[member].roundEndsAt <= node.clock {
       endRound(with: member, &node)
     }
     for member in sessions.active {
-      sendReleases(to: member, &room, &node)
-      ask(member, &questions, &room, &node)
+      sendReleases(to: member, &packetBudget, &node)
+      appendRequests(member, &questions, &packetBudget, &node)
       sessions[member].beginRound(&node)
     }
     sessions.reorder()
     nextDue = earliestTimer
     if let first = sessions.active.first, sessions[first].hasPacketsToSend {
-      nextDue = min(nextDue, node.clock.advanced(by: Question.pause))
+      nextDue = min(nextDue, node.clock.advanced(by: Question.batchDelay))
     }
     return questions
   }
 
   /// The earliest deadline among the rounds, the claim timers and the pending confirmation.
   var earliestTimer: Instant {
-    let first = min(timers.least?.dueAt ?? .never, confirmation.dueAt)
+    let first = min(timers.min?.dueAt ?? .never, confirmation.dueAt)
     return sessions.active.reduce(first) { min($0, sessions[$1].roundEndsAt) }
   }
 
-  mutating func takeSequence(_ node: inout LocalNode) -> SequenceNumber {
-    lastSequence = node.takeSequence()
+  mutating func nextSequence(_ node: inout LocalNode) -> SequenceNumber {
+    lastSequence = node.nextSequence()
     return lastSequence
   }
 
-  mutating func ignoreEarlierAnswers(about id: LockID, _ node: inout LocalNode) {
-    let sequence = takeSequence(&node)
+  mutating func ignoreEarlierReplies(about id: LockID, _ node: inout LocalNode) {
+    let sequence = nextSequence(&node)
     claims[id]?.sequence = sequence
   }
 }
@@ -63,17 +63,17 @@ extension Locks {
   mutating func enqueue(_ id: LockID, for member: MemberKey, _ node: inout LocalNode) {
     sessions.activate(member) { session in
       session.unasked.append(id)
-      session.hurry(&node)
+      session.resetBackOff(&node)
     }
     nextDue = min(nextDue, node.clock)
   }
 
   /// Schedules an empty batch as a handshake, which is retried until the member replies.
-  mutating func greet(_ member: MemberKey, _ node: inout LocalNode) {
-    guard !sessions[member].dialect.isEarlierRelease else { return }
+  mutating func scheduleHandshake(_ member: MemberKey, _ node: inout LocalNode) {
+    guard !sessions[member].batchSupport.isEarlierRelease else { return }
     sessions.activate(member) { session in
-      session.dialect.needsGreeting = true
-      session.hurry(&node)
+      session.batchSupport.needsHandshake = true
+      session.resetBackOff(&node)
     }
     nextDue = min(nextDue, node.clock)
   }
@@ -85,7 +85,7 @@ extension Locks {
 
   mutating func askAgain(_ members: [MemberKey], about id: LockID, _ node: inout LocalNode) {
     // A reply that is already in flight may predate a grant on the other side.
-    if epoch(of: id) != nil { ignoreEarlierAnswers(about: id, &node) }
+    if epoch(of: id) != nil { ignoreEarlierReplies(about: id, &node) }
     for member in members where claims[id]?.stage(of: member) != .unasked {
       claims[id]?.setStage(.unasked, of: member)
       enqueue(id, for: member, &node)
@@ -94,78 +94,80 @@ extension Locks {
 
   /// Stops waiting for a member that is no longer live, and resolves the claims that needed it.
   mutating func stopWaiting(for member: MemberKey, _ node: inout LocalNode) {
-    if sessions[member].mayBeDeaf, !claims.isEmpty { confirm(with: node.livePeers, &node) }
+    if sessions[member].mayNotHearUs, !claims.isEmpty { confirm(with: node.livePeers, &node) }
     let locks = sessions[member].removeAll()
     // Members that know it as a holder may have agreed to a claim before they suspected it.
     let mayBePaused = !locks.isEmpty && mayMissPausedHolder(node)
     for id in locks where claims[id]?.stage(of: member) != nil {
-      if claims[id]?.doubt?.owner == member {
+      if claims[id]?.unresolvedClaim?.owner == member {
         // There is no way left to find out whether the member's claim succeeded.
         concede(id, &node)
-      } else if epoch(of: id) == nil, mayBePaused || rivals.mayHold(member, id) {
+      } else if epoch(of: id) == nil, mayBePaused || possibleHolders.mayHold(member, id) {
         // The member may have refused this epoch, so restart the claim with a new one.
-        start(id, &node)
+        startClaim(id, &node)
       } else {
         claims[id]?.setStage(nil, of: member)
-        conclude(id, &node)
+        tryGrant(id, &node)
       }
     }
   }
 
   private mutating func endRound(with member: MemberKey, _ node: inout LocalNode) {
-    let wasKnown = sessions[member].dialect.isEarlierRelease
+    let wasEarlierRelease = sessions[member].batchSupport.isEarlierRelease
     let (unanswered, refused) = sessions[member].endRound(&node)
-    if hasRings, !wasKnown, sessions[member].dialect.isEarlierRelease {
-      node.tell(.peerChanged(node.id))
+    if hasRings, !wasEarlierRelease, sessions[member].batchSupport.isEarlierRelease {
+      node.emit(.peerChanged(node.id))
     }
     for (locks, stage) in [(unanswered, LockClaim.Stage.asked), (refused, .refused)] {
       for id in locks where claims[id]?.move(member, from: stage, to: .unasked) == true {
         sessions[member].unasked.append(id)
       }
     }
-    guard rivals.isSilent(member, now: node.clock) else { return }
-    var open = sessions[member].unasked
-    while let id = open.next() { conclude(id, &node) }
+    guard possibleHolders.hasTimedOut(member, now: node.clock) else { return }
+    var outstanding = sessions[member].unasked
+    while let id = outstanding.next() { tryGrant(id, &node) }
   }
 }
 
 // MARK: Packets
 
 extension Locks {
-  private mutating func ask(
+  private mutating func appendRequests(
     _ member: MemberKey,
     _ questions: inout [Question],
-    _ room: inout Int,
+    _ packetBudget: inout Int,
     _ node: inout LocalNode
   ) {
-    let dialect = sessions[member].dialect
-    let capacity = dialect.asksSingly ? 1 : node.lockBatchCapacity
+    let support = sessions[member].batchSupport
+    let capacity = support.usesSingleRequests ? 1 : node.lockBatchCapacity
     var requests: [Inquiry.Request] = []
     func makeBatch(_ items: [LockRequest]) -> Inquiry.Request {
-      .locks(node.lockBatch(items, requestsConfirmation: dialect.requestsConfirmation))
+      .locks(node.lockBatch(items, requestsConfirmation: support.requestsConfirmation))
     }
-    while room > 0, sessions[member].hasRoom {
-      let items = nextRequests(for: member, count: capacity)
+    while packetBudget > 0, sessions[member].hasCapacity {
+      let items = dequeueRequests(for: member, count: capacity)
       guard let first = items.first else { break }
-      requests.append(dialect.asksSingly ? .lock(first) : makeBatch(items))
-      sessions[member].recordQuestion()
-      room -= 1 + items.count / 16
+      requests.append(support.usesSingleRequests ? .lock(first) : makeBatch(items))
+      sessions[member].recordRequest()
+      packetBudget -= 1 + items.count / 16
     }
-    let isGreeting = requests.isEmpty && room > 0 && dialect.isGreetingDue
-    guard isGreeting || !requests.isEmpty else { return }
+    let isHandshake = requests.isEmpty && packetBudget > 0 && support.isHandshakeDue
+    guard isHandshake || !requests.isEmpty else { return }
     // Every release replies to a version request, which distinguishes an earlier release from a
     // silent member.
-    if isGreeting, dialect.asksSingly { requests.append(.version) }
+    if isHandshake, support.usesSingleRequests { requests.append(.version) }
     // The batch goes last, because an earlier release closes a stream that carries a batch.
-    if isGreeting || (dialect.asksSingly && !dialect.hasAsked && !dialect.isEarlierRelease) {
+    if isHandshake
+      || (support.usesSingleRequests && !support.hasSentRequest && !support.isEarlierRelease)
+    {
       requests.append(makeBatch([]))
-      room -= 2
+      packetBudget -= 2
     }
-    sessions[member].dialect.recordQuestion()
-    for request in requests { questions.append(Question(request, takeSequence(&node), [member])) }
+    sessions[member].batchSupport.recordRequest()
+    for request in requests { questions.append(Question(request, nextSequence(&node), [member])) }
   }
 
-  private mutating func nextRequests(for member: MemberKey, count: Int) -> [LockRequest] {
+  private mutating func dequeueRequests(for member: MemberKey, count: Int) -> [LockRequest] {
     var requests: [LockRequest] = []
     while requests.count < count, let id = sessions[member].unasked.next() {
       guard claims[id]?.move(member, from: .unasked, to: .asked) == true, let claim = claims[id]
@@ -178,22 +180,22 @@ extension Locks {
 
   private mutating func sendReleases(
     to member: MemberKey,
-    _ room: inout Int,
+    _ packetBudget: inout Int,
     _ node: inout LocalNode
   ) {
     guard !sessions[member].released.isEmpty, let slot = node.members.slot(of: member) else {
       return
     }
-    let usesBatches = sessions[member].dialect.pauseLimit != nil
+    let usesBatches = sessions[member].batchSupport.pauseLimit != nil
     let capacity = usesBatches ? node.lockBatchCapacity : 1
-    while room > 0, let first = sessions[member].released.next() {
+    while packetBudget > 0, let first = sessions[member].released.next() {
       var items = [first]
       while items.count < capacity, let next = sessions[member].released.next() {
         items.append(next)
       }
       let reply: Inquiry.Reply = usesBatches ? .locks(node.lockBatch(items)) : .lock(first)
       node.send(reply, 0, to: node.members.endpoint(inSlot: slot))
-      room -= 1 + items.count / 16
+      packetBudget -= 1 + items.count / 16
     }
   }
 }

@@ -6,7 +6,7 @@
 struct Locks: Sendable {
   var claims: [LockID: LockClaim] = [:]
   var memory: LockMemory
-  var rivals: LockRivals
+  var possibleHolders: PossibleHolders
   var sessions = LockSessions()
   /// The times at which suspended claims restart, or claims stop waiting for silent members.
   var timers = Heap<LockTimer>()
@@ -15,10 +15,10 @@ struct Locks: Sendable {
   /// The sequence number of the latest request.
   var lastSequence: SequenceNumber = 0
   /// The total time by which this process has run late for ``nextDue``.
-  var lostTime: UInt64 = 0
+  var totalLateness: UInt64 = 0
 
   /// The end of the grace period, after which locks may be acquired.
-  private(set) var allowedAt: Instant
+  private(set) var graceEndsAt: Instant
   /// The time since which this node has been able to receive requests from lock holders.
   private var listeningSince: Instant
   /// Whether the node has never had a peer and never held a lock.
@@ -38,9 +38,9 @@ struct Locks: Sendable {
 
   init(_ configuration: GossipConfiguration, now: Instant) {
     memory = LockMemory(limit: configuration.lockMemoryLimit)
-    rivals = LockRivals(limit: configuration.lockMemoryLimit)
+    possibleHolders = PossibleHolders(limit: configuration.lockMemoryLimit)
     listeningSince = now
-    allowedAt = now.advanced(by: configuration.lockGrace.wholeNanoseconds)
+    graceEndsAt = now.advanced(by: configuration.lockGrace.wholeNanoseconds)
   }
 
   /// Returns the epoch of a lock that this node holds, or nil if it doesn't hold the lock.
@@ -50,31 +50,31 @@ struct Locks: Sendable {
   var sortedLocks: [LockID] { claims.map(\.key).sorted() }
 
   /// Returns the time on a clock that stops while this process is late in sending its requests.
-  func askingTime(_ now: Instant) -> UInt64 {
-    min(now, nextDue).since(Instant(nanoseconds: lostTime))
+  func activeTime(_ now: Instant) -> UInt64 {
+    min(now, nextDue).since(Instant(nanoseconds: totalLateness))
   }
 }
 
 extension LocalNode {
   /// The initial timeout of a lock request, before any back-off.
   var lockRoundLength: UInt64 {
-    max(1, min(max(interval / 8, 2 * roundTrip), interval, questionPatience / 4))
+    max(1, min(max(interval / 8, 2 * roundTrip), interval, directReplyTimeout / 4))
   }
 
   /// How long a claim waits for a silent member that can't hold the lock.
   ///
   /// This is long enough to try packets, relays, a stream and chains of relays.
-  var lockSilenceLimit: UInt64 { questionPatience / 4 * 13 }
+  var lockSilenceLimit: UInt64 { directReplyTimeout / 4 * 13 }
 
   /// How long any node can be paused without losing its locks, regardless of settings.
-  var shortestPauseLimit: UInt64 { 2 * interval }
+  var minimumPauseLimit: UInt64 { 2 * interval }
 
   /// How long a member can be paused before this node could declare it down, less one interval.
   ///
   /// A node adopts another member's down report after three quarters of its own suspicion grace.
   var pauseLimit: UInt64 {
     let grace = interval.multipliedClamping(configuration.suspicionGrace)
-    return max(shortestPauseLimit, grace / 4 * 3 + interval / 2)
+    return max(minimumPauseLimit, grace / 4 * 3 + interval / 2)
   }
 }
 
@@ -85,24 +85,24 @@ extension Locks {
   mutating func claim(_ id: LockID, _ node: inout LocalNode) {
     guard claims[id] == nil else { return }
     claims[id] = LockClaim()
-    start(id, &node)
+    startClaim(id, &node)
   }
 
   /// Requests a lock from all live members under a new epoch, as soon as the grace period allows.
-  mutating func start(_ id: LockID, _ node: inout LocalNode) {
-    guard let former = claims[id] else { return }
-    let time = max(allowedAt, rivals.freeAt(id))
-    guard node.clock >= time else { return wake(id, at: time) }
-    let known = max(memory.epoch(of: id), former.outbidBy)
+  mutating func startClaim(_ id: LockID, _ node: inout LocalNode) {
+    guard let previous = claims[id] else { return }
+    let time = max(graceEndsAt, possibleHolders.blockedUntil(id))
+    guard node.clock >= time else { return scheduleTimer(id, at: time) }
+    let known = max(memory.epoch(of: id), previous.outbidBy)
     var claim = LockClaim()
-    claim.epoch = max(Self.leastEpoch(node), known < .max ? known + 1 : .max)
-    claim.sequence = takeSequence(&node)
-    claim.askingSince = former.epoch > 0 ? former.askingSince : askingTime(node.clock)
-    claim.waiting = node.livePeers.map { LockClaim.Wait(member: $0) }
+    claim.epoch = max(Self.minimumEpoch(node), known < .max ? known + 1 : .max)
+    claim.sequence = nextSequence(&node)
+    claim.requestedAt = previous.epoch > 0 ? previous.requestedAt : activeTime(node.clock)
+    claim.pendingReplies = node.livePeers.map { LockClaim.PendingReply(member: $0) }
     claims[id] = claim
     memory.promise(id, claim.epoch, to: node.key, node.members)
-    for wait in claim.waiting { enqueue(id, for: wait.member, &node) }
-    conclude(id, &node)
+    for pending in claim.pendingReplies { enqueue(id, for: pending.member, &node) }
+    tryGrant(id, &node)
   }
 
   /// Returns the lowest epoch for a new claim, built from the time and 12 bits of this node's key.
@@ -110,7 +110,7 @@ extension Locks {
   /// The time is the generation, by default the start time in milliseconds, plus the uptime. An
   /// epoch is therefore higher than earlier epochs that no live member remembers, and differs from
   /// the epochs on the other side of a partition.
-  private static func leastEpoch(_ node: LocalNode) -> LockEpoch {
+  private static func minimumEpoch(_ node: LocalNode) -> LockEpoch {
     let elapsed = node.clock.since(node.startedAt) / 1_000_000
     let (time, overflow) = node.id.generation.addingReportingOverflow(elapsed)
     guard !overflow, time < 1 << 52 else { return 0 }
@@ -118,46 +118,48 @@ extension Locks {
   }
 
   /// Suspends a pending claim until `time`, so that another member's claim can succeed.
-  mutating func rest(_ id: LockID, until time: Instant) {
+  mutating func suspendClaim(_ id: LockID, until time: Instant) {
     guard let claim = claims[id], claim.epoch > 0, !claim.isHeld else { return }
     claims[id] = LockClaim()
     claims[id]?.outbidBy = claim.outbidBy
-    wake(id, at: time)
+    scheduleTimer(id, at: time)
   }
 
-  private mutating func wake(_ id: LockID, at time: Instant) {
+  private mutating func scheduleTimer(_ id: LockID, at time: Instant) {
     timers.insert(LockTimer(dueAt: time, lock: id))
     nextDue = min(nextDue, time)
   }
 
   /// Grants the lock if no member blocks it, or notifies the user if only the holder does.
-  mutating func conclude(_ id: LockID, _ node: inout LocalNode) {
+  mutating func tryGrant(_ id: LockID, _ node: inout LocalNode) {
     guard let claim = claims[id], claim.epoch > 0, !claim.isHeld else { return }
-    let silenceEnd = claim.askingSince + node.lockSilenceLimit
-    let rest = silenceEnd - min(silenceEnd, askingTime(node.clock))
-    for wait in claim.waiting where wait.member != claim.holder {
+    let silenceEnd = claim.requestedAt + node.lockSilenceLimit
+    let remaining = silenceEnd - min(silenceEnd, activeTime(node.clock))
+    for pending in claim.pendingReplies where pending.member != claim.holder {
       // Set a timer, since the next round may end long after the silence limit.
-      if rest > 0, rest < 2 * node.lockRoundLength { wake(id, at: node.clock.advanced(by: rest)) }
-      guard rest == 0, isBystander(wait.member, of: id, &node) else { return }
+      if remaining > 0, remaining < 2 * node.lockRoundLength {
+        scheduleTimer(id, at: node.clock.advanced(by: remaining))
+      }
+      guard remaining == 0, canSkip(pending.member, for: id, &node) else { return }
     }
     if let holder = claim.holder, claim.stage(of: holder) != nil {
-      if !claim.isQueued { node.tell(.lockQueued(id)) }
+      if !claim.isQueued { node.emit(.lockQueued(id)) }
       claims[id]?.isQueued = true
       return
     }
     // Keep asking the skipped members until they reply, so that they learn who holds the lock.
     claims[id]?.isHeld = true
     // A late *outbid* reply to the claim would be mistaken for a report of a later grant.
-    if !claim.waiting.isEmpty { ignoreEarlierAnswers(about: id, &node) }
+    if !claim.pendingReplies.isEmpty { ignoreEarlierReplies(about: id, &node) }
     memory.recordGrant(id, claim.epoch)
     isNew = false
     node.metrics.locksGranted += 1
-    node.tell(.lockGranted(id, epoch: claim.epoch))
+    node.emit(.lockGranted(id, epoch: claim.epoch))
   }
 
   /// Returns whether a claim that has reached the silence limit can skip a member's reply.
-  private func isBystander(_ member: MemberKey, of id: LockID, _ node: inout LocalNode) -> Bool {
-    rivals.isBystander(member, of: id, now: node.clock)
+  private func canSkip(_ member: MemberKey, for id: LockID, _ node: inout LocalNode) -> Bool {
+    possibleHolders.canSkip(member, for: id, now: node.clock)
       && hasListened(for: longestPauseLimit(node), node)
   }
 
@@ -167,7 +169,7 @@ extension Locks {
   }
 
   private func longestPauseLimit(_ node: LocalNode) -> UInt64 {
-    node.livePeers.reduce(node.pauseLimit) { max($0, sessions[$1].dialect.pauseLimit ?? 0) }
+    node.livePeers.reduce(node.pauseLimit) { max($0, sessions[$1].batchSupport.pauseLimit ?? 0) }
   }
 
   /// Returns whether a member that appears dead may be a paused holder that never contacted this
@@ -194,14 +196,14 @@ extension Locks {
     if isNew { beginGrace(&node) }
     if isJoining, node.livePeerCount <= 1 { listeningSince = node.clock }
     isNew = false
-    if hasRings { greet(member, &node) }
+    if hasRings { scheduleHandshake(member, &node) }
     // The member's locks may have been granted to others, and it may never learn that it was
     // declared down.
     if isReturning, memory.count > 0 { requestConfirmation(of: member, &node) }
     guard !claims.isEmpty else { return }
     // The member is normally in its grace period. A longer wait would let a crash loop starve
     // claims.
-    rivals.wait(for: member, until: node.clock.advanced(by: 2 * node.lockRoundLength))
+    possibleHolders.wait(for: member, until: node.clock.advanced(by: 2 * node.lockRoundLength))
     askAgain([member], &node)
   }
 
@@ -213,19 +215,19 @@ extension Locks {
   mutating func forget(_ member: MemberKey, _ node: inout LocalNode) {
     if !sessions.isEmpty { stopWaiting(for: member, &node) }
     sessions.forget(member)
-    rivals.forget(member)
+    possibleHolders.forget(member)
   }
 
   /// Starts detecting which members run a release without batches.
   mutating func enterRing(_ node: inout LocalNode) {
     guard !hasRings else { return }
     hasRings = true
-    for member in node.livePeers { greet(member, &node) }
+    for member in node.livePeers { scheduleHandshake(member, &node) }
   }
 
   /// Returns whether any live member is known to run a release without batches.
   func knowsEarlierRelease(_ node: LocalNode) -> Bool {
-    node.livePeers.contains { sessions[$0].dialect.isEarlierRelease }
+    node.livePeers.contains { sessions[$0].batchSupport.isEarlierRelease }
   }
 
   /// Handles a report that this node is down, since the reporter may have acquired this node's
@@ -235,7 +237,7 @@ extension Locks {
   mutating func handleDownReport(at incarnation: UInt64, _ node: inout LocalNode) {
     guard incarnation >= confirmation.incarnation else { return }
     confirmation.incarnation = incarnation + 1
-    guard !PlantedFault.lockDropsOnReport.isPlanted else { return lose(&node) }
+    guard !Mutation.lockDropsOnReport.isEnabled else { return loseAll(&node) }
     listeningSince = node.clock
     if !claims.isEmpty { confirm(with: node.livePeers, &node) }
   }
@@ -244,16 +246,16 @@ extension Locks {
   ///
   /// A member that can't hear this node may acquire its locks. If that member then dies, only the
   /// members that it asked know about those grants.
-  mutating func handleAccusation(by member: MemberKey, _ node: inout LocalNode) {
+  mutating func handleSuspicion(by member: MemberKey, _ node: inout LocalNode) {
     guard hasRings || !claims.isEmpty, node.members.isLive(member) else { return }
-    sessions[member].mayBeDeaf = true
-    greet(member, &node)
+    sessions[member].mayNotHearUs = true
+    scheduleHandshake(member, &node)
   }
 
   /// Asks a member to reconfirm all of its locks with this node.
   private mutating func requestConfirmation(of member: MemberKey, _ node: inout LocalNode) {
-    sessions[member].dialect.requestsConfirmation = true
-    greet(member, &node)
+    sessions[member].batchSupport.requestsConfirmation = true
+    scheduleHandshake(member, &node)
   }
 
   /// Schedules a confirmation of all locks with `members`, at most one round from now.
@@ -269,19 +271,19 @@ extension Locks {
 extension Locks {
   /// Returns whether a pause of `lateness` is too short for any member to have declared this node
   /// down.
-  func survives(_ lateness: UInt64, _ node: LocalNode) -> Bool {
-    if lateness < node.shortestPauseLimit || PlantedFault.lockOutlastsPause.isPlanted {
+  func survivesPause(_ lateness: UInt64, _ node: LocalNode) -> Bool {
+    if lateness < node.minimumPauseLimit || Mutation.lockOutlastsPause.isEnabled {
       return true
     }
-    guard lateness < node.pauseLimit, !PlantedFault.lockIgnoresGrace.isPlanted else { return false }
-    return node.livePeers.allSatisfy { lateness < sessions[$0].dialect.pauseLimit ?? 0 }
+    guard lateness < node.pauseLimit, !Mutation.lockIgnoresGrace.isEnabled else { return false }
+    return node.livePeers.allSatisfy { lateness < sessions[$0].batchSupport.pauseLimit ?? 0 }
   }
 
   mutating func handlePause(lateness: UInt64, _ node: inout LocalNode) {
-    guard lateness >= node.shortestPauseLimit else { return }
+    guard lateness >= node.minimumPauseLimit else { return }
     // The operating system may have dropped requests during the pause.
     listeningSince = node.clock
-    guard !survives(lateness, node) else { return }
+    guard !survivesPause(lateness, node) else { return }
     // A node without other members has no updates to wait for, so it needs no grace period.
     if node.members.count > 1 { beginGrace(&node) }
     dropHeldLocks(&node)
@@ -289,9 +291,9 @@ extension Locks {
 
   private mutating func beginGrace(_ node: inout LocalNode) {
     listeningSince = node.clock
-    allowedAt = max(allowedAt, node.clock + node.configuration.lockGrace)
-    for id in sortedLocks { rest(id, until: allowedAt) }
-    if hasRings { node.tell(.peerChanged(node.id)) }
+    graceEndsAt = max(graceEndsAt, node.clock + node.configuration.lockGrace)
+    for id in sortedLocks { suspendClaim(id, until: graceEndsAt) }
+    if hasRings { node.emit(.peerChanged(node.id)) }
   }
 }
 
@@ -303,11 +305,13 @@ extension Locks {
     guard let claim = claims.removeValue(forKey: id) else { return }
     // A holder that missed the claim must learn that it failed, and only this node can confirm
     // that.
-    for wait in claim.waiting where !claim.isHeld && wait.member != claim.holder {
-      if rivals.mayHold(wait.member, id) { requestConfirmation(of: wait.member, &node) }
+    for pending in claim.pendingReplies where !claim.isHeld && pending.member != claim.holder {
+      if possibleHolders.mayHold(pending.member, id) {
+        requestConfirmation(of: pending.member, &node)
+      }
     }
     let reply = LockReply(id: id, epoch: claim.epoch, answer: .released)
-    for member in claim.askers where node.members.isLive(member) {
+    for member in claim.contenders where node.members.isLive(member) {
       sessions.activate(member) { $0.released.append(reply) }
       nextDue = min(nextDue, node.clock)
     }
@@ -316,27 +320,27 @@ extension Locks {
   /// Gives up a lock that another node also holds, or has held in the meantime.
   mutating func concede(_ id: LockID, _ node: inout LocalNode) {
     node.metrics.locksContested += 1
-    drop(id, &node)
+    revoke(id, &node)
   }
 
   /// Drops all held locks and starts a grace period, because other members consider this node dead.
-  mutating func lose(_ node: inout LocalNode) {
+  mutating func loseAll(_ node: inout LocalNode) {
     beginGrace(&node)
     dropHeldLocks(&node)
   }
 
   /// Drops all locks and claims permanently.
-  mutating func giveUp(_ node: inout LocalNode) {
-    allowedAt = .never
-    for id in sortedLocks { drop(id, &node) }
+  mutating func shutDown(_ node: inout LocalNode) {
+    graceEndsAt = .never
+    for id in sortedLocks { revoke(id, &node) }
   }
 
   private mutating func dropHeldLocks(_ node: inout LocalNode) {
-    for id in sortedLocks where epoch(of: id) != nil { drop(id, &node) }
+    for id in sortedLocks where epoch(of: id) != nil { revoke(id, &node) }
   }
 
-  private mutating func drop(_ id: LockID, _ node: inout LocalNode) {
-    node.tell(.lockLost(id))
+  private mutating func revoke(_ id: LockID, _ node: inout LocalNode) {
+    node.emit(.lockLost(id))
     release(id, &node)
   }
 }
@@ -350,7 +354,7 @@ extension Locks: SelfVerifying {
       try require(claim.epoch <= memory.epoch(of: id), "a claim is above what was promised")
       try require(claim.epoch > 0 || !claim.isHeld, "a claim that rests is held")
       try require(
-        claim.waiting.allSatisfy { active.contains($0.member) },
+        claim.pendingReplies.allSatisfy { active.contains($0.member) },
         "a claim waits for a member without a session"
       )
     }

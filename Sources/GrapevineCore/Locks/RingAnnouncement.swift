@@ -33,7 +33,7 @@ package struct RingAnnouncement: Hashable, Sendable {
     /// Whether the value has the extension section, so the member supports all hand-over rules.
     package var isExtended = true
     /// Whether the member holds more locks than it lists.
-    package var holdsMore = false
+    package var isTruncated = false
 
     package init(rules: UInt64, isReady: Bool) {
       self.rules = rules
@@ -55,7 +55,7 @@ package struct RingAnnouncement: Hashable, Sendable {
   private static let extensionSize = 10
   private static let readyFlag: UInt8 = 1
   private static let withdrawnFlag: UInt8 = 1
-  private static let holdsMoreFlag: UInt8 = 2
+  private static let truncatedFlag: UInt8 = 2
 
   package init(_ header: Header, locks: [ListedLock], name: String? = nil) {
     self.header = header
@@ -83,20 +83,20 @@ extension RingAnnouncement {
     guard capacity > 0 else { return [] }
     var (held, queued, declined) = (locks.ids(.held), locks.ids(.queued), locks.ids(.declined))
     var value = [
-      (header.isReady ? Self.readyFlag : 0) | (held.count > capacity ? Self.holdsMoreFlag : 0)
+      (header.isReady ? Self.readyFlag : 0) | (held.count > capacity ? Self.truncatedFlag : 0)
     ]
     value.appendFixed(header.rules, size: 8)
     Self.write(&held, atMost: capacity, to: &value)
     Self.write(&queued, atMost: capacity, to: &value)
     guard header.isExtended, value.count + Self.extensionSize <= sizeLimit else { return value }
 
-    var room = (sizeLimit - value.count - Self.extensionSize) / 8
+    var remaining = (sizeLimit - value.count - Self.extensionSize) / 8
     let flags = value.count
     value.append(header.isWithdrawn ? Self.withdrawnFlag : 0)
-    room -= Self.write(&declined, atMost: room, to: &value)
-    room -= Self.write(&queued, atMost: room, to: &value)
-    Self.write(&held, atMost: room, to: &value)
-    if !held.isEmpty { value[flags] |= Self.holdsMoreFlag }
+    remaining -= Self.write(&declined, atMost: remaining, to: &value)
+    remaining -= Self.write(&queued, atMost: remaining, to: &value)
+    Self.write(&held, atMost: remaining, to: &value)
+    if !held.isEmpty { value[flags] |= Self.truncatedFlag }
     if let name = name?.utf8, let size = UInt8(exactly: name.count),
       value.count + name.count < sizeLimit
     {
@@ -143,16 +143,21 @@ extension RingAnnouncement {
       let listed = try? Self.read([.held, .queued], atMost: Self.lockLimit, value.span, &reader)
     else { return nil }
     header = Header(rules: rules, isReady: flags & Self.readyFlag != 0)
-    guard let moreFlags = try? reader.byte(value.span),
-      let more = try? Self.read([.declined, .queued, .held], atMost: .max, value.span, &reader)
+    guard let extensionFlags = try? reader.byte(value.span),
+      let extensionLocks = try? Self.read(
+        [.declined, .queued, .held],
+        atMost: .max,
+        value.span,
+        &reader
+      )
     else {
-      (header.isExtended, header.holdsMore) = (false, flags & Self.holdsMoreFlag != 0)
+      (header.isExtended, header.isTruncated) = (false, flags & Self.truncatedFlag != 0)
       locks = listed.sortedByID()
       return
     }
-    header.isWithdrawn = moreFlags & Self.withdrawnFlag != 0
-    header.holdsMore = moreFlags & Self.holdsMoreFlag != 0
-    locks = (listed + more).sortedByID()
+    header.isWithdrawn = extensionFlags & Self.withdrawnFlag != 0
+    header.isTruncated = extensionFlags & Self.truncatedFlag != 0
+    locks = (listed + extensionLocks).sortedByID()
     guard let size = try? reader.byte(value.span) else { return }
     let bytes = (0..<size).compactMap { _ in try? reader.byte(value.span) }
     if bytes.count == size { name = String(validating: bytes, as: UTF8.self) }

@@ -31,13 +31,15 @@ struct Calls: Sendable {
   private(set) var failureCount = 0
 
   var count: Int { calls.count }
-  var dueAt: Instant { min(checkAt, timeouts.least?.dueAt ?? .never) }
+  var dueAt: Instant { min(checkAt, timeouts.min?.dueAt ?? .never) }
 
   /// Returns whether a lane may start another call.
   ///
   /// A lane may use at most half of the capacity that other lanes leave free, so a stuck lane can't
   /// block them.
-  func hasRoom(in lane: Lane, limit: Int) -> Bool { count + laneCounts[lane, default: 0] < limit }
+  func hasCapacity(in lane: Lane, limit: Int) -> Bool {
+    count + laneCounts[lane, default: 0] < limit
+  }
 
   mutating func begin(_ id: CallID, in lane: Lane, deadline: Instant, _ node: inout LocalNode) {
     let recipients = lane.recipients
@@ -55,24 +57,24 @@ struct Calls: Sendable {
     laneCounts[lane] = laneCounts[lane].flatMap { $0 > 1 ? $0 - 1 : nil }
   }
 
-  mutating func noteMembersChanged(at now: Instant) {
+  mutating func membersDidChange(at now: Instant) {
     if !calls.isEmpty { checkAt = now }
   }
 
   /// Handles a member's response, which is either an answer or a refusal.
-  mutating func take(
+  mutating func handleResponse(
     _ message: ClusterMessage,
     refusal: ClusterMessage.Failure.Reason?,
     to id: CallID,
     _ node: inout LocalNode
   ) {
     let key = MemberKey(message.sender)
-    guard let place = calls[id]?.waiting.partitionPoint({ $0.key >= key }),
-      calls[id]?.waiting[place...].first?.id == message.sender
+    guard let index = calls[id]?.waiting.partitionPoint({ $0.key >= key }),
+      calls[id]?.waiting[index...].first?.id == message.sender
     else { return }
-    calls[id]?.waiting.remove(at: place)
+    calls[id]?.waiting.remove(at: index)
     if calls[id]?.waiting.isEmpty == true { remove(id) }
-    guard let refusal else { return node.tell(.message(.outcome(id, .success(message)))) }
+    guard let refusal else { return node.emit(.message(.outcome(id, .success(message)))) }
     let detail = message.payload.prefix(CallResponse.detailSizeLimit)
     fail(id, .init(message.sender, refusal, detail: String(decoding: detail, as: UTF8.self)), &node)
   }
@@ -81,10 +83,10 @@ struct Calls: Sendable {
   mutating func advance(_ node: inout LocalNode) {
     if node.clock >= checkAt {
       checkAt = .never
-      for id in ids { giveUp(id, onLiveMembers: nil, &node) }
+      for id in ids { failRecipients(of: id, reasonIfLive: nil, &node) }
     }
-    while node.clock >= dueAt, let timeout = timeouts.removeLeast() {
-      giveUp(timeout.id, onLiveMembers: .timedOut, &node)
+    while node.clock >= dueAt, let timeout = timeouts.popMin() {
+      failRecipients(of: timeout.id, reasonIfLive: .timedOut, &node)
     }
   }
 
@@ -98,18 +100,18 @@ struct Calls: Sendable {
 
   /// The IDs of the calls in deadline order, including some calls that have already ended.
   private var ids: [CallID] {
-    var rest = timeouts
-    return (0..<rest.count).compactMap { _ in rest.removeLeast()?.id }
+    var remaining = timeouts
+    return (0..<remaining.count).compactMap { _ in remaining.popMin()?.id }
   }
 
-  private mutating func giveUp(
-    _ id: CallID,
-    onLiveMembers liveReason: ClusterMessage.Failure.Reason?,
+  private mutating func failRecipients(
+    of id: CallID,
+    reasonIfLive liveReason: ClusterMessage.Failure.Reason?,
     _ node: inout LocalNode
   ) {
     let waiting = (calls[id]?.waiting ?? []).filter { key, member in
-      let verdict = node.members.slot(of: key).map { node.members.status($0).verdict }
-      guard let reason = verdict == .alive ? liveReason : verdict == .left ? .left : .down else {
+      let state = node.members.slot(of: key).map { node.members.status($0).state }
+      guard let reason = state == .alive ? liveReason : state == .left ? .left : .down else {
         return true
       }
       fail(id, .init(member, reason), &node)
@@ -125,6 +127,6 @@ struct Calls: Sendable {
     _ node: inout LocalNode
   ) {
     failureCount += 1
-    node.tell(.message(.outcome(id, .failure(failure))))
+    node.emit(.message(.outcome(id, .failure(failure))))
   }
 }

@@ -29,7 +29,7 @@ package struct CallResponse: Sendable {
   /// The maximum size of an error description, in bytes.
   static var detailSizeLimit: Int { 512 }
 
-  package static var taken: CallResponse { CallResponse(kind: .done) }
+  package static var accepted: CallResponse { CallResponse(kind: .done) }
   package static var noListener: CallResponse { CallResponse(kind: .noListener) }
   package static var busy: CallResponse { CallResponse(kind: .busy) }
 

@@ -12,7 +12,7 @@ struct Messaging: Sendable {
   /// When memory was last reclaimed from the incoming channels.
   private var reclaimedAt = Instant.zero
   /// Whether the driver is waiting for a ``MessageEvent/progress`` event.
-  private var isAwaited = false
+  private var isProgressAwaited = false
   private var progressAt = Instant.never
   private(set) var nextDue = Instant.never
 
@@ -30,7 +30,7 @@ struct Messaging: Sendable {
   /// Returns whether the live members have acknowledged every message that this node has sent.
   mutating func isDelivered(_ node: inout LocalNode) -> Bool {
     let isDone = outgoing.table.ids.allSatisfy { outgoing.table[$0]?.isDelivered(&node) ?? true }
-    isAwaited = isAwaited || !isDone
+    isProgressAwaited = isProgressAwaited || !isDone
     return isDone
   }
 
@@ -56,13 +56,13 @@ struct Messaging: Sendable {
 
   /// Schedules a progress event if the driver waits for one; it covers a whole batch of packets.
   private mutating func recordProgress(at now: Instant) {
-    guard isAwaited else { return }
-    (isAwaited, progressAt) = (false, max(now, outgoing.searchAt))
+    guard isProgressAwaited else { return }
+    (isProgressAwaited, progressAt) = (false, max(now, outgoing.nextEvictionAt))
   }
 
-  private mutating func record(_ refusal: MessageRefusal) -> MessageRefusal {
+  private mutating func recordRefusal(_ refusal: MessageRefusal) -> MessageRefusal {
     courier.metrics.refusals += 1
-    isAwaited = true
+    isProgressAwaited = true
     return refusal
   }
 }
@@ -105,12 +105,13 @@ extension Messaging {
     }
     keys.sort()
     let lane = Calls.Lane(topic: NameKey(name: topic), recipients: keys)
-    guard isNested || calls.hasRoom(in: lane, limit: node.configuration.messages.callLimit) else {
-      throw record(.full(setting: "callLimit"))
+    guard isNested || calls.hasCapacity(in: lane, limit: node.configuration.messages.callLimit)
+    else {
+      throw recordRefusal(.full(setting: "callLimit"))
     }
     let message = CallMessage(
       kind: kind,
-      call: node.instance &+ node.outbox.takeTicket(),
+      call: node.instance &+ node.outbox.nextTicket(),
       timeout: UInt32(clamping: deadline.since(node.clock) / 1_000_000 + 1),
       payload: payload
     )
@@ -126,7 +127,7 @@ extension Messaging {
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
     // Look up the caller by name, since it may have moved to a later generation.
-    guard !node.isSilent, let key = node.members.key(named: call.message.sender.name) else {
+    guard !node.isSuperseded, let key = node.members.key(named: call.message.sender.name) else {
       return
     }
     let message = CallMessage(kind: response.kind, call: call.id, payload: response.payload)
@@ -178,7 +179,7 @@ extension Messaging {
         &node
       )
     } catch {
-      throw record(error)
+      throw recordRefusal(error)
     }
   }
 
@@ -189,7 +190,7 @@ extension Messaging {
   ) throws(MessageRefusal) {
     try MessageRefusal.check(topic: topic, payloadSize: payload.count)
     do {
-      try node.checkMayChange()
+      try node.checkWritable()
     } catch {
       throw .inactive(error)
     }
@@ -201,8 +202,8 @@ extension Messaging {
 extension Messaging {
   /// Forwards a push that carries a channel record, and handles the record if it is for this node.
   @inline(never)
-  mutating func takePush(
-    _ head: PushHead,
+  mutating func handlePush(
+    _ head: PushHeader,
     _ bytes: Span<UInt8>,
     _ start: WireReader,
     from peer: MemberKey,
@@ -212,17 +213,17 @@ extension Messaging {
     guard node.members.contains(peer) else { return node.metrics.drops[.misdirected] += 1 }
     courier.forward(head, bytes, start, &node)
     guard head.arc.contains(node.key) else { return }
-    let route: Courier.Route = peer == section.speaker ? .direct : .relay(peer)
-    take(section.record, from: Courier.Peer(key: section.speaker, route: route), &node)
+    let route: Courier.Route = peer == section.origin ? .direct : .relay(peer)
+    handle(section.record, from: Courier.Peer(key: section.origin, route: route), &node)
   }
 
-  mutating func take(_ record: ChannelRecord, from peer: Courier.Peer, _ node: inout LocalNode) {
+  mutating func handle(_ record: ChannelRecord, from peer: Courier.Peer, _ node: inout LocalNode) {
     guard node.members.contains(peer.key), peer.key != node.key else {
       return node.metrics.drops[.misdirected] += 1
     }
     defer { schedule() }
     let id = record.channel
-    if outgoing.table.update(id, { $0.take(record, from: peer, &courier, &node) }) != nil {
+    if outgoing.table.update(id, { $0.handle(record, from: peer, &courier, &node) }) != nil {
       return recordProgress(at: node.clock)
     }
     if !incoming.contains(id), let header = record.header {
@@ -231,38 +232,45 @@ extension Messaging {
       }
       incoming.insert(IncomingChannel(header), as: id)
     }
-    let hasRoom = makeRoom(&node)
-    var yield = IncomingChannel.Yield()
+    let hasCapacity = reclaimMemory(&node)
+    var output = IncomingChannel.Output()
     let header = incoming.update(id) {
-      yield = $0.take(record, from: peer, joinedAt: joinedAt, hasRoom: hasRoom, &courier, &node)
+      output = $0.handle(
+        record,
+        from: peer,
+        joinedAt: joinedAt,
+        hasCapacity: hasCapacity,
+        &courier,
+        &node
+      )
       return $0.channel.header
     }
-    if let header { deliver(&yield, of: header, &node) }
+    if let header { deliver(&output, of: header, &node) }
   }
 
-  private mutating func makeRoom(_ node: inout LocalNode) -> Bool {
+  private mutating func reclaimMemory(_ node: inout LocalNode) -> Bool {
     let limit = node.configuration.messages.receiveByteLimit
     if incoming.size >= limit, node.clock.since(reclaimedAt) >= 10_000_000 {
       reclaimedAt = node.clock
-      for id in incoming.ids { incoming.update(id) { $0.dropSpares() } }
+      for id in incoming.ids { incoming.update(id) { $0.dropOptionalData() } }
     }
     return incoming.size < limit
   }
 
   private mutating func deliver(
-    _ yield: inout IncomingChannel.Yield,
+    _ output: inout IncomingChannel.Output,
     of header: ChannelHeader,
     _ node: inout LocalNode
   ) {
     // Report only missed broadcasts. A missed call is reported by its caller.
-    if header.isBroadcast, yield.missed > 0 {
+    if header.isBroadcast, output.missed > 0 {
       // Clamp the count, so that values from peers can't overflow the sum.
-      let count = Int(min(yield.missed, 1 << 30))
+      let count = Int(min(output.missed, 1 << 30))
       courier.metrics.broadcastsMissed = min(courier.metrics.broadcastsMissed + count, 1 << 62)
-      node.tell(.message(.missed(count, topic: header.topic, sender: header.sender)))
+      node.emit(.message(.missed(count, topic: header.topic, sender: header.sender)))
     }
-    for index in yield.messages.indices {
-      let bytes = exchange(&yield.messages[index], with: [])
+    for index in output.messages.indices {
+      let bytes = exchange(&output.messages[index], with: [])
       guard !header.isBroadcast else {
         deliver(ClusterMessage(sender: header.sender, topic: header.topic, payload: bytes), &node)
         continue
@@ -277,7 +285,7 @@ extension Messaging {
 
   private mutating func deliver(_ broadcast: ClusterMessage, _ node: inout LocalNode) {
     courier.metrics.broadcastsIn += 1
-    node.tell(.message(.broadcast(broadcast)))
+    node.emit(.message(.broadcast(broadcast)))
   }
 
   private mutating func deliver(
@@ -296,11 +304,12 @@ extension Messaging {
         isQuestion: call.kind == .ask,
         deadline: node.clock + .milliseconds(call.timeout)
       )
-      return node.tell(.message(.call(incoming)))
-    case .done: calls.take(message, refusal: nil, to: call.call, &node)
-    case .noListener: calls.take(message, refusal: .noListener, to: call.call, &node)
-    case .busy: calls.take(message, refusal: .busy, to: call.call, &node)
-    case .handlerFailed: calls.take(message, refusal: .handlerFailed, to: call.call, &node)
+      return node.emit(.message(.call(incoming)))
+    case .done: calls.handleResponse(message, refusal: nil, to: call.call, &node)
+    case .noListener: calls.handleResponse(message, refusal: .noListener, to: call.call, &node)
+    case .busy: calls.handleResponse(message, refusal: .busy, to: call.call, &node)
+    case .handlerFailed:
+      calls.handleResponse(message, refusal: .handlerFailed, to: call.call, &node)
     }
     recordProgress(at: node.clock)
   }
@@ -315,14 +324,14 @@ extension Messaging {
     if calls.count < callCount { recordProgress(at: node.clock) }
     if node.clock >= progressAt {
       progressAt = .never
-      node.tell(.message(.progress))
+      node.emit(.message(.progress))
     }
     outgoing.table.advance(to: node.clock) { $0.advance(&courier, &node) }
     incoming.advance(to: node.clock) { $0.advance(&courier, &node) }
-    while let turn = courier.paths.nextTurn(at: node.clock) {
-      outgoing.table.update(turn.channel) { $0.resume(turn.member, &courier, &node) }
-      guard let member = turn.member else { continue }
-      incoming.update(turn.channel) { $0.resume(member, &courier, &node) }
+    while let waiter = courier.paths.nextWaiter(at: node.clock) {
+      outgoing.table.update(waiter.channel) { $0.resume(waiter.member, &courier, &node) }
+      guard let member = waiter.member else { continue }
+      incoming.update(waiter.channel) { $0.resume(member, &courier, &node) }
     }
     schedule()
   }
@@ -331,20 +340,20 @@ extension Messaging {
     courier.isLossy = isLossy
     outgoing.expire(&node)
     recordProgress(at: node.clock)
-    courier.closeStreams(idleFor: hasChannels ? node.patience : 0, &node)
+    courier.closeStreams(idleFor: hasChannels ? node.responseTimeout : 0, &node)
     let isCrowded = incoming.count > node.configuration.messages.channelLimit / 2
     var budget = IncomingChannel.Budget()
     incoming.sweep { channel in
-      channel.followMembers(budget: &budget, courier, &node)
+      channel.updateStandIn(budget: &budget, courier, &node)
       return channel.expire(isCrowded: isCrowded, &node)
     }
     schedule()
   }
 
   /// Handles a new member, or a change of a member's status.
-  mutating func noteMembersChanged(at now: Instant) {
+  mutating func membersDidChange(at now: Instant) {
     joinedAt = min(joinedAt, now)
-    calls.noteMembersChanged(at: now)
+    calls.membersDidChange(at: now)
     nextDue = min(nextDue, calls.dueAt)
   }
 

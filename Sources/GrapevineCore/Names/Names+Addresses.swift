@@ -4,19 +4,19 @@ extension Names {
   ///
   /// A member is reported once, and only after two consecutive scans, because this node may have
   /// just taken over its address.
-  mutating func lookForSharedAddress(inRound round: UInt64, _ node: inout LocalNode) {
-    guard round % AddressDoubts.sharingPause == 0 else { return }
+  mutating func scanForSharedAddress(inRound round: UInt64, _ node: inout LocalNode) {
+    guard round % AddressChecks.scanPeriod == 0 else { return }
     let own = node.endpoint
     var sharing: [MemberKey] = []
     if node.members.liveCount(at: own) != (node.members.isLive(node.slot) ? 1 : 0) {
-      for slot in 0..<node.members.count where sharing.count < AddressDoubts.limit {
+      for slot in 0..<node.members.count where sharing.count < AddressChecks.limit {
         guard node.members.endpoint(inSlot: slot) == own, slot != node.slot else { continue }
         if node.members.isLive(slot) { sharing.append(node.members.key(inSlot: slot)) }
       }
     }
-    for key in doubts.noteSharing(sharing) {
+    for key in addressChecks.recordScan(sharing) {
       guard let slot = node.members.slot(of: key) else { continue }
-      node.tell(.addressShared(node.members.id(inSlot: slot), own))
+      node.emit(.addressShared(node.members.id(inSlot: slot), own))
     }
   }
 
@@ -26,21 +26,23 @@ extension Names {
   /// Occasionally it also sends the advertised address back to the source. If the sender doesn't
   /// recognize that address, two processes share one identity and would otherwise never hear from
   /// each other.
-  mutating func noteHeard(
+  mutating func handleUnexpectedSource(
     _ key: MemberKey,
     from source: Endpoint,
     _ node: inout LocalNode
   ) {
     guard let slot = node.members.slot(of: key), node.members.isLive(slot) else { return }
-    if node.random.chance(1, outOf: 16) { node.confront(slot, at: source) }
-    let told = node.members.endpoint(inSlot: slot)
-    switch doubts.note(key, told, now: node.clock, interval: node.interval) {
-    case .nothing: break
-    case .ask:
-      let sequence = node.expectAck(for: .addressDoubt)
-      if node.ping(slot, sequence) { doubts.noteAsked(key, sequence) }
-    case .tell:
-      node.tell(.heardButNotReached(node.members.id(inSlot: slot), at: told, heardFrom: source))
+    if node.random.chance(1, outOf: 16) { node.pingWithStatus(slot, at: source) }
+    let advertised = node.members.endpoint(inSlot: slot)
+    switch addressChecks.handleMismatch(key, advertised, now: node.clock, interval: node.interval) {
+    case .wait: break
+    case .ping:
+      let sequence = node.expectAck(for: .addressCheck)
+      if node.ping(slot, sequence) { addressChecks.recordPing(key, sequence) }
+    case .report:
+      node.emit(
+        .heardButNotReached(node.members.id(inSlot: slot), at: advertised, heardFrom: source)
+      )
     }
   }
 }

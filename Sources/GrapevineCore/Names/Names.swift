@@ -19,23 +19,23 @@ struct Names: Sendable {
   private var raiseCount = 0
   /// The checks of live members whose names new members want.
   var takeovers: [Takeover] = []
-  var doubts = AddressDoubts()
+  var addressChecks = AddressChecks()
 
   private static let raiseLimit = 8
 
-  var mayRaise: Bool { raiseCount < Self.raiseLimit }
+  var canRaiseGeneration: Bool { raiseCount < Self.raiseLimit }
 
-  mutating func noteRaised() { raiseCount += 1 }
+  mutating func recordGenerationRaised() { raiseCount += 1 }
 
   var isAccepted: Bool { acceptance != .none }
 
-  mutating func noteAccepted(_ way: Acceptance) { acceptance = max(acceptance, way) }
+  mutating func markAccepted(_ evidence: Acceptance) { acceptance = max(acceptance, evidence) }
 
   /// Revokes acceptance by packet after peers turn out to have state under this identity that this
   /// node didn't write.
   ///
   /// The peers may have accepted a different process.
-  mutating func noteForeignState() {
+  mutating func handleForeignState() {
     if acceptance == .byPacket { acceptance = .none }
   }
 
@@ -47,7 +47,7 @@ struct Names: Sendable {
   /// Returns whether this node has been a member long enough that any previous holder of its name
   /// would have been found.
   func isEstablished(_ node: LocalNode) -> Bool {
-    isAccepted && node.clock.since(node.startedAt) >= node.namePatience
+    isAccepted && node.clock.since(node.startedAt) >= node.nameCheckTimeout
   }
 }
 
@@ -65,61 +65,72 @@ extension Names {
   /// Starts checking, over a stream, whether another process with this node's name is alive.
   mutating func begin(
     _ check: NameCheck,
-    after pause: UInt64,
+    after delay: UInt64,
     _ node: inout LocalNode
   ) -> Decision? {
     guard node.phase == .active, self.check == nil else { return nil }
     self.check = check
     // If this node now has the competitor's address, the competitor is gone.
-    guard check.rivalEndpoint != node.endpoint else { return finishCheck(isAlive: false, &node) }
-    self.check?.retryAt = node.clock.advanced(by: pause)
-    if pause == 0 { askRival(&node) }
+    guard check.competitorEndpoint != node.endpoint else {
+      return finishCheck(isAlive: false, &node)
+    }
+    self.check?.retryAt = node.clock.advanced(by: delay)
+    if delay == 0 { pingCompetitor(&node) }
     return nil
   }
 
   /// Pings the competitor if an attempt is due.
   mutating func advanceCheck(_ node: inout LocalNode) {
-    if let check, node.clock >= check.retryAt { askRival(&node) }
+    if let check, node.clock >= check.retryAt { pingCompetitor(&node) }
   }
 
-  private mutating func askRival(_ node: inout LocalNode) {
+  private mutating func pingCompetitor(_ node: inout LocalNode) {
     guard let check else { return }
-    node.open(.ping, to: check.rivalEndpoint, peer: MemberKey(check.rival), for: .nameCheck)
+    node.open(
+      .ping,
+      to: check.competitorEndpoint,
+      peer: MemberKey(check.competitor),
+      for: .nameCheck
+    )
     self.check?.retryAt = .never
   }
 
   /// Schedules a retry after the competitor or this node had no capacity for a stream.
   ///
   /// If that lasts until the check's deadline, the competitor counts as alive.
-  mutating func putOffCheck(_ node: inout LocalNode) -> Decision? {
+  mutating func retryCheck(_ node: inout LocalNode) -> Decision? {
     guard let check else { return nil }
-    let retryAt = node.clock.advanced(by: node.shortPause)
-    guard retryAt < check.until else { return finishCheck(isAlive: true, &node) }
+    let retryAt = node.clock.advanced(by: node.randomRetryDelay)
+    guard retryAt < check.deadline else { return finishCheck(isAlive: true, &node) }
     self.check?.retryAt = retryAt
     return nil
   }
 
   /// Ends the check because the competitor announced that it is shutting down.
-  mutating func outliveRival() { check = nil }
+  mutating func cancelCheck() { check = nil }
 
   /// Updates the competitor's identity, because it may have raised its generation since the check
   /// began.
-  mutating func noteRival(_ rival: MemberID) { check?.rival = rival }
+  mutating func updateCompetitor(_ competitor: MemberID) { check?.competitor = competitor }
 
   mutating func finishCheck(isAlive: Bool, _ node: inout LocalNode) -> Decision? {
-    guard let done = check else { return nil }
+    guard let finished = check else { return nil }
     check = nil
     guard node.phase == .active else { return nil }
-    guard isAlive || done.hasAnswered else {
-      return done.isHeldByOthers ? .raise(above: done.rival.generation) : nil
+    guard isAlive || finished.hasAnswered else {
+      return finished.isKnownToPeers ? .raise(above: finished.competitor.generation) : nil
     }
     let own = node.id
     // If two processes have the same identity and this one has peers, the lower address wins.
-    guard node.members.count > 1, done.rival == own, node.endpoint < done.rivalEndpoint else {
-      return .yield(to: done.rival, at: done.rivalEndpoint)
+    guard node.members.count > 1, finished.competitor == own,
+      node.endpoint < finished.competitorEndpoint
+    else {
+      return .yield(to: finished.competitor, at: finished.competitorEndpoint)
     }
-    node.tell(
-      .member(.nameConflict(own: own, rival: done.rival, address: done.rivalEndpoint))
+    node.emit(
+      .member(
+        .nameConflict(own: own, rival: finished.competitor, address: finished.competitorEndpoint)
+      )
     )
     // A higher generation lets all members tell the two apart, and makes the competitor yield.
     return .raise(above: own.generation)
@@ -129,15 +140,15 @@ extension Names {
 /// A check of whether another process with this node's name is alive.
 struct NameCheck: Sendable {
   /// The other process that has the name, or had it when the check began.
-  var rival: MemberID
-  let rivalEndpoint: Endpoint
+  var competitor: MemberID
+  let competitorEndpoint: Endpoint
   /// Whether peers know the competitor as a member, so that this node needs a higher generation if
   /// the competitor is gone.
-  let isHeldByOthers: Bool
+  let isKnownToPeers: Bool
   /// Whether the competitor has already answered a peer's check, so that it keeps the name even if
   /// this check fails.
   let hasAnswered: Bool
   /// The time until which a busy competitor is retried.
-  let until: Instant
+  let deadline: Instant
   var retryAt: Instant = .never
 }

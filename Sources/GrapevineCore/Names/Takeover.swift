@@ -4,7 +4,7 @@ package struct Takeover: Sendable {
   /// The progress of the check.
   package enum Stage: Sendable {
     /// The holder is being probed.
-    case asking
+    case probing
     /// The holder answered, and keeps its name.
     case held
     /// The holder no longer answers, so a new member may take its name.
@@ -15,13 +15,13 @@ package struct Takeover: Sendable {
   package let holder: MemberKey
   /// The sequence number of the pings to the holder.
   let sequence: SequenceNumber
-  package var stage = Stage.asking
+  package var stage = Stage.probing
   /// When the outcome became known.
-  var knownAt = Instant.zero
+  var decidedAt = Instant.zero
   /// When the check times out or, once it is decided, when its outcome expires.
   var endsAt: Instant
   /// When to ping the holder again; `never` once the outcome is known.
-  var askAt: Instant
+  var nextPingAt: Instant
   /// The stream that probes the holder.
   var stream: StreamID?
   /// Whether this node couldn't open a stream to the holder, in which case silence proves nothing.
@@ -36,11 +36,11 @@ package struct Takeover: Sendable {
   /// The time between pings to the holder, in nanoseconds.
   ///
   /// Many pings fit into `nameCheckTimeout`, so packet loss doesn't cost the holder its name.
-  static let pause: UInt64 = 100_000_000
+  static let pingInterval: UInt64 = 100_000_000
   /// How long to keep waiting for an ack after the holder's address refused a connection.
   static let refusalGrace: UInt64 = 50_000_000
   /// How long the holder's answer stays valid for further new members.
   static let answerLifetime: UInt64 = 1_000_000_000
 
-  package var dueAt: Instant { min(askAt, endsAt) }
+  package var dueAt: Instant { min(nextPingAt, endsAt) }
 }

@@ -18,13 +18,13 @@ struct AckTable: Sendable {
     /// A new member wants the name of the pinged member.
     case takeover
     /// A member's packets come from an unexpected address.
-    case addressDoubt
+    case addressCheck
 
     /// Whether the owner removes its own entries, because peers or users control its ping rate.
-    fileprivate var removesEntries: Bool {
+    fileprivate var removesOwnEntries: Bool {
       switch self {
       case .challenge, .relay, .reach, .takeover: true
-      case .probe, .timedPing, .damping, .roundTrips, .addressDoubt: false
+      case .probe, .timedPing, .damping, .roundTrips, .addressCheck: false
       }
     }
   }
@@ -36,19 +36,19 @@ struct AckTable: Sendable {
   }
 
   private var entries: [Entry] = []
-  private var last: SequenceNumber
+  private var lastSequence: SequenceNumber
 
   /// The number of intervals after which an entry expires, if its owner doesn't remove entries
   /// itself.
   static let lifetime: UInt64 = 64
 
   init(after sequence: SequenceNumber) {
-    last = sequence
+    lastSequence = sequence
   }
 
-  mutating func takeSequence() -> SequenceNumber {
-    last &+= 1
-    return last
+  mutating func nextSequence() -> SequenceNumber {
+    lastSequence &+= 1
+    return lastSequence
   }
 
   func count(of owner: Owner) -> Int { entries.count { $0.owner == owner } }
@@ -69,7 +69,7 @@ struct AckTable: Sendable {
 
   mutating func expire(interval: UInt64, now: Instant) {
     entries.removeAll {
-      !$0.owner.removesEntries && now.since($0.sentAt) > Self.lifetime * interval
+      !$0.owner.removesOwnEntries && now.since($0.sentAt) > Self.lifetime * interval
     }
   }
 }
@@ -77,7 +77,7 @@ struct AckTable: Sendable {
 extension LocalNode {
   /// Returns a new sequence number whose acks are routed to `owner`.
   mutating func expectAck(for owner: AckTable.Owner) -> SequenceNumber {
-    let sequence = takeSequence()
+    let sequence = nextSequence()
     acks.add(sequence, for: owner, now: clock)
     return sequence
   }

@@ -13,7 +13,7 @@ extension LocalNode {
   ) -> Bool {
     let ping = Ping(sequence: sequence, target: members.key(inSlot: slot))
     let target = source ?? members.endpoint(inSlot: slot)
-    let start = send(.ping, to: target) { ping.write(saying: claim, to: &$0) }
+    let start = send(.ping, to: target) { ping.write(claim: claim, to: &$0) }
     guard start != nil else { return false }
     metrics.pingsOut += 1
     return true
@@ -24,14 +24,14 @@ extension LocalNode {
   ///
   /// Returns whether the packet was queued.
   @discardableResult
-  mutating func confront(_ slot: Int, at source: Endpoint? = nil) -> Bool {
-    ping(slot, takeSequence(), claim: members[slot].claim(now: clock), at: source)
+  mutating func pingWithStatus(_ slot: Int, at source: Endpoint? = nil) -> Bool {
+    ping(slot, nextSequence(), claim: members[slot].claim(now: clock), at: source)
   }
 
   /// Forces a live member to continue as a new instance with a higher generation.
-  mutating func retire(_ slot: Int) {
+  mutating func forceNewGeneration(_ slot: Int) {
     let claim = Section.Claim(status: .replaced, age: 0, endpoint: members.endpoint(inSlot: slot))
-    ping(slot, takeSequence(), claim: claim)
+    ping(slot, nextSequence(), claim: claim)
   }
 
   /// Sends a member the highest version of its state that this node has heard of.
@@ -39,8 +39,8 @@ extension LocalNode {
   /// If the member never wrote that version, another process with the same identity did. No
   /// exchange can complete such a replica, so the member raises its generation.
   mutating func verifyHighestVersion(_ slot: Int) {
-    let ping = Ping(sequence: takeSequence(), target: members.key(inSlot: slot))
-    let version = members.state(slot).highestKnown
+    let ping = Ping(sequence: nextSequence(), target: members.key(inSlot: slot))
+    let version = members.state(slot).highestKnownVersion
     let start = send(.ping, to: members.endpoint(inSlot: slot)) {
       ping.write(version: version, to: &$0)
     }
@@ -53,21 +53,21 @@ extension LocalNode {
   /// The ping goes to the tombstone's address, or to `source` if the member itself is the sender. A
   /// replaced instance can't refute the status, and raises its generation instead.
   mutating func pingExpired(_ key: MemberKey, by sender: MemberKey, at source: Endpoint) {
-    guard let tombstone = tombstones.find(key), tombstone.status.verdict == .down else { return }
+    guard let tombstone = tombstones.find(key), tombstone.status.state == .down else { return }
     metrics.pingsOut += 1
-    let ping = Ping(sequence: takeSequence(), target: key)
+    let ping = Ping(sequence: nextSequence(), target: key)
     let claim = Section.Claim(
       status: tombstone.isReplaced ? .replaced : tombstone.status,
-      age: tombstone.verdictAge(now: clock),
+      age: tombstone.departureAge(now: clock),
       endpoint: tombstone.endpoint
     )
     send(.ping, to: key == sender ? source : tombstone.endpoint) {
-      ping.write(saying: claim, to: &$0)
+      ping.write(claim: claim, to: &$0)
     }
   }
 
   /// Asks a relay to ping `target` on behalf of this node.
-  mutating func requestPing(of target: MemberKey, by slot: Int, _ sequence: SequenceNumber) {
+  mutating func requestPing(of target: MemberKey, via slot: Int, _ sequence: SequenceNumber) {
     metrics.relaysOut += 1
     send(.pingRequest, to: members.endpoint(inSlot: slot)) {
       PingRequest(sequence: sequence, target: target).write(to: &$0)
@@ -79,17 +79,17 @@ extension LocalNode {
     _ sequence: SequenceNumber,
     _ target: MemberKey,
     to endpoint: Endpoint,
-    saying claim: Section.Claim? = nil
+    claim: Section.Claim? = nil
   ) {
     send(.ack, to: endpoint) {
-      Ping(sequence: sequence, target: target).write(saying: claim, to: &$0)
+      Ping(sequence: sequence, target: target).write(claim: claim, to: &$0)
     }
   }
 }
 
 extension Ping {
-  fileprivate func write(saying claim: Section.Claim?, to bytes: inout [UInt8]) {
-    writeHead(to: &bytes)
+  fileprivate func write(claim: Section.Claim?, to bytes: inout [UInt8]) {
+    writeHeader(to: &bytes)
     guard let claim else { return }
     let head = Section.begin(target, in: &bytes)
     Section.write(claim, to: &bytes)
@@ -98,7 +98,7 @@ extension Ping {
 
   /// Writes the ping with an empty state field that ends at `version`.
   fileprivate func write(version: Version, to bytes: inout [UInt8]) {
-    writeHead(to: &bytes)
+    writeHeader(to: &bytes)
     let head = Section.begin(target, in: &bytes)
     let state = Section.beginState(
       isSnapshot: false,
@@ -115,5 +115,5 @@ extension Ping {
 
 extension MemberStatus {
   /// A status that can't be refuted, so the member has to raise its generation.
-  fileprivate static let replaced = MemberStatus(incarnation: .max, verdict: .down)
+  fileprivate static let replaced = MemberStatus(incarnation: .max, state: .down)
 }

@@ -22,7 +22,7 @@ package struct LocalNode: Sendable {
   /// It rises immediately after a slow ack, and decays gradually with faster acks and over time.
   var roundTrip: UInt64 = 0
   /// The faults that a simulation injects; empty in production.
-  var quirks = Quirks()
+  var injectedFaults = InjectedFaults()
 
   var members: MemberTable
   var tombstones: MemberTombstones
@@ -52,9 +52,9 @@ package struct LocalNode: Sendable {
     instance = random.next()
     acks = AckTable(after: SequenceNumber(truncatingIfNeeded: random.next()))
     tombstones = MemberTombstones(
-      limit: configuration.graveLimit,
+      limit: configuration.memberTombstoneLimit,
       // Other nodes may list an expired member for up to about `memberExpiry` longer.
-      lifetime: max(configuration.graveLifetime, configuration.memberExpiry)
+      lifetime: max(configuration.memberTombstoneLifetime, configuration.memberExpiry)
     )
     streams = Streams(configuration)
     outbox = Outbox(configuration)
@@ -66,7 +66,7 @@ package struct LocalNode: Sendable {
         id: id,
         endpoint: endpoint,
         status: MemberStatus(),
-        verdictSince: PastInstant(now),
+        departedAt: PastInstant(now),
         state: members.emptyState
       )
     )
@@ -105,7 +105,7 @@ extension LocalNode {
 
   /// Whether the node has given up its name, and no longer sends or handles anything.
   @inline(__always)
-  var isSilent: Bool {
+  var isSuperseded: Bool {
     if case .superseded = phase { true } else { false }
   }
 }
@@ -117,15 +117,15 @@ extension LocalNode {
   /// The round trip is capped, so that a peer that always answers at the last moment can't raise
   /// the timeout indefinitely.
   @inline(__always)
-  var patience: UInt64 { max(interval, 4 * min(roundTrip, Self.roundTripLimit * interval)) }
+  var responseTimeout: UInt64 { max(interval, 4 * min(roundTrip, Self.roundTripLimit * interval)) }
 
   /// The longest round trip that counts toward timeouts, in intervals.
   static var roundTripLimit: UInt64 { 8 }
 
   /// Updates the round-trip estimate with the time from a ping to its ack.
-  mutating func noteRoundTrip(_ elapsed: UInt64, to peer: MemberKey) {
+  mutating func recordRoundTrip(_ elapsed: UInt64, to peer: MemberKey) {
     roundTrip = max(elapsed, roundTrip / 8 * 7 + elapsed / 8)
-    if let slot = members.slot(of: peer) { members.noteRoundTrip(slot, nanoseconds: elapsed) }
+    if let slot = members.slot(of: peer) { members.recordRoundTrip(slot, nanoseconds: elapsed) }
   }
 
   /// How long the holder of a name has to answer, in nanoseconds.
@@ -133,13 +133,13 @@ extension LocalNode {
   /// This is the configured `nameCheckTimeout`, or longer if connecting and the handshake take more
   /// time. A raised `suspicionGrace` lets a paused process keep its locks, so the timeout also
   /// covers such a pause.
-  var namePatience: UInt64 {
-    let pause = pauseLimit > shortestPauseLimit ? pauseLimit + interval : 0
-    return max(configuration.nameCheckTimeout.wholeNanoseconds, 2 * patience, pause)
+  var nameCheckTimeout: UInt64 {
+    let toleratedPause = pauseLimit > minimumPauseLimit ? pauseLimit + interval : 0
+    return max(configuration.nameCheckTimeout.wholeNanoseconds, 2 * responseTimeout, toleratedPause)
   }
 
   /// A random delay of 20 to 200 ms before retrying a peer that was busy.
-  var shortPause: UInt64 { mutating get { random.number(in: 20_000_000...200_000_000) } }
+  var randomRetryDelay: UInt64 { mutating get { random.number(in: 20_000_000...200_000_000) } }
 }
 
 // MARK: Output
@@ -149,7 +149,7 @@ extension LocalNode {
     @inline(__always) _modify { yield &outbox.metrics }
   }
 
-  mutating func tell(_ event: EngineEvent) { outbox.events.append(event) }
+  mutating func emit(_ event: EngineEvent) { outbox.events.append(event) }
 
   /// Queues a packet whose body is written by `write`.
   ///
@@ -171,7 +171,7 @@ extension LocalNode {
   }
 
   /// Returns a new sequence number for matching a reply to its request.
-  mutating func takeSequence() -> SequenceNumber { acks.takeSequence() }
+  mutating func nextSequence() -> SequenceNumber { acks.nextSequence() }
 }
 
 // MARK: Peer selection
@@ -192,9 +192,9 @@ extension LocalNode {
   /// Returns the slots of up to `count` distinct random live peers.
   mutating func randomLiveMembers(_ count: Int) -> [Int] {
     var chosen: [Int] = []
-    var tries = 0
-    while chosen.count < count, tries < 16 * count {
-      tries += 1
+    var attempts = 0
+    while chosen.count < count, attempts < 16 * count {
+      attempts += 1
       let slot = random.index(members.count)
       guard members.isLive(slot), members.key(inSlot: slot) != key, !chosen.contains(slot) else {
         continue
@@ -231,7 +231,7 @@ extension LocalNode {
   /// Returns whether the member table can store `id`: it is below its limit, or already has a
   /// member with that name.
   @inline(__always)
-  func hasRoom(for id: MemberID) -> Bool {
+  func hasCapacity(for id: MemberID) -> Bool {
     members.count < configuration.memberLimit || members.key(named: id.name) != nil
   }
 

@@ -19,7 +19,7 @@ package struct Outbox: Sendable {
   }
 
   /// Returns a new ticket number for a request whose outcome is delivered as an event.
-  mutating func takeTicket() -> UInt64 {
+  mutating func nextTicket() -> UInt64 {
     lastTicket += 1
     return lastTicket
   }

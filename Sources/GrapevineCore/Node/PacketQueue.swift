@@ -3,13 +3,13 @@ package struct PacketQueue: Sendable {
   private var bytes: [UInt8] = []
   private var items: [Item] = []
   private var head = 0
-  /// How many times in a row the queue drained after holding no more than `smallSize` bytes.
-  private var calmCount = 0
+  /// How many times in a row the queue drained after holding no more than `alwaysFullSize` bytes.
+  private var smallDrainCount = 0
   private let limit: Int
   /// The number of packets dropped because the queue was full.
   package private(set) var droppedCount = 0
   /// The remaining number of bytes that may be queued for one restricted endpoint.
-  private var ration: (endpoint: Endpoint, size: Int)?
+  private var quota: (endpoint: Endpoint, size: Int)?
 
   private struct Item {
     var endpoint: Endpoint
@@ -25,18 +25,18 @@ package struct PacketQueue: Sendable {
   package var count: Int { items.count - head }
 
   /// Limits the bytes queued for `endpoint` to `size`, until `clearQuota()` is called.
-  package mutating func ration(_ endpoint: Endpoint, to size: Int) {
-    ration = (endpoint, size)
+  package mutating func setQuota(for endpoint: Endpoint, to size: Int) {
+    quota = (endpoint, size)
   }
 
-  package mutating func endRation() {
-    ration = nil
+  package mutating func clearQuota() {
+    quota = nil
   }
 
   /// Returns how many more bytes may be queued for `endpoint`.
-  package func room(to endpoint: Endpoint) -> Int {
-    guard let ration, ration.endpoint == endpoint else { return .max }
-    return ration.size
+  package func remainingQuota(for endpoint: Endpoint) -> Int {
+    guard let quota, quota.endpoint == endpoint else { return .max }
+    return quota.size
   }
 
   /// Appends the packet that `body` writes, and returns its offset in the buffer.
@@ -51,11 +51,11 @@ package struct PacketQueue: Sendable {
       return nil
     }
     body(&bytes)
-    guard bytes.count - start <= room(to: endpoint) else {
+    guard bytes.count - start <= remainingQuota(for: endpoint) else {
       bytes.removeLast(bytes.count - start)
       return nil
     }
-    if ration?.endpoint == endpoint { ration?.size -= bytes.count - start }
+    if quota?.endpoint == endpoint { quota?.size -= bytes.count - start }
     items.append(Item(endpoint: endpoint, start: start, end: bytes.count))
     return start
   }
@@ -65,7 +65,7 @@ package struct PacketQueue: Sendable {
     guard head < items.count else { return }
     let item = items.removeLast()
     bytes.removeLast(item.end - item.start)
-    if ration?.endpoint == item.endpoint { ration?.size += item.end - item.start }
+    if quota?.endpoint == item.endpoint { quota?.size += item.end - item.start }
   }
 
   /// Sets bits in a byte of a packet that is still queued.
@@ -85,19 +85,19 @@ package struct PacketQueue: Sendable {
 
   /// Clears the buffers, and frees the capacity left by a burst once traffic is low again.
   private mutating func recycle() {
-    calmCount = bytes.count <= Self.calmSize ? calmCount + 1 : 0
-    var keeps = bytes.capacity <= 65_536
-    if calmCount == Self.calmCountLimit {
-      calmCount = 0
-      keeps = keeps && bytes.capacity <= 2 * Self.calmSize
+    smallDrainCount = bytes.count <= Self.smallSize ? smallDrainCount + 1 : 0
+    var keepsCapacity = bytes.capacity <= 65_536
+    if smallDrainCount == Self.smallDrainsBeforeShrink {
+      smallDrainCount = 0
+      keepsCapacity = keepsCapacity && bytes.capacity <= 2 * Self.smallSize
     }
     head = 0
-    items.removeAll(keepingCapacity: keeps && items.capacity <= 64)
-    bytes.removeAll(keepingCapacity: keeps)
+    items.removeAll(keepingCapacity: keepsCapacity && items.capacity <= 64)
+    bytes.removeAll(keepingCapacity: keepsCapacity)
   }
 
-  private static let calmSize = 1_024
-  private static let calmCountLimit = 8
+  private static let smallSize = 1_024
+  private static let smallDrainsBeforeShrink = 8
 }
 
 /// A FIFO queue backed by an array.

@@ -34,22 +34,22 @@ extension Reachability: CustomStringConvertible {
   }
 }
 
-package struct ReachTicket: Hashable, Sendable {
+package struct ReachabilityTicket: Hashable, Sendable {
   package let rawValue: UInt64
 }
 
 /// A pending attempt to reach a member by packet, by stream and through relays.
-package struct Reach: Sendable {
-  let ticket: ReachTicket
+package struct ReachabilityCheck: Sendable {
+  let ticket: ReachabilityTicket
   let key: MemberKey
   let sequence: SequenceNumber
   let startedAt: Instant
   let deadline: Instant
   var stream: StreamID?
-  var found: Reachability
+  var result: Reachability
 
   /// Whether the ping, the stream and all indirect probes have succeeded.
   var isComplete: Bool {
-    found.isFull && found.reachedBy.count == found.relays.count
+    result.isFull && result.reachedBy.count == result.relays.count
   }
 }

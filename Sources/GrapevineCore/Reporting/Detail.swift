@@ -13,10 +13,10 @@ package enum Detail: Sendable, Hashable {
 extension LocalNode {
   /// Emits a detail if a member has just become suspected or has refuted a suspicion.
   @inline(never)
-  mutating func tellSuspicion(of slot: Int, before: MemberStatus) {
-    let wasSuspected = before.verdict == .alive && !before.suspectedBy.isEmpty
+  mutating func emitSuspicionChange(of slot: Int, before: MemberStatus) {
+    let wasSuspected = before.state == .alive && !before.suspectedBy.isEmpty
     guard members.isLive(slot), members.isSuspected(slot) != wasSuspected else { return }
-    tell(
+    emit(
       .detail(
         wasSuspected ? .refuted(members.id(inSlot: slot)) : .suspected(members.id(inSlot: slot))
       )
@@ -24,10 +24,10 @@ extension LocalNode {
   }
 
   @inline(never)
-  mutating func tellOwnChanges(since base: Version) {
+  mutating func emitOwnChanges(since base: Version) {
     let own = members[slot]
     own.state.forEach(after: base) { entry in
-      if !entry.isReserved { tell(.detail(.changed(own.id, entry.entry))) }
+      if !entry.isReserved { emit(.detail(.changed(own.id, entry.entry))) }
       return true
     }
   }
@@ -51,7 +51,7 @@ package struct EntryPreview: Sendable {
 
 extension Engine {
   /// Enables ``Detail`` events.
-  package mutating func reportDetails() { node.outbox.reportsDetails = true }
+  package mutating func enableDetails() { node.outbox.reportsDetails = true }
 
   /// Pings some members, so that their round-trip times appear in ``report(now:)``.
   package mutating func measureRoundTrips(now: Instant) {

@@ -23,7 +23,7 @@ extension LocalNode {
     case .silence: outbox.detections.silence += 1
     case .report: outbox.detections.report += 1
     }
-    tell(.detail(.down(id, by: detection)))
-    tell(.member(.down(id)))
+    emit(.detail(.down(id, by: detection)))
+    emit(.member(.down(id)))
   }
 }

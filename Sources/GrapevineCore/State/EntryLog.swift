@@ -4,7 +4,7 @@
 /// as all its positions are vacant, and ``rewrite()`` repacks the remaining entries.
 package struct EntryLog: Sendable {
   /// The page and index of an entry; valid until the log is rewritten.
-  package struct Place: Hashable, Sendable {
+  package struct Position: Hashable, Sendable {
     let rawValue: UInt32
 
     /// The maximum number of pages that a position can address.
@@ -15,11 +15,11 @@ package struct EntryLog: Sendable {
     }
 
     init(page: Int, index: Int) {
-      rawValue = UInt32(page * EntryPage.placeLimit + index)
+      rawValue = UInt32(page * EntryPage.positionLimit + index)
     }
 
-    var page: Int { Int(rawValue) / EntryPage.placeLimit }
-    var index: Int { Int(rawValue) % EntryPage.placeLimit }
+    var page: Int { Int(rawValue) / EntryPage.positionLimit }
+    var index: Int { Int(rawValue) % EntryPage.positionLimit }
   }
 
   package private(set) var entryCount = 0
@@ -32,8 +32,8 @@ package struct EntryLog: Sendable {
   private var vacantSize = 0
 
   /// The number of wasted bytes that even the smallest log tolerates.
-  private static let wasteMinimum = 256
-  private static let capacityMinimum = 64
+  private static let wasteAllowance = 256
+  private static let minimumCapacity = 64
 
   package init() {}
 
@@ -47,34 +47,36 @@ package struct EntryLog: Sendable {
   }
 
   /// Whether the log needs a rewrite: over half its memory is wasted, or it is at the page limit.
-  package var isWasteful: Bool {
-    vacantSize > size - vacantSize + Self.wasteMinimum || pages.count == Place.pageLimit
+  package var needsRewrite: Bool {
+    vacantSize > size - vacantSize + Self.wasteAllowance || pages.count == Position.pageLimit
   }
 }
 
 // MARK: Reading
 
 extension EntryLog {
-  package subscript(place: Place) -> StoredEntry { pages[place.page].entry(at: place.index) }
+  package subscript(position: Position) -> StoredEntry {
+    pages[position.page].entry(at: position.index)
+  }
 
-  func isDeleted(_ place: Place) -> Bool { pages[place.page].isDeleted(place.index) }
+  func isDeleted(_ position: Position) -> Bool { pages[position.page].isDeleted(position.index) }
 
-  func hasKey(_ key: Span<UInt8>, _ range: Range<Int>, at place: Place) -> Bool {
-    pages[place.page].hasKey(key, range, at: place.index)
+  func hasKey(_ key: Span<UInt8>, _ range: Range<Int>, at position: Position) -> Bool {
+    pages[position.page].hasKey(key, range, at: position.index)
   }
 
   /// Returns the position of the first entry with a version above `version`.
   ///
   /// - Complexity: O(log(entries)), plus the vacant positions skipped.
-  package func first(after version: Version = 0) -> Place? {
+  package func first(after version: Version = 0) -> Position? {
     var lower = 0
     var upper = pages.count
     while lower < upper {
       let middle = (lower + upper) / 2
       if pages[middle].base > version { upper = middle } else { lower = middle + 1 }
     }
-    guard lower > 0 else { return entry(from: 0, 0) }
-    return entry(from: lower - 1, pages[lower - 1].firstPlace(after: version))
+    guard lower > 0 else { return firstPosition(from: 0, 0) }
+    return firstPosition(from: lower - 1, pages[lower - 1].firstPosition(after: version))
   }
 
   /// The entry with the highest version, which is always in the last page.
@@ -85,28 +87,32 @@ extension EntryLog {
   }
 
   /// Returns the position of the next entry after `position`, which may itself be vacant.
-  package func next(after place: Place) -> Place? { entry(from: place.page, place.index + 1) }
+  package func next(after position: Position) -> Position? {
+    firstPosition(from: position.page, position.index + 1)
+  }
 
   /// Calls `body` with the entries above `version` in ascending order, until it returns false.
   package func forEach(after version: Version = 0, _ body: (StoredEntry) -> Bool) {
-    var place = first(after: version)
-    while let here = place, body(self[here]) { place = next(after: here) }
+    var position = first(after: version)
+    while let current = position, body(self[current]) { position = next(after: current) }
   }
 
   /// Calls `body` with the position of each entry, in ascending order.
-  func forEachPlace(_ body: (Place) -> Void) {
-    var place = first()
-    while let here = place {
-      body(here)
-      place = next(after: here)
+  func forEachPosition(_ body: (Position) -> Void) {
+    var position = first()
+    while let current = position {
+      body(current)
+      position = next(after: current)
     }
   }
 
-  private func entry(from page: Int, _ index: Int) -> Place? {
+  private func firstPosition(from page: Int, _ index: Int) -> Position? {
     var page = page
     var index = index
     while page < pages.count {
-      if let found = pages[page].firstEntry(from: index) { return Place(page: page, index: found) }
+      if let found = pages[page].firstEntry(from: index) {
+        return Position(page: page, index: found)
+      }
       page += 1
       index = 0
     }
@@ -118,19 +124,19 @@ extension EntryLog {
 
 extension EntryLog {
   /// Appends the entry that `header` locates in `source`; its version must be the highest so far.
-  mutating func append(_ header: EntryHeader, _ source: Span<UInt8>) -> Place {
-    let page = makeRoom(for: header)
+  mutating func append(_ header: EntryHeader, _ source: Span<UInt8>) -> Position {
+    let page = preparePage(for: header)
     let before = pages[page].size
     pages[page].append(header, source)
-    return noteAppended(to: page, before)
+    return recordAppend(to: page, before)
   }
 
   /// Appends an entry, whose version must be the highest so far.
-  package mutating func append(_ entry: StoredEntry) -> Place {
-    let page = makeRoom(for: entry.header)
+  package mutating func append(_ entry: StoredEntry) -> Position {
+    let page = preparePage(for: entry.header)
     let before = pages[page].size
     pages[page].append(entry)
-    return noteAppended(to: page, before)
+    return recordAppend(to: page, before)
   }
 
   /// Appends another log's entries without copying them; they must all have higher versions.
@@ -138,16 +144,16 @@ extension EntryLog {
     guard !other.pages.isEmpty else { return }
     trimLastPage()
     pages += other.pages
-    precondition(pages.count <= Place.pageLimit, "\(pages.count) pages")
+    precondition(pages.count <= Position.pageLimit, "\(pages.count) pages")
     entryCount += other.entryCount
     size += other.size
     vacantSize += other.vacantSize
   }
 
   /// Removes the entry at `position`.
-  package mutating func vacate(_ place: Place) {
-    let page = place.page
-    vacantSize += pages[page].vacate(place.index)
+  package mutating func vacate(_ position: Position) {
+    let page = position.page
+    vacantSize += pages[page].vacate(position.index)
     entryCount -= 1
     guard pages[page].isVacant else { return }
     size -= pages[page].size
@@ -168,23 +174,23 @@ extension EntryLog {
   package mutating func rewrite() {
     var old = EntryLog()
     swap(&old, &self)
-    for number in old.pages.indices {
+    for pageIndex in old.pages.indices {
       var page = EntryPage(base: 0)
-      swap(&page, &old.pages[number])
+      swap(&page, &old.pages[pageIndex])
       var index = page.firstEntry(from: 0)
-      while let here = index {
-        _ = append(page.entry(at: here))
-        index = page.firstEntry(from: here + 1)
+      while let current = index {
+        _ = append(page.entry(at: current))
+        index = page.firstEntry(from: current + 1)
       }
     }
   }
 
   /// Reserves capacity for an entry and returns the index of the page to append it to.
-  private mutating func makeRoom(for header: EntryHeader) -> Int {
+  private mutating func preparePage(for header: EntryHeader) -> Int {
     var last = pages.count - 1
-    if last < 0 || !pages[last].hasPlace(for: header) {
+    if last < 0 || !pages[last].hasCapacity(for: header) {
       trimLastPage()
-      precondition(pages.count < Place.pageLimit, "\(pages.count) pages")
+      precondition(pages.count < Position.pageLimit, "\(pages.count) pages")
       pages.append(EntryPage(base: header.version - 1))
       last += 1
       size += pages[last].size
@@ -193,8 +199,8 @@ extension EntryLog {
     let capacity = pages[last].capacity
     guard needed > capacity else { return last }
     // Unused capacity may reach a quarter of the log's size, or more while the log is tiny.
-    let wanted = max(Self.capacityMinimum, capacity + capacity / 2, size / 4)
-    pages[last].reserve(max(needed, min(wanted, EntryPage.sizeLimit)))
+    let preferred = max(Self.minimumCapacity, capacity + capacity / 2, size / 4)
+    pages[last].reserve(max(needed, min(preferred, EntryPage.sizeLimit)))
     return last
   }
 
@@ -203,10 +209,10 @@ extension EntryLog {
     pages[last].trim()
   }
 
-  private mutating func noteAppended(to page: Int, _ sizeBefore: Int) -> Place {
+  private mutating func recordAppend(to page: Int, _ sizeBefore: Int) -> Position {
     size += pages[page].size - sizeBefore
     entryCount += 1
-    return Place(page: page, index: pages[page].placeCount - 1)
+    return Position(page: page, index: pages[page].positionCount - 1)
   }
 }
 

@@ -9,15 +9,15 @@ struct EntryPage: Sendable {
   /// The number of bytes reserved for the page, used or not.
   private(set) var capacity = 0
   /// The offset of each entry; the highest bit is set once the entry is removed or overwritten.
-  private var starts: [UInt16] = []
+  private var offsets: [UInt16] = []
   private var entryCount = 0
 
   /// The maximum size of a page in bytes, unless it contains a single larger entry.
   static let sizeLimit = 16_384
   /// The maximum number of positions in a page.
-  static let placeLimit = 1_024
+  static let positionLimit = 1_024
   /// The average memory cost of an offset: two bytes, in an array that grows by doubling.
-  private static let placeSize = 3
+  private static let offsetSize = 3
   /// The number of bytes that a page occupies in the log's array of pages.
   private static let emptySize = MemoryLayout<EntryPage>.stride
   /// The number of bytes that a nonempty page spends on array and allocation headers.
@@ -33,28 +33,28 @@ struct EntryPage: Sendable {
 
 extension EntryPage {
   /// The number of positions, including vacant ones.
-  var placeCount: Int { starts.count }
+  var positionCount: Int { offsets.count }
   /// The memory in use, in bytes, excluding spare capacity.
-  var size: Int { Self.emptySize + (starts.isEmpty ? 0 : Self.overhead + entriesSize) }
+  var size: Int { Self.emptySize + (offsets.isEmpty ? 0 : Self.overhead + entriesSize) }
   /// The part of `size` that entries and vacant positions use.
-  var entriesSize: Int { bytes.count + Self.placeSize * starts.count }
+  var entriesSize: Int { bytes.count + Self.offsetSize * offsets.count }
   /// Whether all positions are vacant.
   var isVacant: Bool { entryCount == 0 }
 
-  func isVacant(_ index: Int) -> Bool { starts[index] & Self.vacantBit != 0 }
+  func isVacant(_ index: Int) -> Bool { offsets[index] & Self.vacantBit != 0 }
 
   func entry(at index: Int) -> StoredEntry { StoredEntry(header(at: index), in: bytes) }
 
   /// Decodes the header of the entry at `index`, which was validated when it arrived.
   func header(at index: Int) -> EntryHeader {
     var offset = start(of: index)
-    let version = base + number(at: &offset)
+    let version = base + readVarint(at: &offset)
     let isDeleted = bytes[offset] & EntryHeader.deletedFlag != 0
     offset += 1
-    let keySize = Int(number(at: &offset))
+    let keySize = Int(readVarint(at: &offset))
     let key = offset..<offset + keySize
     offset = key.upperBound
-    let valueSize = Int(number(at: &offset))
+    let valueSize = Int(readVarint(at: &offset))
     return EntryHeader(
       version: version,
       isDeleted: isDeleted,
@@ -70,7 +70,7 @@ extension EntryPage {
   /// Returns whether the key of the entry at `index` equals the bytes of `other` in `range`.
   func hasKey(_ other: Span<UInt8>, _ range: Range<Int>, at index: Int) -> Bool {
     var offset = contentStart(of: index) + 1
-    guard number(at: &offset) == UInt64(range.count) else { return false }
+    guard readVarint(at: &offset) == UInt64(range.count) else { return false }
     for index in range {
       guard bytes[offset] == other[index] else { return false }
       offset += 1
@@ -79,14 +79,14 @@ extension EntryPage {
   }
 
   /// Returns whether another entry fits in the page.
-  func hasPlace(for header: EntryHeader) -> Bool {
-    starts.count < Self.placeLimit && bytes.count + header.size(after: base) <= Self.sizeLimit
+  func hasCapacity(for header: EntryHeader) -> Bool {
+    offsets.count < Self.positionLimit && bytes.count + header.size(after: base) <= Self.sizeLimit
   }
 
   /// Returns the first occupied position at or after `index`.
   func firstEntry(from index: Int) -> Int? {
     var index = index
-    while index < starts.count {
+    while index < offsets.count {
       if !isVacant(index) { return index }
       index += 1
     }
@@ -95,7 +95,7 @@ extension EntryPage {
 
   /// The last occupied position.
   var lastEntry: Int? {
-    var index = starts.count
+    var index = offsets.count
     while index > 0 {
       index -= 1
       if !isVacant(index) { return index }
@@ -104,9 +104,9 @@ extension EntryPage {
   }
 
   /// Returns the first position above `version`, vacant or not, or `positionCount` if none is.
-  func firstPlace(after version: Version) -> Int {
+  func firstPosition(after version: Version) -> Int {
     var lower = 0
-    var upper = starts.count
+    var upper = offsets.count
     while lower < upper {
       let middle = (lower + upper) / 2
       if self.version(at: middle) > version { upper = middle } else { lower = middle + 1 }
@@ -116,10 +116,10 @@ extension EntryPage {
 
   private func version(at index: Int) -> Version {
     var offset = start(of: index)
-    return base + number(at: &offset)
+    return base + readVarint(at: &offset)
   }
 
-  private func start(of index: Int) -> Int { Int(starts[index] & ~Self.vacantBit) }
+  private func start(of index: Int) -> Int { Int(offsets[index] & ~Self.vacantBit) }
 
   /// Returns the offset of the first byte after an entry's version.
   private func contentStart(of index: Int) -> Int {
@@ -130,7 +130,7 @@ extension EntryPage {
 
   /// Reads the LEB128 number at `offset` and advances `offset` past it.
   @inline(__always)
-  private func number(at offset: inout Int) -> UInt64 {
+  private func readVarint(at offset: inout Int) -> UInt64 {
     var byte = bytes[offset]
     offset += 1
     var value = UInt64(byte & 0x7F)
@@ -180,8 +180,11 @@ extension EntryPage {
   }
 
   private mutating func beginEntry(_ version: Version) {
-    precondition(starts.count < Self.placeLimit && bytes.count < Self.sizeLimit, "a page is full")
-    starts.append(UInt16(bytes.count))
+    precondition(
+      offsets.count < Self.positionLimit && bytes.count < Self.sizeLimit,
+      "a page is full"
+    )
+    offsets.append(UInt16(bytes.count))
     entryCount += 1
     bytes.appendVarint(version - base)
   }
@@ -189,9 +192,9 @@ extension EntryPage {
   /// Marks a position as vacant and returns the entry's share of ``entriesSize``.
   mutating func vacate(_ index: Int) -> Int {
     precondition(!isVacant(index), "place \(index) is vacant")
-    let end = index + 1 < starts.count ? start(of: index + 1) : bytes.count
-    let size = end - start(of: index) + Self.placeSize
-    starts[index] |= Self.vacantBit
+    let end = index + 1 < offsets.count ? start(of: index + 1) : bytes.count
+    let size = end - start(of: index) + Self.offsetSize
+    offsets[index] |= Self.vacantBit
     entryCount -= 1
     return size
   }
@@ -200,7 +203,7 @@ extension EntryPage {
   mutating func removeAll() {
     bytes = []
     capacity = 0
-    starts = []
+    offsets = []
     entryCount = 0
   }
 
@@ -208,20 +211,20 @@ extension EntryPage {
   ///
   /// Returns the number of vacant bytes.
   func verifyInvariants() throws(BrokenInvariant) -> Int {
-    guard !starts.isEmpty else { return size }
+    guard !offsets.isEmpty else { return size }
     var last = base
     var end = 0
     var vacant = 0
-    for index in starts.indices {
+    for index in offsets.indices {
       let header = header(at: index)
       try require(start(of: index) == end, "an entry begins at \(start(of: index)), not \(end)")
       try require(header.version > last, "version \(header.version) follows \(last)")
       last = header.version
-      if isVacant(index) { vacant += header.value.upperBound - end + Self.placeSize }
+      if isVacant(index) { vacant += header.value.upperBound - end + Self.offsetSize }
       end = header.value.upperBound
     }
     try require(end == bytes.count, "entries end at \(end) of \(bytes.count)")
-    try require(entryCount == starts.indices.count { !isVacant($0) }, "counts differ")
+    try require(entryCount == offsets.indices.count { !isVacant($0) }, "counts differ")
     return vacant
   }
 }

@@ -14,26 +14,26 @@ struct KeyTable: Sendable {
   private struct Cell: Sendable {
     var tag: UInt32
     /// The position plus one; zero marks an empty cell, and `UInt32.max` a removed one.
-    var number: UInt32
+    var encodedPosition: UInt32
 
-    static let empty = Cell(tag: 0, number: 0)
-    static let removed = Cell(tag: 0, number: .max)
+    static let empty = Cell(tag: 0, encodedPosition: 0)
+    static let removed = Cell(tag: 0, encodedPosition: .max)
 
-    init(tag: UInt32, number: UInt32) {
+    init(tag: UInt32, encodedPosition: UInt32) {
       self.tag = tag
-      self.number = number
+      self.encodedPosition = encodedPosition
     }
 
-    init(tag: UInt32, _ place: EntryLog.Place) {
-      self.init(tag: tag, number: place.rawValue + 1)
+    init(tag: UInt32, _ position: EntryLog.Position) {
+      self.init(tag: tag, encodedPosition: position.rawValue + 1)
     }
 
-    var isEmpty: Bool { number == 0 }
-    var isRemoved: Bool { number == .max }
-    var place: EntryLog.Place { EntryLog.Place(rawValue: number - 1) }
+    var isEmpty: Bool { encodedPosition == 0 }
+    var isRemoved: Bool { encodedPosition == .max }
+    var position: EntryLog.Position { EntryLog.Position(rawValue: encodedPosition - 1) }
   }
 
-  private static let sizeMinimum = 8
+  private static let minimumSize = 8
 
   init(hash: SipHash) {
     self.hash = hash
@@ -43,26 +43,26 @@ struct KeyTable: Sendable {
   var footprint: Int { MemoryLayout<Cell>.stride * cells.count }
 
   /// Returns whether the table is far larger than `count` keys need.
-  func isSparse(for count: Int) -> Bool { cells.count > 16 * count + 2 * Self.sizeMinimum }
+  func isSparse(for count: Int) -> Bool { cells.count > 16 * count + 2 * Self.minimumSize }
 }
 
 extension KeyTable {
-  func find(_ key: Span<UInt8>, _ range: Range<Int>, in log: EntryLog) -> EntryLog.Place? {
-    index(of: key, range, tag(of: key, range), in: log).map { cells[$0].place }
+  func find(_ key: Span<UInt8>, _ range: Range<Int>, in log: EntryLog) -> EntryLog.Position? {
+    index(of: key, range, tag(of: key, range), in: log).map { cells[$0].position }
   }
 
   /// Maps a key of `log` to `position` and returns its previous position, if any.
   mutating func replace(
     _ key: Span<UInt8>,
     _ range: Range<Int>,
-    _ place: EntryLog.Place,
+    _ position: EntryLog.Position,
     in log: EntryLog
-  ) -> EntryLog.Place? {
-    let cell = Cell(tag: tag(of: key, range), place)
+  ) -> EntryLog.Position? {
+    let cell = Cell(tag: tag(of: key, range), position)
     if let index = index(of: key, range, cell.tag, in: log) {
-      let earlier = cells[index].place
+      let previous = cells[index].position
       cells[index] = cell
-      return earlier
+      return previous
     }
     if (usedCount + 1) * 4 > cells.count * 3 { grow(for: log.entryCount) }
     insert(cell)
@@ -74,11 +74,11 @@ extension KeyTable {
     _ key: Span<UInt8>,
     _ range: Range<Int>,
     in log: EntryLog
-  ) -> EntryLog.Place? {
+  ) -> EntryLog.Position? {
     guard let index = index(of: key, range, tag(of: key, range), in: log) else { return nil }
-    let place = cells[index].place
+    let position = cells[index].position
     cells[index] = .removed
-    return place
+    return position
   }
 
   /// Removes all keys and reserves capacity for `count` keys.
@@ -86,7 +86,7 @@ extension KeyTable {
     cells = []
     usedCount = 0
     guard count > 0 else { return }
-    var size = Self.sizeMinimum
+    var size = Self.minimumSize
     while size < 2 * count { size *= 2 }
     cells = [Cell](repeating: .empty, count: size)
   }
@@ -94,9 +94,9 @@ extension KeyTable {
   /// Rebuilds the table from `log`, whose keys must be unique.
   mutating func rebuild(for log: EntryLog) {
     removeAll(reserving: log.entryCount)
-    log.forEachPlace { place in
-      let entry = log[place]
-      insert(Cell(tag: tag(of: entry.bytes.span, entry.header.key), place))
+    log.forEachPosition { position in
+      let entry = log[position]
+      insert(Cell(tag: tag(of: entry.bytes.span, entry.header.key), position))
     }
   }
 
@@ -126,7 +126,9 @@ extension KeyTable {
     var index = Int(tag) & mask
     while !cells[index].isEmpty {
       let cell = cells[index]
-      if cell.tag == tag, !cell.isRemoved, log.hasKey(key, range, at: cell.place) { return index }
+      if cell.tag == tag, !cell.isRemoved, log.hasKey(key, range, at: cell.position) {
+        return index
+      }
       index = (index + 1) & mask
     }
     return nil

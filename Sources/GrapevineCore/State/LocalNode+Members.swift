@@ -5,39 +5,39 @@ extension LocalNode {
   /// Returns the previous status, or nil if the status did not change.
   mutating func merge(_ claim: Section.Claim, _ slot: Int) -> MemberStatus? {
     let before = members.status(slot)
-    guard claim.status != before || before.verdict != .alive else { return nil }
-    let formerEndpoint = members.endpoint(inSlot: slot)
-    let verdictSince = PastInstant(milliseconds: claim.age, before: clock)
+    guard claim.status != before || before.state != .alive else { return nil }
+    let oldEndpoint = members.endpoint(inSlot: slot)
+    let departedAt = PastInstant(milliseconds: claim.age, before: clock)
     let isNew = members.update(slot) { record in
       if claim.status.incarnation > record.status.incarnation {
         record.endpoint = claim.endpoint
       }
       let isNew = record.status.merge(claim.status)
       let after = record.status
-      if after.incarnation != before.incarnation || after.verdict != before.verdict {
-        record.verdictSince = verdictSince
+      if after.incarnation != before.incarnation || after.state != before.state {
+        record.departedAt = departedAt
       } else if claim.status.incarnation == before.incarnation,
-        claim.status.verdict == before.verdict
+        claim.status.state == before.state
       {
         // Both describe the same departure, so keep the earlier time.
-        record.verdictSince = min(record.verdictSince, verdictSince)
+        record.departedAt = min(record.departedAt, departedAt)
       }
       return isNew
     }
     guard isNew else { return nil }
-    if members.endpoint(inSlot: slot) != formerEndpoint {
-      tell(.peerChanged(members.id(inSlot: slot)))
+    if members.endpoint(inSlot: slot) != oldEndpoint {
+      emit(.peerChanged(members.id(inSlot: slot)))
     }
-    reportVerdict(
+    reportTransition(
       of: members.id(inSlot: slot),
-      from: before.verdict,
-      to: members.status(slot).verdict
+      from: before.state,
+      to: members.status(slot).state
     )
     return before
   }
 
   /// Emits the event for a member's transition between alive, down and left, and counts flaps.
-  mutating func reportVerdict(of id: MemberID, from old: Verdict, to new: Verdict) {
+  mutating func reportTransition(of id: MemberID, from old: MemberState, to new: MemberState) {
     guard old != new else { return }
     switch new {
     case .alive:
@@ -45,9 +45,9 @@ extension LocalNode {
       if let slot = members.slot(of: MemberKey(id)) {
         members.update(slot) { $0.flapCount = min($0.flapCount, .max - 1) + 1 }
       }
-      tell(.member(.up(id)))
+      emit(.member(.up(id)))
     case .down: emitDown(id, by: .report)
-    case .left: tell(.member(.left(id)))
+    case .left: emit(.member(.left(id)))
     }
   }
 
@@ -64,50 +64,50 @@ extension LocalNode {
         key: key,
         endpoint: claim.endpoint,
         status: claim.status,
-        verdictSince: PastInstant(milliseconds: claim.age, before: clock),
+        departedAt: PastInstant(milliseconds: claim.age, before: clock),
         state: members.emptyState
       )
     )
     if let replaced {
       tombstones.add(replaced, isReplaced: true, now: clock)
-      tell(.member(.replaced(replaced.id, by: id)))
+      emit(.member(.replaced(replaced.id, by: id)))
     } else {
-      tell(.member(.joined(id)))
+      emit(.member(.joined(id)))
     }
-    reportVerdict(of: id, from: .alive, to: claim.status.verdict)
+    reportTransition(of: id, from: .alive, to: claim.status.state)
   }
 
   /// Records that a member was refused because `memberLimit` is reached.
-  mutating func noteMemberRefused(_ id: MemberID) {
+  mutating func recordMemberRefused(_ id: MemberID) {
     metrics.stateRefused += 1
     metrics.drops[.limit] += 1
-    if !members.hasToldLimit { tell(.stateRefused(id, limit: "memberLimit")) }
-    members.hasToldLimit = true
+    if !members.hasReportedLimit { emit(.stateRefused(id, limit: "memberLimit")) }
+    members.hasReportedLimit = true
   }
 
   /// Removes the members that went down or left at least `memberExpiry` ago, and returns their
   /// keys.
   mutating func expireMembers() -> [MemberKey] {
     tombstones.expire(now: clock)
-    guard members.liveCount < members.count, !PlantedFault.neverExpire.isPlanted else { return [] }
+    guard members.liveCount < members.count, !Mutation.neverExpire.isEnabled else { return [] }
     let lifetime = configuration.memberExpiry.wholeNanoseconds
     var expired: [MemberKey] = []
     for slot in members.departed {
       let record = members[slot]
-      guard record.key != key, clock.since(record.verdictSince) >= lifetime else { continue }
+      guard record.key != key, clock.since(record.departedAt) >= lifetime else { continue }
       expired.append(record.key)
     }
     for key in expired {
       guard let record = members.remove(key) else { continue }
-      members.hasToldLimit = false
+      members.hasReportedLimit = false
       tombstones.add(record, isReplaced: false, now: clock)
-      tell(.member(.expired(record.id)))
+      emit(.member(.expired(record.id)))
     }
     return expired
   }
 
   /// Returns whether a section refers to an unknown member that this node must request first.
-  func isUnknown(_ section: Section) -> Bool {
+  func refersToUnknownMember(_ section: Section) -> Bool {
     guard section.identity == nil, section.key != key, !members.contains(section.key)
     else {
       return false
@@ -119,9 +119,9 @@ extension LocalNode {
   }
 
   /// Returns whether a section claims that a member is alive, contradicting a local tombstone.
-  func hasTombstone(_ section: Section) -> Bool {
+  func contradictsTombstone(_ section: Section) -> Bool {
     guard let tombstone = tombstones.find(section.key), let claim = section.claim?.status,
-      claim.verdict == .alive, !members.contains(section.key), section.key != key
+      claim.state == .alive, !members.contains(section.key), section.key != key
     else { return false }
     // If this node knows a later instance, the sender will learn of it through gossip anyway.
     return tombstone.isReplaced

@@ -6,19 +6,19 @@ extension LocalNode {
     _ bytes: Span<UInt8>,
     to slot: Int
   ) -> (isNew: Bool, isBehind: Bool)? {
-    guard hasRoom(for: state.entries.count, slot) else { return nil }
+    guard checkCapacity(for: state.entries.count, slot) else { return nil }
     var log = ChangeLog(isRecording: outbox.reportsEntries)
     let limits = configuration.entryLimits
     let before = members.state(slot).progress
     let acceptance = members.update(slot) {
       $0.state.apply(state, bytes, limits: limits, log: &log)
     }
-    report(log, slot)
+    emitChanges(log, slot)
     switch acceptance {
     case .accepted: break
     case .gap: metrics.drops[.gap] += 1
     case .refused, .foreign: metrics.drops[.refused] += 1
-    case .overLimit: refuse(slot, limit: "entryLimit, keySizeLimit or valueSizeLimit")
+    case .overLimit: recordRefusal(slot, limit: "entryLimit, keySizeLimit or valueSizeLimit")
     }
     let progress = members.state(slot).progress
     return (progress != before, progress.version < state.end && acceptance != .overLimit)
@@ -26,7 +26,7 @@ extension LocalNode {
 
   /// Applies a complete snapshot from a stream; returns nil if it exceeds the memory limit.
   mutating func apply(_ snapshot: StagedSnapshot, to slot: Int) -> (isNew: Bool, isForeign: Bool)? {
-    guard hasRoom(for: snapshot.footprint, slot) else { return nil }
+    guard checkCapacity(for: snapshot.footprint, slot) else { return nil }
     var log = ChangeLog(isRecording: outbox.reportsEntries)
     let before = members.state(slot).progress
     let acceptance = members.update(slot) { $0.state.apply(snapshot, log: &log) }
@@ -35,40 +35,40 @@ extension LocalNode {
       return (false, acceptance == .foreign)
     }
     metrics.snapshotsIn += 1
-    report(log, slot)
+    emitChanges(log, slot)
     return (members.state(slot).progress != before, false)
   }
 
-  private mutating func report(_ log: ChangeLog, _ slot: Int) {
+  private mutating func emitChanges(_ log: ChangeLog, _ slot: Int) {
     metrics.entriesIn += log.appliedCount
     if log.isLeaving, members.isLive(slot) {
-      tell(.member(.leaving(members.id(inSlot: slot))))
+      emit(.member(.leaving(members.id(inSlot: slot))))
     }
-    if outbox.reportsDetails { for ring in log.rings { tell(.detail(.announced(ring))) } }
-    if log.hasOtherRole { tell(.peerChanged(members.id(inSlot: slot))) }
+    if outbox.reportsDetails { for ring in log.rings { emit(.detail(.announced(ring))) } }
+    if log.hasRoleChanged { emit(.peerChanged(members.id(inSlot: slot))) }
     guard !log.changes.isEmpty else { return }
     let id = members.id(inSlot: slot)
     for change in log.changes {
       switch change {
-      case .set(let entry): tell(.member(.keySet(id, entry)))
+      case .set(let entry): emit(.member(.keySet(id, entry)))
       case .deleted(let key, let version):
-        tell(.member(.keyDeleted(id, key: key, version: version)))
+        emit(.member(.keyDeleted(id, key: key, version: version)))
       }
     }
   }
 
   /// Returns whether `size` more bytes fit within `remoteStateLimit`, and records a refusal if not.
-  mutating func hasRoom(for size: Int, _ slot: Int) -> Bool {
+  mutating func checkCapacity(for size: Int, _ slot: Int) -> Bool {
     guard remoteStateSize + size > configuration.remoteStateLimit else { return true }
-    refuse(slot, limit: "remoteStateLimit")
+    recordRefusal(slot, limit: "remoteStateLimit")
     return false
   }
 
-  private mutating func refuse(_ slot: Int, limit: String) {
+  private mutating func recordRefusal(_ slot: Int, limit: String) {
     metrics.stateRefused += 1
     metrics.drops[.limit] += 1
-    guard !members[slot].hasToldRefusal else { return }
-    members.update(slot) { $0.hasToldRefusal = true }
-    tell(.stateRefused(members.id(inSlot: slot), limit: limit))
+    guard !members[slot].hasReportedRefusal else { return }
+    members.update(slot) { $0.hasReportedRefusal = true }
+    emit(.stateRefused(members.id(inSlot: slot), limit: limit))
   }
 }

@@ -5,7 +5,7 @@
 struct MemberEntries: Sendable {
   private enum Content: Sendable {
     case shared(EntryLog)
-    case listed([Entry])
+    case decoded([Entry])
   }
 
   private let content: Content
@@ -15,18 +15,18 @@ struct MemberEntries: Sendable {
   }
 
   init(_ entries: [Entry]) {
-    content = .listed(entries)
+    content = .decoded(entries)
   }
 
   /// The user's entries, including tombstones.
-  var all: [Entry] { read { _ in true } }
+  var all: [Entry] { filtered { _ in true } }
 
   /// The user's entries that are not deleted.
-  var live: [Entry] { read { !$0 } }
+  var live: [Entry] { filtered { !$0 } }
 
   var liveCount: Int {
     switch content {
-    case .listed(let entries): return entries.count { !$0.isDeleted }
+    case .decoded(let entries): return entries.count { !$0.isDeleted }
     case .shared(let log):
       var count = 0
       log.forEach { entry in
@@ -40,29 +40,29 @@ struct MemberEntries: Sendable {
   /// The value of `key`, or nil if the key is unknown or deleted.
   subscript(key: String) -> [UInt8]? {
     switch content {
-    case .listed(let entries):
+    case .decoded(let entries):
       return entries.first { !$0.isDeleted && $0.key.hasSameBytes(as: key) }?.value
     case .shared(let log):
       guard !key.utf8.starts(with: ReservedKeys.prefix.utf8) else { return nil }
       let bytes = Array(key.utf8)
-      var place = log.first()
-      while let here = place {
-        if log.hasKey(bytes.span, bytes.indices, at: here) {
-          return log.isDeleted(here) ? nil : log[here].value
+      var position = log.first()
+      while let current = position {
+        if log.hasKey(bytes.span, bytes.indices, at: current) {
+          return log.isDeleted(current) ? nil : log[current].value
         }
-        place = log.next(after: here)
+        position = log.next(after: current)
       }
       return nil
     }
   }
 
-  private func read(where isWanted: (_ isDeleted: Bool) -> Bool) -> [Entry] {
+  private func filtered(where isIncluded: (_ isDeleted: Bool) -> Bool) -> [Entry] {
     switch content {
-    case .listed(let entries): return entries.filter { isWanted($0.isDeleted) }
+    case .decoded(let entries): return entries.filter { isIncluded($0.isDeleted) }
     case .shared(let log):
       var entries: [Entry] = []
       log.forEach { entry in
-        if isWanted(entry.isDeleted), !entry.isReserved { entries.append(entry.entry) }
+        if isIncluded(entry.isDeleted), !entry.isReserved { entries.append(entry.entry) }
         return true
       }
       return entries

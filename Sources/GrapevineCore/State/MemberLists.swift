@@ -3,37 +3,39 @@ struct MemberLists: Sendable {
   /// The members that are down or have left, in key order.
   private(set) var departed: [MemberKey] = []
   /// The members that this node most recently received packets from, the latest last.
-  private(set) var heard: [MemberKey] = []
+  private(set) var recentlyHeard: [MemberKey] = []
   /// The watched addresses in ascending order, each with its number of live members.
   private var watched: [(endpoint: Endpoint, liveCount: Int)] = []
 
-  static let heardLimit = 32
+  static let recentlyHeardLimit = 32
 
   mutating func insert(_ key: MemberKey, at endpoint: Endpoint, isLive: Bool) {
-    guard !isLive else { return count(1, at: endpoint) }
+    guard !isLive else { return adjustLiveCount(by: 1, at: endpoint) }
     departed.insert(key, at: departed.partitionPoint { $0 >= key })
   }
 
   mutating func remove(_ key: MemberKey, at endpoint: Endpoint, isLive: Bool) {
-    guard !isLive else { return count(-1, at: endpoint) }
+    guard !isLive else { return adjustLiveCount(by: -1, at: endpoint) }
     departed.remove(at: departed.partitionPoint { $0 >= key })
   }
 
   @inline(__always)
-  mutating func noteHeard(_ key: MemberKey) {
-    guard heard.last != key else { return }
-    if let index = heard.lastIndex(of: key) ?? (heard.count == Self.heardLimit ? 0 : nil) {
-      heard.remove(at: index)
+  mutating func recordHeard(_ key: MemberKey) {
+    guard recentlyHeard.last != key else { return }
+    if let index = recentlyHeard.lastIndex(of: key)
+      ?? (recentlyHeard.count == Self.recentlyHeardLimit ? 0 : nil)
+    {
+      recentlyHeard.remove(at: index)
     }
-    heard.append(key)
+    recentlyHeard.append(key)
   }
 
-  mutating func forgetHeard(_ key: MemberKey) { heard.removeAll { $0 == key } }
+  mutating func removeHeard(_ key: MemberKey) { recentlyHeard.removeAll { $0 == key } }
 
   /// Replaces the watched addresses, and starts each count at zero.
   mutating func watch(_ endpoints: [Endpoint]) { watched = endpoints.sorted().map { ($0, 0) } }
 
-  mutating func count(_ difference: Int, at endpoint: Endpoint) {
+  mutating func adjustLiveCount(by difference: Int, at endpoint: Endpoint) {
     if let index = index(of: endpoint) { watched[index].liveCount += difference }
   }
 
@@ -45,7 +47,7 @@ struct MemberLists: Sendable {
   var watchedEndpoints: [Endpoint] { watched.map(\.endpoint) }
 
   /// Returns whether both have the same departed members and the same counts per address.
-  func agrees(with other: MemberLists) -> Bool {
+  func matches(_ other: MemberLists) -> Bool {
     departed == other.departed && watched.elementsEqual(other.watched, by: ==)
   }
 

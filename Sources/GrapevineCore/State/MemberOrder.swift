@@ -7,13 +7,13 @@
 /// microsecond.
 struct MemberOrder: Sendable {
   /// The block and index of a key; valid until a member is added or removed.
-  struct Spot {
+  struct Location {
     var block: Int
     var index: Int
   }
 
   /// A key and its slot, stored as 32-bit words so that an item needs 12 bytes instead of 16.
-  struct Place {
+  struct Item {
     private let low: UInt32
     private let high: UInt32
     private let shortSlot: UInt32
@@ -30,20 +30,20 @@ struct MemberOrder: Sendable {
 
   fileprivate struct Block {
     /// The lowest key in the block.
-    var lower: MemberKey
+    var firstKey: MemberKey
     /// The number of members in all preceding blocks.
     var rank: Int
     /// The number of live members in all preceding blocks.
     var liveRank: Int
     var sum: UInt64
     /// One bit per item, set while its member is live.
-    var live: UInt64
-    var places: ContiguousArray<Place>
+    var liveBits: UInt64
+    var items: ContiguousArray<Item>
   }
 
   static let blockLimit = 64
   /// The number of items by which a block's capacity grows.
-  private static let growth = 8
+  private static let growthStep = 8
 
   private(set) var count = 0
   private(set) var liveCount = 0
@@ -53,15 +53,15 @@ struct MemberOrder: Sendable {
 // MARK: Reading
 
 extension MemberOrder {
-  subscript(spot: Spot) -> Place { blocks[spot.block].places[spot.index] }
+  subscript(location: Location) -> Item { blocks[location.block].items[location.index] }
 
   /// Returns the location of `key`, if it is present.
   ///
   /// - Complexity: O(log(`count`)), like all lookups in this type.
-  func find(_ key: MemberKey) -> Spot? {
-    let spot = spot(atOrAbove: key)
-    guard spot.block < blocks.count, self[spot].key == key else { return nil }
-    return spot
+  func find(_ key: MemberKey) -> Location? {
+    let location = self.location(atOrAbove: key)
+    guard location.block < blocks.count, self[location].key == key else { return nil }
+    return location
   }
 
   /// Returns the number of members with a key below `key`.
@@ -69,27 +69,27 @@ extension MemberOrder {
 
   /// Returns the number of live members with a key below `key`.
   func liveRank(atOrAbove key: MemberKey) -> Int {
-    let spot = spot(atOrAbove: key)
-    guard spot.block < blocks.count else { return liveCount }
-    let before = blocks[spot.block].live & ((1 << UInt64(spot.index)) - 1)
-    return blocks[spot.block].liveRank + before.nonzeroBitCount
+    let location = self.location(atOrAbove: key)
+    guard location.block < blocks.count else { return liveCount }
+    let before = blocks[location.block].liveBits & ((1 << UInt64(location.index)) - 1)
+    return blocks[location.block].liveRank + before.nonzeroBitCount
   }
 
   /// The item at index `rank` in key order.
-  subscript(rank rank: Int) -> Place {
+  subscript(rank rank: Int) -> Item {
     precondition((0..<count).contains(rank), "rank \(rank) of \(count)")
     let block = lastBlock { $0.rank <= rank }
-    return blocks[block].places[rank - blocks[block].rank]
+    return blocks[block].items[rank - blocks[block].rank]
   }
 
   /// The item at index `rank` in key order, counting only live members.
-  subscript(liveRank rank: Int) -> Place {
+  subscript(liveRank rank: Int) -> Item {
     precondition((0..<liveCount).contains(rank), "live rank \(rank) of \(liveCount)")
     // If several blocks have the same live rank, only the last one can contain a live member.
     let block = lastBlock { $0.liveRank <= rank }
-    var live = blocks[block].live
+    var live = blocks[block].liveBits
     for _ in 0..<rank - blocks[block].liveRank { live &= live - 1 }
-    return blocks[block].places[live.trailingZeroBitCount]
+    return blocks[block].items[live.trailingZeroBitCount]
   }
 
   /// Returns the wrapping sum of the fingerprint contributions in a range of ranks.
@@ -98,7 +98,7 @@ extension MemberOrder {
   func sum(of ranks: Range<Int>, in store: MemberStore) -> UInt64 {
     var sum: UInt64 = 0
     forEachBlock(in: ranks) { block, part in
-      if part.count == block.places.count {
+      if part.count == block.items.count {
         sum &+= block.sum
       } else {
         sum &+= block.sum(of: part, in: store)
@@ -109,28 +109,31 @@ extension MemberOrder {
   }
 
   /// Calls `body` with the items in a range of ranks, in order, until it returns false.
-  func forEach(in ranks: Range<Int>, _ body: (Place) -> Bool) {
-    forEachBlock(in: ranks) { block, part in part.allSatisfy { body(block.places[$0]) } }
+  func forEach(in ranks: Range<Int>, _ body: (Item) -> Bool) {
+    forEachBlock(in: ranks) { block, part in part.allSatisfy { body(block.items[$0]) } }
   }
 
   private func forEachBlock(in ranks: Range<Int>, _ body: (Block, Range<Int>) -> Bool) {
     guard !ranks.isEmpty else { return }
-    var number = lastBlock { $0.rank <= ranks.lowerBound }
-    while number < blocks.count, blocks[number].rank < ranks.upperBound {
-      let start = blocks[number].rank
-      let part = (start..<start + blocks[number].places.count).clamped(to: ranks)
-      guard body(blocks[number], part.lowerBound - start..<part.upperBound - start) else { return }
-      number += 1
+    var blockIndex = lastBlock { $0.rank <= ranks.lowerBound }
+    while blockIndex < blocks.count, blocks[blockIndex].rank < ranks.upperBound {
+      let start = blocks[blockIndex].rank
+      let part = (start..<start + blocks[blockIndex].items.count).clamped(to: ranks)
+      guard body(blocks[blockIndex], part.lowerBound - start..<part.upperBound - start) else {
+        return
+      }
+      blockIndex += 1
     }
   }
 
   /// Returns the first location at or above `key`; its block is `blocks.count` if there is none.
-  private func spot(atOrAbove key: MemberKey) -> Spot {
-    guard let last = blocks.indices.last else { return Spot(block: 0, index: 0) }
-    let block = lastBlock { $0.lower <= key }
+  private func location(atOrAbove key: MemberKey) -> Location {
+    guard let last = blocks.indices.last else { return Location(block: 0, index: 0) }
+    let block = lastBlock { $0.firstKey <= key }
     let index = blocks[block].index(atOrAbove: key)
-    guard index == blocks[block].places.count else { return Spot(block: block, index: index) }
-    return block < last ? Spot(block: block + 1, index: 0) : Spot(block: blocks.count, index: 0)
+    guard index == blocks[block].items.count else { return Location(block: block, index: index) }
+    return block < last
+      ? Location(block: block + 1, index: 0) : Location(block: blocks.count, index: 0)
   }
 
   /// Returns the index of the last block that satisfies `isBefore`, or 0 if none does.
@@ -150,15 +153,15 @@ extension MemberOrder {
 
 extension MemberOrder.Block {
   fileprivate func sum(of indices: Range<Int>, in store: MemberStore) -> UInt64 {
-    indices.reduce(0) { $0 &+ store.contribution(places[$1].slot, key: places[$1].key) }
+    indices.reduce(0) { $0 &+ store.contribution(items[$1].slot, key: items[$1].key) }
   }
 
   fileprivate func index(atOrAbove key: MemberKey) -> Int {
     var lower = 0
-    var upper = places.count
+    var upper = items.count
     while lower < upper {
       let middle = (lower + upper) / 2
-      if places[middle].key < key { lower = middle + 1 } else { upper = middle }
+      if items[middle].key < key { lower = middle + 1 } else { upper = middle }
     }
     return lower
   }
@@ -169,15 +172,15 @@ extension MemberOrder.Block {
 extension MemberOrder {
   /// The state of an iteration in ascending key order; valid until a member is added or removed.
   struct Cursor {
-    fileprivate var spot: Spot
+    fileprivate var location: Location
     /// The number of members before the cursor.
     fileprivate(set) var rank: Int
   }
 
   func cursor(atOrAbove key: MemberKey) -> Cursor {
-    let spot = spot(atOrAbove: key)
-    let rank = spot.block < blocks.count ? blocks[spot.block].rank + spot.index : count
-    return Cursor(spot: spot, rank: rank)
+    let location = self.location(atOrAbove: key)
+    let rank = location.block < blocks.count ? blocks[location.block].rank + location.index : count
+    return Cursor(location: location, rank: rank)
   }
 
   /// Advances `cursor` past `key`.
@@ -185,17 +188,17 @@ extension MemberOrder {
   /// - Returns: The ranks of the lower keys that were skipped, and the slot of `key` if present.
   /// - Complexity: O(1) if no key is skipped.
   @inline(__always)
-  func move(_ cursor: inout Cursor, past key: MemberKey) -> (passed: Range<Int>, slot: Int?) {
+  func advance(_ cursor: inout Cursor, past key: MemberKey) -> (passed: Range<Int>, slot: Int?) {
     let start = cursor.rank
-    if start < count, self[cursor.spot].key < key { cursor = self.cursor(atOrAbove: key) }
-    let (spot, passed) = (cursor.spot, start..<cursor.rank)
-    guard cursor.rank < count, self[spot].key == key else { return (passed, nil) }
+    if start < count, self[cursor.location].key < key { cursor = self.cursor(atOrAbove: key) }
+    let (location, passed) = (cursor.location, start..<cursor.rank)
+    guard cursor.rank < count, self[location].key == key else { return (passed, nil) }
     cursor.rank += 1
-    cursor.spot.index += 1
-    if cursor.spot.index == blocks[spot.block].places.count {
-      cursor.spot = Spot(block: spot.block + 1, index: 0)
+    cursor.location.index += 1
+    if cursor.location.index == blocks[location.block].items.count {
+      cursor.location = Location(block: location.block + 1, index: 0)
     }
-    return (passed, self[spot].slot)
+    return (passed, self[location].slot)
   }
 }
 
@@ -205,101 +208,101 @@ extension MemberOrder {
   /// Inserts a key that is not present yet.
   ///
   /// - Complexity: O(blocks), like a removal.
-  mutating func insert(_ place: Place, isLive: Bool, in store: MemberStore) {
+  mutating func insert(_ item: Item, isLive: Bool, in store: MemberStore) {
     if blocks.isEmpty {
-      blocks.append(Block(lower: place.key, rank: 0, liveRank: 0, sum: 0, live: 0, places: []))
+      blocks.append(Block(firstKey: item.key, rank: 0, liveRank: 0, sum: 0, liveBits: 0, items: []))
     }
-    var number = lastBlock { $0.lower <= place.key }
-    if blocks[number].places.count == Self.blockLimit {
-      split(number, in: store)
-      if blocks[number + 1].lower <= place.key { number += 1 }
+    var blockIndex = lastBlock { $0.firstKey <= item.key }
+    if blocks[blockIndex].items.count == Self.blockLimit {
+      split(blockIndex, in: store)
+      if blocks[blockIndex + 1].firstKey <= item.key { blockIndex += 1 }
     }
-    let index = blocks[number].index(atOrAbove: place.key)
-    blocks[number].insert(place, at: index, isLive: isLive, growth: Self.growth)
-    blocks[number].sum &+= store.contribution(place.slot, key: place.key)
-    moveRanks(after: number, by: 1, live: isLive ? 1 : 0)
+    let index = blocks[blockIndex].index(atOrAbove: item.key)
+    blocks[blockIndex].insert(item, at: index, isLive: isLive, growth: Self.growthStep)
+    blocks[blockIndex].sum &+= store.contribution(item.slot, key: item.key)
+    shiftRanks(after: blockIndex, by: 1, live: isLive ? 1 : 0)
   }
 
-  mutating func remove(_ spot: Spot, contribution: UInt64) {
-    blocks[spot.block].sum &-= contribution
-    let isLive = blocks[spot.block].remove(at: spot.index)
-    moveRanks(after: spot.block, by: -1, live: isLive ? -1 : 0)
-    if blocks[spot.block].places.isEmpty { blocks.remove(at: spot.block) }
+  mutating func remove(_ location: Location, contribution: UInt64) {
+    blocks[location.block].sum &-= contribution
+    let isLive = blocks[location.block].remove(at: location.index)
+    shiftRanks(after: location.block, by: -1, live: isLive ? -1 : 0)
+    if blocks[location.block].items.isEmpty { blocks.remove(at: location.block) }
   }
 
   /// Updates a member's slot after its record has moved.
-  mutating func setSlot(_ spot: Spot, _ slot: Int) {
-    blocks[spot.block].places[spot.index] = Place(key: self[spot].key, slot: slot)
+  mutating func setSlot(_ location: Location, _ slot: Int) {
+    blocks[location.block].items[location.index] = Item(key: self[location].key, slot: slot)
   }
 
   /// Adds the change in a member's fingerprint contribution to its block's sum.
   mutating func add(_ difference: UInt64, toSumOf key: MemberKey) {
-    blocks[lastBlock { $0.lower <= key }].sum &+= difference
+    blocks[lastBlock { $0.firstKey <= key }].sum &+= difference
   }
 
-  mutating func setLive(_ spot: Spot, _ isLive: Bool) {
-    let bit: UInt64 = 1 << UInt64(spot.index)
-    guard (blocks[spot.block].live & bit != 0) != isLive else { return }
-    blocks[spot.block].live ^= bit
-    moveRanks(after: spot.block, by: 0, live: isLive ? 1 : -1)
+  mutating func setLive(_ location: Location, _ isLive: Bool) {
+    let bit: UInt64 = 1 << UInt64(location.index)
+    guard (blocks[location.block].liveBits & bit != 0) != isLive else { return }
+    blocks[location.block].liveBits ^= bit
+    shiftRanks(after: location.block, by: 0, live: isLive ? 1 : -1)
   }
 
-  private mutating func moveRanks(after number: Int, by difference: Int, live: Int) {
+  private mutating func shiftRanks(after blockIndex: Int, by difference: Int, live: Int) {
     count += difference
     liveCount += live
-    for later in number + 1..<max(blocks.count, number + 1) {
+    for later in blockIndex + 1..<max(blocks.count, blockIndex + 1) {
       blocks[later].rank += difference
       blocks[later].liveRank += live
     }
   }
 
   /// Moves the upper half of a block into a new block.
-  private mutating func split(_ number: Int, in store: MemberStore) {
+  private mutating func split(_ blockIndex: Int, in store: MemberStore) {
     let half = Self.blockLimit / 2
-    let upper = blocks[number].places[half...]
+    let upper = blocks[blockIndex].items[half...]
     var block = Block(
-      lower: upper[half].key,
-      rank: blocks[number].rank + half,
+      firstKey: upper[half].key,
+      rank: blocks[blockIndex].rank + half,
       liveRank: 0,
-      sum: blocks[number].sum(of: upper.indices, in: store),
-      live: blocks[number].live >> UInt64(half),
-      places: []
+      sum: blocks[blockIndex].sum(of: upper.indices, in: store),
+      liveBits: blocks[blockIndex].liveBits >> UInt64(half),
+      items: []
     )
-    block.places.reserveCapacity(half + Self.growth)
-    block.places.append(contentsOf: upper)
-    var lower: ContiguousArray<Place> = []
-    lower.reserveCapacity(half + Self.growth)
-    lower.append(contentsOf: blocks[number].places[..<half])
-    blocks[number].places = lower
-    blocks[number].sum &-= block.sum
-    blocks[number].live &= (1 << UInt64(half)) - 1
-    block.liveRank = blocks[number].liveRank + blocks[number].live.nonzeroBitCount
-    blocks.insert(block, at: number + 1)
+    block.items.reserveCapacity(half + Self.growthStep)
+    block.items.append(contentsOf: upper)
+    var lower: ContiguousArray<Item> = []
+    lower.reserveCapacity(half + Self.growthStep)
+    lower.append(contentsOf: blocks[blockIndex].items[..<half])
+    blocks[blockIndex].items = lower
+    blocks[blockIndex].sum &-= block.sum
+    blocks[blockIndex].liveBits &= (1 << UInt64(half)) - 1
+    block.liveRank = blocks[blockIndex].liveRank + blocks[blockIndex].liveBits.nonzeroBitCount
+    blocks.insert(block, at: blockIndex + 1)
   }
 }
 
 extension MemberOrder.Block {
   fileprivate mutating func insert(
-    _ place: MemberOrder.Place,
+    _ item: MemberOrder.Item,
     at index: Int,
     isLive: Bool,
     growth: Int
   ) {
-    if places.count == places.capacity { places.reserveCapacity(places.count + growth) }
-    places.insert(place, at: index)
-    let below = live & ((1 << UInt64(index)) - 1)
-    live = below | (live & ~below) << 1 | (isLive ? 1 << UInt64(index) : 0)
-    lower = places[0].key
+    if items.count == items.capacity { items.reserveCapacity(items.count + growth) }
+    items.insert(item, at: index)
+    let below = liveBits & ((1 << UInt64(index)) - 1)
+    liveBits = below | (liveBits & ~below) << 1 | (isLive ? 1 << UInt64(index) : 0)
+    firstKey = items[0].key
   }
 
   /// Removes an item and returns whether its member was live.
   fileprivate mutating func remove(at index: Int) -> Bool {
     let bit: UInt64 = 1 << UInt64(index)
-    let isLive = live & bit != 0
-    let below = live & (bit - 1)
-    live = below | (live & ~(bit | (bit - 1))) >> 1
-    places.remove(at: index)
-    if let first = places.first { lower = first.key }
+    let isLive = liveBits & bit != 0
+    let below = liveBits & (bit - 1)
+    liveBits = below | (liveBits & ~(bit | (bit - 1))) >> 1
+    items.remove(at: index)
+    if let first = items.first { firstKey = first.key }
     return isLive
   }
 }
@@ -311,24 +314,24 @@ extension MemberOrder {
     var liveRank = 0
     var last: MemberKey?
     for block in blocks {
-      try require(!block.places.isEmpty, "a block is empty")
-      try require(block.places.count <= Self.blockLimit, "a block of \(block.places.count)")
-      try require(block.lower == block.places[0].key, "a block begins elsewhere")
+      try require(!block.items.isEmpty, "a block is empty")
+      try require(block.items.count <= Self.blockLimit, "a block of \(block.items.count)")
+      try require(block.firstKey == block.items[0].key, "a block begins elsewhere")
       try require(block.rank == rank && block.liveRank == liveRank, "a block's rank is stale")
       try require(
-        block.sum == block.sum(of: block.places.indices, in: store),
+        block.sum == block.sum(of: block.items.indices, in: store),
         "a block's sum is stale"
       )
       try require(
-        block.live.leadingZeroBitCount >= UInt64.bitWidth - block.places.count,
+        block.liveBits.leadingZeroBitCount >= UInt64.bitWidth - block.items.count,
         "a member lives that is not there"
       )
-      for place in block.places {
-        try require(last.map { $0 < place.key } ?? true, "keys are not in order")
-        last = place.key
+      for item in block.items {
+        try require(last.map { $0 < item.key } ?? true, "keys are not in order")
+        last = item.key
       }
-      rank += block.places.count
-      liveRank += block.live.nonzeroBitCount
+      rank += block.items.count
+      liveRank += block.liveBits.nonzeroBitCount
     }
     try require(rank == count && liveRank == liveCount, "counts differ")
   }

@@ -9,16 +9,16 @@ package struct MemberRecord: Sendable {
   package let key: MemberKey
   package var state: VersionedState
   /// When the member was declared down or left; meaningless while it is alive.
-  package var verdictSince: PastInstant
+  package var departedAt: PastInstant
   /// When the last packet from the member arrived, on this node's clock; zero if none has.
   package var heardAt = Instant.zero
   /// The highest version of the member's state that any peer's digest has listed.
-  package var announced: Version = 0
+  package var announcedVersion: Version = 0
   /// The version of this node's state that the member last confirmed having.
-  package var confirmed: Version = 0
+  package var confirmedVersion: Version = 0
   package var endpoint: Endpoint
   /// Whether a `stateRefused` event has been emitted for this member.
-  package var hasToldRefusal = false
+  package var hasReportedRefusal = false
   package var status: MemberStatus
   /// How often the member came back up after it was considered down or left.
   package var flapCount: UInt16 = 0
@@ -31,18 +31,18 @@ package struct MemberRecord: Sendable {
     key: MemberKey? = nil,
     endpoint: Endpoint,
     status: MemberStatus,
-    verdictSince: PastInstant,
+    departedAt: PastInstant,
     state: VersionedState
   ) {
     self.id = id
     self.key = key ?? MemberKey(id)
     self.endpoint = endpoint
     self.status = status
-    self.verdictSince = verdictSince
+    self.departedAt = departedAt
     self.state = state
   }
 
-  package var isLive: Bool { status.verdict == .alive }
+  package var isLive: Bool { status.state == .alive }
 
   /// The member's contribution to the table's fingerprint, which doesn't depend on `departedAt`.
   package var contribution: UInt64 {
@@ -55,9 +55,10 @@ package struct MemberRecord: Sendable {
   }
 
   /// Whether the record contains only the member's identity and address.
-  var isBare: Bool {
+  var isPackable: Bool {
     status == MemberStatus() && state.progress == .none && state.horizon == 0 && heardAt == .zero
-      && announced == 0 && confirmed == 0 && !hasToldRefusal && flapCount == 0 && roundTrip == 0
+      && announcedVersion == 0 && confirmedVersion == 0 && !hasReportedRefusal && flapCount == 0
+      && roundTrip == 0
   }
 
   package var digestEntry: DigestEntry {
@@ -65,11 +66,11 @@ package struct MemberRecord: Sendable {
   }
 
   /// Returns the milliseconds since the member went down or left, or zero while it is alive.
-  package func verdictAge(now: Instant) -> UInt64 {
-    isLive ? 0 : now.since(verdictSince) / 1_000_000
+  package func departureAge(now: Instant) -> UInt64 {
+    isLive ? 0 : now.since(departedAt) / 1_000_000
   }
 
   package func claim(now: Instant) -> Section.Claim {
-    Section.Claim(status: status, age: verdictAge(now: now), endpoint: endpoint)
+    Section.Claim(status: status, age: departureAge(now: now), endpoint: endpoint)
   }
 }

@@ -1,7 +1,7 @@
 import GrapevineHashing
 
 /// Whether the cluster considers a member alive, down or left; in a merge, the later case wins.
-package enum Verdict: UInt8, Sendable, Comparable, CaseIterable {
+package enum MemberState: UInt8, Sendable, Comparable, CaseIterable {
   case alive = 0
   case down = 1
   case left = 2
@@ -9,7 +9,7 @@ package enum Verdict: UInt8, Sendable, Comparable, CaseIterable {
   /// The code reserved for eviction by an operator; no release sends or accepts it yet.
   package static let reservedForEvicted: UInt8 = 3
 
-  package static func < (first: Verdict, second: Verdict) -> Bool {
+  package static func < (first: MemberState, second: MemberState) -> Bool {
     first.rawValue < second.rawValue
   }
 }
@@ -26,11 +26,12 @@ package struct MemberStatus: Sendable, Hashable {
   package var incarnation: UInt64
   /// The observers that suspect this member: at most three, in ascending order, without duplicates.
   package private(set) var suspectedBy: [MemberKey]
-  package var verdict: Verdict
+  package var state: MemberState
 
-  package init(incarnation: UInt64 = 0, verdict: Verdict = .alive, suspectedBy: [MemberKey] = []) {
+  package init(incarnation: UInt64 = 0, state: MemberState = .alive, suspectedBy: [MemberKey] = [])
+  {
     self.incarnation = incarnation
-    self.verdict = verdict
+    self.state = state
     self.suspectedBy = []
     for observer in suspectedBy { suspect(by: observer) }
   }
@@ -49,13 +50,13 @@ package struct MemberStatus: Sendable, Hashable {
   @discardableResult
   package mutating func merge(_ other: MemberStatus) -> Bool {
     let isOlder = other.incarnation < incarnation
-    guard !isOlder || PlantedFault.acceptOlderIncarnation.isPlanted else { return false }
+    guard !isOlder || Mutation.acceptOlderIncarnation.isEnabled else { return false }
     let before = self
     if other.incarnation != incarnation {
       self = other
     } else {
-      verdict = max(verdict, other.verdict)
-      if PlantedFault.dropAccusers.isPlanted { suspectedBy = other.suspectedBy }
+      state = max(state, other.state)
+      if Mutation.dropSuspectingObservers.isEnabled { suspectedBy = other.suspectedBy }
       for observer in other.suspectedBy { suspect(by: observer) }
     }
     return self != before
@@ -63,7 +64,7 @@ package struct MemberStatus: Sendable, Hashable {
 
   /// The hash of this status, which goes into the member's fingerprint contribution.
   package var hash: UInt64 {
-    var hash = mix64(incarnation, UInt64(verdict.rawValue))
+    var hash = mix64(incarnation, UInt64(state.rawValue))
     for observer in suspectedBy { hash = mix64(hash, observer.rawValue) }
     return hash
   }

@@ -9,7 +9,7 @@ struct MemberStore: Sendable {
   let emptyState: VersionedState
 
   /// For each slot, the index of its record, or the bitwise complement of its offset in `packed`.
-  private var places: ContiguousArray<Int32> = []
+  private var locations: ContiguousArray<Int32> = []
   private var records: ContiguousArray<MemberRecord> = []
   /// The slot of each record.
   private var slots: ContiguousArray<UInt32> = []
@@ -20,27 +20,27 @@ struct MemberStore: Sendable {
 
   init(emptyState: VersionedState) { self.emptyState = emptyState }
 
-  var count: Int { places.count }
-  var packedCount: Int { places.count - records.count }
+  var count: Int { locations.count }
+  var packedCount: Int { locations.count - records.count }
 }
 
 // MARK: Reading
 
 extension MemberStore {
   subscript(slot: Int) -> MemberRecord {
-    let place = Int(places[slot])
-    return place >= 0 ? records[place] : unpacked(slot)
+    let location = Int(locations[slot])
+    return location >= 0 ? records[location] : unpacked(slot)
   }
 
   /// Reads one field of a record; returns `otherwise` if the member is packed.
   @inline(__always)
-  func read<Part>(
+  func read<Field>(
     _ slot: Int,
-    otherwise: @autoclosure () -> Part,
-    _ part: (borrowing MemberRecord) -> Part
-  ) -> Part {
-    let place = Int(places[slot])
-    return place >= 0 ? part(records[place]) : otherwise()
+    otherwise: @autoclosure () -> Field,
+    _ field: (borrowing MemberRecord) -> Field
+  ) -> Field {
+    let location = Int(locations[slot])
+    return location >= 0 ? field(records[location]) : otherwise()
   }
 
   @inline(__always)
@@ -62,8 +62,8 @@ extension MemberStore {
 
   @inline(__always)
   func contribution(_ slot: Int, key: MemberKey) -> UInt64 {
-    let place = Int(places[slot])
-    guard place < 0 else { return contributions[place] }
+    let location = Int(locations[slot])
+    guard location < 0 else { return contributions[location] }
     return MemberRecord.contribution(of: key, .none, statusHash: packedStatusHash)
   }
 
@@ -83,11 +83,11 @@ extension MemberStore {
 
   /// See ``MemberTable/writeIfPacked(_:key:to:)``.
   func writeIfPacked(_ slot: Int, key: MemberKey, to bytes: inout [UInt8]) -> Bool {
-    if places[slot] < 0 { packed.write(at: offset(slot), key: key, to: &bytes) }
-    return places[slot] < 0
+    if locations[slot] < 0 { packed.write(at: offset(slot), key: key, to: &bytes) }
+    return locations[slot] < 0
   }
 
-  private func offset(_ slot: Int) -> Int { Int(~places[slot]) }
+  private func offset(_ slot: Int) -> Int { Int(~locations[slot]) }
 
   @inline(never)
   private func unpacked(_ slot: Int) -> MemberRecord {
@@ -95,7 +95,7 @@ extension MemberStore {
       id: packed.id(at: offset(slot)),
       endpoint: packed.endpoint(at: offset(slot)),
       status: MemberStatus(),
-      verdictSince: PastInstant(.zero),
+      departedAt: PastInstant(.zero),
       state: emptyState
     )
   }
@@ -106,23 +106,23 @@ extension MemberStore {
 extension MemberStore {
   /// Adds a member in the next slot; the first member, usually this node, is never packed.
   mutating func append(_ record: MemberRecord) {
-    places.makeRoom()
-    if count > 0, record.isBare, let offset = packed.append(record.id, record.endpoint) {
-      places.append(~offset)
+    locations.growIfFull()
+    if count > 0, record.isPackable, let offset = packed.append(record.id, record.endpoint) {
+      locations.append(~offset)
     } else {
-      places.append(keep(record, in: count))
+      locations.append(appendRecord(record, in: count))
     }
   }
 
   /// Removes a member and moves the last member into its slot.
   mutating func remove(_ slot: Int) {
     let index = recordIndex(slot)
-    places[Int(slots[slots.count - 1])] = Int32(index)
-    records.replaceByLast(index)
-    slots.replaceByLast(index)
-    contributions.replaceByLast(index)
-    places.replaceByLast(slot)
-    if slot < count, places[slot] >= 0 { slots[Int(places[slot])] = UInt32(slot) }
+    locations[Int(slots[slots.count - 1])] = Int32(index)
+    records.swapRemove(at: index)
+    slots.swapRemove(at: index)
+    contributions.swapRemove(at: index)
+    locations.swapRemove(at: slot)
+    if slot < count, locations[slot] >= 0 { slots[Int(locations[slot])] = UInt32(slot) }
   }
 
   /// Changes a record in place.
@@ -136,7 +136,7 @@ extension MemberStore {
 
   /// Updates fields that aren't replicated, without recomputing the record's contribution.
   @inline(__always)
-  mutating func note(_ slot: Int, _ body: (inout MemberRecord) -> Void) {
+  mutating func updateUnreplicated(_ slot: Int, _ body: (inout MemberRecord) -> Void) {
     let index = recordIndex(slot)
     body(&records[index])
   }
@@ -144,28 +144,28 @@ extension MemberStore {
   /// Returns the index of a member's full record, unpacking the member first if necessary.
   @inline(__always)
   private mutating func recordIndex(_ slot: Int) -> Int {
-    if places[slot] < 0 { unpack(slot) }
-    return Int(places[slot])
+    if locations[slot] < 0 { unpack(slot) }
+    return Int(locations[slot])
   }
 
   @inline(never)
   private mutating func unpack(_ slot: Int) {
     let record = unpacked(slot)
     packed.release(at: offset(slot))
-    places[slot] = keep(record, in: slot)
+    locations[slot] = appendRecord(record, in: slot)
     // Compacting visits every slot, so wait until it frees a few bytes per slot.
     guard packed.releasedSize > max(packed.size / 2, 2 * count) else { return }
-    var rest = PackedMembers()
-    for slot in places.indices where places[slot] < 0 {
-      places[slot] = ~rest.append(at: offset(slot), of: packed)
+    var compacted = PackedMembers()
+    for slot in locations.indices where locations[slot] < 0 {
+      locations[slot] = ~compacted.append(at: offset(slot), of: packed)
     }
-    packed = rest
+    packed = compacted
   }
 
-  private mutating func keep(_ record: MemberRecord, in slot: Int) -> Int32 {
-    records.makeRoom()
-    slots.makeRoom()
-    contributions.makeRoom()
+  private mutating func appendRecord(_ record: MemberRecord, in slot: Int) -> Int32 {
+    records.growIfFull()
+    slots.growIfFull()
+    contributions.growIfFull()
     records.append(record)
     slots.append(UInt32(slot))
     contributions.append(record.contribution)
@@ -177,9 +177,9 @@ extension MemberStore: SelfVerifying {
   /// Throws if slots, records and packed bytes are inconsistent.
   func verifyInvariants() throws(BrokenInvariant) {
     for (index, slot) in slots.enumerated() {
-      try require(places[Int(slot)] == index, "a record lies in another slot")
+      try require(locations[Int(slot)] == index, "a record lies in another slot")
     }
-    let sizes = places.filter { $0 < 0 }.map { packed.size(at: Int(~$0)) }
+    let sizes = locations.filter { $0 < 0 }.map { packed.size(at: Int(~$0)) }
     try require(sizes.count == packedCount, "a record has two slots")
     try require(sizes.reduce(packed.releasedSize, +) == packed.size, "packed bytes are lost")
   }
@@ -187,11 +187,11 @@ extension MemberStore: SelfVerifying {
 
 extension ContiguousArray {
   /// Grows a full array by an eighth, because doubling wastes too much memory in large clusters.
-  fileprivate mutating func makeRoom() {
+  fileprivate mutating func growIfFull() {
     if count == capacity { reserveCapacity(count + count / 8 + 4) }
   }
 
-  fileprivate mutating func replaceByLast(_ index: Int) {
+  fileprivate mutating func swapRemove(at index: Int) {
     let last = removeLast()
     if index < count { self[index] = last }
   }

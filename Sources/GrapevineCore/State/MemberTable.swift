@@ -10,10 +10,10 @@ package struct MemberTable: Sendable {
   /// The memory that all members' states use, in bytes.
   package private(set) var footprint = 0
   /// A counter that increases whenever a member is added, removed or changes address or liveness.
-  package private(set) var addressChanges: UInt64 = 0
+  package private(set) var membershipChanges: UInt64 = 0
 
   /// Whether reaching `memberLimit` has been reported since a member last expired.
-  var hasToldLimit = false
+  var hasReportedLimit = false
 
   private var store: MemberStore
   private(set) var order = MemberOrder()
@@ -53,7 +53,7 @@ extension MemberTable {
   package func endpoint(inSlot slot: Int) -> Endpoint { store.endpoint(slot) }
   package func isLive(_ slot: Int) -> Bool { store.read(slot, otherwise: true) { $0.isLive } }
   package func isLive(_ key: MemberKey) -> Bool { slot(of: key).map { isLive($0) } ?? false }
-  package func isDown(_ slot: Int) -> Bool { status(slot).verdict == .down }
+  package func isDown(_ slot: Int) -> Bool { status(slot).state == .down }
   /// Returns whether an observer suspects the member, and the member has not refuted the suspicion.
   package func isSuspected(_ slot: Int) -> Bool {
     store.read(slot, otherwise: false) { !$0.status.suspectedBy.isEmpty }
@@ -159,8 +159,8 @@ extension MemberTable {
   package var departed: [Int] { lists.departed.compactMap(slot(of:)) }
 
   /// Returns the slots of up to 32 live members that sent a packet since `time`, the latest last.
-  package func lastHeard(since time: Instant) -> [Int] {
-    lists.heard.compactMap(slot(of:)).filter { isLive($0) && heardAt($0) >= time }
+  package func recentlyHeard(since time: Instant) -> [Int] {
+    lists.recentlyHeard.compactMap(slot(of:)).filter { isLive($0) && heardAt($0) >= time }
   }
 
   /// Returns the number of live members at an address, or nil if the address isn't watched.
@@ -172,7 +172,9 @@ extension MemberTable {
   package mutating func watch(_ endpoints: [Endpoint]) {
     guard endpoints.contains(where: { liveCount(at: $0) == nil }) else { return }
     lists.watch(endpoints)
-    for slot in 0..<count where isLive(slot) { lists.count(1, at: store.endpoint(slot)) }
+    for slot in 0..<count where isLive(slot) {
+      lists.adjustLiveCount(by: 1, at: store.endpoint(slot))
+    }
   }
 }
 
@@ -184,28 +186,28 @@ extension MemberTable {
     assert(order.find(record.key) == nil, "\(record.id) is known")
     assert(key(named: record.id.name) == nil, "the name of \(record.id) is known")
     store.append(record)
-    order.insert(MemberOrder.Place(key: record.key, slot: count), isLive: record.isLive, in: store)
+    order.insert(MemberOrder.Item(key: record.key, slot: count), isLive: record.isLive, in: store)
     names.append(in: store)
     lists.insert(record.key, at: record.endpoint, isLive: record.isLive)
     fingerprint &+= store.contribution(count - 1, key: record.key)
     footprint += record.state.footprint
-    addressChanges += 1
+    membershipChanges += 1
   }
 
   /// Removes a member and moves the last member into its slot.
   package mutating func remove(_ key: MemberKey) -> MemberRecord? {
-    guard let spot = order.find(key) else { return nil }
-    let slot = order[spot].slot
+    guard let location = order.find(key) else { return nil }
+    let slot = order[location].slot
     let record = store[slot]
     names.remove(slot, in: store)
-    order.remove(spot, contribution: record.contribution)
+    order.remove(location, contribution: record.contribution)
     lists.remove(key, at: record.endpoint, isLive: record.isLive)
-    lists.forgetHeard(key)
+    lists.removeHeard(key)
     store.remove(slot)
     if slot < count, let moved = order.find(store.key(slot)) { order.setSlot(moved, slot) }
     fingerprint &-= record.contribution
     footprint -= record.state.footprint
-    addressChanges += 1
+    membershipChanges += 1
     return record
   }
 
@@ -217,15 +219,15 @@ extension MemberTable {
     let key = store.key(slot)
     let before = store.contribution(slot, key: key)
     let result = store.update(slot) { record in
-      let (endpoint, verdict) = (record.endpoint, record.status.verdict)
+      let (endpoint, oldState) = (record.endpoint, record.status.state)
       footprint -= record.state.footprint
       let result = body(&record)
       footprint += record.state.footprint
-      guard record.status.verdict != verdict || record.endpoint != endpoint else { return result }
-      addressChanges += 1
-      lists.remove(key, at: endpoint, isLive: verdict == .alive)
+      guard record.status.state != oldState || record.endpoint != endpoint else { return result }
+      membershipChanges += 1
+      lists.remove(key, at: endpoint, isLive: oldState == .alive)
       lists.insert(key, at: record.endpoint, isLive: record.isLive)
-      if let spot = order.find(key) { order.setLive(spot, record.isLive) }
+      if let location = order.find(key) { order.setLive(location, record.isLive) }
       return result
     }
     let difference = store.contribution(slot, key: key) &- before
@@ -235,32 +237,34 @@ extension MemberTable {
   }
 
   /// Records that a packet from the member arrived.
-  package mutating func noteHeard(_ slot: Int, at time: Instant) {
-    store.note(slot) {
+  package mutating func recordHeard(_ slot: Int, at time: Instant) {
+    store.updateUnreplicated(slot) {
       $0.heardAt = time
-      lists.noteHeard($0.key)
+      lists.recordHeard($0.key)
     }
   }
 
   /// Records the version of a member's state that a peer's digest lists.
-  package mutating func noteAnnounced(_ slot: Int, _ version: Version) {
-    if version > 0 { store.note(slot) { $0.announced = max($0.announced, version) } }
+  package mutating func recordAnnouncedVersion(_ slot: Int, _ version: Version) {
+    if version > 0 {
+      store.updateUnreplicated(slot) { $0.announcedVersion = max($0.announcedVersion, version) }
+    }
   }
 
   /// Records which version of this node's state the member has.
-  package mutating func noteConfirmed(_ slot: Int, _ version: Version) {
-    store.note(slot) { $0.confirmed = version }
+  package mutating func recordConfirmedVersion(_ slot: Int, _ version: Version) {
+    store.updateUnreplicated(slot) { $0.confirmedVersion = version }
   }
 
   /// Records the round-trip time of a ping to the member.
-  package mutating func noteRoundTrip(_ slot: Int, nanoseconds: UInt64) {
-    store.note(slot) { $0.roundTrip = UInt32(clamping: max(1, nanoseconds / 1_000)) }
+  package mutating func recordRoundTrip(_ slot: Int, nanoseconds: UInt64) {
+    store.updateUnreplicated(slot) { $0.roundTrip = UInt32(clamping: max(1, nanoseconds / 1_000)) }
   }
 
   /// Moves every `heardAt` forward, so that a pause of this process doesn't count as silence.
-  package mutating func shiftHeard(by nanoseconds: UInt64) {
+  package mutating func shiftHeardTimes(by nanoseconds: UInt64) {
     for slot in 0..<count where heardAt(slot) > .zero {
-      store.note(slot) { $0.heardAt = $0.heardAt.advanced(by: nanoseconds) }
+      store.updateUnreplicated(slot) { $0.heardAt = $0.heardAt.advanced(by: nanoseconds) }
     }
   }
 }
@@ -288,7 +292,7 @@ extension MemberTable: SelfVerifying {
       recount.insert(record.key, at: record.endpoint, isLive: record.isLive)
       try record.state.verifyInvariants()
     }
-    try require(recount.agrees(with: lists), "a list of members is stale")
+    try require(recount.matches(lists), "a list of members is stale")
     try require(
       fingerprint(of: 0..<count) == fingerprint && bytes == footprint
         && count - lists.departed.count == liveCount,

@@ -8,19 +8,19 @@ package struct MemberTombstones: Sendable {
     package var key: MemberKey
     package var status: MemberStatus
     package var endpoint: Endpoint
-    package var verdictSince: PastInstant
-    package var since: Instant
+    package var departedAt: PastInstant
+    package var createdAt: Instant
     /// Whether a later instance replaced the member, so that no incarnation of it can rejoin.
     package var isReplaced: Bool
     /// When the tombstone was last sent to a peer.
-    package var toldAt: Instant?
+    package var lastSentAt: Instant?
     /// When to contact the member's address next, in case the member is still running.
-    package var contactAt: Instant
+    package var nextContactAt: Instant
     /// The current back-off between contact attempts, in nanoseconds.
-    package var contactPause: UInt64
+    package var contactBackoff: UInt64
 
     /// Returns the milliseconds since the member went down or left.
-    package func verdictAge(now: Instant) -> UInt64 { now.since(verdictSince) / 1_000_000 }
+    package func departureAge(now: Instant) -> UInt64 { now.since(departedAt) / 1_000_000 }
   }
 
   private let limit: Int
@@ -44,41 +44,45 @@ package struct MemberTombstones: Sendable {
     var status = record.status
     // A later instance proves that this one has ended, even if some nodes still list it as alive.
     if isReplaced {
-      status.merge(MemberStatus(incarnation: status.incarnation, verdict: .down))
+      status.merge(MemberStatus(incarnation: status.incarnation, state: .down))
     }
     tombstones[record.key] = Tombstone(
       id: record.id,
       key: record.key,
       status: status,
       endpoint: record.endpoint,
-      verdictSince: record.isLive ? PastInstant(now) : record.verdictSince,
-      since: now,
+      departedAt: record.isLive ? PastInstant(now) : record.departedAt,
+      createdAt: now,
       isReplaced: isReplaced,
-      contactAt: now.advanced(by: Self.firstContactPause),
-      contactPause: Self.firstContactPause
+      nextContactAt: now.advanced(by: Self.initialContactBackoff),
+      contactBackoff: Self.initialContactBackoff
     )
     order.append((record.key, now))
     expire(now: now)
-    if order.count > 2 * limit + 16 { order.removeAll { tombstones[$0.key]?.since != $0.since } }
+    if order.count > 2 * limit + 16 {
+      order.removeAll { tombstones[$0.key]?.createdAt != $0.since }
+    }
   }
 
   /// Returns whether a tombstone may be sent now, and if so records the send.
   ///
   /// Each tombstone is sent at most once per second.
-  package mutating func mayTell(_ key: MemberKey, now: Instant) -> Bool {
+  package mutating func allowSend(_ key: MemberKey, now: Instant) -> Bool {
     guard let tombstone = tombstones[key] else { return false }
-    if let toldAt = tombstone.toldAt, now.since(toldAt) < Self.tellingPause { return false }
-    tombstones[key]?.toldAt = now
+    if let lastSentAt = tombstone.lastSentAt, now.since(lastSentAt) < Self.sendInterval {
+      return false
+    }
+    tombstones[key]?.lastSentAt = now
     return true
   }
 
-  package static let tellingPause: UInt64 = 1_000_000_000
+  package static let sendInterval: UInt64 = 1_000_000_000
 
   /// Appends a section with the status from a member's tombstone.
   package func write(_ key: MemberKey, to bytes: inout [UInt8], now: Instant) {
     guard let tombstone = tombstones[key] else { return }
     let head = Section.begin(key, in: &bytes)
-    let age = tombstone.verdictAge(now: now)
+    let age = tombstone.departureAge(now: now)
     Section.write(
       Section.Claim(status: tombstone.status, age: age, endpoint: tombstone.endpoint),
       to: &bytes
@@ -93,19 +97,20 @@ package struct MemberTombstones: Sendable {
   /// - Complexity: O(tombstones).
   package mutating func nextContact(now: Instant, random: inout Xoshiro256) -> Endpoint? {
     for (key, since) in order {
-      guard let tombstone = tombstones[key], tombstone.since == since, tombstone.contactAt <= now,
-        !tombstone.isReplaced, tombstone.status.verdict == .down
+      guard let tombstone = tombstones[key], tombstone.createdAt == since,
+        tombstone.nextContactAt <= now,
+        !tombstone.isReplaced, tombstone.status.state == .down
       else { continue }
-      let pause = min(tombstone.contactPause * 2, Self.contactPauseLimit)
-      tombstones[key]?.contactPause = pause
-      tombstones[key]?.contactAt = now.advanced(by: random.number(in: (pause / 2)...pause))
+      let backoff = min(tombstone.contactBackoff * 2, Self.contactBackoffLimit)
+      tombstones[key]?.contactBackoff = backoff
+      tombstones[key]?.nextContactAt = now.advanced(by: random.number(in: (backoff / 2)...backoff))
       return tombstone.endpoint
     }
     return nil
   }
 
-  package static let firstContactPause: UInt64 = 15_000_000_000
-  package static let contactPauseLimit: UInt64 = 86_400_000_000_000
+  package static let initialContactBackoff: UInt64 = 15_000_000_000
+  package static let contactBackoffLimit: UInt64 = 86_400_000_000_000
 
   package mutating func remove(_ key: MemberKey) {
     if !tombstones.isEmpty { tombstones[key] = nil }
@@ -113,14 +118,14 @@ package struct MemberTombstones: Sendable {
 
   /// Removes the tombstones that have reached their lifetime, and the oldest ones beyond the limit.
   package mutating func expire(now: Instant) {
-    var passed = 0
+    var removedCount = 0
     for (key, since) in order {
-      if tombstones[key]?.since == since {
+      if tombstones[key]?.createdAt == since {
         guard tombstones.count > limit || now.since(since) >= lifetime else { break }
         tombstones[key] = nil
       }
-      passed += 1
+      removedCount += 1
     }
-    order.removeFirst(passed)
+    order.removeFirst(removedCount)
   }
 }

@@ -13,7 +13,7 @@ struct NameTable: Sendable {
   private var cells: ContiguousArray<UInt32> = []
   private(set) var count = 0
 
-  private static let sizeMinimum = 8
+  private static let minimumSize = 8
 
   init(hash: SipHash) {
     secret = hash
@@ -38,10 +38,10 @@ extension NameTable {
   /// Indexes the name of the member in the next slot; the name must not be in the table yet.
   mutating func append(in store: MemberStore) {
     if (count + 1) * 4 > cells.count * 3 {
-      cells = ContiguousArray(repeating: 0, count: max(Self.sizeMinimum, 2 * cells.count))
-      for slot in 0..<count { place(slot, in: store) }
+      cells = ContiguousArray(repeating: 0, count: max(Self.minimumSize, 2 * cells.count))
+      for slot in 0..<count { insert(slot, in: store) }
     }
-    place(count, in: store)
+    insert(count, in: store)
     count += 1
   }
 
@@ -75,16 +75,16 @@ extension NameTable {
     UInt32(truncatingIfNeeded: store.nameHash(slot, by: secret))
   }
 
-  private func cell(of wanted: Int, in store: MemberStore) -> Int {
-    var index = Int(hash(wanted, in: store) & mask)
-    while slot(at: index) != wanted {
-      precondition(cells[index] != 0, "the name in slot \(wanted) is not known")
+  private func cell(of target: Int, in store: MemberStore) -> Int {
+    var index = Int(hash(target, in: store) & mask)
+    while slot(at: index) != target {
+      precondition(cells[index] != 0, "the name in slot \(target) is not known")
       index = next(index)
     }
     return index
   }
 
-  private mutating func place(_ slot: Int, in store: MemberStore) {
+  private mutating func insert(_ slot: Int, in store: MemberStore) {
     let hash = hash(slot, in: store)
     var index = Int(hash & mask)
     while cells[index] != 0 { index = next(index) }

@@ -49,7 +49,7 @@ extension PackedMembers {
   func write(at offset: Int, key: MemberKey, to output: inout [UInt8]) {
     let endpoint = endpointRange(at: offset)
     let identity = bytes[offset..<endpoint.lowerBound]
-    Section.writeNewcomer(key, identity: identity, endpoint: bytes[endpoint], to: &output)
+    Section.writeNewMember(key, identity: identity, endpoint: bytes[endpoint], to: &output)
   }
 
   private func nameRange(at offset: Int) -> Range<Int> {
@@ -73,7 +73,7 @@ extension PackedMembers {
     guard let offset = Int32(exactly: size), let length = UInt8(exactly: name.count),
       endpoint.scope == 0
     else { return nil }
-    makeRoom(for: name.count + Self.overhead)
+    ensureCapacity(for: name.count + Self.overhead)
     bytes.append(addingCapacity: 1 + name.count) { output in
       output.append(length)
       for index in name.indices { output.append(name[index]) }
@@ -86,14 +86,14 @@ extension PackedMembers {
   /// Copies a member from `other` and returns its new offset.
   mutating func append(at offset: Int, of other: PackedMembers) -> Int32 {
     let member = other.bytes[offset..<offset + other.size(at: offset)]
-    makeRoom(for: member.count)
+    ensureCapacity(for: member.count)
     bytes += member
     return Int32(size - member.count)
   }
 
   mutating func release(at offset: Int) { releasedSize += size(at: offset) }
 
-  private mutating func makeRoom(for count: Int) {
+  private mutating func ensureCapacity(for count: Int) {
     if size + count > bytes.capacity { bytes.reserveCapacity(size + size / 8 + 4 * count) }
   }
 }

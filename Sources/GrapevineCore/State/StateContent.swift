@@ -32,35 +32,35 @@ extension StateContent {
   ///
   /// - Complexity: O(log(entries)), plus the entries skipped. If ``adopt(compacted:)`` follows each
   ///   call, an entry is visited only twice.
-  var middleTombstone: Version? {
-    var rest = (tombstoneCount + 1) / 2
-    guard rest > 0 else { return nil }
-    var place = log.first(after: tombstoneFloor)
-    while let here = place {
-      if log.isDeleted(here) { rest -= 1 }
-      if rest == 0 { return log[here].version }
-      place = log.next(after: here)
+  var medianTombstone: Version? {
+    var remaining = (tombstoneCount + 1) / 2
+    guard remaining > 0 else { return nil }
+    var position = log.first(after: tombstoneFloor)
+    while let current = position {
+      if log.isDeleted(current) { remaining -= 1 }
+      if remaining == 0 { return log[current].version }
+      position = log.next(after: current)
     }
     return nil
   }
 
   mutating func put(_ entry: StoredEntry) {
-    index(log.append(entry), entry.header, entry.bytes.span)
-    rewriteIfWasteful()
+    addToIndex(log.append(entry), entry.header, entry.bytes.span)
+    rewriteIfNeeded()
   }
 
   /// Stores the entry that `header` locates in `bytes`.
   mutating func put(_ header: EntryHeader, _ bytes: Span<UInt8>) {
-    index(log.append(header, bytes), header, bytes)
-    rewriteIfWasteful()
+    addToIndex(log.append(header, bytes), header, bytes)
+    rewriteIfNeeded()
   }
 
   /// Removes a key and returns its entry.
   mutating func remove(_ key: Span<UInt8>, _ range: Range<Int>) -> StoredEntry? {
-    guard let place = table.remove(key, range, in: log) else { return nil }
-    let removed = log[place]
-    vacate(place)
-    rewriteIfWasteful()
+    guard let position = table.remove(key, range, in: log) else { return nil }
+    let removed = log[position]
+    vacate(position)
+    rewriteIfNeeded()
     return removed
   }
 
@@ -71,59 +71,59 @@ extension StateContent {
   mutating func adopt(compacted bound: Version) {
     compacted = bound
     guard tombstoneCount > 0, bound > tombstoneFloor else { return }
-    var place = log.first(after: tombstoneFloor)
+    var position = log.first(after: tombstoneFloor)
     tombstoneFloor = bound
-    while let here = place {
-      place = log.next(after: here)
-      guard log.isDeleted(here) else { continue }
-      let entry = log[here]
+    while let current = position {
+      position = log.next(after: current)
+      guard log.isDeleted(current) else { continue }
+      let entry = log[current]
       guard entry.version <= bound else {
         tombstoneFloor = entry.version - 1
         break
       }
       _ = table.remove(entry.bytes.span, entry.header.key, in: log)
-      vacate(here)
+      vacate(current)
     }
-    rewriteIfWasteful()
+    rewriteIfNeeded()
   }
 
   /// Keeps only the entries that satisfy `isKept`, then appends `added`, whose versions are higher.
   mutating func replace(keeping isKept: (StoredEntry) -> Bool, adding added: EntryLog) {
-    var place = log.first()
-    while let here = place {
-      place = log.next(after: here)
-      if !isKept(log[here]) { log.vacate(here) }
+    var position = log.first()
+    while let current = position {
+      position = log.next(after: current)
+      if !isKept(log[current]) { log.vacate(current) }
     }
     log.append(contentsOf: added)
     table.removeAll(reserving: log.entryCount)
     tombstoneCount = 0
     tombstoneFloor = 0
-    place = log.first()
-    while let here = place {
-      let entry = log[here]
-      index(here, entry.header, entry.bytes.span)
-      place = log.next(after: here)
+    position = log.first()
+    while let current = position {
+      let entry = log[current]
+      addToIndex(current, entry.header, entry.bytes.span)
+      position = log.next(after: current)
     }
-    rewriteIfWasteful()
+    rewriteIfNeeded()
   }
 
   /// Maps a new entry's key to `position`, and removes the key's previous entry.
-  private mutating func index(
-    _ place: EntryLog.Place,
+  private mutating func addToIndex(
+    _ position: EntryLog.Position,
     _ header: EntryHeader,
     _ bytes: Span<UInt8>
   ) {
     if header.isDeleted { tombstoneCount += 1 }
-    if let earlier = table.replace(bytes, header.key, place, in: log) { vacate(earlier) }
+    if let previous = table.replace(bytes, header.key, position, in: log) { vacate(previous) }
   }
 
-  private mutating func vacate(_ place: EntryLog.Place) {
-    if log.isDeleted(place) { tombstoneCount -= 1 }
-    log.vacate(place)
+  private mutating func vacate(_ position: EntryLog.Position) {
+    if log.isDeleted(position) { tombstoneCount -= 1 }
+    log.vacate(position)
   }
 
-  private mutating func rewriteIfWasteful() {
-    guard log.isWasteful || table.isSparse(for: log.entryCount) else { return }
+  private mutating func rewriteIfNeeded() {
+    guard log.needsRewrite || table.isSparse(for: log.entryCount) else { return }
     log.rewrite()
     table.rebuild(for: log)
   }
@@ -135,9 +135,9 @@ extension StateContent: SelfVerifying {
     try log.verifyInvariants()
     var tombstones = 0
     var broken: String?
-    log.forEachPlace { here in
-      let entry = log[here]
-      if table.find(entry.bytes.span, entry.header.key, in: log) != here {
+    log.forEachPosition { current in
+      let entry = log[current]
+      if table.find(entry.bytes.span, entry.header.key, in: log) != current {
         broken = "key \(entry.key) is not found in its place"
       }
       if entry.isDeleted, entry.version <= compacted {

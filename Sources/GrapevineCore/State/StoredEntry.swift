@@ -48,7 +48,7 @@ package struct StoredEntry: Sendable {
   }
 
   /// Returns whether both entries have the same value and the same deletion flag.
-  func hasValue(of other: StoredEntry) -> Bool {
+  func hasSameValue(as other: StoredEntry) -> Bool {
     isDeleted == other.isDeleted && bytes[header.value] == other.bytes[other.header.value]
   }
 }

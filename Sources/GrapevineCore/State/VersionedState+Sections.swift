@@ -14,7 +14,7 @@ package struct ChangeLog: Sendable {
   package var isLeaving = false
   /// Whether the member changed another reserved key, such as its shard weight or a lock ring
   /// entry.
-  package var hasOtherRole = false
+  package var hasRoleChanged = false
   /// The lock rings in which the member has a new announcement.
   var rings: [LockScope] = []
 
@@ -22,9 +22,9 @@ package struct ChangeLog: Sendable {
     self.isRecording = isRecording
   }
 
-  package mutating func noteSet(_ entry: StoredEntry) {
+  package mutating func recordSet(_ entry: StoredEntry) {
     guard !entry.isReserved else {
-      if entry.key == ReservedKeys.leaving { isLeaving = true } else { hasOtherRole = true }
+      if entry.key == ReservedKeys.leaving { isLeaving = true } else { hasRoleChanged = true }
       if let ring = LockScope(key: entry.key) { rings.append(ring) }
       return
     }
@@ -32,10 +32,10 @@ package struct ChangeLog: Sendable {
     changes.append(.set(entry.entry))
   }
 
-  package mutating func noteDeleted(_ entry: StoredEntry?, at version: Version) {
+  package mutating func recordDeleted(_ entry: StoredEntry?, at version: Version) {
     guard isRecording, let entry, !entry.isDeleted else { return }
     guard !entry.isReserved else {
-      hasOtherRole = true
+      hasRoleChanged = true
       return
     }
     changes.append(.deleted(key: entry.key, version: version))
@@ -68,7 +68,7 @@ extension VersionedState {
     limits: EntryLimits,
     log: inout ChangeLog
   ) -> Acceptance {
-    let acceptance = Acceptance.plain(
+    let acceptance = Acceptance.incremental(
       base: section.base,
       compacted: section.compacted,
       own: progress
@@ -76,8 +76,8 @@ extension VersionedState {
     guard acceptance == .accepted else { return acceptance }
     if version == 0 { begin(compacted: section.compacted) }
     if version >= section.compacted { adopt(compacted: section.compacted) }
-    let earlier = version
-    defer { if version > earlier { see(horizon: section.horizon) } }
+    let oldVersion = version
+    defer { if version > oldVersion { recordHorizon(section.horizon) } }
     var reader = WireReader(section.entries)
     var last = section.base
     while !reader.isAtEnd {
@@ -90,7 +90,7 @@ extension VersionedState {
       log.appliedCount += 1
       apply(header, bytes, &log)
     }
-    if section.isComplete { move(to: section.end) }
+    if section.isComplete { advance(to: section.end) }
     return .accepted
   }
 
@@ -99,17 +99,17 @@ extension VersionedState {
     _ bytes: Span<UInt8>,
     _ log: inout ChangeLog
   ) {
-    if header.isDeleted, PlantedFault.keepDeletedKey.isPlanted { return move(to: header.version) }
+    if header.isDeleted, Mutation.keepDeletedKey.isEnabled { return advance(to: header.version) }
     if header.isDeleted, header.version <= compacted {
       let removed = remove(bytes, header.key, at: header.version)
-      log.noteDeleted(removed, at: header.version)
+      log.recordDeleted(removed, at: header.version)
       return
     }
     if header.isDeleted, log.isRecording {
-      log.noteDeleted(find(bytes, header.key), at: header.version)
+      log.recordDeleted(find(bytes, header.key), at: header.version)
     }
     put(header, bytes)
-    if !header.isDeleted, log.isRecording, let entry = self.log.last { log.noteSet(entry) }
+    if !header.isDeleted, log.isRecording, let entry = self.log.last { log.recordSet(entry) }
   }
 
   /// Applies a snapshot atomically, or leaves the state unchanged.
@@ -127,7 +127,7 @@ extension VersionedState {
       // A key that was rewritten after the snapshot's version may be missing from this replica.
       return horizon > snapshot.progress.version ? .refused : .foreign
     }
-    let earlier = self
+    let previous = self
     runs = snapshot.retained[...]
     replace(
       keeping: { snapshot.keeps($0, &runs) },
@@ -136,25 +136,25 @@ extension VersionedState {
       compacted: snapshot.progress.compacted
     )
     log.appliedCount += snapshot.entries.entryCount
-    if log.isRecording { noteDifferences(from: earlier, snapshot, &log) }
+    if log.isRecording { recordDifferences(from: previous, snapshot, &log) }
     return .accepted
   }
 
-  private func noteDifferences(
-    from earlier: VersionedState,
+  private func recordDifferences(
+    from previous: VersionedState,
     _ snapshot: StagedSnapshot,
     _ log: inout ChangeLog
   ) {
-    earlier.forEach { entry in
-      let now = find(entry.bytes.span, entry.header.key)
-      if now == nil || now?.isDeleted == true { log.noteDeleted(entry, at: version) }
+    previous.forEach { entry in
+      let current = find(entry.bytes.span, entry.header.key)
+      if current == nil || current?.isDeleted == true { log.recordDeleted(entry, at: version) }
       return true
     }
     snapshot.entries.forEach { entry in
       guard !entry.isDeleted else { return true }
-      let before = earlier.find(entry.bytes.span, entry.header.key)
-      let isKnown = before?.hasValue(of: entry) == true
-      if !isKnown { log.noteSet(entry) }
+      let before = previous.find(entry.bytes.span, entry.header.key)
+      let isKnown = before?.hasSameValue(as: entry) == true
+      if !isKnown { log.recordSet(entry) }
       return true
     }
   }
@@ -168,12 +168,12 @@ package struct StagedSnapshot: Sendable {
   package private(set) var retained: [ClosedRange<Version>] = []
   package private(set) var retainedCount: UInt64 = 0
   package private(set) var entries = EntryLog()
-  private var last: Version
+  private var lastVersion: Version
 
   package init(_ state: Section.State) {
     progress = Progress(version: state.end, compacted: state.compacted)
     base = state.base
-    last = base
+    lastVersion = base
   }
 
   /// The memory in use, in bytes.
@@ -184,7 +184,7 @@ package struct StagedSnapshot: Sendable {
   /// Returns whether `state` is the next piece of this snapshot.
   package func isContinued(by state: Section.State) -> Bool {
     progress == Progress(version: state.end, compacted: state.compacted)
-      && state.base == last
+      && state.base == lastVersion
   }
 
   /// Adds ranges of versions to keep; returns false if they are out of order or exceed `base`.
@@ -209,17 +209,17 @@ package struct StagedSnapshot: Sendable {
     limits: EntryLimits
   ) -> Bool {
     var reader = WireReader(state.entries)
-    var last = state.base
+    var lastVersion = state.base
     while !reader.isAtEnd {
-      guard let header = try? EntryHeader.read(bytes, &reader, after: last),
+      guard let header = try? EntryHeader.read(bytes, &reader, after: lastVersion),
         header.key.count <= limits.keySize, header.value.count <= limits.valueSize,
         entries.entryCount < limits.entryCount,
         retainedCount < UInt64(limits.entryCount - entries.entryCount),
-        header.version > self.last,
+        header.version > self.lastVersion,
         !header.isDeleted || header.version > progress.compacted
       else { return false }
-      last = header.version
-      self.last = last
+      lastVersion = header.version
+      self.lastVersion = lastVersion
       _ = entries.append(header, bytes)
     }
     return true

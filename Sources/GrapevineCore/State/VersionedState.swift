@@ -28,7 +28,7 @@ package struct VersionedState: Sendable {
   package var horizon: Version { content.horizon }
   package var tombstoneCount: Int { content.tombstoneCount }
   /// The version of the median tombstone, or nil if there are no tombstones.
-  package var middleTombstone: Version? { content.middleTombstone }
+  package var medianTombstone: Version? { content.medianTombstone }
   var log: EntryLog { content.log }
 
   /// The memory in use, in bytes.
@@ -39,11 +39,11 @@ package struct VersionedState: Sendable {
 
   /// Whether this copy equals the owner's state at ``version``, with no key missing.
   package var isWhole: Bool {
-    version >= horizon || PlantedFault.offerPartialSnapshots.isPlanted
+    version >= horizon || Mutation.offerPartialSnapshots.isEnabled
   }
 
   /// The highest version that the owner is known to have written, even if this copy lacks it.
-  var highestKnown: Version { max(version, horizon, compacted) }
+  var highestKnownVersion: Version { max(version, horizon, compacted) }
 }
 
 // MARK: Reading
@@ -87,9 +87,9 @@ extension VersionedState {
   /// Sets `key` at the next version; returns false and does nothing if the value is unchanged.
   package mutating func set(key: String, value: [UInt8]) -> Bool {
     let entry = StoredEntry(key: key, value: value, version: version + 1, isDeleted: false)
-    let isKnown = find(entry.bytes.span, entry.header.key)?.hasValue(of: entry) == true
-    if !isKnown { put(entry) }
-    return !isKnown
+    let isUnchanged = find(entry.bytes.span, entry.header.key)?.hasSameValue(as: entry) == true
+    if !isUnchanged { put(entry) }
+    return !isUnchanged
   }
 
   /// Writes a tombstone at the next version; returns false and does nothing if there is no such
@@ -115,13 +115,13 @@ extension VersionedState {
   ///
   /// The entry's version must be above the current version.
   package mutating func put(_ entry: StoredEntry) {
-    move(above: entry.version)
+    raiseVersion(to: entry.version)
     content.put(entry)
   }
 
   /// Stores the entry that `header` locates in `bytes`, like ``put(_:)``.
   mutating func put(_ header: EntryHeader, _ bytes: Span<UInt8>) {
-    move(above: header.version)
+    raiseVersion(to: header.version)
     content.put(header, bytes)
   }
 
@@ -133,20 +133,20 @@ extension VersionedState {
     _ range: Range<Int>,
     at newVersion: Version
   ) -> StoredEntry? {
-    move(above: newVersion)
+    raiseVersion(to: newVersion)
     return content.remove(key, range)
   }
 
   /// Records the horizon of a section whose entries were just applied.
-  package mutating func see(horizon other: Version) {
+  package mutating func recordHorizon(_ other: Version) {
     // A horizon that the version has already reached is irrelevant.
     guard other > version, other > horizon else { return }
     content.horizon = other
   }
 
   /// Advances the version to the end of a complete section.
-  package mutating func move(to end: Version) {
-    guard !PlantedFault.forgetSectionEnd.isPlanted else { return }
+  package mutating func advance(to end: Version) {
+    guard !Mutation.forgetSectionEnd.isEnabled else { return }
     version = max(version, end)
   }
 
@@ -172,7 +172,7 @@ extension VersionedState {
   ) {
     precondition(
       (newVersion >= version && newCompacted >= compacted)
-        || PlantedFault.skipSnapshotCheck.isPlanted,
+        || Mutation.skipSnapshotCheck.isEnabled,
       "a snapshot goes back"
     )
     content.replace(keeping: isKept, adding: added)
@@ -181,7 +181,7 @@ extension VersionedState {
     content.horizon = newVersion
   }
 
-  private mutating func move(above newVersion: Version) {
+  private mutating func raiseVersion(to newVersion: Version) {
     precondition(newVersion > version, "\(newVersion) follows version \(version)")
     version = newVersion
   }

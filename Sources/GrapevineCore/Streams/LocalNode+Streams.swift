@@ -10,13 +10,13 @@ extension LocalNode {
     deadline: Instant? = nil
   ) -> StreamID {
     metrics.streamsOut += 1
-    let usual = purpose.hasFixedDeadline ? clock.advanced(by: namePatience) : nil
+    let defaultDeadline = purpose.hasFixedDeadline ? clock.advanced(by: nameCheckTimeout) : nil
     return streams.add(
       purpose,
       with: target,
       peer: peer,
       for: owner,
-      deadline: deadline ?? usual,
+      deadline: deadline ?? defaultDeadline,
       now: clock
     )
   }
@@ -36,7 +36,7 @@ extension LocalNode {
   /// Opens a stream to check whether a member answers; returns nil at the outbound stream limit.
   mutating func pingByStream(_ slot: Int) -> StreamID? {
     guard streams.outboundCount < configuration.outboundStreamLimit else { return nil }
-    return open(.ping, to: slot, for: .probe, deadline: clock.advanced(by: patience))
+    return open(.ping, to: slot, for: .probe, deadline: clock.advanced(by: responseTimeout))
   }
 
   /// Hands a stream's queued messages to the driver; returns whether the queue can accept more.

@@ -22,7 +22,7 @@ package enum StreamAction: Sendable, Hashable {
   /// Discard the queue and reset the connection immediately; report no further events for it.
   case abort(StreamID)
   /// Keep the connection open indefinitely; close it as `exhausted` if file descriptors run low.
-  case keep(StreamID)
+  case keepOpen(StreamID)
 }
 
 /// The reason a stream closed, if the engine did not close it itself.
@@ -55,14 +55,14 @@ package struct JoinTicket: Hashable, Comparable, Sendable {
 }
 
 /// Identifies a wait for replication, and matches it with its outcome.
-package struct SpreadTicket: Hashable, Comparable, Sendable {
+package struct ReplicationTicket: Hashable, Comparable, Sendable {
   package let rawValue: UInt64
 
   package init(rawValue: UInt64) {
     self.rawValue = rawValue
   }
 
-  package static func < (first: SpreadTicket, second: SpreadTicket) -> Bool {
+  package static func < (first: ReplicationTicket, second: ReplicationTicket) -> Bool {
     first.rawValue < second.rawValue
   }
 }
@@ -129,9 +129,9 @@ package enum EngineEvent: Sendable, Hashable {
   /// `leave` has finished, with the members that were notified and those that acknowledged it.
   case leaveFinished(asked: [MemberID], acknowledged: [MemberID])
   /// A wait for replication has ended; `missing` lists the live members that didn't confirm.
-  case spreadFinished(SpreadTicket, missing: [MemberID])
+  case replicationFinished(ReplicationTicket, missing: [MemberID])
   /// A reachability check has ended.
-  case reachFinished(ReachTicket, Reachability)
+  case reachabilityChecked(ReachabilityTicket, Reachability)
   /// A member answers on streams, but its packets don't arrive.
   case answersByStreamOnly(MemberID)
   /// This process was paused, so the silence that it observed was not the members' fault.

@@ -3,7 +3,7 @@ struct IncomingMessages: Sendable {
   var assembler = FrameAssembler(messageLimit: FrameKind.payloadLimit)
   var readSinceProgress = 0
   /// When the current incomplete message grew larger than a frame; nil if there is no such message.
-  var unfinishedSince: Instant?
+  var incompleteSince: Instant?
 }
 
 /// Buffers a stream's outgoing messages until the socket accepts them.
@@ -17,16 +17,16 @@ struct OutgoingMessages: Sendable {
   /// The number of bytes of the first message that have been handed to the driver.
   private var sentOffset = 0
   /// The number of bytes that the driver has queued, but not yet written to the socket.
-  var queued = 0
+  var queuedSize = 0
   var writtenSinceProgress = 0
   /// Whether the stream has more to send, but must wait for other streams to free memory.
-  var isHeldBack = false
+  var isThrottled = false
 
   /// The memory that unsent data uses; a message counts in full until all of it is handed over.
-  var unsentSize: Int { messages.reduce(queued) { $0 + $1.payload.count } }
+  var unsentSize: Int { messages.reduce(queuedSize) { $0 + $1.payload.count } }
 
   /// Queues the `Hello` ahead of all other messages.
-  mutating func greet(_ payload: [UInt8]) {
+  mutating func prependHello(_ payload: [UInt8]) {
     messages.insert(Message(kind: .hello, payload: payload), at: 0)
   }
 
@@ -37,11 +37,11 @@ struct OutgoingMessages: Sendable {
   /// Returns the next frame to send; a message larger than a frame is split into several.
   mutating func nextFrame() -> [UInt8]? {
     guard let message = messages.first else { return nil }
-    let rest = message.payload.count - sentOffset
-    let size = min(rest, FrameKind.payloadLimit)
+    let remaining = message.payload.count - sentOffset
+    let size = min(remaining, FrameKind.payloadLimit)
     let part = message.payload[sentOffset..<(sentOffset + size)]
-    let frame = message.kind.frame(part, isContinued: size < rest)
-    if size < rest {
+    let frame = message.kind.frame(part, isContinued: size < remaining)
+    if size < remaining {
       sentOffset += size
     } else {
       sentOffset = 0

@@ -13,13 +13,13 @@ enum StreamOwner: Sendable, Hashable {
   /// The failure detector checks whether a member's process has ended.
   case exitCheck
   /// The user checks whether a member is reachable.
-  case reach
+  case reachability
   /// This node checks on another process that has the same name.
   case nameCheck
   /// This node checks on a member whose name a new instance claims.
   case takeover
   /// The stream's hello only announces this node to the peer; no component waits for the reply.
-  case nobody
+  case announcement
 
   /// Whether the owner's streams count against `outboundStreamLimit`; the others have limits of
   /// their own.

@@ -4,11 +4,11 @@ struct StreamSession: Sendable {
     /// Waiting for the connection.
     case connecting
     /// Waiting for the peer's first message.
-    case greeting
+    case handshake
     /// Both sides compare and exchange state.
     case exchanging
     /// The stream carries requests and replies, or channel records.
-    case asking
+    case messaging
   }
 
   let id: StreamID

@@ -9,20 +9,20 @@ struct Streams: Sendable {
   }
 
   /// How a stream ends.
-  enum End: Sendable {
+  enum CloseMode: Sendable {
     /// The driver flushes the queue and closes the connection gracefully.
     case finish
     /// The driver resets the connection.
     case abort
     /// The driver reported the close, so no action is needed.
-    case reported
+    case alreadyClosed
     /// The connection stays open, but is silent and needs no buffers or deadline.
-    case keep
+    case keepOpen
   }
 
   private var entries: [Entry] = []
   private var actions = Queue<StreamAction>()
-  private var lastNumber: UInt64 = 0
+  private var lastID: UInt64 = 0
   private let timeout: UInt64
   private let queueLimit: Int
   private let memoryLimit: Int
@@ -83,7 +83,7 @@ extension Streams {
       owner: owner,
       endpoint: endpoint,
       purpose: purpose,
-      phase: owner == .peer ? .greeting : .connecting,
+      phase: owner == .peer ? .handshake : .connecting,
       peer: peer,
       deadline: deadline ?? now.advanced(by: timeout),
       progressAt: now
@@ -94,7 +94,7 @@ extension Streams {
   }
 
   /// Rejects an inbound connection without storing any state; resets it if `reason` is nil.
-  mutating func turnAway(as reason: RefusalCode?) -> StreamID {
+  mutating func reject(reason: RefusalCode?) -> StreamID {
     let id = makeID()
     if let reason {
       actions.append(.send(id, FrameKind.refusal.frame([reason.rawValue], isContinued: false)))
@@ -104,15 +104,15 @@ extension Streams {
   }
 
   private mutating func makeID() -> StreamID {
-    lastNumber += 1
-    return StreamID(rawValue: lastNumber)
+    lastID += 1
+    return StreamID(rawValue: lastID)
   }
 
   /// Queues an outbound stream's hello, ahead of the messages that were queued while connecting.
-  mutating func greet(_ hello: [UInt8], on id: StreamID) {
+  mutating func beginHandshake(_ hello: [UInt8], on id: StreamID) {
     update(id) {
-      $0.session.phase = .greeting
-      $0.outgoing.greet(hello)
+      $0.session.phase = .handshake
+      $0.outgoing.prependHello(hello)
     }
   }
 
@@ -138,21 +138,21 @@ extension Streams {
 
   /// Closes a stream and returns its session, or nil if it was already closed.
   @discardableResult
-  mutating func close(_ id: StreamID, _ end: End) -> StreamSession? {
+  mutating func close(_ id: StreamID, _ mode: CloseMode) -> StreamSession? {
     guard let index = index(of: id) else { return nil }
-    switch end {
+    switch mode {
     case .finish: actions.append(.finish(id))
     case .abort: actions.append(.abort(id))
-    case .keep: actions.append(.keep(id))
-    case .reported: break
+    case .keepOpen: actions.append(.keepOpen(id))
+    case .alreadyClosed: break
     }
     return entries.remove(at: index).session
   }
 
-  mutating func abort(kept id: StreamID) { actions.append(.abort(id)) }
+  mutating func abort(keptOpen id: StreamID) { actions.append(.abort(id)) }
 
-  mutating func abortAll(where isMeant: (StreamSession) -> Bool) {
-    for session in self where isMeant(session) { close(session.id, .abort) }
+  mutating func abortAll(where shouldAbort: (StreamSession) -> Bool) {
+    for session in self where shouldAbort(session) { close(session.id, .abort) }
   }
 
   private mutating func extendDeadline(_ index: Int, now: Instant) {
@@ -167,7 +167,7 @@ extension Streams {
 
 extension Streams {
   /// The total size of all incomplete messages, in bytes.
-  var heldSize: Int { entries.reduce(0) { $0 + $1.incoming.assembler.heldSize } }
+  var bufferedSize: Int { entries.reduce(0) { $0 + $1.incoming.assembler.bufferedSize } }
 
   /// Consumes `bytes` from `offset` up to the end of the next message, and returns that message.
   mutating func read(
@@ -183,34 +183,34 @@ extension Streams {
     // A trickle of bytes doesn't extend the deadline. Neither does a peer that writes but never
     // reads, because its queue uses memory that other streams need.
     let outgoing = entries[index].outgoing
-    if outgoing.queued == 0 || outgoing.writtenSinceProgress > 0,
+    if outgoing.queuedSize == 0 || outgoing.writtenSinceProgress > 0,
       message != nil || entries[index].incoming.readSinceProgress >= Self.progressSize
     {
       extendDeadline(index, now: now)
     }
     guard let message else { return nil }
-    entries[index].incoming.unfinishedSince = nil
+    entries[index].incoming.incompleteSince = nil
     if entries[index].session.peerID != nil { entries[index].session.receivedCount += 1 }
     return message
   }
 
   /// Starts timing a stream's incomplete message if it exceeds a frame, and returns whether it
   /// does.
-  mutating func recordUnfinished(on id: StreamID, now: Instant) -> Bool {
+  mutating func recordIncomplete(on id: StreamID, now: Instant) -> Bool {
     guard let index = index(of: id),
-      entries[index].incoming.assembler.heldSize > FrameKind.sizeLimit
+      entries[index].incoming.assembler.bufferedSize > FrameKind.sizeLimit
     else { return false }
-    entries[index].incoming.unfinishedSince = entries[index].incoming.unfinishedSince ?? now
+    entries[index].incoming.incompleteSince = entries[index].incoming.incompleteSince ?? now
     return true
   }
 
   /// The stream with the oldest large incomplete message, or nil while within the memory limit.
-  var oldestInExcess: StreamID? {
-    guard heldSize > Swift.max(memoryLimit, messageLimit) else { return nil }
+  var evictionCandidate: StreamID? {
+    guard bufferedSize > Swift.max(memoryLimit, messageLimit) else { return nil }
     let oldest = entries.min {
-      ($0.incoming.unfinishedSince ?? .never) < ($1.incoming.unfinishedSince ?? .never)
+      ($0.incoming.incompleteSince ?? .never) < ($1.incoming.incompleteSince ?? .never)
     }
-    return oldest?.incoming.unfinishedSince == nil ? nil : oldest?.session.id
+    return oldest?.incoming.incompleteSince == nil ? nil : oldest?.session.id
   }
 }
 
@@ -221,13 +221,15 @@ extension Streams {
   var unsentSize: Int { entries.reduce(0) { $0 + $1.outgoing.unsentSize } }
 
   /// The streams that are waiting for `unsentSize` to drop below the memory limit.
-  var heldBack: [StreamID] { entries.compactMap { $0.outgoing.isHeldBack ? $0.session.id : nil } }
+  var throttled: [StreamID] { entries.compactMap { $0.outgoing.isThrottled ? $0.session.id : nil } }
 
   /// Returns whether the driver has bytes for a stream that the socket hasn't accepted yet.
-  func isBlocked(_ id: StreamID) -> Bool { index(of: id).map { entries[$0].outgoing.queued } != 0 }
+  func isBlocked(_ id: StreamID) -> Bool {
+    index(of: id).map { entries[$0].outgoing.queuedSize } != 0
+  }
 
   /// Returns whether a stream's queue, and all queues together, are less than half full.
-  func hasAmpleRoom(on id: StreamID) -> Bool {
+  func hasSpareCapacity(on id: StreamID) -> Bool {
     guard let index = index(of: id) else { return false }
     return entries[index].outgoing.unsentSize < queueLimit / 2 && unsentSize < memoryLimit / 2
   }
@@ -235,10 +237,10 @@ extension Streams {
   /// Returns whether another large message may be queued, and throttles the stream if not.
   ///
   /// Without this limit, peers that don't read could exhaust the memory.
-  mutating func requestRoom(on id: StreamID) -> Bool {
-    let hasRoom = unsentSize < memoryLimit
-    update(id) { $0.outgoing.isHeldBack = !hasRoom }
-    return hasRoom
+  mutating func requestCapacity(on id: StreamID) -> Bool {
+    let hasCapacity = unsentSize < memoryLimit
+    update(id) { $0.outgoing.isThrottled = !hasCapacity }
+    return hasCapacity
   }
 
   mutating func enqueue(_ kind: FrameKind, _ payload: [UInt8] = [], on id: StreamID) {
@@ -254,10 +256,13 @@ extension Streams {
     guard let index = index(of: id), entries[index].session.phase != .connecting else {
       return false
     }
-    while entries[index].outgoing.queued + FrameKind.sizeLimit <= queueLimit {
+    while entries[index].outgoing.queuedSize + FrameKind.sizeLimit <= queueLimit {
       guard let frame = entries[index].outgoing.nextFrame() else { return true }
-      entries[index].outgoing.queued += frame.count
-      metrics.streamQueuePeak = Swift.max(metrics.streamQueuePeak, entries[index].outgoing.queued)
+      entries[index].outgoing.queuedSize += frame.count
+      metrics.streamQueuePeak = Swift.max(
+        metrics.streamQueuePeak,
+        entries[index].outgoing.queuedSize
+      )
       metrics.streamBytesOut += frame.count
       actions.append(.send(id, frame))
     }
@@ -267,9 +272,9 @@ extension Streams {
   /// Records that the socket accepted `count` bytes.
   mutating func recordWritten(_ count: Int, on id: StreamID, now: Instant) {
     guard let index = index(of: id) else { return }
-    let queued = entries[index].outgoing.queued
+    let queued = entries[index].outgoing.queuedSize
     precondition(count <= queued, "\(count) of \(queued) written")
-    entries[index].outgoing.queued -= count
+    entries[index].outgoing.queuedSize -= count
     entries[index].outgoing.writtenSinceProgress += count
     // A peer that reads only a few bytes at a time doesn't extend the deadline.
     if count == queued || entries[index].outgoing.writtenSinceProgress >= Self.progressSize {
@@ -281,14 +286,14 @@ extension Streams {
 extension Streams {
   func verifyMemory() throws(BrokenInvariant) {
     for entry in entries {
-      let queued = entry.outgoing.queued
+      let queued = entry.outgoing.queuedSize
       try require(queued <= queueLimit, "\(queued) bytes queued on a stream")
     }
     // Each stream may buffer one extra frame, and the last message queued may overshoot the limit.
     let slack = count * FrameKind.sizeLimit
     try require(
-      heldSize <= Swift.max(memoryLimit, messageLimit) + slack,
-      "\(heldSize) bytes of unfinished messages"
+      bufferedSize <= Swift.max(memoryLimit, messageLimit) + slack,
+      "\(bufferedSize) bytes of unfinished messages"
     )
     try require(unsentSize <= memoryLimit + messageLimit + slack, "\(unsentSize) bytes unsent")
   }

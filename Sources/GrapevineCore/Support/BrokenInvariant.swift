@@ -25,6 +25,6 @@ extension SelfVerifying {
 }
 
 /// Throws a ``BrokenInvariant`` with `message` unless `condition` is true.
-func require(_ holds: Bool, _ rule: @autoclosure () -> String) throws(BrokenInvariant) {
-  guard holds else { throw BrokenInvariant(rule()) }
+func require(_ condition: Bool, _ message: @autoclosure () -> String) throws(BrokenInvariant) {
+  guard condition else { throw BrokenInvariant(message()) }
 }

@@ -5,7 +5,7 @@ package struct Heap<Element: Comparable & Sendable>: Sendable {
   package init() {}
 
   package var count: Int { elements.count }
-  package var least: Element? { elements.first }
+  package var min: Element? { elements.first }
 
   /// - Complexity: O(log(`count`)).
   package mutating func insert(_ element: Element) {
@@ -20,25 +20,25 @@ package struct Heap<Element: Comparable & Sendable>: Sendable {
   }
 
   /// - Complexity: O(log(`count`)).
-  package mutating func removeLeast() -> Element? {
-    guard let least = elements.first else { return nil }
+  package mutating func popMin() -> Element? {
+    guard let root = elements.first else { return nil }
     let last = elements.removeLast()
-    guard !elements.isEmpty else { return least }
+    guard !elements.isEmpty else { return root }
     elements[0] = last
     var parent = 0
     while true {
       var child = 2 * parent + 1
-      guard child < elements.count else { return least }
+      guard child < elements.count else { return root }
       if child + 1 < elements.count, elements[child + 1] < elements[child] { child += 1 }
-      guard elements[child] < elements[parent] else { return least }
+      guard elements[child] < elements[parent] else { return root }
       elements.swapAt(child, parent)
       parent = child
     }
   }
 
   /// Removes all elements that don't satisfy `isIncluded`, in O(n log n).
-  package mutating func filter(_ isKept: (Element) -> Bool) {
-    let kept = elements.filter(isKept)
+  package mutating func filter(_ isIncluded: (Element) -> Bool) {
+    let kept = elements.filter(isIncluded)
     elements = []
     for element in kept { insert(element) }
   }

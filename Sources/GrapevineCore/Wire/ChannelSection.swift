@@ -4,24 +4,24 @@
 /// nodes and relays.
 package struct ChannelSection: Sendable, Hashable {
   /// The member that wrote the record; the packet header names the member that forwarded it.
-  package var speaker: MemberKey
+  package var origin: MemberKey
   package var record: ChannelRecord
 
   /// The size of a packet without its record, in bytes.
   static var overhead: Int {
-    PacketHeader.size + PushHead.size + Section.overhead + emptyState.count
+    PacketHeader.size + PushHeader.size + Section.overhead + emptyState.count
   }
 
   /// A state field that changes nothing, added because pushes without one are rate limited.
   private static let emptyState: [UInt8] = [Section.Tag.state, 5, 0, 0, 0, 0, 0, 0, 0]
 
-  package init(speaker: MemberKey, record: ChannelRecord) {
-    self.speaker = speaker
+  package init(origin: MemberKey, record: ChannelRecord) {
+    self.origin = origin
     self.record = record
   }
 
   package func write(to bytes: inout [UInt8]) {
-    let section = Section.begin(speaker, in: &bytes)
+    let section = Section.begin(origin, in: &bytes)
     let field = Section.begin(tag: Section.Tag.channel, in: &bytes)
     record.write(to: &bytes)
     Section.end(field, in: &bytes)
@@ -31,7 +31,7 @@ package struct ChannelSection: Sendable, Hashable {
 
   /// Returns whether a push begins with a channel section; `reader` must be past the push header.
   @inline(__always)
-  package static func isNext(_ bytes: Span<UInt8>, _ reader: WireReader) -> Bool {
+  package static func isPresent(_ bytes: Span<UInt8>, _ reader: WireReader) -> Bool {
     let start = reader.offset
     return reader.remaining > 11 && bytes[start + 11] == Section.Tag.channel
       && bytes[start + 8] | bytes[start + 9] | bytes[start + 10] != 0
@@ -49,7 +49,7 @@ package struct ChannelSection: Sendable, Hashable {
     }
     let field = WireReader(try reader.skip(Int(try reader.fixed(bytes, size: 3))))
     // The fields after the record are validated as in any section, but otherwise ignored.
-    try PushHead.validate(bytes, start)
-    return ChannelSection(speaker: speaker, record: try ChannelRecord.read(bytes, field))
+    try PushHeader.validate(bytes, start)
+    return ChannelSection(origin: speaker, record: try ChannelRecord.read(bytes, field))
   }
 }

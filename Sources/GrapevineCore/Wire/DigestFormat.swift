@@ -11,9 +11,9 @@ package struct DigestEntry: Hashable, Sendable {
   }
 
   /// The minimum encoded size of an entry, in bytes.
-  package static let sizeMinimum = 14
+  package static let minimumSize = 14
   /// The maximum encoded size of an entry, in bytes.
-  package static let sizeMaximum = 32
+  package static let maximumSize = 32
 
   package var size: Int {
     12 + varintSize(progress.version) + varintSize(progress.compacted)
@@ -69,7 +69,7 @@ package struct DigestRange: Hashable, Sendable {
   }
 
   /// The maximum encoded size of a range without its entries, in bytes.
-  package static let sizeMaximum = 1 + 16 + 8 + 10
+  package static let maximumSize = 1 + 16 + 8 + 10
 
   /// Writes the range; the caller appends its entries.
   package func write(to bytes: inout [UInt8]) {
@@ -117,7 +117,7 @@ package struct DigestRange: Hashable, Sendable {
         body: .fingerprint(sum, memberCount: count)
       )
     }
-    let count = try reader.count(bytes, limit: reader.remaining / DigestEntry.sizeMinimum)
+    let count = try reader.count(bytes, limit: reader.remaining / DigestEntry.minimumSize)
     return DigestRange(
       lower: lower,
       upper: upper,

@@ -111,14 +111,14 @@ package struct FrameAssembler: Sendable {
   package private(set) var frameCount = 0
   private var buffer: [UInt8] = []
   private var message: [UInt8] = []
-  private var openKind: FrameKind?
+  private var continuedKind: FrameKind?
 
   package init(messageLimit: Int) {
     self.messageLimit = messageLimit
   }
 
   /// The number of buffered bytes of the incomplete message.
-  package var heldSize: Int { buffer.count + message.count }
+  package var bufferedSize: Int { buffer.count + message.count }
 
   /// Consumes `bytes` from `offset` up to the end of the next message, and returns that message.
   ///
@@ -128,7 +128,7 @@ package struct FrameAssembler: Sendable {
     _ offset: inout Int
   ) throws(MalformedDatagram) -> (kind: FrameKind, payload: [UInt8])? {
     while offset < bytes.count {
-      fill(to: FrameKind.headerSize, bytes, &offset)
+      fillBuffer(to: FrameKind.headerSize, bytes, &offset)
       guard buffer.count >= FrameKind.headerSize else { return nil }
       let isContinued = buffer[0] & FrameKind.continuedFlag != 0
       guard let kind = FrameKind(rawValue: buffer[0] & ~FrameKind.continuedFlag) else {
@@ -138,13 +138,15 @@ package struct FrameAssembler: Sendable {
       guard size <= FrameKind.payloadLimit, message.count + size <= messageLimit else {
         throw .malformed
       }
-      guard openKind == nil || openKind == kind, size > 0 || !isContinued else { throw .malformed }
-      fill(to: FrameKind.headerSize + size, bytes, &offset)
+      guard continuedKind == nil || continuedKind == kind, size > 0 || !isContinued else {
+        throw .malformed
+      }
+      fillBuffer(to: FrameKind.headerSize + size, bytes, &offset)
       guard buffer.count == FrameKind.headerSize + size else { return nil }
       message.append(contentsOf: buffer[FrameKind.headerSize...])
       buffer.removeAll(keepingCapacity: true)
       frameCount += 1
-      openKind = isContinued ? kind : nil
+      continuedKind = isContinued ? kind : nil
       guard isContinued else {
         defer { message = [] }
         return (kind, message)
@@ -153,7 +155,7 @@ package struct FrameAssembler: Sendable {
     return nil
   }
 
-  private mutating func fill(to size: Int, _ bytes: Span<UInt8>, _ offset: inout Int) {
+  private mutating func fillBuffer(to size: Int, _ bytes: Span<UInt8>, _ offset: inout Int) {
     let count = min(size - buffer.count, bytes.count - offset)
     guard count > 0 else { return }
     buffer.append(addingCapacity: count) { output in

@@ -56,7 +56,7 @@ package struct LockReply: Hashable, Sendable {
   }
 
   /// The form of this reply outside a batch, where a promise is treated like a grant.
-  var single: LockReply {
+  var unbatched: LockReply {
     guard let promise else { return self }
     return LockReply(id: id, epoch: max(epoch, promise.epoch), answer: .outbid)
   }
@@ -82,7 +82,7 @@ package enum LockFormat {
   /// The maximum number of locks in a batch.
   package static let batchLimit = 64
   /// The maximum number of bytes before a batch's first item, including a relayed request's route.
-  static let headSize = PacketHeader.size + 26
+  static let headerSize = PacketHeader.size + 26
   /// The maximum size of an item without a promise, in bytes.
   static let itemSize = 19
   /// The maximum size of a promise, in bytes.
@@ -92,7 +92,7 @@ package enum LockFormat {
 
   /// How many items without promises fit in a packet.
   static func batchCapacity(packetSize: Int) -> Int {
-    min(batchLimit, (packetSize - headSize - promiseSize) / itemSize)
+    min(batchLimit, (packetSize - headerSize - promiseSize) / itemSize)
   }
 
   static func write(_ request: LockRequest, to bytes: inout [UInt8]) {
@@ -110,7 +110,7 @@ package enum LockFormat {
     bytes.appendFixed(promise.owner?.rawValue ?? 0, size: 8)
   }
 
-  static func writeHead(of batch: LockBatch<some Any>, to bytes: inout [UInt8]) {
+  static func writeHeader(of batch: LockBatch<some Any>, to bytes: inout [UInt8]) {
     bytes.append(batch.requestsConfirmation ? 1 : 0)
     bytes.appendVarint(batch.pauseLimit)
   }

@@ -4,7 +4,7 @@ package typealias SequenceNumber = UInt32
 /// The body of a ping or an ack: the target, and optionally a claim about it.
 package struct Ping: Sendable {
   /// The number of bytes before the section.
-  package static let headSize = 12
+  package static let headerSize = 12
 
   package var sequence: SequenceNumber
   /// The member that must answer; another member that now has its address must not.
@@ -19,7 +19,7 @@ package struct Ping: Sendable {
   }
 
   /// Writes the sequence number and the target, which precede the section.
-  package func writeHead(to bytes: inout [UInt8]) {
+  package func writeHeader(to bytes: inout [UInt8]) {
     bytes.appendFixed(UInt64(sequence), size: 4)
     bytes.appendFixed(target.rawValue, size: 8)
   }
@@ -51,16 +51,16 @@ package struct PingRequest: Hashable, Sendable {
 
   /// Writes the request, which has the same format as a ping's header.
   package func write(to bytes: inout [UInt8]) {
-    Ping(sequence: sequence, target: target).writeHead(to: &bytes)
+    Ping(sequence: sequence, target: target).writeHeader(to: &bytes)
   }
 
   package static func read(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
   ) throws(MalformedDatagram) -> PingRequest {
-    let head = try Ping.read(bytes, &reader)
-    guard head.section == nil else { throw .malformed }
-    return PingRequest(sequence: head.sequence, target: head.target)
+    let ping = try Ping.read(bytes, &reader)
+    guard ping.section == nil else { throw .malformed }
+    return PingRequest(sequence: ping.sequence, target: ping.target)
   }
 }
 
@@ -121,13 +121,13 @@ package enum Inquiry {
       LockFormat.write(lock, to: &bytes)
     case .locks(let batch):
       bytes.append(batchTopic)
-      LockFormat.writeHead(of: batch, to: &bytes)
+      LockFormat.writeHeader(of: batch, to: &bytes)
       for lock in batch.items { LockFormat.write(lock, to: &bytes) }
-    case .relayed(let question, let route):
+    case .relayed(let inner, let route):
       bytes.append(relayTopic)
       bytes.appendFixed(route.target.rawValue, size: 8)
       bytes.append(route.hops)
-      write(question, to: &bytes)
+      write(inner, to: &bytes)
     }
   }
 
@@ -146,7 +146,7 @@ package enum Inquiry {
       LockFormat.write(lock, to: &bytes)
     case .locks(let batch):
       bytes.append(batchTopic)
-      LockFormat.writeHead(of: batch, to: &bytes)
+      LockFormat.writeHeader(of: batch, to: &bytes)
       for lock in batch.items { LockFormat.write(lock, to: &bytes) }
     }
   }

@@ -1,5 +1,5 @@
 /// The header of a push: its hop count, and the arc of members that the receiver forwards it to.
-package struct PushHead: Hashable, Sendable {
+package struct PushHeader: Hashable, Sendable {
   package static let size = 17
 
   /// The number of hops that the packet has made on arrival; 1 if it comes from the origin.
@@ -20,12 +20,12 @@ package struct PushHead: Hashable, Sendable {
   package static func read(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
-  ) throws(MalformedDatagram) -> PushHead {
+  ) throws(MalformedDatagram) -> PushHeader {
     let hops = try reader.byte(bytes)
     guard hops > 0 else { throw .malformed }
     let lower = MemberKey(rawValue: try reader.fixed(bytes, size: 8))
     let upper = MemberKey(rawValue: try reader.fixed(bytes, size: 8))
-    return PushHead(hops: hops, arc: Arc(lower: lower, upper: upper))
+    return PushHeader(hops: hops, arc: Arc(lower: lower, upper: upper))
   }
 
   /// Validates the sections of a push without storing anything; `start` must be past the header.
@@ -41,10 +41,10 @@ package struct PushHead: Hashable, Sendable {
   ///
   /// A push is exempt if it changes a member's entries, or introduces a member in its first
   /// incarnation.
-  package static func isRationed(_ bytes: Span<UInt8>, _ start: WireReader) -> Bool {
+  package static func isRateLimited(_ bytes: Span<UInt8>, _ start: WireReader) -> Bool {
     var reader = start
     while !reader.isAtEnd {
-      guard let section = try? Section.reread(bytes, &reader) else { return true }
+      guard let section = try? Section.readValidated(bytes, &reader) else { return true }
       if section.identity == nil {
         if section.state != nil { return false }
       } else if section.claim?.status.incarnation == 0 {

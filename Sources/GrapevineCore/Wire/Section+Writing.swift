@@ -9,7 +9,7 @@ extension Section {
   ///
   /// This covers the section header, two field headers, a one-byte name, a generation, and a claim
   /// with an address and no observers.
-  static let wholeSizeMinimum = overhead + 3 + 4 + 11
+  static let minimumNewMemberSize = overhead + 3 + 4 + 11
 
   /// Begins a section, and returns the mark to pass to ``end(_:in:)``.
   package static func begin(_ key: MemberKey, in bytes: inout [UInt8]) -> Int {
@@ -41,7 +41,7 @@ extension Section {
   package static func write(_ claim: Claim, to bytes: inout [UInt8]) {
     let field = begin(tag: Tag.status, in: &bytes)
     bytes.appendVarint(claim.status.incarnation)
-    bytes.append(claim.status.verdict.rawValue)
+    bytes.append(claim.status.state.rawValue)
     bytes.appendVarint(claim.age)
     write(claim.endpoint, to: &bytes)
     bytes.append(UInt8(claim.status.suspectedBy.count))
@@ -64,22 +64,22 @@ extension Section {
   /// Writes the full section for a member that is alive, in its first incarnation and has no state.
   ///
   /// `identity` and `endpoint` are already in wire format.
-  static func writeNewcomer(
+  static func writeNewMember(
     _ key: MemberKey,
     identity: ArraySlice<UInt8>,
     endpoint: ArraySlice<UInt8>,
     to bytes: inout [UInt8]
   ) {
     /// Packs a field's tag and length into four bytes.
-    func head(_ tag: UInt8, _ size: Int) -> UInt64 { UInt64(tag) | UInt64(size) << 8 }
+    func fieldHeader(_ tag: UInt8, _ size: Int) -> UInt64 { UInt64(tag) | UInt64(size) << 8 }
     // Incarnation, liveness and age come before the address, the number of observers after it; all
     // are zero.
     let claimSize = 3 + endpoint.count + 1
     let size = UInt64(4 + identity.count + 4 + claimSize)
     bytes.appendFixed(key.rawValue, size: 8)
-    bytes.appendFixed(size | head(Tag.identity, identity.count) << 24, size: 3 + 4)
+    bytes.appendFixed(size | fieldHeader(Tag.identity, identity.count) << 24, size: 3 + 4)
     bytes += identity
-    bytes.appendFixed(head(Tag.status, claimSize), size: 4 + 3)
+    bytes.appendFixed(fieldHeader(Tag.status, claimSize), size: 4 + 3)
     bytes += endpoint
     bytes.append(0)
   }

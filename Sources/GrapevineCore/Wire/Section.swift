@@ -59,7 +59,7 @@ package struct Section: Sendable {
   package static let keySizeLimit = 65_535
 
   /// Whether the names, runs and entries in a section's fields have already been validated.
-  private enum Contents {
+  private enum Validation {
     case unchecked
     case checked
   }
@@ -73,7 +73,7 @@ package struct Section: Sendable {
   }
 
   /// Reads a section that was already validated, without checking its entries again.
-  package static func reread(
+  package static func readValidated(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
   ) throws(MalformedDatagram) -> Section {
@@ -84,7 +84,7 @@ package struct Section: Sendable {
   private static func read(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader,
-    _ contents: Contents
+    _ validation: Validation
   ) throws(MalformedDatagram) -> Section {
     let key = MemberKey(rawValue: try reader.fixed(bytes, size: 8))
     var identity: Identity?
@@ -99,17 +99,17 @@ package struct Section: Sendable {
       switch tag {
       case Tag.identity:
         guard case nil = identity else { throw .malformed }
-        identity = try readIdentity(bytes, &field, contents)
+        identity = try readIdentity(bytes, &field, validation)
       case Tag.status:
         guard case nil = claim else { throw .malformed }
         claim = try readClaim(bytes, &field)
       case Tag.state:
         guard case nil = state else { throw .malformed }
-        state = try readState(bytes, &field, contents)
+        state = try readState(bytes, &field, validation)
       case Tag.retained:
         guard case nil = retained else { throw .malformed }
         retained = field.offset..<field.end
-        guard contents == .unchecked else { break }
+        guard validation == .unchecked else { break }
         var last: Version = 0
         while !field.isAtEnd { last = try readRun(bytes, &field, after: last).upperBound }
       case Tag.exit:
@@ -132,11 +132,11 @@ package struct Section: Sendable {
   private static func readIdentity(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader,
-    _ contents: Contents
+    _ validation: Validation
   ) throws(MalformedDatagram) -> Identity {
     let name = try reader.skip(Int(try reader.byte(bytes)))
     guard !name.isEmpty else { throw .malformed }
-    guard contents == .checked || isUTF8(bytes, name) else { throw .notUTF8 }
+    guard validation == .checked || isUTF8(bytes, name) else { throw .notUTF8 }
     let generation = try reader.varint(bytes)
     guard reader.isAtEnd else { throw .malformed }
     return Identity(name: name, generation: generation)
@@ -147,12 +147,12 @@ package struct Section: Sendable {
     _ reader: inout WireReader
   ) throws(MalformedDatagram) -> Claim {
     let incarnation = try reader.varint(bytes)
-    guard let verdict = Verdict(rawValue: try reader.byte(bytes)) else { throw .malformed }
+    guard let state = MemberState(rawValue: try reader.byte(bytes)) else { throw .malformed }
     let age = try reader.varint(bytes)
     let endpoint = try readEndpoint(bytes, &reader)
     let count = Int(try reader.byte(bytes))
     guard count <= MemberStatus.suspectedByLimit else { throw .malformed }
-    var status = MemberStatus(incarnation: incarnation, verdict: verdict)
+    var status = MemberStatus(incarnation: incarnation, state: state)
     for _ in 0..<count {
       status.suspect(by: MemberKey(rawValue: try reader.fixed(bytes, size: 8)))
     }
@@ -182,7 +182,7 @@ package struct Section: Sendable {
   private static func readState(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader,
-    _ contents: Contents
+    _ validation: Validation
   ) throws(MalformedDatagram) -> State {
     let flags = try reader.byte(bytes)
     guard flags & ~(completeFlag | snapshotFlag | continuedFlag) == 0,
@@ -195,7 +195,7 @@ package struct Section: Sendable {
     guard base <= end, !overflow else { throw .malformed }
     guard flags & snapshotFlag == 0 || horizon == end else { throw .malformed }
     let entries = reader.offset..<reader.end
-    if contents == .unchecked {
+    if validation == .unchecked {
       var last = base
       while !reader.isAtEnd {
         last = try EntryHeader.read(bytes, &reader, after: last).version

@@ -24,7 +24,7 @@
     let configuration: EtcdLockStore.Configuration
     private let urls: [ClientURL]
     private let state = Locked(State())
-    private let loginPace = LoginPace()
+    private let loginThrottle = LoginThrottle()
     /// Locked because a log sink expects one record at a time.
     private let logSink: Locked<(any LogSink)?>
 
@@ -103,7 +103,7 @@
         let error = EtcdError(error, from: connection.url, configuration)
         if error.code == .exhausted {
           // Keep the connection: it still works, and the locks that are held depend on it.
-          note(error)
+          recordFailure(error)
           try? await Task.sleep(for: Self.retryDelay)
           throw outage
         }
@@ -118,7 +118,11 @@
         return try state.withLock { state throws(EtcdError) in
           guard !state.isClosed else { throw .closed(configuration.prefix) }
           if let connection = state.connection { return connection }
-          let connection = try Connection(to: urls[state.urlIndex], configuration, pace: loginPace)
+          let connection = try Connection(
+            to: urls[state.urlIndex],
+            configuration,
+            throttle: loginThrottle
+          )
           state.connection = connection
           return connection
         }
@@ -126,7 +130,7 @@
         guard error.code != .closed, state.withLock({ $0.hasSucceeded }) else { throw error }
         // A certificate file is temporarily unreadable.
         state.withLock { $0.nextAttempt = .now + Self.retryDelay }
-        note(error)
+        recordFailure(error)
         throw outage
       }
     }
@@ -139,13 +143,13 @@
         state.nextAttempt = .now + Self.retryDelay
         return state.urlIndex
       }
-      if let index { note(error, of: index) }
+      if let index { recordFailure(error, of: index) }
       connection.close()
     }
 
     /// Records an endpoint's failure (by default the current endpoint's), and logs it if its code
     /// changed.
-    private func note(_ error: EtcdError, of index: Int? = nil) {
+    private func recordFailure(_ error: EtcdError, of index: Int? = nil) {
       let previous = state.withLock { $0.failures.updateValue(error, forKey: index ?? $0.urlIndex) }
       guard previous?.code != error.code else { return }
       warn("etcd endpoint failed", ["endpoint": error.value, "reason": error.reason])

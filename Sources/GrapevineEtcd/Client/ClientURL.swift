@@ -22,11 +22,11 @@
         .map {
           String($0.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
         }
-      let usual = texts.compactMap(scheme).first ?? (hasCertificates ? "https://" : "http://")
-      return try texts.map { (text) throws(EtcdError) in try Self(text, usualScheme: usual) }
+      let fallback = texts.compactMap(scheme).first ?? (hasCertificates ? "https://" : "http://")
+      return try texts.map { (text) throws(EtcdError) in try Self(text, defaultScheme: fallback) }
     }
 
-    private init(_ text: String, usualScheme: String) throws(EtcdError) {
+    private init(_ text: String, defaultScheme: String) throws(EtcdError) {
       let scheme = Self.scheme(of: text)
       let host = text.dropFirst(scheme?.count ?? 0).dropLast(text.hasSuffix("/") ? 1 : 0)
       guard !host.contains("/"),
@@ -38,7 +38,7 @@
         )
       }
       self.text = text
-      usesTLS = scheme ?? usualScheme == "https://"
+      usesTLS = scheme ?? defaultScheme == "https://"
       self.address = address
     }
 

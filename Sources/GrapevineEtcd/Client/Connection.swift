@@ -20,13 +20,13 @@
     private let client: GRPCClient<Transport>
     private let runner: Task<Void, any Error>
     private let login = Locked<Login?>(nil)
-    private let loginPace: LoginPace
+    private let loginThrottle: LoginThrottle
 
-    init(to url: ClientURL, _ configuration: EtcdLockStore.Configuration, pace: LoginPace)
+    init(to url: ClientURL, _ configuration: EtcdLockStore.Configuration, throttle: LoginThrottle)
       throws(EtcdError)
     {
       self.url = url
-      loginPace = pace
+      loginThrottle = throttle
       self.configuration = configuration
       client = GRPCClient(transport: try Self.makeTransport(to: url, configuration))
       runner = Task { [client] in try await client.runConnections() }
@@ -143,7 +143,7 @@
       login.withLock { current in
         if let current, current != stale { return current }
         let next = Login {
-          await loginPace.wait()
+          await loginThrottle.wait()
           let request = Request.authenticate(credentials)
           do {
             return try await request.read(send(request.method, request.message, token: nil))
@@ -161,18 +161,18 @@
   }
 
   /// Limits the logins of all of a store's connections to one per second.
-  final class LoginPace: Sendable {
-    private static let pause = Duration.seconds(1)
+  final class LoginThrottle: Sendable {
+    private static let interval = Duration.seconds(1)
 
     private let nextLogin = Locked(ContinuousClock.now)
 
     func wait() async {
-      let turn = nextLogin.withLock { next in
-        let turn = max(next, .now)
-        next = turn + Self.pause
-        return turn
+      let loginTime = nextLogin.withLock { next in
+        let loginTime = max(next, .now)
+        next = loginTime + Self.interval
+        return loginTime
       }
-      try? await Task.sleep(until: turn)
+      try? await Task.sleep(until: loginTime)
     }
   }
 

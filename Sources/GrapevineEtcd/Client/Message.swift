@@ -52,12 +52,12 @@
     init(decoding bytes: [UInt8]) throws {
       var rest = bytes[...]
       while !rest.isEmpty {
-        let tag = try rest.takeVarint()
+        let tag = try rest.readVarint()
         switch tag & 7 {
-        case 0: fields.append((tag >> 3, .integer(try rest.takeVarint())))
-        case 1: _ = try rest.take(8)
-        case 2: fields.append((tag >> 3, .bytes(try rest.take(rest.takeVarint()))))
-        case 5: _ = try rest.take(4)
+        case 0: fields.append((tag >> 3, .integer(try rest.readVarint())))
+        case 1: _ = try rest.readBytes(8)
+        case 2: fields.append((tag >> 3, .bytes(try rest.readBytes(rest.readVarint()))))
+        case 5: _ = try rest.readBytes(4)
         default: throw Self.malformed
         }
       }
@@ -89,7 +89,7 @@
   }
 
   extension ArraySlice<UInt8> {
-    fileprivate mutating func takeVarint() throws -> UInt64 {
+    fileprivate mutating func readVarint() throws -> UInt64 {
       var value: UInt64 = 0
       for shift in stride(from: 0, to: 64, by: 7) {
         guard let byte = popFirst() else { break }
@@ -99,7 +99,7 @@
       throw Message.malformed
     }
 
-    fileprivate mutating func take(_ size: UInt64) throws -> [UInt8] {
+    fileprivate mutating func readBytes(_ size: UInt64) throws -> [UInt8] {
       guard size <= count else { throw Message.malformed }
       defer { self = dropFirst(Int(size)) }
       return Array(prefix(Int(size)))

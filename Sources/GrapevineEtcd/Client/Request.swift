@@ -92,7 +92,7 @@
     let isFirst: Bool
   }
 
-  enum Enqueuing {
+  enum EnqueueResult {
     case queued(Position)
     /// Nothing was written, because the barrier key has a different version, which is attached.
     case refused(barrierVersion: UInt64)
@@ -109,7 +109,7 @@
       if barrier: Key,
       has version: UInt64
     ) -> Self
-    where Response == Enqueuing {
+    where Response == EnqueueResult {
       let transaction: Message = [
         Txn.if: .message([3: .bytes(barrier), 4: .integer(version)]),
         Txn.then: .put(key, lease: lease),

@@ -20,7 +20,7 @@ package class Check {
   /// The guarantee, as a sentence.
   package class var reason: String { preconditionFailure("\(self) has no reason") }
   /// Whether the check also runs at the `limits` level; if so, it must not need the ledger.
-  package class var isForMeasuring: Bool { false }
+  package class var isAlwaysEnabled: Bool { false }
 
   /// The simulation that owns this check.
   unowned(unsafe) final let simulation: Simulation
@@ -35,33 +35,33 @@ package class Check {
   }
 
   /// Unsubscribes the check from a frequent callback.
-  private func leave(_ list: ReferenceWritableKeyPath<Checks, [Check]>) {
+  private func unsubscribe(_ list: ReferenceWritableKeyPath<Checks, [Check]>) {
     simulation.checks[keyPath: list].removeAll { $0 === self }
   }
 
   // MARK: Callbacks
 
   /// Called when a process starts, so that the check can reset its state for that node.
-  func started(_ node: Int) {}
+  func didStart(_ node: Int) {}
 
   /// Called when an engine sends a packet.
-  func sent(_ packet: [UInt8], from node: Int, to target: Endpoint) {
-    leave(\.packetChecks)
+  func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+    unsubscribe(\.packetChecks)
   }
 
   /// Called when an engine queues bytes on a stream, with the new size of the queue.
-  func queued(_ size: Int, by node: Int) {}
+  func didQueue(_ size: Int, by node: Int) {}
 
   /// Called when an engine emits an event, before the ledger records it.
-  func told(_ event: EngineEvent, by node: Int) { leave(\.eventChecks) }
+  func didEmit(_ event: EngineEvent, by node: Int) { unsubscribe(\.eventChecks) }
 
   /// Called after an engine has handled an input and its outputs have been drained.
-  func took(_ input: Input, _ engine: Engine, at node: Int) {
-    leave(\.inputChecks)
+  func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+    unsubscribe(\.inputChecks)
   }
 
   /// Called after an input with a random member and, if it has keys, a random key.
-  func read(_ reading: Reading, at node: Int) { leave(\.readingChecks) }
+  func didSample(_ sample: MemberSample, at node: Int) { unsubscribe(\.sampleChecks) }
 
   /// Inspects a node's full state, except at the `limits` level.
   ///
@@ -69,7 +69,7 @@ package class Check {
   func inspect(_ members: [Member], _ engine: Engine, of node: Int) {}
 
   /// Called when all nodes in a group report the same fingerprint in a fault-free phase.
-  func agreed(_ group: [Int]) {}
+  func didConverge(_ group: [Int]) {}
 }
 
 /// All checks, in the order in which they receive callbacks.
@@ -77,10 +77,11 @@ package var allChecks: [Check.Type] {
   [
     LimitCheck.self, DeadlineCheck.self, MemoryCheck.self, InvariantCheck.self, ExchangeCheck.self,
     CodecCheck.self, OwnerCheck.self, NameCheck.self, EventOrderCheck.self, VersionCheck.self,
-    ValueCheck.self, DeletionCheck.self, ReadCheck.self, OverwriteCheck.self, VerdictCheck.self,
-    ExitCheck.self, AccusationCheck.self, CorroborationCheck.self, StandingCheck.self,
+    ValueCheck.self, DeletionCheck.self, ReadCheck.self, OverwriteCheck.self,
+    FalsePositiveCheck.self,
+    ExitCheck.self, SuspicionCheck.self, CorroborationCheck.self, MemberStatusCheck.self,
     ConvergenceCheck.self,
-    SpreadCheck.self, GhostCheck.self, AccordCheck.self, LockCheck.self,
+    ReplicationCheck.self, StaleMemberCheck.self, MembershipCheck.self, LockCheck.self,
   ]
 }
 
@@ -100,7 +101,7 @@ enum Input {
 }
 
 /// A sampled read of one member that a node lists.
-struct Reading {
+struct MemberSample {
   /// The member's index in `History.identities`.
   let identity: Int
   /// The progress of the node's replica, or nil if the node doesn't know the member.
@@ -112,7 +113,7 @@ struct Reading {
     let index: Int
     let name: String
     /// The version in the node's latest event for this key.
-    let told: Version
+    let reportedVersion: Version
     /// The entry that the node returned, if any.
     let entry: Entry?
   }

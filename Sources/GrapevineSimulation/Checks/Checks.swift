@@ -8,40 +8,44 @@ final class Checks {
   @exclusivity(unchecked) var packetChecks: [Check] = []
   @exclusivity(unchecked) var eventChecks: [Check] = []
   @exclusivity(unchecked) var inputChecks: [Check] = []
-  @exclusivity(unchecked) var readingChecks: [Check] = []
+  @exclusivity(unchecked) var sampleChecks: [Check] = []
 
   /// Creates the checks, which need a reference to the fully initialized simulation.
-  func begin(in simulation: Simulation) {
-    all = allChecks.filter { simulation.checking == .everything || $0.isForMeasuring }
+  func setUp(in simulation: Simulation) {
+    all = allChecks.filter { simulation.checking == .everything || $0.isAlwaysEnabled }
       .map { $0.init(simulation) }
-    (packetChecks, eventChecks, inputChecks, readingChecks) = (all, all, all, all)
+    (packetChecks, eventChecks, inputChecks, sampleChecks) = (all, all, all, all)
   }
 
-  func started(_ node: Int, in simulation: Simulation) {
+  func didStart(_ node: Int, in simulation: Simulation) {
     if simulation.checking == .everything {
-      simulation.ledger.started(node, simulation.nodes[node].engine)
+      simulation.ledger.recordStart(node, simulation.nodes[node].engine)
     }
-    for check in all { check.started(node) }
+    for check in all { check.didStart(node) }
   }
 
-  func sent(_ packet: [UInt8], from node: Int, to target: Endpoint) {
-    for check in packetChecks { check.sent(packet, from: node, to: target) }
+  func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+    for check in packetChecks { check.didSend(packet, from: node, to: target) }
   }
 
-  func queued(_ size: Int, by node: Int) {
-    for check in all { check.queued(size, by: node) }
+  func didQueue(_ size: Int, by node: Int) {
+    for check in all { check.didQueue(size, by: node) }
   }
 
-  func told(_ event: EngineEvent, by node: Int, in simulation: Simulation) {
-    for check in eventChecks { check.told(event, by: node) }
-    if simulation.checking == .everything { simulation.ledger.take(event, by: node) }
+  func didEmit(_ event: EngineEvent, by node: Int, in simulation: Simulation) {
+    for check in eventChecks { check.didEmit(event, by: node) }
+    if simulation.checking == .everything { simulation.ledger.record(event, by: node) }
   }
 
-  func took(_ input: Input, _ engine: Engine, at node: Int, in simulation: Simulation) {
-    if simulation.checking == .everything { simulation.ledger.noteWords(of: node, engine) }
-    for check in inputChecks { check.took(input, engine, at: node) }
-    if simulation.checking == .everything, let reading = simulation.ledger.draw(at: node, engine) {
-      for check in readingChecks { check.read(reading, at: node) }
+  func didHandle(_ input: Input, _ engine: Engine, at node: Int, in simulation: Simulation) {
+    if simulation.checking == .everything {
+      simulation.ledger.recordStatusChanges(of: node, engine)
+    }
+    for check in inputChecks { check.didHandle(input, engine, at: node) }
+    if simulation.checking == .everything,
+      let sample = simulation.ledger.sampleMember(at: node, engine)
+    {
+      for check in sampleChecks { check.didSample(sample, at: node) }
     }
   }
 
@@ -52,8 +56,8 @@ final class Checks {
     for check in all { check.inspect(members, engine, of: node) }
   }
 
-  func agreed(_ group: [Int]) {
-    for check in all { check.agreed(group) }
+  func didConverge(_ group: [Int]) {
+    for check in all { check.didConverge(group) }
   }
 }
 
@@ -62,7 +66,7 @@ struct PerNode<State> {
   private var states: [State] = []
 
   /// Sets the initial state for a node's first or restarted process.
-  mutating func begin(_ node: Int, _ state: State) {
+  mutating func reset(_ node: Int, _ state: State) {
     if node == states.count {
       states.append(state)
     } else {

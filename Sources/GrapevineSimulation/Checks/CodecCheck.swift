@@ -12,24 +12,26 @@ package final class CodecCheck: Check {
   }
 
   /// One in this many packets is decoded and encoded again.
-  private static let sample = 64
+  private static let roundTripPeriod = 64
   /// One in this many packets is corrupted and delivered to a copy of its receiver.
-  private static let damageSample = 1_024
+  private static let corruptionPeriod = 1_024
 
-  private static let refusals: [GossipMetrics.DropReason] = [
+  private static let decodingErrors: [GossipMetrics.DropReason] = [
     .tooShort, .wrongMagic, .wrongVersion, .sealed, .unknownKind, .malformed, .notUTF8,
   ]
 
   private var packetCount: UInt64 = 0
 
-  override func sent(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+  override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
     packetCount += 1
-    if packetCount % UInt64(Self.sample) == 0 { reread(packet, from: node) }
-    if packetCount % UInt64(Self.damageSample) == 0 { damage(packet, from: node, to: target) }
+    if packetCount % UInt64(Self.roundTripPeriod) == 0 { verifyRoundTrip(packet, from: node) }
+    if packetCount % UInt64(Self.corruptionPeriod) == 0 {
+      deliverCorrupted(packet, from: node, to: target)
+    }
   }
 
   override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
-    for reason in Self.refusals where engine.node.outbox.metrics.drops[reason] > 0 {
+    for reason in Self.decodingErrors where engine.node.outbox.metrics.drops[reason] > 0 {
       let count = engine.node.outbox.metrics.drops[reason]
       fail(node, "dropped \(count) messages as \(reason)")
     }
@@ -48,10 +50,10 @@ package final class CodecCheck: Check {
     }
   }
 
-  private func reread(_ packet: [UInt8], from node: Int) {
+  private func verifyRoundTrip(_ packet: [UInt8], from node: Int) {
     let label = PacketHeader.hash(label: simulation.nodes[node].configuration.label)
     do throws(MalformedDatagram) {
-      let copy = try rewritten(packet, label: label)
+      let copy = try reencoded(packet, label: label)
       if copy != packet { fail(node, "sent \(packet), which decodes and encodes to \(copy)") }
     } catch {
       fail(node, "sent \(packet), which is malformed: \(error)")
@@ -59,35 +61,35 @@ package final class CodecCheck: Check {
   }
 
   /// Truncates a packet or flips one bit, and delivers the result to a copy of its receiver.
-  private func damage(_ packet: [UInt8], from sender: Int, to target: Endpoint) {
-    guard let node = simulation.slots[target], simulation.nodes[node].state == .running,
+  private func deliverCorrupted(_ packet: [UInt8], from sender: Int, to target: Endpoint) {
+    guard let node = simulation.nodesByEndpoint[target], simulation.nodes[node].state == .running,
       packet.count > PacketHeader.size
     else { return }
     var random = Xoshiro256(seed: packetCount)
-    var damaged = packet
+    var corrupted = packet
     if random.chance(1, outOf: 2) {
-      damaged.removeLast(1 + random.index(packet.count - 1))
+      corrupted.removeLast(1 + random.index(packet.count - 1))
     } else {
-      damaged[random.index(packet.count)] ^= 1 << UInt8(random.below(8))
+      corrupted[random.index(packet.count)] ^= 1 << UInt8(random.below(8))
     }
     let label = PacketHeader.hash(label: simulation.nodes[node].configuration.label)
-    let isMalformed = (try? rewritten(damaged, label: label)) == nil
+    let isMalformed = (try? reencoded(corrupted, label: label)) == nil
     var engine = simulation.nodes[node].engine
     // A packet with the receiver's own key triggers a name conflict check, even if it is malformed.
-    let header = try? PacketHeader.read(damaged.span, label: label)
+    let header = try? PacketHeader.read(corrupted.span, label: label)
     guard header?.sender != engine.ownKey else { return }
     let source = simulation.nodes[sender].endpoint
     let now = simulation.clockReading(of: node)
-    Self.bring(&engine, to: now, from: source)
+    Self.syncClock(&engine, to: now, from: source)
     let before = engine
-    engine.receive(damaged.span, from: source, now: now)
-    if isMalformed, let detail = Self.difference(before, &engine) {
-      fail(node, "received \(damaged), which is malformed, and \(detail)")
+    engine.receive(corrupted.span, from: source, now: now)
+    if isMalformed, let detail = Self.sideEffect(before, &engine) {
+      fail(node, "received \(corrupted), which is malformed, and \(detail)")
     }
     do throws(BrokenInvariant) {
       try engine.verifyInvariants()
     } catch {
-      fail(node, "after it received \(damaged): \(error)")
+      fail(node, "after it received \(corrupted): \(error)")
     }
   }
 
@@ -95,7 +97,7 @@ package final class CodecCheck: Check {
   ///
   /// An engine that detects a pause shifts the times at which it last heard from members. That
   /// change must not be blamed on the next packet.
-  package static func bring(_ engine: inout Engine, to now: Instant, from source: Endpoint) {
+  package static func syncClock(_ engine: inout Engine, to now: Instant, from source: Endpoint) {
     let empty: [UInt8] = []
     engine.receive(empty.span, from: source, now: now)
     var answer: [UInt8] = []
@@ -105,7 +107,7 @@ package final class CodecCheck: Check {
   }
 
   /// Describes a malformed packet's effect on an engine, or returns nil if it was only counted.
-  package static func difference(_ before: Engine, _ after: inout Engine) -> String? {
+  package static func sideEffect(_ before: Engine, _ after: inout Engine) -> String? {
     if after.isSuperseded { return nil }
     if after.metrics.drops.total != before.metrics.drops.total + 1 { return "did not count it" }
     if after.fingerprint != before.fingerprint { return "changed its state" }

@@ -8,10 +8,10 @@ package final class ConvergenceCheck: Check {
   package override class var reason: String {
     "once the faults end, all live nodes converge to the same state"
   }
-  package override class var isForMeasuring: Bool { true }
+  package override class var isAlwaysEnabled: Bool { true }
 
   /// Compares versions and keys directly, rather than trusting the engines' equal fingerprints.
-  override func agreed(_ group: [Int]) {
+  override func didConverge(_ group: [Int]) {
     for owner in group {
       let id = simulation.nodes[owner].engine.localID
       let key = MemberKey(id)
@@ -27,10 +27,10 @@ package final class ConvergenceCheck: Check {
 
   /// Compares the keys that a node reported for a live owner with the keys that the owner wrote.
   private func compare(_ node: Int, with owner: Int, _ id: MemberID) {
-    guard let identity = simulation.ledger.history.judgeable(id) else { return }
-    let life = simulation.ledger.life(at: owner)
+    guard let identity = simulation.ledger.history.unambiguousIndex(id) else { return }
+    let instance = simulation.ledger.instance(at: owner)
     let view = simulation.ledger.view(identity, at: node)
-    for (index, key) in life.keyRecords.enumerated() where key.isLive != view.isLive(index) {
+    for (index, key) in instance.keyRecords.enumerated() where key.isLive != view.isLive(index) {
       let state = key.isLive ? "lacks" : "still holds"
       fail(node, "has the same fingerprint as the others, but \(state) “\(key.name)” of \(id)")
     }

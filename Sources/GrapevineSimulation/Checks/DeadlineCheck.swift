@@ -10,7 +10,7 @@ package final class DeadlineCheck: Check {
       + "interval away and no later than anything is due, and no engine wakes up far more often "
       + "than it has work"
   }
-  package override class var isForMeasuring: Bool { true }
+  package override class var isAlwaysEnabled: Bool { true }
 
   /// The maximum number of wake-ups per engine and second, regardless of load.
   package static let wakeLimit = 20_000
@@ -30,11 +30,11 @@ package final class DeadlineCheck: Check {
     let idleWakeLimit: Int
     /// The number of message packets sent and inputs other than wake-ups in the current second.
     var workCount = 0
-    var formerWorkCount = 0
+    var previousWorkCount = 0
     var callCount = 0
     var calledAt: UInt64 = .max
     var wakeCount = 0
-    var secondBegan: UInt64 = 0
+    var windowStart: UInt64 = 0
 
     init(interval: UInt64) {
       roundSpan = interval + interval / 10
@@ -43,7 +43,7 @@ package final class DeadlineCheck: Check {
     }
 
     /// Counts an engine call, and returns a description of the violation if there is one.
-    mutating func call(
+    mutating func recordCall(
       _ input: Input,
       _ memberCount: Int,
       at time: UInt64,
@@ -57,9 +57,9 @@ package final class DeadlineCheck: Check {
       guard callCount < DeadlineCheck.callLimit else {
         return "the engine was called \(callCount) times at one moment"
       }
-      if time - secondBegan >= 1_000_000_000 {
-        formerWorkCount = time - secondBegan < 2_000_000_000 ? workCount : 0
-        secondBegan = time
+      if time - windowStart >= 1_000_000_000 {
+        previousWorkCount = time - windowStart < 2_000_000_000 ? workCount : 0
+        windowStart = time
         wakeCount = 0
         workCount = 0
       }
@@ -72,7 +72,7 @@ package final class DeadlineCheck: Check {
           + "\(next.nanoseconds)"
       }
       wakeCount += 1
-      let work = workCount + formerWorkCount
+      let work = workCount + previousWorkCount
       return wakeCount < min(DeadlineCheck.wakeLimit, idleWakeLimit + memberCount + work)
         ? nil : "the engine woke up \(wakeCount) times in a second, with \(work) other inputs"
     }
@@ -80,20 +80,20 @@ package final class DeadlineCheck: Check {
 
   private var states = PerNode<State>()
 
-  override func started(_ node: Int) {
+  override func didStart(_ node: Int) {
     let interval = simulation.nodes[node].configuration.interval.wholeNanoseconds
-    states.begin(node, State(interval: interval))
+    states.reset(node, State(interval: interval))
   }
 
   /// Counts message packets as work, because each channel has its own polling timer.
-  override func sent(_ packet: [UInt8], from node: Int, to target: Endpoint) {
-    if packet.isOfChannel { states[node].workCount += 1 }
+  override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+    if packet.isChannelPacket { states[node].workCount += 1 }
   }
 
-  override func took(_ input: Input, _ engine: Engine, at node: Int) {
+  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     let reading = simulation.clockReading(of: node)
     let detail = states[node]
-      .call(input, engine.memberCount, at: simulation.time, reading: reading)
+      .recordCall(input, engine.memberCount, at: simulation.time, reading: reading)
     if let detail { fail(node, detail) }
     if case .deadline(let next) = input {
       let due = engine.earliestDue
@@ -106,7 +106,7 @@ package final class DeadlineCheck: Check {
       }
     }
     // The next round is always due within one interval plus jitter.
-    let next = simulation.nodes[node].plannedDeadline
+    let next = simulation.nodes[node].reportedDeadline
     if next > reading.advanced(by: states[node].roundSpan), !engine.isSuperseded {
       fail(
         node,

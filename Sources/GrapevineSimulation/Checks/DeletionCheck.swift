@@ -7,22 +7,22 @@ package final class DeletionCheck: Check {
     "a key on a replica moves only to later versions, so a deleted key never comes back"
   }
 
-  override func told(_ event: EngineEvent, by node: Int) {
+  override func didEmit(_ event: EngineEvent, by node: Int) {
     switch event {
     case .member(.keySet(let id, let entry)):
-      guard let identity = simulation.ledger.history.judgeable(id),
-        let key = simulation.ledger.history.keyIndex(thatWrote: entry, of: identity)
+      guard let identity = simulation.ledger.history.unambiguousIndex(id),
+        let key = simulation.ledger.history.keyIndex(matching: entry, of: identity)
       else { return }
       let seen = simulation.ledger.view(identity, at: node).version(of: key)
       if entry.version <= seen {
         fail(node, "reported that \(id) set \(entry), but already had version \(seen) of the key")
       }
     case .member(.keyDeleted(let id, let name, let version)):
-      guard let identity = simulation.ledger.history.judgeable(id),
-        let key = simulation.ledger.history.life(of: identity).keyIndex(of: name)
+      guard let identity = simulation.ledger.history.unambiguousIndex(id),
+        let key = simulation.ledger.history.instance(of: identity).keyIndex(of: name)
       else { return }
       let seen = simulation.ledger.view(identity, at: node).version(of: key)
-      if version <= seen || version > simulation.ledger.history.life(of: identity).version {
+      if version <= seen || version > simulation.ledger.history.instance(of: identity).version {
         fail(node, "reported that \(id) deleted “\(name)”@\(seen) at version \(version)")
       }
     default: break

@@ -12,24 +12,24 @@ package final class EventOrderCheck: Check {
       + "with a higher incarnation, and one that left or was replaced never returns"
   }
 
-  private var graves = PerNode<Graves>()
+  private var tombstones = PerNode<TombstoneModel>()
 
-  override func started(_ node: Int) {
-    graves.begin(node, Graves())
+  override func didStart(_ node: Int) {
+    tombstones.reset(node, TombstoneModel())
   }
 
-  override func told(_ event: EngineEvent, by node: Int) {
+  override func didEmit(_ event: EngineEvent, by node: Int) {
     guard case .member(let event) = event else {
       // The node's previous identity gets a member tombstone too.
-      if case .generationRaised = event { graves[node].count += 1 }
+      if case .generationRaised = event { tombstones[node].count += 1 }
       return
     }
     switch event {
-    case .joined(let id): joined(id, at: node)
-    case .replaced(let old, by: let new): replaced(old, by: new, at: node)
+    case .joined(let id): handleJoin(id, at: node)
+    case .replaced(let old, by: let new): handleReplacement(old, by: new, at: node)
     case .down(let id):
       expect([.live], of: id, before: event, at: node)
-      noteVerdict(id, at: node)
+      recordDown(id, at: node)
     case .up(let id):
       // If two processes share an identity, one may leave while the other keeps running.
       let history = simulation.ledger.history
@@ -40,7 +40,7 @@ package final class EventOrderCheck: Check {
     case .left(let id): expect([.live, .down], of: id, before: event, at: node)
     case .expired(let id):
       expect([.down, .left], of: id, before: event, at: node)
-      bury(id, at: node)
+      addTombstone(id, at: node)
     case .keySet(let id, _), .keyDeleted(let id, _, _):
       expect([.live, .down, .left], of: id, before: event, at: node)
     case .nameConflict: break
@@ -50,13 +50,15 @@ package final class EventOrderCheck: Check {
   override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     for member in members where !member.isSelf {
       guard let identity = identity(of: member.id, at: node) else { continue }
-      let told = simulation.ledger.view(identity, at: node).phase
-      let shown: MemberView.Phase = member.hasLeft ? .left : member.isDown ? .down : .live
-      if told != shown { fail(node, "lists \(member.id) as \(shown), but its events say \(told)") }
+      let reported = simulation.ledger.view(identity, at: node).phase
+      let listed: MemberView.Phase = member.hasLeft ? .left : member.isDown ? .down : .live
+      if reported != listed {
+        fail(node, "lists \(member.id) as \(listed), but its events say \(reported)")
+      }
     }
   }
 
-  private func joined(_ id: MemberID, at node: Int) {
+  private func handleJoin(_ id: MemberID, at node: Int) {
     guard let index = identity(of: id, at: node) else { return }
     let identity = simulation.ledger.history.identities[index]
     let view = simulation.ledger.view(index, at: node)
@@ -64,10 +66,10 @@ package final class EventOrderCheck: Check {
       id.generation < generation
     {
       fail(node, "\(id) joined after generation \(generation) of the same name")
-    } else if view.phase.isShown {
+    } else if view.phase.isListed {
       fail(node, "\(id) joined, but it was listed as \(view.phase)")
     } else if !identity.isAmbiguous,
-      graves[node].keeps(
+      tombstones[node].contains(
         index,
         simulation.nodes[node].configuration,
         now: simulation.clockReading(of: node)
@@ -75,8 +77,8 @@ package final class EventOrderCheck: Check {
     {
       if view.phase == .replaced || view.hasLeft {
         fail(node, "\(id) joined again, but it had left or been replaced")
-      } else if let buried = graves[node].incarnation(of: index) {
-        verifyReturn(of: identity, from: buried, at: node)
+      } else if let downIncarnation = tombstones[node].incarnation(of: index) {
+        verifyReturn(of: identity, from: downIncarnation, at: node)
       }
     }
   }
@@ -84,39 +86,44 @@ package final class EventOrderCheck: Check {
   /// Requires that a member rejoins with a higher incarnation than it was declared down with.
   ///
   /// The member itself must also have reached such an incarnation.
-  private func verifyReturn(of identity: History.Identity, from buried: UInt64, at node: Int) {
-    let taken = simulation.ledger.testimony.incarnation(of: identity.key)
-    let held = simulation.nodes[node].read { $0.status(of: identity.key)?.incarnation } ?? taken
-    guard min(held, taken) <= buried else { return }
+  private func verifyReturn(
+    of identity: History.Identity,
+    from downIncarnation: UInt64,
+    at node: Int
+  ) {
+    let reached = simulation.ledger.statusLog.incarnation(of: identity.key)
+    let stored = simulation.nodes[node].read { $0.status(of: identity.key)?.incarnation } ?? reached
+    guard min(stored, reached) <= downIncarnation else { return }
     fail(
       node,
-      "\(identity.id) joined again in incarnation \(held), and itself reached \(taken), but it was "
-        + "declared down in \(buried)"
+      "\(identity.id) joined again in incarnation \(stored), "
+        + "and itself reached \(reached), but it was declared down in \(downIncarnation)"
     )
   }
 
   /// Records the incarnation that the node's member table has when it reports a member as down.
-  private func noteVerdict(_ id: MemberID, at node: Int) {
+  private func recordDown(_ id: MemberID, at node: Int) {
     guard let index = simulation.ledger.history.identityIndex(of: id) else { return }
     let status = simulation.nodes[node].read { $0.status(of: MemberKey(id)) }
-    graves[node].note(index, status?.incarnation)
+    tombstones[node].recordDown(index, status?.incarnation)
   }
 
-  private func replaced(_ old: MemberID, by new: MemberID, at node: Int) {
-    guard let former = identity(of: old, at: node),
+  private func handleReplacement(_ old: MemberID, by new: MemberID, at node: Int) {
+    guard let earlier = identity(of: old, at: node),
       let later = identity(of: new, at: node)
     else { return }
     let nameIndex = simulation.ledger.history.identities[later].nameIndex
-    if simulation.ledger.views[node].shown(nameIndex) != former || new.generation <= old.generation
+    if simulation.ledger.views[node].listedIdentity(nameIndex) != earlier
+      || new.generation <= old.generation
     {
       fail(node, "\(new) replaced \(old), which was not listed or is not older")
     }
-    bury(old, at: node)
+    addTombstone(old, at: node)
   }
 
-  private func bury(_ id: MemberID, at node: Int) {
+  private func addTombstone(_ id: MemberID, at node: Int) {
     guard let index = simulation.ledger.history.identityIndex(of: id) else { return }
-    graves[node].bury(index, now: simulation.clockReading(of: node))
+    tombstones[node].add(index, now: simulation.clockReading(of: node))
   }
 
   private func expect(
@@ -138,29 +145,29 @@ package final class EventOrderCheck: Check {
 }
 
 /// A model of one process's member tombstones.
-private struct Graves {
+private struct TombstoneModel {
   /// The number of tombstones created so far.
   var count = 0
-  private var burials: [Int: (count: Int, time: Instant)] = [:]
+  private var entries: [Int: (count: Int, time: Instant)] = [:]
   /// For each member, the incarnation at which it was last declared down.
   private var incarnations: [Int: UInt64] = [:]
 
-  mutating func note(_ identity: Int, _ incarnation: UInt64?) {
+  mutating func recordDown(_ identity: Int, _ incarnation: UInt64?) {
     incarnations[identity] = incarnation
   }
 
   /// Returns the incarnation at which a member was last declared down, or nil if it never was.
   func incarnation(of identity: Int) -> UInt64? { incarnations[identity] }
 
-  mutating func bury(_ identity: Int, now: Instant) {
+  mutating func add(_ identity: Int, now: Instant) {
     count += 1
-    burials[identity] = (count, now)
+    entries[identity] = (count, now)
   }
 
   /// Returns whether the tombstone must still exist, because it was neither evicted nor expired.
-  func keeps(_ identity: Int, _ configuration: GossipConfiguration, now: Instant) -> Bool {
-    guard let burial = burials[identity] else { return false }
-    return count - burial.count < configuration.graveLimit
-      && now.since(burial.time) < configuration.graveLifetime.wholeNanoseconds
+  func contains(_ identity: Int, _ configuration: GossipConfiguration, now: Instant) -> Bool {
+    guard let entry = entries[identity] else { return false }
+    return count - entry.count < configuration.memberTombstoneLimit
+      && now.since(entry.time) < configuration.memberTombstoneLifetime.wholeNanoseconds
   }
 }

@@ -15,11 +15,11 @@ package final class ExchangeCheck: Check {
   private var counts = [Int](repeating: 0, count: PacketKind.allCases.count + 1)
   private var packets: [(target: Endpoint, size: Int)] = []
   /// The members that joined during the last input.
-  private var newcomers: [MemberKey] = []
+  private var newMembers: [MemberKey] = []
   private var states = PerNode<State>()
 
   private struct State {
-    let bound: Bound
+    let limits: PacketLimits
     var pushCount = 0
     /// The value of `pushCount` at the start of the current round.
     var pushCountAtRound = 0
@@ -29,8 +29,8 @@ package final class ExchangeCheck: Check {
 
     /// Records the engine's current load, and returns this round's push count if it exceeds the
     /// limit.
-    mutating func note(_ engine: Engine, _ begunCount: Int) -> Int? {
-      pushCount += begunCount
+    mutating func recordLoad(_ engine: Engine, _ newPushCount: Int) -> Int? {
+      pushCount += newPushCount
       observedCount = engine.observedCount
       takeoverCount = engine.takeoverCount
       if engine.roundNumber != round {
@@ -38,78 +38,79 @@ package final class ExchangeCheck: Check {
         pushCountAtRound = pushCount
       }
       let count = pushCount - pushCountAtRound
-      return count > bound.pushLimit ? count : nil
+      return count > limits.pushLimit ? count : nil
     }
   }
 
   /// The work that an engine had in progress during an input.
   private struct Load {
     /// The number of pushes that the engine started for this input.
-    var begunCount: Int
+    var newPushCount: Int
     var observedCount: Int
     /// The number of suspects that it may have pinged, round robin or to check for an exit.
     var suspectedCount: Int
-    var spreadCount: Int
+    var replicationWaitCount: Int
     var lockPacketLimit: Int
     /// The number of contested names whose current holders are being probed.
     var takeoverCount: Int
   }
 
-  override func started(_ node: Int) {
-    states.begin(node, State(bound: Bound(simulation.nodes[node].configuration)))
+  override func didStart(_ node: Int) {
+    states.reset(node, State(limits: PacketLimits(simulation.nodes[node].configuration)))
   }
 
-  override func sent(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+  override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
     // Messages are paced by their window and rate, not by inputs.
-    guard !packet.isOfChannel else { return }
+    guard !packet.isChannelPacket else { return }
     counts[Int(packet.kind?.rawValue ?? 0)] += 1
     packets.append((target, packet.count))
   }
 
-  override func told(_ event: EngineEvent, by node: Int) {
+  override func didEmit(_ event: EngineEvent, by node: Int) {
     switch event {
     case .member(.joined(let id)), .member(.replaced(_, by: let id)):
-      newcomers.append(MemberKey(id))
+      newMembers.append(MemberKey(id))
     default: break
     }
   }
 
-  override func took(_ input: Input, _ engine: Engine, at node: Int) {
-    let begunCount = engine.node.outbox.metrics.pushesOut - states[node].pushCount
+  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+    let newPushCount = engine.node.outbox.metrics.pushesOut - states[node].pushCount
     if !packets.isEmpty {
       let load = Load(
-        begunCount: begunCount,
+        newPushCount: newPushCount,
         observedCount: max(states[node].observedCount, engine.observedCount),
-        suspectedCount: min(engine.suspectedCount, SuspicionList.askLimit) + engine.exitCheckCount,
-        spreadCount: engine.spreadCount,
+        suspectedCount: min(engine.suspectedCount, SuspicionList.pingBatchLimit)
+          + engine.exitCheckCount,
+        replicationWaitCount: engine.replicationWaitCount,
         lockPacketLimit: engine.lockPacketLimit,
         takeoverCount: max(states[node].takeoverCount, engine.takeoverCount)
       )
-      verify(input, states[node].bound, load, at: node)
+      verify(input, states[node].limits, load, at: node)
       if packets.count > 1, case .datagram(_, let size, let source) = input {
         verifyAnswer(to: source, size, engine, at: node)
       }
       packets.removeAll(keepingCapacity: true)
       for kind in counts.indices { counts[kind] = 0 }
     }
-    if !newcomers.isEmpty { newcomers.removeAll(keepingCapacity: true) }
-    if let count = states[node].note(engine, begunCount) {
-      let limit = states[node].bound.pushLimit
+    if !newMembers.isEmpty { newMembers.removeAll(keepingCapacity: true) }
+    if let count = states[node].recordLoad(engine, newPushCount) {
+      let limit = states[node].limits.pushLimit
       fail(node, "began \(count) pushes in an interval: \(limit) are allowed")
     }
   }
 
-  private func verify(_ input: Input, _ bound: Bound, _ load: Load, at node: Int) {
+  private func verify(_ input: Input, _ limits: PacketLimits, _ load: Load, at node: Int) {
     if counts[0] > 0 { fail(node, "sent packets of an unknown kind") }
     for kind in PacketKind.allCases {
       let count = counts[Int(kind.rawValue)]
       guard count > 0 else { continue }
-      let limit = bound.limit(of: kind, after: input, load)
+      let limit = limits.limit(of: kind, after: input, load)
       if count > limit {
         fail(node, "sent \(count) packets of kind \(kind) after \(input): \(limit) are allowed")
       }
     }
-    let limit = bound.limit(after: input)
+    let limit = limits.limit(after: input)
     if packets.count > limit {
       fail(node, "sent \(packets.count) packets after \(input): \(limit) are allowed")
     }
@@ -120,7 +121,7 @@ package final class ExchangeCheck: Check {
     var sum = 0
     for packet in packets where packet.target == source { sum += packet.size }
     let limit = max(8 * size, simulation.nodes[node].configuration.maximumPacketSize)
-    guard sum > limit, !engine.hasMember(at: source, besides: newcomers) else { return }
+    guard sum > limit, !engine.hasMember(at: source, besides: newMembers) else { return }
     fail(
       node,
       "answered \(size) bytes from \(source), which is no member's address, with \(sum) bytes: "
@@ -131,7 +132,7 @@ package final class ExchangeCheck: Check {
 
 extension ExchangeCheck {
   /// The maximum number of packets that one input can justify.
-  private struct Bound {
+  private struct PacketLimits {
     let burst: Int
     let pushLimit: Int
     let fanout: Int
@@ -170,7 +171,7 @@ extension ExchangeCheck {
     }
 
     func limit(of kind: PacketKind, after input: Input, _ load: Load) -> Int {
-      let pushes = load.begunCount * push
+      let pushes = load.newPushCount * push
       switch input {
       case .start: return 0
       // Local changes are pushed immediately.
@@ -182,22 +183,23 @@ extension ExchangeCheck {
         case .pingRequest: relayCount
         default: 0
         }
-      case .deadline: return limitInTime(of: kind, load)
+      case .deadline: return limitAtDeadline(of: kind, load)
       case .datagram(let cause, _, _):
-        return cause.map { limit(of: kind, afterA: $0, pushes) } ?? 0
+        return cause.map { limit(of: kind, causedBy: $0, pushes) } ?? 0
       }
     }
 
-    private func limitInTime(of kind: PacketKind, _ load: Load) -> Int {
+    private func limitAtDeadline(of kind: PacketKind, _ load: Load) -> Int {
       switch kind {
       case .heartbeat: heartbeats
-      case .push: load.begunCount * push
+      case .push: load.newPushCount * push
       // Pings go to silent members, suspects that must be notified, holders of contested names, and
       // a few members whose reachability is being tested.
       case .ping: load.observedCount + load.suspectedCount + load.takeoverCount + 2 * challenges + 2
       case .pingRequest: relays + load.takeoverCount * relayCount
       // Each request may also be sent through relays.
-      case .request: (load.spreadCount * Question.chunk + load.lockPacketLimit) * (1 + relayCount)
+      case .request:
+        (load.replicationWaitCount * Question.batchSize + load.lockPacketLimit) * (1 + relayCount)
       // Lock releases.
       case .reply: load.lockPacketLimit
       case .digest, .delta, .ack: 0
@@ -208,7 +210,7 @@ extension ExchangeCheck {
     ///
     /// Any update may trigger an immediate refutation, or a ping to a member that is reported as
     /// down.
-    private func limit(of kind: PacketKind, afterA cause: PacketKind, _ pushes: Int) -> Int {
+    private func limit(of kind: PacketKind, causedBy cause: PacketKind, _ pushes: Int) -> Int {
       switch (cause, kind) {
       // A peer that lacks many members gets a heartbeat in reply.
       case (.heartbeat, .digest), (.heartbeat, .heartbeat): 1

@@ -8,9 +8,9 @@ package final class ExitCheck: Check {
   package override class var reason: String {
     "a member is declared down by the fast way only if its process has ended"
   }
-  package override class var isForMeasuring: Bool { true }
+  package override class var isAlwaysEnabled: Bool { true }
 
-  override func told(_ event: EngineEvent, by node: Int) {
+  override func didEmit(_ event: EngineEvent, by node: Int) {
     guard case .detail(.down(let id, by: .exit)) = event, !simulation.faults.hasEnded(id) else {
       return
     }

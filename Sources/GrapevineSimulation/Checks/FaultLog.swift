@@ -6,16 +6,16 @@ import GrapevineCore
 /// All times are simulation time.
 struct FaultLog {
   /// The process that uses, or last used, an identity.
-  struct Life {
+  struct Instance {
     let node: Int
-    let began: UInt64
+    let startedAt: UInt64
     /// When the process died, left or changed its identity, or nil if it is still a member.
-    var ended: UInt64?
+    var endedAt: UInt64?
     /// Whether another process used the identity before, so that its status affects this one too.
     let isReused: Bool
   }
 
-  private struct Trouble {
+  private struct NodeFaults {
     /// Whether other members may be unable to reach the node or hear from it.
     var isCutOff = false
     var cutOffEnd: UInt64?
@@ -24,94 +24,103 @@ struct FaultLog {
     var pauseLength: UInt64 = 0
   }
 
-  private var lives: [MemberID: Life] = [:]
+  private var instances: [MemberID: Instance] = [:]
   /// For each node, the identity of its current or most recent process.
   private var identities: [MemberID] = []
-  private var troubles: [Trouble] = []
-  private var isWild = false
-  private var wildEnd: UInt64?
+  private var nodeFaults: [NodeFaults] = []
+  private var isDegraded = false
+  private var degradationEnd: UInt64?
   /// For each name, the last time that two processes used it simultaneously.
-  private var rivalries: [NameKey: UInt64] = [:]
+  private var nameConflicts: [NameKey: UInt64] = [:]
 
-  func life(of id: MemberID) -> Life? { lives[id] }
+  func instance(of id: MemberID) -> Instance? { instances[id] }
 
   /// Returns whether a process with this identity has ended, even if another now uses it.
-  func hasEnded(_ id: MemberID) -> Bool { lives[id].map { $0.ended != nil || $0.isReused } ?? true }
+  func hasEnded(_ id: MemberID) -> Bool {
+    instances[id].map { $0.endedAt != nil || $0.isReused } ?? true
+  }
 
   /// Returns the identity of the node's current or most recent process.
   func identity(of node: Int) -> MemberID { identities[node] }
 
-  mutating func started(_ node: Int, as id: MemberID, at time: UInt64) {
+  mutating func recordStart(_ node: Int, as id: MemberID, at time: UInt64) {
     if node == identities.count {
       identities.append(id)
-      troubles.append(Trouble())
+      nodeFaults.append(NodeFaults())
     } else {
       identities[node] = id
       // Past faults don't affect the new process, but an ongoing cut-off does.
-      troubles[node] = Trouble(isCutOff: troubles[node].isCutOff)
+      nodeFaults[node] = NodeFaults(isCutOff: nodeFaults[node].isCutOff)
     }
-    lives[id] = Life(node: node, began: time, ended: nil, isReused: lives[id] != nil)
+    instances[id] = Instance(
+      node: node,
+      startedAt: time,
+      endedAt: nil,
+      isReused: instances[id] != nil
+    )
   }
 
   /// Records that a node's process is no longer a member under its identity.
   ///
   /// If there is a successor, the identity stays alive and passes to that node.
-  mutating func ended(_ node: Int, heir: Int?, at time: UInt64) {
+  mutating func recordEnd(_ node: Int, successor: Int?, at time: UInt64) {
     let id = identities[node]
-    guard let life = lives[id], life.node == node, life.ended == nil else { return }
-    if let heir {
-      lives[id] = Life(node: heir, began: time, ended: nil, isReused: true)
+    guard let instance = instances[id], instance.node == node, instance.endedAt == nil else {
+      return
+    }
+    if let successor {
+      instances[id] = Instance(node: successor, startedAt: time, endedAt: nil, isReused: true)
     } else {
-      lives[id]?.ended = time
+      instances[id]?.endedAt = time
     }
   }
 
-  mutating func noteRivalry(_ name: String, at time: UInt64) {
-    rivalries[NameKey(name: name)] = time
+  mutating func recordNameConflict(_ name: String, at time: UInt64) {
+    nameConflicts[NameKey(name: name)] = time
   }
 
-  func lastRivalry(_ name: String) -> UInt64? { rivalries[NameKey(name: name)] }
+  func lastNameConflict(_ name: String) -> UInt64? { nameConflicts[NameKey(name: name)] }
 }
 
 // MARK: Faults
 extension FaultLog {
   mutating func setCutOff(_ node: Int, _ isCutOff: Bool, at time: UInt64) {
-    if troubles[node].isCutOff { troubles[node].cutOffEnd = time }
-    troubles[node].isCutOff = isCutOff
+    if nodeFaults[node].isCutOff { nodeFaults[node].cutOffEnd = time }
+    nodeFaults[node].isCutOff = isCutOff
   }
 
-  mutating func setWild(_ isWild: Bool, at time: UInt64) {
-    if self.isWild { wildEnd = time }
-    self.isWild = isWild
+  mutating func setDegraded(_ isDegraded: Bool, at time: UInt64) {
+    if self.isDegraded { degradationEnd = time }
+    self.isDegraded = isDegraded
   }
 
-  mutating func paused(_ node: Int, at time: UInt64) {
-    troubles[node].pausedSince = time
+  mutating func recordPause(_ node: Int, at time: UInt64) {
+    nodeFaults[node].pausedSince = time
   }
 
   /// Records the end of a pause, unless it lasted at most `limit` and so excuses nothing.
-  mutating func resumed(_ node: Int, at time: UInt64, limit: UInt64) {
-    if let since = troubles[node].pausedSince, time - since > limit {
-      troubles[node].pauseEnd = time
-      troubles[node].pauseLength = time - since
+  mutating func recordResume(_ node: Int, at time: UInt64, limit: UInt64) {
+    if let since = nodeFaults[node].pausedSince, time - since > limit {
+      nodeFaults[node].pauseEnd = time
+      nodeFaults[node].pauseLength = time - since
     }
-    troubles[node].pausedSince = nil
+    nodeFaults[node].pausedSince = nil
   }
 
   /// Returns when the node was last cut off: `time` if it still is, or nil if it never was.
   func lastCutOff(_ node: Int, at time: UInt64) -> UInt64? {
-    troubles[node].isCutOff ? time : troubles[node].cutOffEnd
+    nodeFaults[node].isCutOff ? time : nodeFaults[node].cutOffEnd
   }
 
   /// When the node's last long pause ended; nil if it had none.
-  func lastPause(_ node: Int) -> UInt64? { troubles[node].pauseEnd }
+  func lastPause(_ node: Int) -> UInt64? { nodeFaults[node].pauseEnd }
 
   /// Returns the length of the node's last long pause if it ended at or after `moment`, else zero.
   func lengthOfPause(_ node: Int, endedSince moment: UInt64) -> UInt64 {
-    guard let end = troubles[node].pauseEnd, end >= moment else { return 0 }
-    return troubles[node].pauseLength
+    guard let end = nodeFaults[node].pauseEnd, end >= moment else { return 0 }
+    return nodeFaults[node].pauseLength
   }
 
   /// Returns when the network-wide conditions were last worse than members must tolerate.
-  func lastWild(at time: UInt64) -> UInt64? { isWild ? time : wildEnd }
+  func lastDegraded(at time: UInt64) -> UInt64? { isDegraded ? time : degradationEnd }
 }

@@ -2,7 +2,7 @@ import GrapevineCore
 
 /// Records every write of every instance, as the ground truth that replicas are compared with.
 struct History {
-  private(set) var lives: [Life] = []
+  private(set) var instances: [InstanceHistory] = []
   /// All identities that instances have used, in order of first use.
   private(set) var identities: [Identity] = []
   private var identityIndices: [MemberID: Int] = [:]
@@ -14,7 +14,7 @@ struct History {
   struct Identity {
     let id: MemberID
     let key: MemberKey
-    let life: Int
+    let instance: Int
     /// The index of the member's name, shared by all identities with that name.
     let nameIndex: Int
     /// Whether two processes have used this identity, so that its state could belong to either.
@@ -23,29 +23,29 @@ struct History {
 
   /// Adds an instance for a process that starts as `id`, and returns its index.
   mutating func add(_ id: MemberID) -> Int {
-    lives.append(Life())
-    let life = lives.count - 1
+    instances.append(InstanceHistory())
+    let instance = instances.count - 1
     if let known = identityIndices[id] {
       identities[known].isAmbiguous = true
     } else {
-      addIdentity(id, of: life)
+      addIdentity(id, of: instance)
     }
-    return life
+    return instance
   }
 
   /// Records that an instance has changed its identity.
-  mutating func rename(_ life: Int, to id: MemberID) {
+  mutating func rename(_ instance: Int, to id: MemberID) {
     if let known = identityIndices[id] {
-      if identities[known].life != life { identities[known].isAmbiguous = true }
+      if identities[known].instance != instance { identities[known].isAmbiguous = true }
     } else {
-      addIdentity(id, of: life)
+      addIdentity(id, of: instance)
     }
   }
 
   func identityIndex(of id: MemberID) -> Int? { identityIndices[id] }
 
   /// Returns the index of an identity if only one process has used it, so its keys can be checked.
-  func judgeable(_ id: MemberID) -> Int? {
+  func unambiguousIndex(_ id: MemberID) -> Int? {
     guard let index = identityIndices[id], !identities[index].isAmbiguous else { return nil }
     return index
   }
@@ -54,34 +54,34 @@ struct History {
   func id(of key: MemberKey) -> MemberID? { keyIndices[key].map { identities[$0].id } }
 
   /// Returns whether an instance with the same name and a higher generation has started.
-  func isOvertaken(_ key: MemberKey) -> Bool {
+  func hasNewerGeneration(_ key: MemberKey) -> Bool {
     guard let index = keyIndices[key] else { return false }
     return generations[identities[index].nameIndex] > identities[index].id.generation
   }
 
   /// Returns the index of the entry's key if the owner wrote exactly this entry, otherwise nil.
-  func keyIndex(thatWrote entry: Entry, of identity: Int) -> Int? {
-    lives[identities[identity].life].keyIndex(thatWrote: entry)
+  func keyIndex(matching entry: Entry, of identity: Int) -> Int? {
+    instances[identities[identity].instance].keyIndex(matching: entry)
   }
 
   /// The name of a key that a member wrote.
   func keyName(_ key: Int, of identity: Int) -> String {
-    lives[identities[identity].life].keyRecords[key].name
+    instances[identities[identity].instance].keyRecords[key].name
   }
 
   /// Returns whether the owner wrote the entry's value to the given key at the entry's version.
   func didWrite(_ entry: Entry, _ key: Int, _ identity: Int) -> Bool {
-    lives[identities[identity].life].didWrite(entry, key)
+    instances[identities[identity].instance].didWrite(entry, key)
   }
 
-  subscript(life: Int) -> Life {
-    get { lives[life] }
-    _modify { yield &lives[life] }
+  subscript(instance: Int) -> InstanceHistory {
+    get { instances[instance] }
+    _modify { yield &instances[instance] }
   }
 
-  func life(of identity: Int) -> Life { lives[identities[identity].life] }
+  func instance(of identity: Int) -> InstanceHistory { instances[identities[identity].instance] }
 
-  private mutating func addIdentity(_ id: MemberID, of life: Int) {
+  private mutating func addIdentity(_ id: MemberID, of instance: Int) {
     let name = NameKey(name: id.name)
     let nameIndex = nameIndices[name] ?? nameIndices.count
     nameIndices[name] = nameIndex
@@ -90,27 +90,27 @@ struct History {
     identityIndices[id] = identities.count
     keyIndices[MemberKey(id)] = identities.count
     identities.append(
-      Identity(id: id, key: MemberKey(id), life: life, nameIndex: nameIndex)
+      Identity(id: id, key: MemberKey(id), instance: instance, nameIndex: nameIndex)
     )
   }
 }
 
 /// The writes of one instance, indexed by version and by key.
-struct Life {
+struct InstanceHistory {
   /// The write of version *v* at index *v* − 1, or nil if readers never see that write.
   private var writes: [Write?] = []
   private(set) var keyRecords: [Key] = []
   private var keyIndices: [NameKey: Int] = [:]
   private(set) var liveCount = 0
   /// A lower bound for the earliest expiry of any key.
-  private var earliestDue = Instant.never
+  private var earliestExpiry = Instant.never
 
   struct Write {
     let keyIndex: Int
     /// The value; nil for a deletion.
     let value: [UInt8]?
     /// The previous version that wrote the key, or zero if there is none.
-    var former: Version = 0
+    var previousVersion: Version = 0
   }
 
   struct Key {
@@ -121,9 +121,9 @@ struct Life {
     /// The versions that deleted it, ascending.
     var deletions: [Version] = []
     /// When the key expires, on its owner's clock, or nil if it never does.
-    var dueAt: Instant?
+    var expiresAt: Instant?
     /// Whether the key was ever deleted at a version that only its owner knows.
-    var hasVagueDeletion = false
+    var hasUntrackedDeletion = false
   }
 
   var version: Version { Version(writes.count) }
@@ -135,7 +135,7 @@ struct Life {
   func keyIndex(of name: String) -> Int? { keyIndices[NameKey(name: name)] }
 
   /// Returns the index of the entry's key if the owner wrote exactly this entry, otherwise nil.
-  func keyIndex(thatWrote entry: Entry) -> Int? {
+  func keyIndex(matching entry: Entry) -> Int? {
     guard let index = write(at: entry.version)?.keyIndex, didWrite(entry, index),
       keyRecords[index].name.hasSameBytes(as: entry.key)
     else { return nil }
@@ -149,11 +149,11 @@ struct Life {
   }
 
   /// Returns whether `version` wrote the same value again, which a snapshot need not report.
-  func isRewrite(_ version: Version, of told: Version, _ keyIndex: Int) -> Bool {
-    guard version > told, let former = write(at: told), let latter = write(at: version)
+  func isRewrite(_ version: Version, of reported: Version, _ keyIndex: Int) -> Bool {
+    guard version > reported, let earlier = write(at: reported), let later = write(at: version)
     else { return false }
-    return former.keyIndex == keyIndex && latter.keyIndex == keyIndex && latter.value != nil
-      && former.value == latter.value
+    return earlier.keyIndex == keyIndex && later.keyIndex == keyIndex && later.value != nil
+      && earlier.value == later.value
   }
 
   /// Records an application's change by the engine's versioning rules, at `now` on the owner's
@@ -166,9 +166,9 @@ struct Life {
       if !key.isLive || write(at: key.version)?.value != value {
         append(Write(keyIndex: index, value: value))
       }
-      let dueAt = timeToLive.map { now + $0 }
-      keyRecords[index].dueAt = dueAt
-      if let dueAt { earliestDue = min(earliestDue, dueAt) }
+      let expiresAt = timeToLive.map { now + $0 }
+      keyRecords[index].expiresAt = expiresAt
+      if let expiresAt { earliestExpiry = min(earliestExpiry, expiresAt) }
     case .delete(let name):
       guard let index = keyIndex(of: name), keyRecords[index].isLive else { return }
       append(Write(keyIndex: index, value: nil))
@@ -185,9 +185,9 @@ struct Life {
     now: Instant,
     mayHoldInternal: Bool
   ) -> String? {
-    var unasked: String?
+    var unexpected: String?
     var isListed = [Bool](repeating: false, count: keyRecords.count)
-    let former = version
+    let startVersion = version
     var deletionCount: Version = 0
     for entry in member.allEntries {
       if let index = keyIndex(of: entry.key), index < isListed.count { isListed[index] = true }
@@ -195,9 +195,9 @@ struct Life {
       padTo(entry.version - 1)
       let index = index(of: entry.key)
       if !entry.isDeleted {
-        unasked = "set \(entry)"
-      } else if !isDue(index, now: now) {
-        unasked = "deleted the unexpired key “\(entry.key)”"
+        unexpected = "set \(entry)"
+      } else if !isExpired(index, now: now) {
+        unexpected = "deleted the unexpired key “\(entry.key)”"
       }
       deletionCount += 1
       append(Write(keyIndex: index, value: entry.isDeleted ? nil : entry.value))
@@ -205,29 +205,33 @@ struct Life {
     padTo(member.version)
     for index in isListed.indices where !isListed[index] && keyRecords[index].isLive {
       // The key was deleted and compacted in one step, at the current version or an earlier one.
-      if !isDue(index, now: now) { unasked = "lost the unexpired key “\(keyRecords[index].name)”" }
+      if !isExpired(index, now: now) {
+        unexpected = "lost the unexpired key “\(keyRecords[index].name)”"
+      }
       deletionCount += 1
-      keyRecords[index].hasVagueDeletion = true
-      note(Write(keyIndex: index, value: nil), at: version)
+      keyRecords[index].hasUntrackedDeletion = true
+      updateKeyRecord(Write(keyIndex: index, value: nil), at: version)
     }
-    let count = version - former
+    let count = version - startVersion
     if count < deletionCount || (count > deletionCount && !mayHoldInternal) {
-      unasked = unasked ?? "used \(count) versions to delete \(deletionCount) expired keys"
+      unexpected = unexpected ?? "used \(count) versions to delete \(deletionCount) expired keys"
     }
-    return unasked
+    return unexpected
   }
 
   /// Returns the key that expires first, if it expires before `time`.
   mutating func firstKey(dueBefore time: Instant) -> Key? {
-    guard earliestDue < time else { return nil }
-    let first = keyRecords.filter { $0.dueAt != nil }.min { due($0) < due($1) }
-    earliestDue = first.map(due) ?? .never
-    return earliestDue < time ? first : nil
+    guard earliestExpiry < time else { return nil }
+    let first = keyRecords.filter { $0.expiresAt != nil }.min { expiry($0) < expiry($1) }
+    earliestExpiry = first.map(expiry) ?? .never
+    return earliestExpiry < time ? first : nil
   }
 
-  private func due(_ key: Key) -> Instant { key.dueAt ?? .never }
+  private func expiry(_ key: Key) -> Instant { key.expiresAt ?? .never }
 
-  private func isDue(_ keyIndex: Int, now: Instant) -> Bool { due(keyRecords[keyIndex]) <= now }
+  private func isExpired(_ keyIndex: Int, now: Instant) -> Bool {
+    expiry(keyRecords[keyIndex]) <= now
+  }
 
   /// Returns whether the key was deleted after `version`.
   func wasDeleted(_ keyIndex: Int, after version: Version) -> Bool {
@@ -240,9 +244,9 @@ struct Life {
   func liveVersion(of keyIndex: Int, asOf version: Version) -> Version? {
     let key = keyRecords[keyIndex]
     if key.version <= version { return key.isLive ? key.version : 0 }
-    guard !key.hasVagueDeletion else { return nil }
+    guard !key.hasUntrackedDeletion else { return nil }
     var last = key.version
-    while last > version, let write = write(at: last) { last = write.former }
+    while last > version, let write = write(at: last) { last = write.previousVersion }
     return write(at: last)?.value == nil ? 0 : last
   }
 
@@ -259,18 +263,18 @@ struct Life {
 
   private mutating func append(_ write: Write) {
     var write = write
-    write.former = keyRecords[write.keyIndex].version
+    write.previousVersion = keyRecords[write.keyIndex].version
     writes.append(write)
-    note(write, at: version)
+    updateKeyRecord(write, at: version)
   }
 
-  private mutating func note(_ write: Write, at version: Version) {
+  private mutating func updateKeyRecord(_ write: Write, at version: Version) {
     let wasLive = keyRecords[write.keyIndex].isLive
     keyRecords[write.keyIndex].version = version
     keyRecords[write.keyIndex].isLive = write.value != nil
     if write.value == nil {
       keyRecords[write.keyIndex].deletions.append(version)
-      keyRecords[write.keyIndex].dueAt = nil
+      keyRecords[write.keyIndex].expiresAt = nil
     }
     liveCount += (write.value != nil ? 1 : 0) - (wasLive ? 1 : 0)
   }

@@ -8,13 +8,13 @@ package final class InvariantCheck: Check {
   }
 
   /// One in this many inputs is followed by a check of the engine's entire state.
-  private static let sample = 512
+  private static let samplePeriod = 512
 
   private var inputCount = 0
 
-  override func took(_ input: Input, _ engine: Engine, at node: Int) {
+  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     inputCount += 1
-    if inputCount % Self.sample == 0 { verify(engine, at: node) }
+    if inputCount % Self.samplePeriod == 0 { verify(engine, at: node) }
   }
 
   override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {

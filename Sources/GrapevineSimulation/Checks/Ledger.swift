@@ -8,18 +8,18 @@ final class Ledger {
   @exclusivity(unchecked) var history = History()
   /// For each node, the view built from its process's events.
   @exclusivity(unchecked) var views = PerNode<ObserverView>()
-  @exclusivity(unchecked) var testimony = Testimony()
+  @exclusivity(unchecked) var statusLog = StatusLog()
   /// For each node, the index of its current instance in `history`.
-  @exclusivity(unchecked) private var lives = PerNode<Int>()
+  @exclusivity(unchecked) private var instances = PerNode<Int>()
   /// For each node, the members that it has reported as down since its last input.
-  @exclusivity(unchecked) private var downs = PerNode<[MemberID]>()
-  @exclusivity(unchecked) private var counts = PerNode<WordCount>()
+  @exclusivity(unchecked) private var downMembers = PerNode<[MemberID]>()
+  @exclusivity(unchecked) private var counts = PerNode<StatusCounters>()
   @exclusivity(unchecked) private var random: Xoshiro256
 
   /// An engine's status counters as of its previous input.
-  private struct WordCount {
-    var accusations = 0
-    var verdicts = 0
+  private struct StatusCounters {
+    var suspicions = 0
+    var downDeclarations = 0
     var refutations = 0
     var key: MemberKey
     var incarnation: UInt64 = 0
@@ -31,27 +31,27 @@ final class Ledger {
   }
 
   /// Returns the write history of the node's current process.
-  func life(at node: Int) -> Life { history[lives[node]] }
+  func instance(at node: Int) -> InstanceHistory { history[instances[node]] }
 
   /// The highest version that the node's process has written.
-  func version(at node: Int) -> Version { history[lives[node]].version }
+  func version(at node: Int) -> Version { history[instances[node]].version }
 
   /// Returns the members that the node has reported as down since its last input.
-  func downs(at node: Int) -> [MemberID] { downs[node] }
+  func downMembers(at node: Int) -> [MemberID] { downMembers[node] }
 
   func view(_ identity: Int, at node: Int) -> MemberView { views[node][identity] }
 
   /// Records that a process has started.
-  func started(_ node: Int, _ engine: Engine) {
-    lives.begin(node, history.add(engine.localID))
-    views.begin(node, ObserverView())
-    downs.begin(node, [])
-    counts.begin(node, WordCount(key: engine.ownKey))
+  func recordStart(_ node: Int, _ engine: Engine) {
+    instances.reset(node, history.add(engine.localID))
+    views.reset(node, ObserverView())
+    downMembers.reset(node, [])
+    counts.reset(node, StatusCounters(key: engine.ownKey))
   }
 
   /// Records a successful update of a node's own state.
-  func wrote(_ node: Int, _ changes: [Change], reading: Instant) {
-    for change in changes { history[lives[node]].apply(change, now: reading) }
+  func recordUpdate(_ node: Int, _ changes: [Change], reading: Instant) {
+    for change in changes { history[instances[node]].apply(change, now: reading) }
   }
 
   /// Imports the writes that a node made on its own: expired keys and internal entries.
@@ -63,7 +63,7 @@ final class Ledger {
     reading: Instant,
     mayHoldInternal: Bool
   ) -> String? {
-    history[lives[node]]
+    history[instances[node]]
       .synchronize(
         with: engine.localMember(now: reading),
         now: reading,
@@ -72,43 +72,43 @@ final class Ledger {
   }
 
   /// Returns the node's own key that expires first, if it expires before `time`.
-  func firstKey(of node: Int, dueBefore time: Instant) -> Life.Key? {
-    history[lives[node]].firstKey(dueBefore: time)
+  func firstKey(of node: Int, dueBefore time: Instant) -> InstanceHistory.Key? {
+    history[instances[node]].firstKey(dueBefore: time)
   }
 
   /// Records an engine's suspicions, down declarations, refutations and leave since the last call.
-  func noteWords(of node: Int, _ engine: Engine) {
-    if engine.node.outbox.metrics.accusationsOut != counts[node].accusations {
-      var unseen = engine.node.outbox.metrics.accusationsOut - counts[node].accusations
-      counts[node].accusations = engine.node.outbox.metrics.accusationsOut
+  func recordStatusChanges(of node: Int, _ engine: Engine) {
+    if engine.node.outbox.metrics.accusationsOut != counts[node].suspicions {
+      var unobserved = engine.node.outbox.metrics.accusationsOut - counts[node].suspicions
+      counts[node].suspicions = engine.node.outbox.metrics.accusationsOut
       // A suspicion that was resolved in the same step no longer appears in any status.
       let own = engine.ownKey
       engine.forEachStatus { key, status in
         guard status.suspectedBy.contains(own) else { return }
-        if testimony.accused(key, status.incarnation, by: own) { unseen -= 1 }
+        if statusLog.recordSuspicion(key, status.incarnation, by: own) { unobserved -= 1 }
       }
-      if unseen > 0 { testimony.accusedUnseen(unseen, by: own) }
+      if unobserved > 0 { statusLog.recordUnobservedSuspicions(unobserved, by: own) }
     }
-    if engine.node.outbox.metrics.verdictsOut != counts[node].verdicts {
-      counts[node].verdicts = engine.node.outbox.metrics.verdictsOut
-      for id in downs[node] {
+    if engine.node.outbox.metrics.verdictsOut != counts[node].downDeclarations {
+      counts[node].downDeclarations = engine.node.outbox.metrics.verdictsOut
+      for id in downMembers[node] {
         guard let status = engine.status(of: MemberKey(id)) else { continue }
-        testimony.judged(MemberKey(id), status.incarnation)
+        statusLog.recordDown(MemberKey(id), status.incarnation)
       }
     }
-    noteIncarnation(of: node, engine)
+    recordIncarnation(of: node, engine)
     if engine.hasLeft, !counts[node].hasLeft {
       counts[node].hasLeft = true
-      testimony.left(engine.ownKey)
+      statusLog.recordLeave(engine.ownKey)
     }
   }
 
-  private func noteIncarnation(of node: Int, _ engine: Engine) {
+  private func recordIncarnation(of node: Int, _ engine: Engine) {
     if engine.ownKey != counts[node].key {
       // The input that changed its identity may first have made it refute under the previous one.
-      let former = counts[node].key
+      let previous = counts[node].key
       if engine.node.outbox.metrics.refutations != counts[node].refutations {
-        testimony.raised(former, to: testimony.incarnation(of: former) + 1)
+        statusLog.recordIncarnation(previous, to: statusLog.incarnation(of: previous) + 1)
       }
       counts[node].key = engine.ownKey
       counts[node].incarnation = 0
@@ -117,38 +117,38 @@ final class Ledger {
     let incarnation = engine.ownIncarnation
     guard incarnation != counts[node].incarnation else { return }
     counts[node].incarnation = incarnation
-    testimony.raised(engine.ownKey, to: incarnation)
+    statusLog.recordIncarnation(engine.ownKey, to: incarnation)
   }
 
   /// Clears the node's down reports once its last input has been checked.
-  func forgetDowns(at node: Int) {
-    if !downs[node].isEmpty { downs[node] = [] }
+  func clearDownMembers(at node: Int) {
+    if !downMembers[node].isEmpty { downMembers[node] = [] }
   }
 
   /// Reads a random member and one of its keys, as an application might at any time.
-  func draw(at node: Int, _ engine: Engine) -> Reading? {
+  func sampleMember(at node: Int, _ engine: Engine) -> MemberSample? {
     let known = views[node].known
     guard !known.isEmpty else { return nil }
     let index = known[random.index(known.count)]
-    guard views[node][index].phase.isShown else { return nil }
+    guard views[node][index].phase.isListed else { return nil }
     let identity = history.identities[index]
     let progress = engine.progress(of: identity.key)
     let keyCount = views[node][index].keyCount
     guard keyCount > 0, !identity.isAmbiguous else {
-      return Reading(identity: index, progress: progress, key: nil)
+      return MemberSample(identity: index, progress: progress, key: nil)
     }
     let key = random.index(keyCount)
     guard views[node][index].isLive(key) else {
-      return Reading(identity: index, progress: progress, key: nil)
+      return MemberSample(identity: index, progress: progress, key: nil)
     }
     let name = history.keyName(key, of: index)
-    return Reading(
+    return MemberSample(
       identity: index,
       progress: progress,
-      key: Reading.Key(
+      key: MemberSample.Key(
         index: key,
         name: name,
-        told: views[node][index].version(of: key),
+        reportedVersion: views[node][index].version(of: key),
         entry: engine.entry(name, of: identity.key)
       )
     )
@@ -157,11 +157,12 @@ final class Ledger {
 
 // MARK: Engine events
 extension Ledger {
-  func take(_ event: EngineEvent, by node: Int) {
+  func record(_ event: EngineEvent, by node: Int) {
     switch event {
-    case .member(let event): take(event, by: node)
-    case .generationRaised(let id): history.rename(lives[node], to: id)
-    case .joinFinished, .leaveFinished, .spreadFinished, .reachFinished, .superseded, .stateRefused,
+    case .member(let event): record(event, by: node)
+    case .generationRaised(let id): history.rename(instances[node], to: id)
+    case .joinFinished, .leaveFinished, .replicationFinished, .reachabilityChecked, .superseded,
+      .stateRefused,
       .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail,
       .message, .moved,
       .addressShared, .heardButNotReached, .damped:
@@ -169,28 +170,28 @@ extension Ledger {
     }
   }
 
-  private func take(_ event: Event, by node: Int) {
+  private func record(_ event: Event, by node: Int) {
     switch event {
     case .joined(let id): show(id, at: node)
     case .replaced(let old, by: let new):
       hide(old, .replaced, at: node)
       show(new, at: node)
     case .down(let id):
-      downs[node].append(id)
-      move(id, to: .down, at: node)
-    case .up(let id), .leaving(let id): move(id, to: .live, at: node)
-    case .left(let id): move(id, to: .left, at: node)
+      downMembers[node].append(id)
+      setPhase(of: id, to: .down, at: node)
+    case .up(let id), .leaving(let id): setPhase(of: id, to: .live, at: node)
+    case .left(let id): setPhase(of: id, to: .left, at: node)
     case .expired(let id): hide(id, .expired, at: node)
     case .keySet(let id, let entry):
-      guard let identity = history.judgeable(id),
-        let index = history.life(of: identity).keyIndex(thatWrote: entry)
+      guard let identity = history.unambiguousIndex(id),
+        let index = history.instance(of: identity).keyIndex(matching: entry)
       else { return }
-      views[node][identity].note(index, version: entry.version, isLive: true)
+      views[node][identity].record(index, version: entry.version, isLive: true)
     case .keyDeleted(let id, let key, let version):
-      guard let identity = history.judgeable(id),
-        let index = history.life(of: identity).keyIndex(of: key)
+      guard let identity = history.unambiguousIndex(id),
+        let index = history.instance(of: identity).keyIndex(of: key)
       else { return }
-      views[node][identity].note(index, version: version, isLive: false)
+      views[node][identity].record(index, version: version, isLive: false)
     case .nameConflict: break
     }
   }
@@ -206,7 +207,7 @@ extension Ledger {
     views[node].hide(identity, history.identities[identity].nameIndex, phase)
   }
 
-  private func move(_ id: MemberID, to phase: MemberView.Phase, at node: Int) {
+  private func setPhase(of id: MemberID, to phase: MemberView.Phase, at node: Int) {
     guard let identity = history.identityIndex(of: id) else { return }
     views[node][identity].phase = phase
     if phase == .left { views[node][identity].hasLeft = true }

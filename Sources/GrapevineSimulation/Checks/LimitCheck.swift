@@ -7,14 +7,14 @@ package final class LimitCheck: Check {
     "datagrams, stream queues and the number of packets after an input stay within their "
       + "configured limits, and heartbeats within 32 bytes"
   }
-  package override class var isForMeasuring: Bool { true }
+  package override class var isAlwaysEnabled: Bool { true }
 
   package static let heartbeatSizeLimit = 32
 
   /// The packets sent since the last input; shared by all nodes, which are drained one at a time.
   private var packetCount = 0
 
-  override func sent(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+  override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
     packetCount += 1
     let limit = simulation.nodes[node].configuration.maximumPacketSize
     if packet.count > limit {
@@ -25,7 +25,7 @@ package final class LimitCheck: Check {
     }
   }
 
-  override func took(_ input: Input, _ engine: Engine, at node: Int) {
+  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     defer { packetCount = 0 }
     let limit = simulation.nodes[node].configuration.packetQueueLimit
     if packetCount > limit {
@@ -33,7 +33,7 @@ package final class LimitCheck: Check {
     }
   }
 
-  override func queued(_ size: Int, by node: Int) {
+  override func didQueue(_ size: Int, by node: Int) {
     let limit = simulation.nodes[node].configuration.streamQueueLimit
     if size > limit { fail(node, "queued \(size) bytes on a stream: \(limit) are allowed") }
   }
@@ -44,8 +44,9 @@ extension [UInt8] {
   var kind: PacketKind? { count >= PacketHeader.size ? PacketKind(rawValue: self[3]) : nil }
 
   /// Whether the packet belongs to a message channel.
-  var isOfChannel: Bool {
-    let start = PacketHeader.size + PushHead.size
-    return kind == .push && count > start && ChannelSection.isNext(span, WireReader(start..<count))
+  var isChannelPacket: Bool {
+    let start = PacketHeader.size + PushHeader.size
+    return kind == .push && count > start
+      && ChannelSection.isPresent(span, WireReader(start..<count))
   }
 }

@@ -9,20 +9,20 @@ package final class LockCheck: Check {
   package override class var reason: String {
     "no two running nodes ever hold the same lock, and each grant has a higher epoch"
   }
-  package override class var isForMeasuring: Bool { true }
+  package override class var isAlwaysEnabled: Bool { true }
 
   /// For each lock, the highest epoch granted so far.
   private var epochs: [LockID: LockEpoch] = [:]
 
-  override func told(_ event: EngineEvent, by node: Int) {
+  override func didEmit(_ event: EngineEvent, by node: Int) {
     guard case .lockGranted(let id, let epoch) = event else { return }
-    let rivals = simulation.holders(of: id).filter { $0 != node }
-    if !rivals.isEmpty { simulation.sharedGrantCount += 1 }
+    let otherHolders = simulation.holders(of: id).filter { $0 != node }
+    if !otherHolders.isEmpty { simulation.sharedGrantCount += 1 }
     let last = epochs[id] ?? 0
     epochs[id] = max(last, epoch)
-    guard simulation.judgesLocks else { return }
-    if let rival = rivals.first {
-      fail(node, "got lock \(id.rawValue) with epoch \(epoch) while node \(rival) holds it")
+    guard simulation.checksLocks else { return }
+    if let holder = otherHolders.first {
+      fail(node, "got lock \(id.rawValue) with epoch \(epoch) while node \(holder) holds it")
     } else if epoch <= last {
       fail(
         node,

@@ -13,11 +13,11 @@ package final class MemoryCheck: Check {
   /// For each node, how many relay requests it has accepted.
   private var relayCounts = PerNode<Int>()
 
-  override func started(_ node: Int) {
-    relayCounts.begin(node, 0)
+  override func didStart(_ node: Int) {
+    relayCounts.reset(node, 0)
   }
 
-  override func took(_ input: Input, _ engine: Engine, at node: Int) {
+  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     let configuration = simulation.nodes[node].configuration
     do throws(BrokenInvariant) {
       try engine.verifyLimits(of: configuration)

@@ -7,24 +7,24 @@ package final class NameCheck: Check {
     "no node ever lists two members with one name, and after the faults no two processes share one"
   }
 
-  override func told(_ event: EngineEvent, by node: Int) {
+  override func didEmit(_ event: EngineEvent, by node: Int) {
     guard case .member(.joined(let id)) = event,
       let identity = simulation.ledger.history.identityIndex(of: id)
     else { return }
     let identities = simulation.ledger.history.identities
-    if let other = simulation.ledger.views[node].shown(identities[identity].nameIndex) {
+    if let other = simulation.ledger.views[node].listedIdentity(identities[identity].nameIndex) {
       fail(node, "reported that \(id) joined, but still lists \(identities[other].id)")
     }
   }
 
   override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
-    for (former, latter) in zip(members, members.dropFirst())
-    where former.name.hasSameBytes(as: latter.name) {
-      fail(node, "lists both \(former.id) and \(latter.id)")
+    for (first, second) in zip(members, members.dropFirst())
+    where first.name.hasSameBytes(as: second.name) {
+      fail(node, "lists both \(first.id) and \(second.id)")
     }
   }
 
-  override func agreed(_ group: [Int]) {
+  override func didConverge(_ group: [Int]) {
     var holders: [NameKey: Int] = [:]
     for node in group where simulation.isMember(node) {
       let id = simulation.nodes[node].engine.localID

@@ -6,7 +6,7 @@ struct ObserverView {
   /// The identities that have appeared in events, in order of first appearance.
   private(set) var known: [Int] = []
   /// For each name, the identity that is currently listed, if any.
-  private var shown: [Int?] = []
+  private var listedIdentities: [Int?] = []
   /// For each name, the highest generation ever listed plus one, or zero if there was none.
   private var generations: [UInt64] = []
 
@@ -21,7 +21,9 @@ struct ObserverView {
     }
   }
 
-  func shown(_ nameIndex: Int) -> Int? { nameIndex < shown.count ? shown[nameIndex] : nil }
+  func listedIdentity(_ nameIndex: Int) -> Int? {
+    nameIndex < listedIdentities.count ? listedIdentities[nameIndex] : nil
+  }
 
   /// Returns the highest generation listed under the name, or nil if there was none.
   func generation(_ nameIndex: Int) -> UInt64? {
@@ -30,12 +32,12 @@ struct ObserverView {
   }
 
   mutating func show(_ identity: Int, _ nameIndex: Int, generation: UInt64) {
-    while shown.count <= nameIndex { shown.append(nil) }
+    while listedIdentities.count <= nameIndex { listedIdentities.append(nil) }
     while generations.count <= nameIndex { generations.append(0) }
     if self[identity].phase == .unknown { known.append(identity) }
     // Its member tombstone is gone, so the node learns its state from scratch.
     if self[identity].phase == .replaced { self[identity].forgetState() }
-    shown[nameIndex] = identity
+    listedIdentities[nameIndex] = identity
     generations[nameIndex] = max(generations[nameIndex], generation &+ 1)
     self[identity].phase = .live
     // Without a member tombstone, the node no longer knows that the member left.
@@ -43,7 +45,7 @@ struct ObserverView {
   }
 
   mutating func hide(_ identity: Int, _ nameIndex: Int, _ phase: MemberView.Phase) {
-    if self.shown(nameIndex) == identity { shown[nameIndex] = nil }
+    if self.listedIdentity(nameIndex) == identity { listedIdentities[nameIndex] = nil }
     // Once a name has expired, a process whose clock stepped back may reuse it with a lower
     // generation.
     if phase == .expired { generations[nameIndex] = 0 }
@@ -67,7 +69,7 @@ struct MemberView {
     case replaced
 
     /// Whether the node lists the member.
-    var isShown: Bool { self == .live || self == .down || self == .left }
+    var isListed: Bool { self == .live || self == .down || self == .left }
   }
 
   var phase = Phase.unknown
@@ -84,7 +86,7 @@ struct MemberView {
 
   func isLive(_ key: Int) -> Bool { key < keys.count && keys[key] & 1 == 1 }
 
-  mutating func note(_ key: Int, version: Version, isLive: Bool) {
+  mutating func record(_ key: Int, version: Version, isLive: Bool) {
     while keys.count <= key { keys.append(0) }
     liveCount += (isLive ? 1 : 0) - (keys[key] & 1 == 1 ? 1 : 0)
     keys[key] = version << 1 | (isLive ? 1 : 0)

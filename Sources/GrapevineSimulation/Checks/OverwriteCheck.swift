@@ -11,16 +11,16 @@ package final class OverwriteCheck: Check {
   }
 
   /// For each key index, the version in the replica, or zero if the key is absent.
-  private var shown: [Version] = []
+  private var replicaVersions: [Version] = []
   /// For each node, how many snapshots it has applied.
   private var snapshotCounts = PerNode<Int>()
 
-  override func started(_ node: Int) {
-    snapshotCounts.begin(node, 0)
+  override func didStart(_ node: Int) {
+    snapshotCounts.reset(node, 0)
   }
 
   /// Inspects a node right after it applies a snapshot, before a later update can hide an error.
-  override func took(_ input: Input, _ engine: Engine, at node: Int) {
+  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     guard engine.node.outbox.metrics.snapshotsIn != snapshotCounts[node] else { return }
     snapshotCounts[node] = engine.node.outbox.metrics.snapshotsIn
     let members = engine.members(now: simulation.clockReading(of: node))
@@ -29,31 +29,33 @@ package final class OverwriteCheck: Check {
 
   override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     for member in members where !member.isSelf {
-      guard let identity = simulation.ledger.history.judgeable(member.id) else { continue }
-      let life = simulation.ledger.history.life(of: identity)
-      shown.removeAll(keepingCapacity: true)
-      shown.append(contentsOf: repeatElement(0, count: life.keyRecords.count))
+      guard let identity = simulation.ledger.history.unambiguousIndex(member.id) else { continue }
+      let instance = simulation.ledger.history.instance(of: identity)
+      replicaVersions.removeAll(keepingCapacity: true)
+      replicaVersions.append(contentsOf: repeatElement(0, count: instance.keyRecords.count))
       for entry in member.allEntries where !entry.isDeleted {
         // `ValueCheck` reports entries that were never written.
-        guard let key = life.write(at: entry.version)?.keyIndex else { continue }
-        shown[key] = entry.version
+        guard let key = instance.write(at: entry.version)?.keyIndex else { continue }
+        replicaVersions[key] = entry.version
       }
-      let isWhole = engine.isWhole(MemberKey(member.id)) == true
-      for (index, key) in life.keyRecords.enumerated() {
-        guard isWhole || key.version <= member.version,
-          let left = life.liveVersion(of: index, asOf: member.version), shown[index] != left
+      let isComplete = engine.isReplicaComplete(MemberKey(member.id)) == true
+      for (index, key) in instance.keyRecords.enumerated() {
+        guard isComplete || key.version <= member.version,
+          let expected = instance.liveVersion(of: index, asOf: member.version),
+          replicaVersions[index] != expected
         else { continue }
         fail(
           node,
-          "at version \(member.version) of \(member.id) it holds \(text(shown[index])) of "
-            + "“\(key.name)”, but the owner held \(text(left))"
+          "at version \(member.version) of \(member.id) it holds "
+            + "\(describe(replicaVersions[index])) of “\(key.name)”, "
+            + "but the owner held \(describe(expected))"
         )
         return
       }
     }
   }
 
-  private func text(_ version: Version) -> String {
+  private func describe(_ version: Version) -> String {
     version == 0 ? "nothing" : "version \(version)"
   }
 }

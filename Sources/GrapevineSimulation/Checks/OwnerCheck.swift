@@ -9,42 +9,42 @@ package final class OwnerCheck: Check {
       + "else"
   }
 
-  override func took(_ input: Input, _ engine: Engine, at node: Int) {
+  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     let version = engine.ownVersion
     let expected = simulation.ledger.version(at: node)
     if version < expected {
       fail(node, "its own state went from version \(expected) back to \(version)")
     } else if version > expected {
-      verifyUnasked(after: input, engine, at: node)
+      verifyAutomaticWrites(after: input, engine, at: node)
     }
     verifyDeadline(at: node)
   }
 
   /// Imports the node's own writes into the ledger, and fails if any of them is unexpected.
-  private func verifyUnasked(after input: Input, _ engine: Engine, at node: Int) {
+  private func verifyAutomaticWrites(after input: Input, _ engine: Engine, at node: Int) {
     // Only API calls can create internal entries.
     var mayHoldInternal = false
     if case .call = input { mayHoldInternal = true }
-    let unasked = simulation.ledger
+    let unexpected = simulation.ledger
       .synchronize(
         node,
         engine,
         reading: simulation.clockReading(of: node),
         mayHoldInternal: mayHoldInternal
       )
-    if let unasked { fail(node, "\(unasked) without being asked, after \(input)") }
+    if let unexpected { fail(node, "\(unexpected) without being asked, after \(input)") }
   }
 
   /// Requires that the node's next wake-up is no later than the expiry of any of its keys.
   private func verifyDeadline(at node: Int) {
     // A node that has left or given up its name no longer changes its state.
     guard !simulation.nodes[node].hasLeft, !simulation.nodes[node].isSuperseded else { return }
-    let deadline = simulation.nodes[node].plannedDeadline
+    let deadline = simulation.nodes[node].reportedDeadline
     guard let key = simulation.ledger.firstKey(of: node, dueBefore: deadline) else { return }
     fail(
       node,
       "next wakes up at \(deadline.nanoseconds), but “\(key.name)” expires at "
-        + "\(key.dueAt?.nanoseconds ?? 0)"
+        + "\(key.expiresAt?.nanoseconds ?? 0)"
     )
   }
 }

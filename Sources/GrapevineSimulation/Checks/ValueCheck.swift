@@ -7,32 +7,32 @@ package final class ValueCheck: Check {
     "a value seen on any replica was written by its owner, to that key, at that version"
   }
 
-  override func told(_ event: EngineEvent, by node: Int) {
+  override func didEmit(_ event: EngineEvent, by node: Int) {
     guard case .member(.keySet(let id, let entry)) = event,
-      let identity = simulation.ledger.history.judgeable(id)
+      let identity = simulation.ledger.history.unambiguousIndex(id)
     else { return }
     verify(entry, of: identity, "reported", at: node)
   }
 
-  override func read(_ reading: Reading, at node: Int) {
-    guard let key = reading.key, let entry = key.entry,
-      !simulation.ledger.history.didWrite(entry, key.index, reading.identity)
+  override func didSample(_ sample: MemberSample, at node: Int) {
+    guard let key = sample.key, let entry = key.entry,
+      !simulation.ledger.history.didWrite(entry, key.index, sample.identity)
     else { return }
-    verify(entry, of: reading.identity, "reads", at: node)
+    verify(entry, of: sample.identity, "reads", at: node)
   }
 
   override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     for member in members {
-      guard let identity = simulation.ledger.history.judgeable(member.id) else { continue }
+      guard let identity = simulation.ledger.history.unambiguousIndex(member.id) else { continue }
       for entry in member.allEntries where !entry.isDeleted {
         verify(entry, of: identity, "shows", at: node)
       }
     }
   }
 
-  private func verify(_ entry: Entry, of identity: Int, _ way: String, at node: Int) {
-    guard simulation.ledger.history.keyIndex(thatWrote: entry, of: identity) == nil else { return }
+  private func verify(_ entry: Entry, of identity: Int, _ verb: String, at node: Int) {
+    guard simulation.ledger.history.keyIndex(matching: entry, of: identity) == nil else { return }
     let id = simulation.ledger.history.identities[identity].id
-    fail(node, "\(way) \(entry) of \(id), which never wrote it")
+    fail(node, "\(verb) \(entry) of \(id), which never wrote it")
   }
 }

@@ -9,50 +9,51 @@ package final class VersionCheck: Check {
   }
 
   /// For each node and identity, the highest progress seen so far.
-  private var progresses = PerNode<[Progress]>()
+  private var highestProgress = PerNode<[Progress]>()
 
-  override func started(_ node: Int) {
-    progresses.begin(node, [])
+  override func didStart(_ node: Int) {
+    highestProgress.reset(node, [])
   }
 
-  override func told(_ event: EngineEvent, by node: Int) {
+  override func didEmit(_ event: EngineEvent, by node: Int) {
     // A member that is forgotten and then rejoins is learned from scratch.
-    guard let id = Self.forgotten(event),
+    guard let id = Self.removedMember(event),
       let identity = simulation.ledger.history.identityIndex(of: id),
-      identity < progresses[node].count
+      identity < highestProgress[node].count
     else { return }
-    progresses[node][identity] = .none
+    highestProgress[node][identity] = .none
   }
 
-  private static func forgotten(_ event: EngineEvent) -> MemberID? {
+  private static func removedMember(_ event: EngineEvent) -> MemberID? {
     switch event {
     case .member(.expired(let id)), .member(.replaced(let id, by: _)): id
     default: nil
     }
   }
 
-  override func read(_ reading: Reading, at node: Int) {
-    note(reading.progress, of: reading.identity, at: node)
+  override func didSample(_ sample: MemberSample, at node: Int) {
+    verify(sample.progress, of: sample.identity, at: node)
   }
 
   override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     for member in members where !member.isSelf {
       guard let identity = simulation.ledger.history.identityIndex(of: member.id) else { continue }
-      note(engine.progress(of: MemberKey(member.id)), of: identity, at: node)
+      verify(engine.progress(of: MemberKey(member.id)), of: identity, at: node)
     }
   }
 
-  private func note(_ progress: Progress?, of identity: Int, at node: Int) {
-    while progresses[node].count <= identity { progresses[node].append(.none) }
-    let held = progresses[node][identity]
-    guard let progress, progress.version >= held.version, progress.compacted >= held.compacted
+  private func verify(_ progress: Progress?, of identity: Int, at node: Int) {
+    while highestProgress[node].count <= identity { highestProgress[node].append(.none) }
+    let previous = highestProgress[node][identity]
+    guard let progress, progress.version >= previous.version,
+      progress.compacted >= previous.compacted
     else {
-      let shown = progress.map(describe) ?? "nothing"
+      let current = progress.map(describe) ?? "nothing"
       let id = simulation.ledger.history.identities[identity].id
-      fail(node, "holds \(shown) of \(id), but held \(describe(held)) before")
+      fail(node, "holds \(current) of \(id), but held \(describe(previous)) before")
       return
     }
-    progresses[node][identity] = progress
+    highestProgress[node][identity] = progress
   }
 
   private func describe(_ progress: Progress) -> String {

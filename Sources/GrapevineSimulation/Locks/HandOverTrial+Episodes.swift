@@ -11,11 +11,11 @@ extension HandOverTrial {
     }
   }
 
-  private func drawTime(_ milliseconds: ClosedRange<UInt64>) -> Duration {
+  private func randomDuration(_ milliseconds: ClosedRange<UInt64>) -> Duration {
     .milliseconds(random.number(in: milliseconds))
   }
 
-  private func draw<Item>(from items: [Item]) -> Item? {
+  private func randomElement<Item>(from items: [Item]) -> Item? {
     items.isEmpty ? nil : items[random.index(items.count)]
   }
 
@@ -25,8 +25,8 @@ extension HandOverTrial {
 
   private func pause(_ node: Int, for time: Duration) {
     simulation.pause(node)
-    checks.paused(node, for: time)
-    simulation.plan(at: simulation.now + time) { [unowned self] simulation in
+    checks.recordPause(node, for: time)
+    simulation.schedule(at: simulation.now + time) { [unowned self] simulation in
       guard simulation.state(of: node) == .paused else { return }
       simulation.resume(node)
       worker(at: node)?.runSteps()
@@ -50,10 +50,10 @@ extension HandOverTrial {
   /// Disrupts nodes outside the ring, and pauses workers for less than every member's grace.
   private func runHarmlessFaults() throws(Violation) {
     for _ in 0...random.index(3) {
-      if let node = draw(from: outsiders.filter(isRunning)), random.chance(2, outOf: 3) {
-        try trouble(outsider: node)
-      } else if let worker = draw(from: workers) {
-        let time = drawTime(1...checks.harmlessPause.wholeNanoseconds / 1_000_000)
+      if let node = randomElement(from: outsiders.filter(isRunning)), random.chance(2, outOf: 3) {
+        try disrupt(outsider: node)
+      } else if let worker = randomElement(from: workers) {
+        let time = randomDuration(1...checks.harmlessPause.wholeNanoseconds / 1_000_000)
         pause(worker.node, for: time)
         try run(for: time + Self.tick)
       }
@@ -61,9 +61,9 @@ extension HandOverTrial {
     }
   }
 
-  private func trouble(outsider node: Int) throws(Violation) {
+  private func disrupt(outsider node: Int) throws(Violation) {
     // Some outages last long enough for the node to expire.
-    let time = random.chance(1, outOf: 12) ? .seconds(75) : drawTime(200...9_000)
+    let time = random.chance(1, outOf: 12) ? .seconds(75) : randomDuration(200...9_000)
     switch random.index(4) {
     case 0:
       crash(node)
@@ -90,18 +90,18 @@ extension HandOverTrial {
     let joinCount = kind >= 2 ? count : leavers.isEmpty ? 1 : 0
     checks.expect(.plan(members: count, joins: joinCount, leaves: leavers.count))
     if leavers.isEmpty { addWorker() }
-    let lead = drawTime(300...3_000)
+    let overlap = randomDuration(300...3_000)
     for worker in leavers {
       if joinCount > 0 {
         let successor = addWorker()
         while !successor.isInRing { try run(for: Self.tick) }
-        try run(for: lead)
+        try run(for: overlap)
       }
       worker.changeRole { try $0.beginLeaving(now: $1) }
       let deadline = simulation.now + RingChecks.settlingLimit
-      while !worker.isGone {
+      while !worker.hasExited {
         try run(for: Self.tick)
-        guard simulation.now < deadline else { throw checks.unsettled }
+        guard simulation.now < deadline else { throw checks.settlingViolation }
       }
     }
     try settle()
@@ -118,18 +118,18 @@ extension HandOverTrial {
     var crashed: [Int] = []
     if hasSplit { split() }
     for _ in 0..<(hasSplit ? 0 : 1) + random.index(4) {
-      try run(for: drawTime(0...4_000))
-      causeFault(&crashed)
+      try run(for: randomDuration(0...4_000))
+      injectFault(&crashed)
     }
-    try run(for: drawTime(500...8_000))
+    try run(for: randomDuration(500...8_000))
     simulation.healAll()
     if workers.count < 2 || random.chance(2, outOf: 3) { for node in crashed { restart(node) } }
-    try waitForCalm()
+    try waitUntilSettled()
 
     // Every key must be served, even with stuck work or members that serve no keys.
     hasStuckWork = false
-    for worker in workers where !worker.isGone && simulation.isMember(worker.node) {
-      worker.freeWork()
+    for worker in workers where !worker.hasExited && simulation.isMember(worker.node) {
+      worker.finishStuckWork()
       worker.startServing()
     }
     for node in outsiders where !simulation.state(of: node).isAlive { restart(node) }
@@ -144,25 +144,25 @@ extension HandOverTrial {
     report.splits += 1
   }
 
-  private func causeFault(_ crashed: inout [Int]) {
+  private func injectFault(_ crashed: inout [Int]) {
     let candidates = workers.filter { isRunning($0.node) && $0.isServing && !$0.isLeaving }
-    guard let worker = draw(from: candidates) else { return }
+    guard let worker = randomElement(from: candidates) else { return }
     switch random.index(9) {
     case 0 where candidates.count > 1, 1 where candidates.count > 1:
-      let node = random.chance(1, outOf: 4) ? draw(from: outsiders.filter(isRunning)) : nil
+      let node = random.chance(1, outOf: 4) ? randomElement(from: outsiders.filter(isRunning)) : nil
       crashed.append(node ?? worker.node)
       crash(node ?? worker.node)
-    case 2, 3: pause(worker.node, for: drawTime(100...8_000))
+    case 2, 3: pause(worker.node, for: randomDuration(100...8_000))
     case 4 where workers.count < 2 * Self.workerLimit: addWorker()
     case 5 where candidates.count > 1: worker.changeRole { try $0.beginLeaving(now: $1) }
     case 6:
       // Simulate work that throws: the worker stays in the ring but stops serving.
       worker.stopServing {}
     case 7:
-      let (absence, serves) = (drawTime(0...3_000), random.chance(1, outOf: 2))
+      let (absence, serves) = (randomDuration(0...3_000), random.chance(1, outOf: 2))
       worker.stopServing(cancelsRing: true) {
         worker.leaveRing()
-        worker.later(absence) { worker.enterRing(serves: serves) }
+        worker.schedule(after: absence) { worker.enterRing(serves: serves) }
       }
     default:
       let weight = 1 + random.index(400)
@@ -170,13 +170,13 @@ extension HandOverTrial {
     }
   }
 
-  private func waitForCalm() throws(Violation) {
+  private func waitUntilSettled() throws(Violation) {
     // All pauses and absences end within eight seconds.
     try run(for: .seconds(8))
     let deadline = simulation.now + RingChecks.settlingLimit
     while !checks.isSettled {
       try run(for: .seconds(1))
-      guard simulation.now < deadline else { throw checks.unsettled }
+      guard simulation.now < deadline else { throw checks.settlingViolation }
     }
   }
 

@@ -42,7 +42,7 @@ package final class HandOverTrial {
   private let episodeCount: Int
   private let suspicionGraces: [Int]
   private let hasSlowWork: Bool
-  private var newcomers: [SimulatedWorker] = []
+  private var joiningWorkers: [SimulatedWorker] = []
 
   /// The interval between periodic checks.
   static let tick = Duration.milliseconds(100)
@@ -51,9 +51,9 @@ package final class HandOverTrial {
     var random = Xoshiro256(seed: seed ^ 0x4861_6E64_4F76_6572)
     let conditions = NetworkConditions(latencyLimit: 10_000, lossOdds: (1, 2), &random)
     // The full set of checks is slow and finds few lock bugs, so most trials skip it.
-    let checking: Simulation.Checking = random.chance(1, outOf: 16) ? .everything : .limits
+    let checking: Simulation.CheckLevel = random.chance(1, outOf: 16) ? .everything : .limits
     simulation = Simulation(seed: seed, conditions: conditions, checking: checking, trace: trace)
-    (simulation.judgesVerdicts, simulation.judgesLocks) = (false, false)
+    (simulation.checksFalsePositives, simulation.checksLocks) = (false, false)
     simulation.eventLogLimit = 0
 
     // With hundreds of keys, members announce changes instead of whole lists.
@@ -63,7 +63,7 @@ package final class HandOverTrial {
     ringKeys = names.map { RingKey($0, prefix: "trial") }
     sharesEvenly = hasPlacement && random.chance(3, outOf: 4)
     drain = hasPlacement ? .milliseconds(200 + random.below(4_000)) : nil
-    let sharder = try HashRing<Seat>(tokensPerNode: 16)
+    let sharder = try HashRing<WeightedMember>(tokensPerNode: 16)
     rules = try RingRules(
       prefix: "trial",
       fallback: sharder,
@@ -85,7 +85,7 @@ package final class HandOverTrial {
       worker(at: observed.node)?.handle(observed.event)
     }
     // Break the reference cycle between scheduled actions and workers.
-    defer { simulation.plans = [] }
+    defer { simulation.scheduledActions = [] }
     for _ in 0..<random.index(3) { outsiders.append(addNode()) }
     for _ in 0..<2 + random.index(Self.workerLimit - 1) { addWorker() }
     try settle()
@@ -101,8 +101,8 @@ package final class HandOverTrial {
     let end = simulation.now + duration
     while simulation.now < end {
       try simulation.run(until: min(end, simulation.now + Self.tick))
-      admitNewcomers()
-      checks.look()
+      admitJoiningWorkers()
+      checks.checkProgressAndFencing()
       if let violation = simulation.violation { throw violation }
     }
   }
@@ -112,8 +112,8 @@ package final class HandOverTrial {
     let deadline = simulation.now + RingChecks.settlingLimit
     repeat {
       try run(for: .seconds(1))
-      guard simulation.now < deadline else { throw checks.unsettled }
-    } while !newcomers.isEmpty || !checks.isSettled
+      guard simulation.now < deadline else { throw checks.settlingViolation }
+    } while !joiningWorkers.isEmpty || !checks.isSettled
     checks.expect(.nothing)
   }
 }
@@ -130,11 +130,11 @@ extension HandOverTrial {
   func addWorker() -> SimulatedWorker { startWorker(at: addNode()) }
 
   func crash(_ node: Int) {
-    checks.processEnds(at: node)
+    checks.recordProcessEnd(at: node)
     simulation.crash(node, random.chance(1, outOf: 2) ? .process : .host)
-    worker(at: node)?.isGone = true
-    workers.removeAll(where: \.isGone)
-    newcomers.removeAll(where: \.isGone)
+    worker(at: node)?.hasExited = true
+    workers.removeAll(where: \.hasExited)
+    joiningWorkers.removeAll(where: \.hasExited)
   }
 
   func restart(_ node: Int) {
@@ -147,7 +147,7 @@ extension HandOverTrial {
   func retire(_ worker: SimulatedWorker) {
     worker.leaveRing()
     simulation.leave(worker.node)
-    worker.later(.milliseconds(500)) { [self] in crash(worker.node) }
+    worker.schedule(after: .milliseconds(500)) { [self] in crash(worker.node) }
   }
 
   private var generation: UInt64 { 1_000 + simulation.now.nanoseconds / 1_000_000 }
@@ -175,7 +175,7 @@ extension HandOverTrial {
   private func startWorker(at node: Int) -> SimulatedWorker {
     let worker = SimulatedWorker(node: node, in: self)
     workers.append(worker)
-    newcomers.append(worker)
+    joiningWorkers.append(worker)
     return worker
   }
 
@@ -191,8 +191,8 @@ extension HandOverTrial {
   }
 
   /// Lets new workers enter the ring once they know the cluster, as `waitForSize` does.
-  private func admitNewcomers() {
-    newcomers.removeAll { worker in
+  private func admitJoiningWorkers() {
+    joiningWorkers.removeAll { worker in
       guard simulation.state(of: worker.node) == .running, knowsCluster(worker.node) else {
         return false
       }
@@ -206,13 +206,13 @@ extension HandOverTrial {
 // MARK: Work
 
 extension HandOverTrial {
-  func drawStepTime() -> Duration { .microseconds(20 + random.below(2_000)) }
+  func randomStepTime() -> Duration { .microseconds(20 + random.below(2_000)) }
 
   /// Returns how long canceled work takes to stop, or nil if it gets stuck.
-  func drawStopTime() -> Duration? {
+  func randomStopTime() -> Duration? {
     // Without a drain period, a node that stops serving waits for its work without limit.
     if hasStuckWork, drain != nil, random.chance(1, outOf: 3) { return nil }
-    guard hasSlowWork, random.chance(1, outOf: 4) else { return drawStepTime() }
+    guard hasSlowWork, random.chance(1, outOf: 4) else { return randomStepTime() }
     return .milliseconds(random.below(4_500))
   }
 }

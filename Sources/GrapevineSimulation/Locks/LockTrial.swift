@@ -47,11 +47,11 @@ package struct LockTrial {
   private let locks: [LockID]
   private var report = Report()
   /// For each node, whether its process has seen a majority of the nodes.
-  private var hasMetMost: [Bool] = []
+  private var hasSeenMajority: [Bool] = []
   private var split: PartitionID?
 
   /// The interval at which nodes recompute which locks they own.
-  private static let lookPause = Duration.milliseconds(100)
+  private static let pollInterval = Duration.milliseconds(100)
   /// The maximum number of nodes in a trial.
   package static let nodeLimit = 8
   /// The time allowed from the end of all faults until each lock has one holder.
@@ -64,10 +64,10 @@ package struct LockTrial {
     random = Xoshiro256(seed: options.seed ^ 0x4C6F_636B_7300_0000)
     let conditions = NetworkConditions(latencyLimit: 20_000, lossOdds: (2, 3), &random)
     // The full set of checks is slow and finds few lock bugs, so most trials skip it.
-    let checking: Simulation.Checking = random.chance(1, outOf: 4) ? .everything : .limits
+    let checking: Simulation.CheckLevel = random.chance(1, outOf: 4) ? .everything : .limits
     simulation = Simulation(seed: options.seed, conditions: conditions, checking: checking)
-    simulation.judgesVerdicts = false
-    simulation.judgesLocks = !options.hasSplits
+    simulation.checksFalsePositives = false
+    simulation.checksLocks = !options.hasSplits
     locks = (0..<1 + random.index(12)).map { LockID(prefix: "trial", key: "key-\($0)") }
   }
 
@@ -76,16 +76,16 @@ package struct LockTrial {
   /// - Throws: The first violation, including a lock that doesn't settle on exactly one holder.
   package mutating func run() throws(Violation) -> Report {
     let count = 2 + random.index(Self.nodeLimit - 1)
-    hasMetMost = [Bool](repeating: false, count: count)
+    hasSeenMajority = [Bool](repeating: false, count: count)
     for node in 0..<count {
       simulation.add(name: "node-\(node)", generation: 1_000)
       if node > 0 { simulation.join(node, to: random.index(node)) }
     }
     let end = simulation.now + options.duration
     while simulation.now < end {
-      draw()
-      look()
-      try simulation.run(for: Self.lookPause)
+      injectRandomFaults()
+      updateClaims()
+      try simulation.run(for: Self.pollInterval)
     }
     if !options.isContended { try settle() }
     report.stepCount = Int(simulation.stepCount)
@@ -97,7 +97,7 @@ package struct LockTrial {
 
   // MARK: Faults
 
-  private mutating func draw() {
+  private mutating func injectRandomFaults() {
     if random.chance(1, outOf: 60) { crashOne() }
     for node in simulation.nodeIndices
     where !simulation.state(of: node).isAlive && random.chance(1, outOf: 30) {
@@ -136,7 +136,7 @@ package struct LockTrial {
       return
     }
     simulation.pause(node)
-    simulation.plan(at: simulation.now + .milliseconds(random.below(4_000))) {
+    simulation.schedule(at: simulation.now + .milliseconds(random.below(4_000))) {
       if $0.state(of: node) == .paused { $0.resume(node) }
     }
   }
@@ -145,7 +145,7 @@ package struct LockTrial {
     let seeds = simulation.nodeIndices.filter { simulation.state(of: $0) == .running }
     let generation = 1_000 + simulation.now.nanoseconds / 1_000_000
     simulation.restart(node, generation: generation)
-    hasMetMost[node] = false
+    hasSeenMajority[node] = false
     guard !seeds.isEmpty else { return }
     simulation.join(node, to: seeds[random.index(seeds.count)])
     simulation.addSeeds(node, seeds)
@@ -162,14 +162,14 @@ package struct LockTrial {
 
   // MARK: Workload
 
-  private mutating func look() {
+  private mutating func updateClaims() {
     for node in simulation.nodeIndices where simulation.state(of: node) == .running {
       let names = simulation.read(node) { engine, now in
         engine.memberSummaries(now: now).filter(\.isLive).map(\.name)
       }
       // A cluster that hasn't formed yet is effectively partitioned.
-      if 2 * names.count > simulation.nodeIndices.count { hasMetMost[node] = true }
-      guard hasMetMost[node] else { continue }
+      if 2 * names.count > simulation.nodeIndices.count { hasSeenMajority[node] = true }
+      guard hasSeenMajority[node] else { continue }
       guard !options.isContended else {
         contend(node)
         continue
@@ -216,28 +216,28 @@ package struct LockTrial {
     let begin = simulation.now
     let end = begin + Self.settlingLimit
     while true {
-      look()
+      updateClaims()
       let unsettled = locks.first { simulation.holders(of: $0).count != 1 }
-      if unsettled == nil, knowEachOther { break }
+      if unsettled == nil, allNodesSeeEachOther { break }
       guard simulation.now < end else {
         let id = unsettled ?? locks[0]
         let holders = simulation.holders(of: id)
-        throw simulation.broken(
+        throw simulation.makeViolation(
           LockCheck.self,
           holders.first ?? 0,
           "lock \(id.rawValue) has \(holders.count) holders long after the faults ended"
         )
       }
-      try simulation.run(for: Self.lookPause)
+      try simulation.run(for: Self.pollInterval)
     }
     report.settledAfter = .nanoseconds(Int64(simulation.now.since(begin)))
     // From here on, two holders are a violation even in trials with partitions.
-    simulation.judgesLocks = true
+    simulation.checksLocks = true
     for _ in 0..<30 {
-      look()
-      try simulation.run(for: Self.lookPause)
+      updateClaims()
+      try simulation.run(for: Self.pollInterval)
       for id in locks where simulation.holders(of: id).count > 1 {
-        throw simulation.broken(
+        throw simulation.makeViolation(
           LockCheck.self,
           simulation.holders(of: id)[1],
           "lock \(id.rawValue) has two holders long after the faults ended"
@@ -246,7 +246,7 @@ package struct LockTrial {
     }
   }
 
-  private var knowEachOther: Bool {
+  private var allNodesSeeEachOther: Bool {
     simulation.nodeIndices.allSatisfy { node in
       simulation.read(node) { engine, _ in engine.liveMemberCount }
         == simulation.nodeIndices.count

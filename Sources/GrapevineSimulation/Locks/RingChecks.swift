@@ -38,9 +38,9 @@ final class RingChecks {
   private var grants: [LockID: [Grant]] = [:]
   private var gapBeganAt: [LockID: Instant] = [:]
   /// The nodes that were paused for longer than some member's grace allows.
-  private var overpaused: Set<Int> = []
+  private var pausedTooLong: Set<Int> = []
   /// Since when no fault has been active and all nodes have agreed on the members, or nil.
-  private var calmSince: Instant?
+  private var stableSince: Instant?
   private var allowsLongGapsUntil = Instant.zero
   private var changedAt = Instant.zero
   private var moveCount = 0
@@ -58,30 +58,34 @@ final class RingChecks {
   }
 
   var isSettled: Bool {
-    guard let calmSince, gapBeganAt.isEmpty else { return false }
-    return simulation.now >= max(calmSince, changedAt) + Self.quietTime
+    guard let stableSince, gapBeganAt.isEmpty else { return false }
+    return simulation.now >= max(stableSince, changedAt) + Self.quietTime
   }
 
-  var unsettled: Violation {
-    violation(.progress, 0, calmSince == nil ? "the members never agree" : "keys never stop moving")
+  var settlingViolation: Violation {
+    violation(
+      .progress,
+      0,
+      stableSince == nil ? "the members never agree" : "keys never stop moving"
+    )
   }
 
   func expect(_ expectation: Expectation) {
     self.expectation = expectation
     simulation.trace?.fault(at: simulation.now, nil, "the ring expects \(expectation)")
-    (moveCount, overpaused) = (0, [])
+    (moveCount, pausedTooLong) = (0, [])
     recordChange()
   }
 
   func recordChange() { changedAt = simulation.now }
 
-  func paused(_ node: Int, for time: Duration) {
+  func recordPause(_ node: Int, for time: Duration) {
     // New or future members may not have announced their `suspicionGrace` yet.
     let limit = expectation == .nothing ? harmlessPause : GossipConfiguration().interval * 2
-    if time >= limit + .milliseconds(1) { overpaused.insert(node) }
+    if time >= limit + .milliseconds(1) { pausedTooLong.insert(node) }
   }
 
-  func processEnds(at node: Int) {
+  func recordProcessEnd(at node: Int) {
     for key in trial.ringKeys {
       for index in (grants[key.lock] ?? []).indices {
         grants[key.lock]?[index].witnesses.removeAll { $0 == node }
@@ -95,20 +99,20 @@ final class RingChecks {
 extension RingChecks {
   func handle(_ event: EngineEvent, at node: Int) {
     switch event {
-    case .lockGranted(let id, let epoch): granted(id, epoch, to: node)
+    case .lockGranted(let id, let epoch): handleGrant(id, epoch, to: node)
     case .lockLost(let id) where simulation.isMember(node):
       trial.report.losses += 1
       let isTaken = grants[id]?.last?.witnesses.first != node
-      guard expectation != .split, !overpaused.contains(node), !isTaken else { return }
+      guard expectation != .split, !pausedTooLong.contains(node), !isTaken else { return }
       fail(.stability, node, "lost \(name(of: id)), which no other node took")
     default: break
     }
   }
 
-  private func granted(_ id: LockID, _ epoch: LockEpoch, to node: Int) {
+  private func handleGrant(_ id: LockID, _ epoch: LockEpoch, to node: Int) {
     if expectation != .split {
-      if let rival = simulation.holders(of: id).first(where: { $0 != node }) {
-        fail(.exclusion, node, "got \(name(of: id)) while node \(rival) holds it")
+      if let holder = simulation.holders(of: id).first(where: { $0 != node }) {
+        fail(.exclusion, node, "got \(name(of: id)) while node \(holder) holds it")
       }
       if let last = grants[id]?.last, last.epoch >= epoch {
         fail(.fencing, node, "got \(name(of: id)) with epoch \(epoch) after \(last.epoch)")
@@ -156,14 +160,14 @@ extension RingChecks {
 // MARK: Progress and fencing: at each tick
 
 extension RingChecks {
-  func look() {
+  func checkProgressAndFencing() {
     let now = simulation.now
-    guard isCalm else { return (calmSince, gapBeganAt) = (nil, [:]) }
-    let calmSince = calmSince ?? now
-    self.calmSince = calmSince
+    guard isStable else { return (self.stableSince, gapBeganAt) = (nil, [:]) }
+    let stableSince = self.stableSince ?? now
+    self.stableSince = stableSince
     let ring = trial.workers.filter(\.isInRing)
     let mayBeSlow = ring.contains { worker in
-      worker.isIdle || !simulation.read(worker.node) { $0.mayTakeLocks(now: $1) }
+      worker.isIdle || !simulation.read(worker.node) { $0.canAcquireLocks(now: $1) }
     }
     if mayBeSlow { allowsLongGapsUntil = now + Self.longGapLimit }
 
@@ -177,7 +181,7 @@ extension RingChecks {
         if isServing { busyCounts[lock, default: 0] += 1 }
         guard work.hasLock else { continue }
         held.insert(lock)
-        if now >= calmSince + Self.fencingLimit { checkEpoch(work.epoch, of: lock, worker.node) }
+        if now >= stableSince + Self.fencingLimit { checkEpoch(work.epoch, of: lock, worker.node) }
       }
     }
     for key in trial.ringKeys {
@@ -189,7 +193,7 @@ extension RingChecks {
     }
   }
 
-  private var isCalm: Bool {
+  private var isStable: Bool {
     let members = trial.members
     guard simulation.partitions.isEmpty else { return false }
     return members.allSatisfy { node in
@@ -198,7 +202,7 @@ extension RingChecks {
           engine.liveMemberCount == members.count && !engine.isDamped
             && members.allSatisfy { other in
               let key = simulation.read(other) { engine, _ in engine.ownKey }
-              return engine.status(of: key)?.verdict == .alive
+              return engine.status(of: key)?.state == .alive
             }
         }
     }
@@ -227,7 +231,7 @@ extension RingChecks {
 // MARK: Failures
 
 extension RingChecks {
-  private enum Promise: String {
+  private enum Guarantee: String {
     case exclusion = "without a split, a key has one holder at most"
     case fencing = "soon after faults end, each holder has the highest epoch of its key"
     case stability = "a healthy holder keeps its lock unless the key is to move or was taken"
@@ -239,14 +243,14 @@ extension RingChecks {
     trial.ringKeys.first { $0.lock == lock }?.name ?? "lock \(lock.rawValue)"
   }
 
-  private func fail(_ promise: Promise, _ node: Int, _ detail: String) {
-    if simulation.violation == nil { simulation.violation = violation(promise, node, detail) }
+  private func fail(_ guarantee: Guarantee, _ node: Int, _ detail: String) {
+    if simulation.violation == nil { simulation.violation = violation(guarantee, node, detail) }
   }
 
-  private func violation(_ promise: Promise, _ node: Int, _ detail: String) -> Violation {
+  private func violation(_ guarantee: Guarantee, _ node: Int, _ detail: String) -> Violation {
     Violation(
-      check: "\(promise)",
-      reason: promise.rawValue,
+      check: "\(guarantee)",
+      reason: guarantee.rawValue,
       seed: simulation.seed,
       time: simulation.now,
       node: node,

@@ -14,7 +14,7 @@ final class SimulatedWorker {
     var cancelledAt: Instant?
     /// Whether the work ignores cancellation until `finishStuckWork()` is called.
     var isStuck = false
-    var isReported = false
+    var isOverrunReported = false
   }
 
   let node: Int
@@ -31,11 +31,11 @@ final class SimulatedWorker {
   private var afterServing: (() -> Void)?
 
   /// The steps that are due, in order.
-  private var inbox: [() -> Void] = []
+  private var pendingSteps: [() -> Void] = []
   private var wakesAt = Instant.never
-  private var hasNewPeers = false
+  private var needsPeerUpdate = false
   /// Whether the worker's process has ended.
-  var isGone = false
+  var hasExited = false
 
   init(node: Int, in trial: HandOverTrial) {
     self.node = node
@@ -67,7 +67,7 @@ extension SimulatedWorker {
       try? engine.open(HandOverTrial.scope, announcing: first, now: now)
     }
     self.handOver = handOver
-    (hasNewPeers, isIdle) = (true, true)
+    (needsPeerUpdate, isIdle) = (true, true)
     entryCount += 1
     if serves { startServing() } else { flush() }
   }
@@ -99,12 +99,12 @@ extension SimulatedWorker {
 
   func changeRole(_ body: (inout Engine, Instant) throws -> Version) {
     simulation.mutate(node) { engine, now in _ = try? body(&engine, now) }
-    hasNewPeers = true
+    needsPeerUpdate = true
     flush()
   }
 
   /// Finishes all stuck work.
-  func freeWork() {
+  func finishStuckWork() {
     for item in work where item.isStuck { finish(item.ticket) }
     flush()
   }
@@ -114,16 +114,16 @@ extension SimulatedWorker {
 
 extension SimulatedWorker {
   /// Runs `step` after `delay`, or later if the process is paused at that time.
-  func later(_ delay: Duration, _ step: @escaping () -> Void) {
-    simulation.plan(at: simulation.now + delay) { [self] _ in
-      inbox.append(step)
+  func schedule(after delay: Duration, _ step: @escaping () -> Void) {
+    simulation.schedule(at: simulation.now + delay) { [self] _ in
+      pendingSteps.append(step)
       runSteps()
     }
   }
 
   func runSteps() {
-    while !isGone, simulation.state(of: node) == .running, !inbox.isEmpty {
-      inbox.removeFirst()()
+    while !hasExited, simulation.state(of: node) == .running, !pendingSteps.isEmpty {
+      pendingSteps.removeFirst()()
       flush()
     }
   }
@@ -132,49 +132,49 @@ extension SimulatedWorker {
   func handle(_ event: EngineEvent) {
     guard isInRing else { return }
     switch event {
-    case .member, .peerChanged: inbox.append { [self] in hasNewPeers = true }
+    case .member, .peerChanged: pendingSteps.append { [self] in needsPeerUpdate = true }
     case .lockQueued(let id):
       guard let ticket = acquisitions[id] else { return }
-      inbox.append { [self] in handOver?.queued(ticket, now: now) }
+      pendingSteps.append { [self] in handOver?.queued(ticket, now: now) }
     case .lockLost(let id):
       guard let ticket = acquisitions.removeValue(forKey: id) else { return }
-      inbox.append { [self] in handOver?.lost(ticket, now: now) }
+      pendingSteps.append { [self] in handOver?.lost(ticket, now: now) }
     case .lockGranted(let id, let epoch):
       guard let ticket = acquisitions[id], let key = trial.ringKeys.first(where: { $0.lock == id })
       else { return }
       // A grant passes through a task, so other events can overtake it.
-      return later(trial.drawStepTime()) { [self, entryCount] in
+      return schedule(after: trial.randomStepTime()) { [self, entryCount] in
         guard self.entryCount == entryCount else { return }
         handOver?.acquired(ticket, key: key.name, epoch: epoch, now: now)
       }
     default: return
     }
-    later(trial.drawStepTime()) {}
+    schedule(after: trial.randomStepTime()) {}
   }
 
   private func flush() {
     while isInRing {
       if let action = handOver?.nextAction() {
         perform(action)
-      } else if hasNewPeers {
-        hasNewPeers = false
+      } else if needsPeerUpdate {
+        needsPeerUpdate = false
         let snapshot = simulation.read(node) { $0.snapshot(of: HandOverTrial.scope, now: $1) }
         handOver?.update(snapshot, now: now)
         handOver?.setReady(at: snapshot.locksAllowedAt, now: now)
       } else if isServing, handOver?.hasHandedOver == true {
         stopServing { [self] in trial.retire(self) }
-      } else if work.allSatisfy(\.isReported), let next = afterServing.take() {
+      } else if work.allSatisfy(\.isOverrunReported), let next = afterServing.take() {
         next()
       } else {
-        return planWake()
+        return scheduleWake()
       }
     }
   }
 
-  private func planWake() {
+  private func scheduleWake() {
     guard let deadline = handOver?.nextDeadline, deadline < wakesAt else { return }
     wakesAt = deadline
-    later(.nanoseconds(Int64(deadline.since(now))) + trial.drawStepTime()) { [self] in
+    schedule(after: .nanoseconds(Int64(deadline.since(now))) + trial.randomStepTime()) { [self] in
       guard wakesAt == deadline else { return }
       wakesAt = .never
       handOver?.advance(to: now)
@@ -205,11 +205,13 @@ extension SimulatedWorker {
       releaseInStore(ticket)
     case .revoke(let ticket): endLock(ticket)
     case .reportOverrun(let ticket, _):
-      for index in work.indices where work[index].ticket == ticket { work[index].isReported = true }
+      for index in work.indices where work[index].ticket == ticket {
+        work[index].isOverrunReported = true
+      }
       trial.report.overruns += 1
     case .announce(let value):
       simulation.mutate(node) { $0.announce(value, in: HandOverTrial.scope, now: $1) }
-      hasNewPeers = true
+      needsPeerUpdate = true
     }
   }
 
@@ -230,9 +232,11 @@ extension SimulatedWorker {
     else { return }
     work[index].cancelledAt = simulation.now
     trial.checks.workCancelled(on: ticket.lock, by: self)
-    guard let time = trial.drawStopTime() else { return work[index].isStuck = true }
+    guard let time = trial.randomStopTime() else { return work[index].isStuck = true }
     // Ticket numbers restart when the worker re-enters the ring, so ignore a stale ticket.
-    later(time) { [self, entryCount] in if self.entryCount == entryCount { finish(ticket) } }
+    schedule(after: time) { [self, entryCount] in
+      if self.entryCount == entryCount { finish(ticket) }
+    }
   }
 
   private func finish(_ ticket: LockTicket) {

@@ -38,7 +38,7 @@ package final class LoadTrial {
     var configuration = GossipConfiguration()
     configuration.pushFanout = 2 + random.index(7)
     simulation = Simulation(seed: seed, conditions: NetworkConditions(), checking: .limits)
-    simulation.judgesVerdicts = false
+    simulation.checksFalsePositives = false
     simulation.conditions.latency = .fixed(.microseconds(100 + random.below(2_000)))
     for node in 0..<size {
       simulation.add(name: "node-\(node)", configuration: configuration)
@@ -56,12 +56,12 @@ package final class LoadTrial {
       progress[$0.node] = (count + 1, max(longest, simulation.now.since(sentAt[count])))
     }
     try simulation.run(for: .seconds(2))
-    random.chance(1, outOf: 3) ? try floodThinLink() : try outrunSlowMembers()
+    random.chance(1, outOf: 3) ? try floodSlowLink() : try runWithSlowMembers()
     return report
   }
 
   /// Broadcasts while up to a third of the members pause periodically or have too little bandwidth.
-  private func outrunSlowMembers() throws(Violation) {
+  private func runWithSlowMembers() throws(Violation) {
     let healthyCount = size - 1 - random.index(max(1, (size - 1) / 3))
     let payloadSize = 3_000 + random.index(12_000)
     var pausing: [(node: Int, period: Int)] = []
@@ -87,12 +87,12 @@ package final class LoadTrial {
       let delay = Duration.nanoseconds(progress[node].longestDelay)
       report.longestDelay = max(report.longestDelay, delay)
       guard delay > Self.delayLimit else { continue }
-      throw simulation.broken(DelayCheck.self, node, "waited \(delay) for a broadcast")
+      throw simulation.makeViolation(DelayCheck.self, node, "waited \(delay) for a broadcast")
     }
   }
 
   /// Sends five seconds' worth of broadcasts over a slow uplink with a queue of 50 to 200 ms.
-  private func floodThinLink() throws(Violation) {
+  private func floodSlowLink() throws(Violation) {
     let rate = 250_000 + random.index(1_000_000)
     simulation.setBandwidth(0, bytesPerSecond: UInt64(rate))
     simulation.conditions.lineQueueLimit = UInt64(4_000 + rate * (1 + random.index(4)) / 20)
@@ -104,7 +104,11 @@ package final class LoadTrial {
     let sent =
       after.packetBytesOut + after.streamBytesOut - before.packetBytesOut - before.streamBytesOut
     guard sent > 5 * rate * 3 / 2 else { return }
-    throw simulation.broken(TrafficCheck.self, 0, "sent \(sent) bytes for a payload of \(5 * rate)")
+    throw simulation.makeViolation(
+      TrafficCheck.self,
+      0,
+      "sent \(sent) bytes for a payload of \(5 * rate)"
+    )
   }
 
   private func broadcast(size: Int) throws(Violation) {
@@ -118,7 +122,7 @@ package final class LoadTrial {
         return error
       }
     }
-    if let refusal { throw simulation.broken(DelayCheck.self, 0, "was refused: \(refusal)") }
+    if let refusal { throw simulation.makeViolation(DelayCheck.self, 0, "was refused: \(refusal)") }
   }
 
   private func awaitDelivery(within limit: Duration, _ check: Check.Type) throws(Violation) {
@@ -126,7 +130,7 @@ package final class LoadTrial {
     while let node = progress.firstIndex(where: { $0.count < sentAt.count }) {
       guard simulation.now < end else {
         let detail = "has \(progress[node].count) of \(sentAt.count) broadcasts after \(limit)"
-        throw simulation.broken(check, node, detail)
+        throw simulation.makeViolation(check, node, detail)
       }
       try simulation.run(for: .milliseconds(100))
     }

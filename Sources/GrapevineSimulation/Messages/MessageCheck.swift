@@ -17,7 +17,7 @@ package final class MessageCheck: Check {
     /// For each topic, the send time and payload of each broadcast.
     var broadcasts = [[(time: Instant, payload: [UInt8])]](repeating: [], count: topics.count)
     var cursors: [Source: Cursor] = [:]
-    var takenCalls: Set<CallID> = []
+    var receivedCalls: Set<CallID> = []
   }
 
   private struct Source: Hashable {
@@ -41,8 +41,8 @@ package final class MessageCheck: Check {
   private var processIndices: [MemberID: Int] = [:]
   private var calls: [CallID: (payload: [UInt8], waiting: [MemberID])] = [:]
 
-  package override func started(_ node: Int) {
-    current.begin(node, processes.count)
+  package override func didStart(_ node: Int) {
+    current.reset(node, processes.count)
     processIndices[simulation.engine(at: node).localID] = processes.count
     processes.append(Process())
   }
@@ -55,48 +55,49 @@ package final class MessageCheck: Check {
     return bytes + (0..<size).map { UInt8(($0 + number + node) % 251) }
   }
 
-  package func noteBroadcast(_ payload: [UInt8], by node: Int, topic: Int) {
+  package func recordBroadcast(_ payload: [UInt8], by node: Int, topic: Int) {
     processes[current[node]].broadcasts[topic].append((simulation.now, payload))
   }
 
   /// Records a call, which each recipient answers by echoing its payload.
-  package func noteCall(_ id: CallID, _ payload: [UInt8], to members: [MemberID]) {
+  package func recordCall(_ id: CallID, _ payload: [UInt8], to members: [MemberID]) {
     calls[id] = (payload, members)
   }
 
   package func isOpen(_ call: CallID) -> Bool { calls[call]?.waiting.isEmpty == false }
 
-  package override func told(_ event: EngineEvent, by node: Int) {
+  package override func didEmit(_ event: EngineEvent, by node: Int) {
     let process = processes[current[node]]
     switch event {
     case .member(.joined): process.joinedAt = min(process.joinedAt, simulation.now)
     case .generationRaised(let id): processIndices[id] = current[node]
-    case .message(.broadcast(let message)): take(message, at: node)
+    case .message(.broadcast(let message)): verifyBroadcast(message, at: node)
     case .message(.missed(let count, let topic, let sender)):
       guard let source = source(sender, topic, at: node) else { return }
       process.cursors[source, default: Cursor()].missed += count
       if forbidsMisses, isMember(source.process) { fail(node, "missed \(count) of \(sender)") }
     case .message(.call(let call)):
-      if !process.takenCalls.insert(call.id).inserted { fail(node, "got \(call.message) twice") }
+      if !process.receivedCalls.insert(call.id).inserted { fail(node, "got \(call.message) twice") }
       if call.message.payload != calls[call.id]?.payload { fail(node, "got a changed call") }
     case .message(.outcome(let id, .success(let answer))):
       if answer.payload != calls[id]?.payload { fail(node, "got a changed answer: \(answer)") }
-      end(id, for: answer.sender, at: node)
-    case .message(.outcome(let id, .failure(let failure))): end(id, for: failure.member, at: node)
+      recordOutcome(id, for: answer.sender, at: node)
+    case .message(.outcome(let id, .failure(let failure))):
+      recordOutcome(id, for: failure.member, at: node)
     default: break
     }
   }
 
   /// Finds a live node that neither received nor reported missing a broadcast that another
   /// received.
-  package func firstShortfall() -> (node: Int, detail: String)? {
+  package func firstLaggingNode() -> (node: Int, detail: String)? {
     for process in processes.indices {
       for topic in Self.topics.indices {
         let source = Source(process: process, topic: topic)
         let cursors = simulation.liveNodes.map { processes[current[$0]].cursors[source] }
         let end = cursors.compactMap { $0?.next }.max() ?? 0
         for (node, cursor) in zip(simulation.liveNodes, cursors) {
-          let reached = (cursor?.next ?? firstOwed(source, to: node)) + (cursor?.missed ?? 0)
+          let reached = (cursor?.next ?? firstExpected(source, to: node)) + (cursor?.missed ?? 0)
           if reached < end { return (node, "has \(reached) of \(end) broadcasts of \(source)") }
         }
       }
@@ -104,7 +105,7 @@ package final class MessageCheck: Check {
     return nil
   }
 
-  private func take(_ message: ClusterMessage, at node: Int) {
+  private func verifyBroadcast(_ message: ClusterMessage, at node: Int) {
     guard let source = source(message.sender, message.topic, at: node) else { return }
     let sent = processes[source.process].broadcasts[source.topic]
     let number = message.payload.prefix(4).reversed().reduce(0) { $0 << 8 | Int($1) }
@@ -112,7 +113,7 @@ package final class MessageCheck: Check {
       return fail(node, "got \(message), which was never sent")
     }
     let cursor = processes[current[node]].cursors[source] ?? Cursor()
-    let expected = (cursor.next ?? firstOwed(source, to: node)) + cursor.missed
+    let expected = (cursor.next ?? firstExpected(source, to: node)) + cursor.missed
     // A new member may also receive broadcasts from before it joined.
     if cursor.next == nil ? number > expected : number != expected {
       fail(node, "got broadcast \(number) in place of \(expected): \(message)")
@@ -120,7 +121,7 @@ package final class MessageCheck: Check {
     processes[current[node]].cursors[source] = Cursor(next: number + 1)
   }
 
-  private func end(_ id: CallID, for member: MemberID, at node: Int) {
+  private func recordOutcome(_ id: CallID, for member: MemberID, at node: Int) {
     guard let index = calls[id]?.waiting.firstIndex(of: member) else {
       return fail(node, "reported an outcome of \(member), for which it doesn't wait")
     }
@@ -136,7 +137,7 @@ package final class MessageCheck: Check {
   }
 
   /// Returns the number of the first broadcast that was sent after the node joined.
-  private func firstOwed(_ source: Source, to node: Int) -> Int {
+  private func firstExpected(_ source: Source, to node: Int) -> Int {
     let joinedAt = processes[current[node]].joinedAt
     return processes[source.process].broadcasts[source.topic].count { $0.time < joinedAt }
   }

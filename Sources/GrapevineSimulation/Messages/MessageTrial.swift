@@ -43,9 +43,9 @@ package final class MessageTrial {
     if random.chance(3, outOf: 4) { conditions.loss = .percent(random.below(26)) }
     if random.chance(1, outOf: 2) { conditions.duplication = .percent(random.below(20)) }
     if random.chance(1, outOf: 2) { conditions.reordering = .percent(random.below(20)) }
-    let checking: Simulation.Checking = random.chance(1, outOf: 4) ? .everything : .limits
+    let checking: Simulation.CheckLevel = random.chance(1, outOf: 4) ? .everything : .limits
     simulation = Simulation(seed: seed, conditions: conditions, checking: checking)
-    simulation.judgesVerdicts = false
+    simulation.checksFalsePositives = false
     check = MessageCheck(simulation)
     check.forbidsMisses = !isHarsh
   }
@@ -54,11 +54,15 @@ package final class MessageTrial {
   ///
   /// - Throws: The first violation.
   package func run() throws(Violation) -> Report {
-    simulation.eventHandler = { [unowned self] in take($0.event, at: $0.node) }
+    simulation.eventHandler = { [unowned self] in handle($0.event, at: $0.node) }
     let expiry = Duration.seconds(isHarsh ? 5 + random.index(60) : 60)
     for node in 0..<2 + random.index(random.chance(1, outOf: 8) ? 23 : 7) {
-      simulation.add(name: "node-\(node)", generation: 1_000, configuration: settings(expiry))
-      begin(node)
+      simulation.add(
+        name: "node-\(node)",
+        generation: 1_000,
+        configuration: randomConfiguration(expiry)
+      )
+      setUpProcess(node)
     }
     for _ in 0..<(isHarsh ? 500 : 150) {
       for node in simulation.liveNodes where random.chance(1, outOf: UInt64(2 * nodeCount)) {
@@ -66,7 +70,7 @@ package final class MessageTrial {
       }
       // Inject faults while messages are in flight.
       try simulation.run(for: .microseconds(random.below(10_000)))
-      strike()
+      injectRandomFault()
       try simulation.run(for: Self.stepTime)
     }
     try settle()
@@ -76,7 +80,7 @@ package final class MessageTrial {
 
   private var nodeCount: Int { simulation.nodeIndices.count }
 
-  private func settings(_ expiry: Duration) -> GossipConfiguration {
+  private func randomConfiguration(_ expiry: Duration) -> GossipConfiguration {
     var configuration = GossipConfiguration()
     configuration.memberExpiry = expiry
     configuration.pushFanout = 2 + random.index(7)
@@ -95,7 +99,7 @@ package final class MessageTrial {
 // MARK: Workload
 
 extension MessageTrial {
-  private func drawSize() -> Int {
+  private func randomSize() -> Int {
     let limit = random.chance(1, outOf: 60) ? sizeLimit : 2 << random.index(14)
     return random.index(min(limit, sizeLimit - 4))
   }
@@ -104,12 +108,12 @@ extension MessageTrial {
     let topic = random.index(MessageCheck.topics.count)
     let count = random.chance(1, outOf: 10) ? 1 + random.index(200) : 1
     for _ in 0..<count {
-      let size = count > 1 ? random.index(200) : drawSize()
+      let size = count > 1 ? random.index(200) : randomSize()
       let payload = check.payload(of: node, topic: topic, size: size)
       simulation.mutate(node) { engine, now in
         guard (try? engine.broadcast(payload, on: MessageCheck.topics[topic], now: now)) != nil
         else { return report.refusals += 1 }
-        check.noteBroadcast(payload, by: node, topic: topic)
+        check.recordBroadcast(payload, by: node, topic: topic)
         report.broadcasts += 1
       }
     }
@@ -117,7 +121,7 @@ extension MessageTrial {
 
   private func ask(by node: Int) {
     let names = simulation.members(of: node).map(\.name).filter { _ in random.chance(1, outOf: 2) }
-    ask(names, on: "q", size: drawSize(), by: node)
+    ask(names, on: "q", size: randomSize(), by: node)
   }
 
   private func ask(_ names: [String], on topic: String, size: Int, by node: Int) {
@@ -127,13 +131,13 @@ extension MessageTrial {
       guard
         let call = try? engine.call(.ask, payload, on: topic, to: names, deadline: end, now: now)
       else { return report.refusals += 1 }
-      check.noteCall(call.id, payload, to: call.members)
+      check.recordCall(call.id, payload, to: call.members)
       calls[node].append(call.id)
     }
   }
 
-  private func take(_ event: EngineEvent, at node: Int) {
-    check.told(event, by: node)
+  private func handle(_ event: EngineEvent, at node: Int) {
+    check.didEmit(event, by: node)
     guard case .message(let event) = event else { return }
     switch event {
     case .broadcast: report.deliveries += 1
@@ -149,7 +153,7 @@ extension MessageTrial {
 // MARK: Faults
 
 extension MessageTrial {
-  private func strike() {
+  private func injectRandomFault() {
     let node = random.index(nodeCount)
     let end = simulation.now + .milliseconds(random.below(isHarsh ? 30_000 : 8_000))
     guard simulation.isMember(node) else {
@@ -163,17 +167,17 @@ extension MessageTrial {
     case 3: simulation.leave(node)
     case 4:
       simulation.pause(node)
-      simulation.plan(at: end) { if $0.state(of: node) == .paused { $0.resume(node) } }
+      simulation.schedule(at: end) { if $0.state(of: node) == .paused { $0.resume(node) } }
     case 5...7:
       let side = simulation.nodeIndices.filter { $0 == node || random.chance(1, outOf: 3) }
       let cut =
         random.chance(1, outOf: 3)
         ? simulation.partitionOneWay(from: [node], to: [other]) : simulation.isolate(side)
-      simulation.plan(at: end) { $0.heal(cut) }
+      simulation.schedule(at: end) { $0.heal(cut) }
       report.partitions += 1
     case 8:
       simulation.setLink(from: node, to: other, LinkRule(datagramSizeLimit: random.index(1_000)))
-      simulation.plan(at: end) { $0.setLink(from: node, to: other, nil) }
+      simulation.schedule(at: end) { $0.setLink(from: node, to: other, nil) }
     default: break
     }
   }
@@ -182,12 +186,12 @@ extension MessageTrial {
     if simulation.state(of: node).isAlive { simulation.crash(node, .process) }
     simulation.restart(node, generation: 1_000 + simulation.now.nanoseconds / 1_000_000)
     report.crashes += 1
-    begin(node)
+    setUpProcess(node)
   }
 
-  private func begin(_ node: Int) {
-    check.started(node)
-    calls.begin(node, [])
+  private func setUpProcess(_ node: Int) {
+    check.didStart(node)
+    calls.reset(node, [])
     let others = simulation.nodeIndices.filter { $0 != node }
     guard !others.isEmpty else { return }
     simulation.join(node, to: others[random.index(others.count)])
@@ -207,8 +211,10 @@ extension MessageTrial {
     }
     try simulation.run(for: .seconds(10))
     let end = simulation.now + .seconds(120)
-    while let (node, detail) = check.firstShortfall() {
-      guard simulation.now < end else { throw simulation.broken(MessageCheck.self, node, detail) }
+    while let (node, detail) = check.firstLaggingNode() {
+      guard simulation.now < end else {
+        throw simulation.makeViolation(MessageCheck.self, node, detail)
+      }
       try simulation.run(for: .seconds(1))
     }
     simulation.conditions.loss = .never
@@ -219,10 +225,10 @@ extension MessageTrial {
     try simulation.run(for: .seconds(6))
     guard report.answers - before == names.count else {
       let detail = "got \(report.answers - before) of \(names.count) answers without faults"
-      throw simulation.broken(MessageCheck.self, asker, detail)
+      throw simulation.makeViolation(MessageCheck.self, asker, detail)
     }
     for node in simulation.liveNodes where calls[node].contains(where: check.isOpen) {
-      throw simulation.broken(MessageCheck.self, node, "has a call that never ended")
+      throw simulation.makeViolation(MessageCheck.self, node, "has a call that never ended")
     }
   }
 }

@@ -8,7 +8,7 @@ extension Simulation {
     at node: Int,
     with makeResponse: @escaping () -> CallResponse
   ) {
-    plan(at: now, for: node) { simulation in
+    schedule(at: now, for: node) { simulation in
       guard simulation.state(of: node) == .running else { return }
       let response = makeResponse()
       // `makeResponse` may have crashed the node's own process.

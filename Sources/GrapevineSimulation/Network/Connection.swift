@@ -38,13 +38,13 @@ struct Connection {
   var backward = Direction()
 
   /// A part of a stream that is delivered as one unit.
-  struct Piece {
+  struct Chunk {
     let content: Content
     let arrival: UInt64
     /// Whether the receiver's own kernel generated the chunk, so that it bypasses the network.
     var isLocal = false
     /// Whether the target's kernel has accepted the connection request while its process is paused.
-    var isAnswered = false
+    var isAccepted = false
   }
 
   enum Content {
@@ -59,7 +59,7 @@ struct Connection {
     var pending = PeekableQueue<UInt8>()
     /// Whether the connection closes once `pending` has been sent.
     var isFinishing = false
-    var flight = PeekableQueue<Piece>()
+    var inFlight = PeekableQueue<Chunk>()
     /// The number of bytes sent that the peer has not yet acknowledged.
     var unacknowledged = 0
     var lastArrival: UInt64 = 0
@@ -73,7 +73,7 @@ struct Connection {
   }
 
   /// The source address that the acceptor sees, which has a different port behind a proxy.
-  var seenSource: Endpoint { isProxied ? source.with(port: source.port - 20_000) : source }
+  var observedSource: Endpoint { isProxied ? source.with(port: source.port - 20_000) : source }
 
   /// Returns the node that sends in a direction, or nil if no node had the dialed address.
   func sender(_ isForward: Bool) -> Int? { isForward ? opener : acceptor }
@@ -86,7 +86,7 @@ struct Connection {
     isForward ? openerIsConnected : acceptorIsConnected
   }
 
-  mutating func forgetSender(_ isForward: Bool) {
+  mutating func detachSender(_ isForward: Bool) {
     if isForward { openerStream = nil } else { acceptorStream = nil }
   }
 }
@@ -95,7 +95,7 @@ struct Connection {
 struct ConnectionTable {
   private var slots: [Connection?] = []
   private var free: [Int] = []
-  private var madeCount = 0
+  private var lastSerial = 0
 
   var indices: Range<Int> { slots.indices }
 
@@ -106,8 +106,8 @@ struct ConnectionTable {
 
   /// Creates a connection by calling `make` with the next serial number, and stores it in a slot.
   mutating func add(_ make: (_ serial: Int) -> Connection) -> StreamHandle {
-    madeCount += 1
-    let connection = make(madeCount)
+    lastSerial += 1
+    let connection = make(lastSerial)
     let index: Int
     if let reused = free.popLast() {
       index = reused
@@ -116,7 +116,7 @@ struct ConnectionTable {
       index = slots.count
       slots.append(connection)
     }
-    return StreamHandle(connection: index, serial: madeCount, isForward: true)
+    return StreamHandle(connection: index, serial: lastSerial, isForward: true)
   }
 
   /// Returns whether the handle's connection still exists.

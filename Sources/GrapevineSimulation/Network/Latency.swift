@@ -43,7 +43,7 @@ package struct Latency: Sendable, Hashable {
   }
 
   /// Returns a random latency in nanoseconds.
-  package func draw(_ random: inout Xoshiro256) -> UInt64 {
+  package func sample(_ random: inout Xoshiro256) -> UInt64 {
     switch shape {
     case .fixed: floor
     case .uniform(let width): floor + random.below(width + 1)

@@ -63,7 +63,7 @@ package struct NetworkCounters: Sendable, Hashable {
   package var duplicated = 0
   package var reordered = 0
   /// Sent across a partition.
-  package var cut = 0
+  package var partitioned = 0
   /// Larger than the path allows.
   package var tooLarge = 0
   /// Sent on a link whose queue was full.
@@ -71,7 +71,7 @@ package struct NetworkCounters: Sendable, Hashable {
   /// Sent to a paused process whose receive buffer was full.
   package var bufferFull = 0
   /// Sent to an address where no process runs.
-  package var nobodyThere = 0
+  package var noReceiver = 0
 }
 
 /// The traffic that one node has sent and received, across all of its restarts.

@@ -37,7 +37,7 @@ struct PacketPool {
   subscript(index: Int) -> Packet { packets[index] }
 
   /// Moves the packet's bytes out for delivery; `remove(_:returning:)` returns the buffer.
-  mutating func takeBytes(_ index: Int) -> [UInt8] {
+  mutating func extractBytes(_ index: Int) -> [UInt8] {
     var bytes: [UInt8] = []
     swap(&bytes, &packets[index].bytes)
     return bytes

@@ -4,10 +4,10 @@
 package struct PacketRate: Sendable {
   private var counts: [10 of UInt32] = .init(repeating: 0)
   /// The index of the current 100 ms bucket, counted from the start of the run.
-  private var tenth: UInt64 = 0
+  private var currentBucket: UInt64 = 0
   private var total: UInt32 = 0
 
-  private static let tenthSize: UInt64 = 100_000_000
+  private static let bucketDuration: UInt64 = 100_000_000
 
   package init() {}
 
@@ -15,19 +15,19 @@ package struct PacketRate: Sendable {
   ///
   /// - Returns: The number of packets in the last second, including this one.
   package mutating func count(at time: UInt64) -> Int {
-    let now = time / Self.tenthSize
-    if now != tenth { moveOn(to: now) }
+    let now = time / Self.bucketDuration
+    if now != currentBucket { advance(to: now) }
     counts[Int(now % 10)] += 1
     total += 1
     return Int(total)
   }
 
-  private mutating func moveOn(to now: UInt64) {
-    for passed in 1...min(10, now - tenth) {
-      let index = Int((tenth + passed) % 10)
+  private mutating func advance(to now: UInt64) {
+    for passed in 1...min(10, now - currentBucket) {
+      let index = Int((currentBucket + passed) % 10)
       total -= counts[index]
       counts[index] = 0
     }
-    tenth = now
+    currentBucket = now
   }
 }

@@ -15,13 +15,13 @@ package struct Ratio: Sendable, Hashable {
   }
 
   /// Creates the ratio nearest to `fraction`, in billionths.
-  package init(_ share: Double) {
-    precondition((0...1).contains(share), "\(share) is no share of a whole")
-    self.init(UInt64(share * 1e9 + 0.5), outOf: 1_000_000_000)
+  package init(_ fraction: Double) {
+    precondition((0...1).contains(fraction), "\(fraction) is no share of a whole")
+    self.init(UInt64(fraction * 1e9 + 0.5), outOf: 1_000_000_000)
   }
 
   /// The ratio as a floating-point number, for comparisons.
-  var share: Double { Double(numerator) / Double(denominator) }
+  var fraction: Double { Double(numerator) / Double(denominator) }
 
   package static let never = Ratio(0, outOf: 1)
   package static let always = Ratio(1, outOf: 1)
@@ -29,7 +29,7 @@ package struct Ratio: Sendable, Hashable {
   package static func percent(_ count: UInt64) -> Ratio { Ratio(count, outOf: 100) }
 
   /// Returns true with this probability; a probability of zero consumes no random number.
-  package func isHit(_ random: inout Xoshiro256) -> Bool {
+  package func sample(_ random: inout Xoshiro256) -> Bool {
     numerator > 0 && random.chance(numerator, outOf: denominator)
   }
 }

@@ -1,5 +1,5 @@
 /// An event in the simulator's time-ordered queue, stored as plain integers so it is cheap to copy.
-package enum Occurrence: Sendable {
+package enum ScheduledEvent: Sendable {
   /// A node's engine may have reached its deadline.
   case wake(node: Int)
   /// A datagram reaches its target's downlink.
@@ -7,13 +7,13 @@ package enum Occurrence: Sendable {
   /// A datagram has passed its target's downlink.
   case delivery(packet: Int)
   /// The next chunk of a stream arrives.
-  case streamPiece(StreamHandle)
+  case streamChunk(StreamHandle)
   /// The sender of a stream learns that `count` bytes were read.
   case streamAcknowledgement(StreamHandle, count: Int)
   /// A connection that is still connecting or stalled may have timed out.
   case streamTimeout(StreamHandle)
   /// An action that the scenario scheduled, as an index into `scheduledActions`.
-  case plan(Int)
+  case action(Int)
 }
 
 /// A min-heap of scheduled events, ordered by time and then by insertion order.
@@ -26,7 +26,7 @@ package struct EventHeap {
   private struct Slot {
     let time: UInt64
     let order: UInt64
-    let occurrence: Occurrence
+    let event: ScheduledEvent
 
     @inline(__always)
     func precedes(_ other: Slot) -> Bool {
@@ -39,8 +39,8 @@ package struct EventHeap {
   package var nextTime: UInt64? { slots.first?.time }
 
   /// - Complexity: O(log n), where n is the number of scheduled events.
-  package mutating func push(_ occurrence: Occurrence, at time: UInt64) {
-    let slot = Slot(time: time, order: insertionCount, occurrence: occurrence)
+  package mutating func push(_ event: ScheduledEvent, at time: UInt64) {
+    let slot = Slot(time: time, order: insertionCount, event: event)
     insertionCount += 1
     slots.append(slot)
     slots.withUnsafeMutableBufferPointer { slots in
@@ -56,14 +56,14 @@ package struct EventHeap {
   }
 
   /// - Complexity: O(log n), where n is the number of scheduled events.
-  package mutating func popFirst() -> (time: UInt64, occurrence: Occurrence)? {
+  package mutating func popFirst() -> (time: UInt64, occurrence: ScheduledEvent)? {
     guard let first = slots.first, let last = slots.popLast() else { return nil }
-    if !slots.isEmpty { slots.withUnsafeMutableBufferPointer { Self.sink(last, in: $0) } }
-    return (first.time, first.occurrence)
+    if !slots.isEmpty { slots.withUnsafeMutableBufferPointer { Self.siftDown(last, in: $0) } }
+    return (first.time, first.event)
   }
 
   /// Sifts `slot` down from the vacant root to its place in the heap.
-  private static func sink(_ slot: Slot, in slots: UnsafeMutableBufferPointer<Slot>) {
+  private static func siftDown(_ slot: Slot, in slots: UnsafeMutableBufferPointer<Slot>) {
     var hole = 0
     while 4 * hole + 1 < slots.count {
       var least = 4 * hole + 1

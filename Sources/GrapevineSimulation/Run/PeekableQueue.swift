@@ -41,9 +41,9 @@ package struct PeekableQueue<Element> {
   /// - Complexity: O(`count`) amortized.
   package mutating func popFirst(_ count: Int) -> [Element] {
     precondition(count <= self.count, "\(count) elements asked of \(self.count)")
-    let taken = Array(elements[head..<head + count])
+    let removed = Array(elements[head..<head + count])
     drop(count)
-    return taken
+    return removed
   }
 
   package mutating func removeAll() {

@@ -35,26 +35,26 @@ extension Swarm {
     /// How long the fault phase lasts.
     package var safetyDuration = Duration.seconds(60)
     /// How long the core may then take to converge, in addition to the time for failure detection.
-    package var healDuration = Duration.seconds(60)
+    package var convergenceDuration = Duration.seconds(60)
     package var core = Core.everyone
     /// How many core nodes crash together after convergence.
-    package var lastDeathCount = 0
-    package var work = Work()
+    package var finalCrashCount = 0
+    package var work = Workload()
     package var faults = Faults()
     /// The enabled fault injection sites, where engines make unusual but legal choices.
-    package var quirkSites: [Quirks.Site] = []
+    package var injectedFaultSites: [InjectedFaults.Site] = []
 
     package init() {}
 
     /// Whether every second node has a low `remoteStateLimit`, so that it may never store all
     /// state.
-    package var isStarved: Bool {
+    package var limitsRemoteState: Bool {
       configuration.remoteStateLimit < GossipConfiguration().remoteStateLimit
     }
   }
 
   /// The workload that applications put on the nodes.
-  package struct Work: Sendable, Hashable {
+  package struct Workload: Sendable, Hashable {
     /// How many different keys each node writes.
     package var keyCount: UInt64 = 12
     /// The maximum number of changes in one update.
@@ -71,7 +71,7 @@ extension Swarm {
     /// The size in bytes to which every fourth key is padded, or 0 for no padding.
     package var longKeySize = 0
     /// The probability in each 100 ms step that a node waits for replication.
-    package var spreadChance = Ratio.never
+    package var replicationWaitChance = Ratio.never
   }
 
   /// The probability of each fault in each 100 ms step.
@@ -84,7 +84,7 @@ extension Swarm {
     package var join = Ratio.never
     package var leave = Ratio.never
     /// A process starts with the name of another live process.
-    package var twin = Ratio.never
+    package var nameConflict = Ratio.never
     package var partition = Ratio.never
     /// The minimum duration of a partition, and the minimum delay after healing before the next
     /// one.
@@ -98,7 +98,7 @@ extension Swarm {
     /// A firewall or a proxy interferes with the connections of a node.
     package var middlebox = Ratio.never
     /// The network-wide conditions change.
-    package var weather = Ratio.never
+    package var networkChange = Ratio.never
     /// In the calm profile, a new fault starts if no other is active.
     package var episode = Ratio.never
   }
@@ -118,23 +118,23 @@ extension Swarm.Options {
     _ prefix: String,
     _ lines: inout [(name: String, value: String)]
   ) {
-    let usual = Mirror(reflecting: GossipConfiguration()).children.map { "\($0.value)" }
+    let defaults = Mirror(reflecting: GossipConfiguration()).children.map { "\($0.value)" }
     let isConfiguration = value is GossipConfiguration
     for (index, child) in Mirror(reflecting: value).children.enumerated() {
       guard let label = child.label else { continue }
       switch child.value {
-      case is GossipConfiguration, is NetworkConditions, is Swarm.Work, is Swarm.Faults:
+      case is GossipConfiguration, is NetworkConditions, is Swarm.Workload, is Swarm.Faults:
         list(child.value, "\(label).", &lines)
       default:
         let text = describe(child.value)
-        if isConfiguration, usual[index] == "\(child.value)" { continue }
+        if isConfiguration, defaults[index] == "\(child.value)" { continue }
         lines.append((prefix + label, text))
       }
     }
   }
 
   private static func describe(_ value: Any) -> String {
-    if let sites = value as? [Quirks.Site] {
+    if let sites = value as? [InjectedFaults.Site] {
       return sites.isEmpty ? "none" : sites.map(\.rawValue).joined(separator: " ")
     }
     let mirror = Mirror(reflecting: value)

@@ -22,7 +22,7 @@ package struct Swarm: Sendable {
     /// Virtual time from the start to the end.
     package let duration: Duration
     /// The time from the end of the faults until the core converged.
-    package let healing: Duration
+    package let convergenceTime: Duration
     /// The number of processes started, including restarts.
     package let processCount: Int
     package let stepCount: Int
@@ -60,7 +60,7 @@ package struct Swarm: Sendable {
   }
 
   package init(seed: UInt64) {
-    self.init(seed: seed, options: Swarm.drawOptions(seed))
+    self.init(seed: seed, options: Swarm.randomOptions(seed))
   }
 
   package init(seed: UInt64, options: Options) {

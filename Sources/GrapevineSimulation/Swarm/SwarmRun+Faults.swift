@@ -3,24 +3,24 @@ import GrapevineCore
 // The fault phase: generates the random workload and process faults for each step.
 extension SwarmRun {
   /// Performs the random writes and faults of one step.
-  mutating func cause() {
+  mutating func performRandomActions() {
     let work = options.work
     let faults = options.faults
-    if work.writeChance.isHit(&random) { write() }
-    if work.spreadChance.isHit(&random) { spread() }
-    if faults.crash.isHit(&random) { crash() }
-    if faults.restart.isHit(&random) { restart() }
-    if faults.pause.isHit(&random) { pause() }
-    if faults.resume.isHit(&random) { resume() }
-    if faults.join.isHit(&random) { join() }
-    if faults.leave.isHit(&random) { leave() }
-    if faults.twin.isHit(&random) { startTwin() }
-    causePartitions()
-    if faults.link.isHit(&random), let fault = harmLink() { linkFaults.append(fault) }
-    if faults.link.isHit(&random), !linkFaults.isEmpty { mend(linkFaults.removeFirst()) }
-    if faults.middlebox.isHit(&random) { interfere() }
-    if faults.weather.isHit(&random) { changeWeather() }
-    causeEpisode()
+    if work.writeChance.sample(&random) { write() }
+    if work.replicationWaitChance.sample(&random) { waitForReplication() }
+    if faults.crash.sample(&random) { crash() }
+    if faults.restart.sample(&random) { restart() }
+    if faults.pause.sample(&random) { pause() }
+    if faults.resume.sample(&random) { resume() }
+    if faults.join.sample(&random) { join() }
+    if faults.leave.sample(&random) { leave() }
+    if faults.nameConflict.sample(&random) { startDuplicate() }
+    updatePartitions()
+    if faults.link.sample(&random), let fault = startRandomLinkFault() { linkFaults.append(fault) }
+    if faults.link.sample(&random), !linkFaults.isEmpty { restoreLink(linkFaults.removeFirst()) }
+    if faults.middlebox.sample(&random) { injectMiddleboxFault() }
+    if faults.networkChange.sample(&random) { changeConditions() }
+    advanceEpisode()
   }
 
   private mutating func write() {
@@ -28,12 +28,13 @@ extension SwarmRun {
     var changes: [Change] = []
     let deletesMost = random.chance(1, outOf: 4)
     for _ in 0...random.below(options.work.batchSize) {
-      let key = drawKey()
-      let deletes = deletesMost ? random.chance(9, outOf: 10) : options.work.deletion.isHit(&random)
+      let key = randomKey()
+      let deletes =
+        deletesMost ? random.chance(9, outOf: 10) : options.work.deletion.sample(&random)
       if deletes {
         changes.append(.delete(key: key))
       } else {
-        changes.append(drawSet(key))
+        changes.append(randomSetChange(key))
       }
     }
     write(changes, node)
@@ -42,30 +43,30 @@ extension SwarmRun {
   func write(_ changes: [Change], _ node: Int) {
     do {
       try simulation.update(node, changes)
-      witness.coverage.writes += 1
+      recorder.coverage.writes += 1
     } catch .nameTaken {
       // A node that lost its name correctly rejects all writes.
     } catch {
-      if case .keyTooLong = error { witness.coverage.refusedKeys += 1 }
-      witness.coverage.refusedWrites += 1
+      if case .keyTooLong = error { recorder.coverage.refusedKeys += 1 }
+      recorder.coverage.refusedWrites += 1
     }
   }
 
-  private mutating func drawKey() -> String {
+  private mutating func randomKey() -> String {
     let number = random.below(options.work.keyCount)
     let key = "key-\(number)"
     guard number % 4 == 3 else { return key }
     return key + String(repeating: "-", count: max(0, options.work.longKeySize - key.utf8.count))
   }
 
-  private mutating func drawSet(_ key: String) -> Change {
+  private mutating func randomSetChange(_ key: String) -> Change {
     let work = options.work
-    let isBig = work.bigValue.isHit(&random)
+    let isBig = work.bigValue.sample(&random)
     let size = random.index((isBig ? work.bigValueSizeLimit : work.valueSizeLimit) + 1)
     let byte = UInt8(truncatingIfNeeded: random.next())
     let limit = UInt64(work.timeToLiveLimit / .milliseconds(1))
     let timeToLive: Duration? =
-      work.timeToLive.isHit(&random) ? .milliseconds(Int64(1 + random.below(limit))) : nil
+      work.timeToLive.sample(&random) ? .milliseconds(Int64(1 + random.below(limit))) : nil
     return .set(
       key: key,
       value: [UInt8](repeating: byte, count: size),
@@ -73,20 +74,22 @@ extension SwarmRun {
     )
   }
 
-  private mutating func spread() {
+  private mutating func waitForReplication() {
     guard let node = pickActive() else { return }
     let duration = Duration.milliseconds(Int64(100 + random.below(5_000)))
     // Sometimes start many waits together, so that all of their requests go out in one burst.
     let count = random.chance(1, outOf: 4) ? 1 + random.index(64) : 1
     simulation.mutate(node) { engine, now in
       let version = engine.version(of: engine.localID.name) ?? 0
-      for _ in 0..<count { _ = engine.spread(upTo: version, deadline: now + duration, now: now) }
+      for _ in 0..<count {
+        _ = engine.beginReplicationWait(upTo: version, deadline: now + duration, now: now)
+      }
     }
   }
 
-  private mutating func changeWeather() {
-    witness.coverage.weatherChanges += 1
-    simulation.conditions = Swarm.drawConditions(&random)
+  private mutating func changeConditions() {
+    recorder.coverage.conditionChanges += 1
+    simulation.conditions = Swarm.randomConditions(&random)
   }
 }
 
@@ -100,8 +103,8 @@ extension SwarmRun {
 
   mutating func crash(_ node: Int) {
     let isHost = random.chance(1, outOf: 2)
-    witness.coverage.crashes += 1
-    witness.coverage.hostCrashes += isHost ? 1 : 0
+    recorder.coverage.crashes += 1
+    recorder.coverage.hostCrashes += isHost ? 1 : 0
     simulation.crash(node, isHost ? .host : .process)
   }
 
@@ -112,7 +115,7 @@ extension SwarmRun {
 
   private mutating func pause() {
     guard let node = pick(where: { $0.state(of: $1) == .running }) else { return }
-    witness.coverage.sleeps += 1
+    recorder.coverage.pauses += 1
     simulation.pause(node)
   }
 
@@ -123,14 +126,14 @@ extension SwarmRun {
 
   mutating func join() {
     guard nameCount < options.nameLimit else { return }
-    witness.coverage.newcomers += 1
+    recorder.coverage.newMembers += 1
     connect(addNode())
   }
 
   /// Starts a second process with a live node's name, as a misconfiguration would.
-  private mutating func startTwin() {
+  private mutating func startDuplicate() {
     // Allow only a few, since each one may force a node to give up its name.
-    guard twins.count < 3, let node = pick(where: { $0.state(of: $1).isAlive }) else { return }
+    guard duplicates.count < 3, let node = pick(where: { $0.state(of: $1).isAlive }) else { return }
     let id = simulation.engine(at: node).localID
     let generation =
       switch random.below(4) {
@@ -138,10 +141,10 @@ extension SwarmRun {
       case 1: id.generation - min(id.generation, 1 + random.below(500))
       default: id.generation + 1 + random.below(1_000)
       }
-    witness.coverage.twins += 1
-    let twin = start(id.name, generation: generation)
-    twins.append(twin)
-    connect(twin)
+    recorder.coverage.duplicates += 1
+    let duplicate = start(id.name, generation: generation)
+    duplicates.append(duplicate)
+    connect(duplicate)
   }
 
   private mutating func leave() {
@@ -153,65 +156,65 @@ extension SwarmRun {
     }
     // Some nodes leave while isolated, so that no member hears it.
     if random.chance(1, outOf: 4) { linkFaults.append(.cut(simulation.isolate([node]))) }
-    witness.coverage.leaves += 1
+    recorder.coverage.leaves += 1
     simulation.leave(node)
   }
 }
 
 // MARK: One fault at a time
 extension SwarmRun {
-  private mutating func causeEpisode() {
+  private mutating func advanceEpisode() {
     if let (time, end) = repair {
       guard simulation.now >= time else { return }
       repair = nil
-      carryOut(end)
-    } else if options.faults.episode.isHit(&random), let node = pickActive(),
+      endEpisode(end)
+    } else if options.faults.episode.sample(&random), let node = pickActive(),
       simulation.liveNodes.count > 2
     {
       let interval = options.configuration.interval
-      let end = begin(node)
+      let end = startEpisode(node)
       var length = interval * Int(1 + random.below(60))
       if case .resume = end, random.chance(1, outOf: 2) {
         // A pause this short doesn't excuse a false positive.
-        length = interval * Int(VerdictCheck.pauseIntervals) - .milliseconds(100)
+        length = interval * Int(FalsePositiveCheck.pauseIntervals) - .milliseconds(100)
       }
       repair = (simulation.now + length, end)
     }
   }
 
-  private mutating func begin(_ node: Int) -> Repair {
+  private mutating func startEpisode(_ node: Int) -> Repair {
     switch random.below(9) {
     case 0, 1:
       crash(node)
       return .restart(node)
     case 2:
-      witness.coverage.sleeps += 1
+      recorder.coverage.pauses += 1
       simulation.pause(node)
       return .resume(node)
     case 3:
       guard let other = pickOther(than: node) else { return .nothing }
-      return .mend(cut(from: node, to: other))
-    case 4: return .mend(blackHole(node))
+      return .restoreLink(cut(from: node, to: other))
+    case 4: return .restoreLink(blackHole(node))
     case 5:
-      witness.coverage.partitions += 1
+      recorder.coverage.partitions += 1
       return .heal(simulation.isolate([node]))
-    case 6: return .heal(drawPartition())
+    case 6: return .heal(startRandomPartition())
     case 7:
       join()
       return .nothing
     default:
-      witness.coverage.leaves += 1
+      recorder.coverage.leaves += 1
       simulation.leave(node)
       return .nothing
     }
   }
 
-  private mutating func carryOut(_ end: Repair) {
+  private mutating func endEpisode(_ end: Repair) {
     switch end {
     case .restart(let node): restart(node)
     case .resume(let node): simulation.resume(node)
     case .heal(let id): simulation.heal(id)
-    case .mend(let fault): mend(fault)
+    case .restoreLink(let fault): restoreLink(fault)
     case .nothing: break
     }
   }

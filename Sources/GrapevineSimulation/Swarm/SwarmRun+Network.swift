@@ -3,35 +3,35 @@ import GrapevineCore
 // Injects random network faults: partitions, degraded links, firewalls and proxies.
 extension SwarmRun {
   /// Starts and heals partitions, keeping a minimum duration for each and a delay between them.
-  mutating func causePartitions() {
+  mutating func updatePartitions() {
     let faults = options.faults
     advanceSwizzle()
-    if faults.partition.isHit(&random), simulation.now >= wholeUntil, partitions.count < 3,
+    if faults.partition.sample(&random), simulation.now >= noPartitionUntil, partitions.count < 3,
       simulation.nodeIndices.count > 1
     {
       let healableAt = simulation.now + faults.partitionStability
-      partitions.append((drawPartition(), healableAt))
+      partitions.append((startRandomPartition(), healableAt))
     }
-    if faults.partition.isHit(&random),
+    if faults.partition.sample(&random),
       let index = partitions.firstIndex(where: { $0.healableAt <= simulation.now })
     {
       simulation.heal(partitions.remove(at: index).id)
-      wholeUntil = simulation.now + faults.partitionStability
+      noPartitionUntil = simulation.now + faults.partitionStability
     }
-    if faults.swizzle.isHit(&random), swizzle == nil { beginSwizzle() }
+    if faults.swizzle.sample(&random), swizzle == nil { beginSwizzle() }
   }
 
   /// Splits the nodes at a random point or isolates one node, in one or both directions.
-  mutating func drawPartition() -> PartitionID {
+  mutating func startRandomPartition() -> PartitionID {
     var nodes = Array(simulation.nodeIndices)
     random.shuffle(&nodes)
     let isSingle = random.chance(1, outOf: 4)
     let count = isSingle ? 1 : 1 + random.index(nodes.count - 1)
     var (some, others) = (Array(nodes[..<count]), Array(nodes[count...]))
     if random.chance(1, outOf: 2) { swap(&some, &others) }
-    let isOneWay = options.faults.oneWay.isHit(&random)
-    witness.coverage.partitions += 1
-    witness.coverage.oneWayPartitions += isOneWay ? 1 : 0
+    let isOneWay = options.faults.oneWay.sample(&random)
+    recorder.coverage.partitions += 1
+    recorder.coverage.oneWayPartitions += isOneWay ? 1 : 0
     return isOneWay
       ? simulation.partitionOneWay(from: some, to: others)
       : simulation.partition(some, from: others)
@@ -41,10 +41,10 @@ extension SwarmRun {
     var nodes = Array(simulation.nodeIndices)
     guard nodes.count > 2 else { return }
     random.shuffle(&nodes)
-    witness.coverage.swizzles += 1
+    recorder.coverage.swizzles += 1
     swizzle = Swizzle(
       waiting: Array(nodes.prefix(2 + random.index(nodes.count - 1))),
-      pause: .milliseconds(Int64(random.magnitude(in: 50...2_000))),
+      stepInterval: .milliseconds(Int64(random.logUniform(in: 50...2_000))),
       dueAt: simulation.now
     )
   }
@@ -52,28 +52,28 @@ extension SwarmRun {
   /// Cuts off the next node or, once all are cut off, reconnects one in random order.
   private mutating func advanceSwizzle() {
     guard var current = swizzle, simulation.now >= current.dueAt else { return }
-    current.dueAt = simulation.now + current.pause
+    current.dueAt = simulation.now + current.stepInterval
     if let node = current.waiting.popLast() {
-      current.clogged.append(simulation.isolate([node]))
-      if current.waiting.isEmpty { random.shuffle(&current.clogged) }
-    } else if let id = current.clogged.popLast() {
+      current.partitions.append(simulation.isolate([node]))
+      if current.waiting.isEmpty { random.shuffle(&current.partitions) }
+    } else if let id = current.partitions.popLast() {
       simulation.heal(id)
     }
-    let isOver = current.waiting.isEmpty && current.clogged.isEmpty
+    let isOver = current.waiting.isEmpty && current.partitions.isEmpty
     swizzle = isOver ? nil : current
   }
 }
 
 // MARK: Links
 extension SwarmRun {
-  mutating func harmLink() -> LinkFault? {
+  mutating func startRandomLinkFault() -> LinkFault? {
     let source = random.index(simulation.nodeIndices.count)
     guard let target = pickOther(than: source) else { return nil }
     switch random.below(3) {
     case 0: return cut(from: source, to: target)
     case 1:
-      witness.coverage.linkRules += 1
-      simulation.setLink(from: source, to: target, drawRule())
+      recorder.coverage.linkRules += 1
+      simulation.setLink(from: source, to: target, randomRule())
       return .rule(source: source, target: target)
     default:
       return blackHole(source)
@@ -81,17 +81,17 @@ extension SwarmRun {
   }
 
   func cut(from source: Int, to target: Int) -> LinkFault {
-    witness.coverage.cuts += 1
+    recorder.coverage.cuts += 1
     return .cut(simulation.partitionOneWay(from: [source], to: [target]))
   }
 
   func blackHole(_ node: Int) -> LinkFault {
-    witness.coverage.blackHoles += 1
+    recorder.coverage.blackHoles += 1
     simulation.setLinks(of: node, LinkRule(datagramSizeLimit: 0))
     return .blackHole(node)
   }
 
-  private mutating func drawRule() -> LinkRule {
+  private mutating func randomRule() -> LinkRule {
     var rule = LinkRule()
     if random.chance(1, outOf: 2) {
       rule.latency = .fixed(.milliseconds(Int64(random.below(300))))
@@ -99,13 +99,13 @@ extension SwarmRun {
     if random.chance(1, outOf: 2) { rule.loss = .percent(random.below(101)) }
     if random.chance(1, outOf: 3) { rule.datagramSizeLimit = random.index(1_500) }
     if random.chance(1, outOf: 3) {
-      let leastRate = simulation.conditions.lineQueueLimit / Swarm.lineDelayLimit
-      rule.bandwidth = max(leastRate, 5_000 + random.below(1_000_000))
+      let minimumRate = simulation.conditions.lineQueueLimit / Swarm.queueDelayLimit
+      rule.bandwidth = max(minimumRate, 5_000 + random.below(1_000_000))
     }
     return rule
   }
 
-  func mend(_ fault: LinkFault) {
+  func restoreLink(_ fault: LinkFault) {
     switch fault {
     case .cut(let id): simulation.heal(id)
     case .rule(let source, let target): simulation.setLink(from: source, to: target, nil)
@@ -116,24 +116,24 @@ extension SwarmRun {
 
 // Firewalls and proxies, which can make a running process appear to have exited.
 extension SwarmRun {
-  mutating func interfere() {
-    guard rejected == nil else { return endRejection() }
+  mutating func injectMiddleboxFault() {
+    guard firewalledNode == nil else { return removeRejectRule() }
     guard let node = pick(where: { $0.state(of: $1).isAlive }) else { return }
     if random.chance(1, outOf: 2) {
-      witness.coverage.resets += 1
+      recorder.coverage.resets += 1
       simulation.resetStreams(of: node)
     } else {
-      witness.coverage.proxies += 1
+      recorder.coverage.proxies += 1
       simulation.restartProxy(of: node)
     }
     guard random.chance(1, outOf: 2) else { return }
-    witness.coverage.rejections += 1
-    rejected = node
+    recorder.coverage.rejections += 1
+    firewalledNode = node
     let sizeLimit = random.chance(1, outOf: 2) ? 0 : nil
     simulation.setLinks(of: node, LinkRule(datagramSizeLimit: sizeLimit, rejectsStreams: true))
   }
 
-  mutating func endRejection() {
-    if let node = rejected.take() { simulation.setLinks(of: node, nil) }
+  mutating func removeRejectRule() {
+    if let node = firewalledNode.take() { simulation.setLinks(of: node, nil) }
   }
 }

@@ -6,19 +6,19 @@ struct SwarmRun {
   let simulation: Simulation
   /// The scenario's source of randomness, separate from the network's.
   var random: Xoshiro256
-  let witness: SwarmWitness
+  let recorder: CoverageRecorder
   var generations: [UInt64] = []
   /// The number of node names assigned so far.
   var nameCount = 0
   /// The nodes that started with another node's name.
-  var twins: [Int] = []
+  var duplicates: [Int] = []
   var partitions: [(id: PartitionID, healableAt: Instant)] = []
   /// The earliest time for a new partition, after the last one healed.
-  var wholeUntil = Instant.zero
+  var noPartitionUntil = Instant.zero
   var swizzle: Swizzle?
   var linkFaults: [LinkFault] = []
   /// The node that is behind a REJECT rule.
-  var rejected: Int?
+  var firewalledNode: Int?
   /// In a calm run, when and how the active fault ends.
   var repair: (at: Instant, Repair)?
   /// The nodes that must converge after the faults, including any that are currently dead.
@@ -36,8 +36,8 @@ struct SwarmRun {
   struct Swizzle {
     /// The nodes still to be cut off, with the next one last.
     var waiting: [Int]
-    var clogged: [PartitionID] = []
-    let pause: Duration
+    var partitions: [PartitionID] = []
+    let stepInterval: Duration
     var dueAt: Instant
   }
 
@@ -46,48 +46,48 @@ struct SwarmRun {
     case restart(Int)
     case resume(Int)
     case heal(PartitionID)
-    case mend(LinkFault)
+    case restoreLink(LinkFault)
     case nothing
   }
 
-  private static var slice: Duration { .milliseconds(100) }
+  private static var stepDuration: Duration { .milliseconds(100) }
 
   init(seed: UInt64, options: Swarm.Options, trace: Trace?) {
     self.options = options
     simulation = Simulation(seed: seed, conditions: options.conditions, trace: trace)
-    simulation.quirkSites = options.quirkSites
+    simulation.injectedFaultSites = options.injectedFaultSites
     random = Xoshiro256(seed: seed ^ 0x5275_6E00)
-    witness = SwarmWitness(options.configuration)
+    recorder = CoverageRecorder(options.configuration)
   }
 
   mutating func run() throws(Swarm.Failure) -> Swarm.Report {
-    simulation.eventHandler = { [unowned witness] in witness.observe($0) }
+    simulation.eventHandler = { [unowned recorder] in recorder.observe($0) }
     for _ in 0..<options.nodeCount { addNode() }
     for node in simulation.nodeIndices { connect(node) }
     let end = simulation.now + options.safetyDuration
     while simulation.now < end {
-      cause()
-      try advance(Self.slice)
+      performRandomActions()
+      try advance(Self.stepDuration)
     }
     simulation.trace?.scenario(at: simulation.now, "the faults end")
-    let healing = try bringPeace()
+    let convergenceTime = try runFaultFreePhase()
     simulation.trace?.scenario(at: simulation.now, "the nodes have converged")
-    try bringDeath()
-    return report(healing)
+    try runFinalCrashes()
+    return report(convergenceTime)
   }
 
-  private func report(_ healing: Duration) -> Swarm.Report {
+  private func report(_ convergenceTime: Duration) -> Swarm.Report {
     let nodes = simulation.nodeIndices
     return Swarm.Report(
       fingerprint: simulation.completeFingerprint(),
       duration: .nanoseconds(Int64(simulation.now.nanoseconds)),
-      healing: healing,
-      processCount: witness.coverage.starts,
+      convergenceTime: convergenceTime,
+      processCount: recorder.coverage.starts,
       stepCount: simulation.stepCount,
       packetCount: nodes.reduce(0) { $0 + simulation.traffic(of: $1).packetsOut },
       streamCount: nodes.reduce(0) { $0 + simulation.traffic(of: $1).streamsOut },
-      writeCount: witness.coverage.writes,
-      counts: Sometimes.all.map { $0.count(simulation, witness.coverage) }
+      writeCount: recorder.coverage.writes,
+      counts: CoverageCounter.all.map { $0.count(simulation, recorder.coverage) }
     )
   }
 
@@ -119,8 +119,8 @@ extension SwarmRun {
       configuration.remoteStateLimit = GossipConfiguration().remoteStateLimit
     }
     let node = simulation.add(name: name, generation: generation, configuration: configuration)
-    witness.noteStart(node)
-    drift(node)
+    recorder.recordStart(node)
+    setRandomDrift(node)
     return node
   }
 
@@ -138,33 +138,33 @@ extension SwarmRun {
   mutating func restart(_ node: Int) {
     // Sometimes simulate a clock that stepped back while the process was down.
     if random.chance(1, outOf: 3) {
-      witness.coverage.setBacks += 1
+      recorder.coverage.clockRollbacks += 1
       generations[node] -= min(generations[node], random.below(500))
     } else {
       generations[node] += 1_000 + random.below(1_000)
     }
-    let moves = random.chance(1, outOf: 3)
-    witness.coverage.moves += moves ? 1 : 0
+    let changesAddress = random.chance(1, outOf: 3)
+    recorder.coverage.addressChanges += changesAddress ? 1 : 0
     simulation.restart(
       node,
       generation: generations[node],
-      at: moves ? simulation.freshEndpoint() : nil
+      at: changesAddress ? simulation.freshEndpoint() : nil
     )
-    witness.coverage.restarts += 1
-    witness.noteStart(node)
-    drift(node)
+    recorder.coverage.restarts += 1
+    recorder.recordStart(node)
+    setRandomDrift(node)
     connect(node)
   }
 
-  private mutating func drift(_ node: Int) {
+  private mutating func setRandomDrift(_ node: Int) {
     guard options.drift > 0 else { return }
     let amount = Int64(random.below(options.drift + 1))
     simulation.setDrift(node, partsPerMillion: random.chance(1, outOf: 2) ? amount : -amount)
   }
 
-  mutating func pick(where isFit: (Simulation, Int) -> Bool) -> Int? {
-    let fit = simulation.nodeIndices.filter { isFit(simulation, $0) }
-    return fit.isEmpty ? nil : fit[random.index(fit.count)]
+  mutating func pick(where isEligible: (Simulation, Int) -> Bool) -> Int? {
+    let candidates = simulation.nodeIndices.filter { isEligible(simulation, $0) }
+    return candidates.isEmpty ? nil : candidates[random.index(candidates.count)]
   }
 
   /// Picks a random node that is running and has not left.

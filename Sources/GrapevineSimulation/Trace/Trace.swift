@@ -16,17 +16,17 @@ package struct Trace: Sendable {
 
 extension Trace {
   /// Whether a datagram was delivered, or why it was dropped.
-  enum Fate: String {
+  enum Outcome: String {
     case delivered
     case lost
     case cut
     /// The datagram was larger than the path allows.
     case tooLarge = "too large"
     /// The queue of a slow link was full.
-    case lineFull = "line full"
+    case queueFull = "line full"
     /// The receive buffer of a paused process was full.
     case bufferFull = "buffer full"
-    case nobodyThere = "nobody there"
+    case noReceiver = "nobody there"
   }
 
   func packet(
@@ -34,40 +34,45 @@ extension Trace {
     from source: String,
     to target: String,
     _ bytes: [UInt8],
-    _ fate: Fate
+    _ outcome: Outcome
   ) {
-    let cells = [Self.kind(of: bytes), "→ \(target)", size(bytes.count), fate.rawValue]
-    line(time, source, "packet", cells)
+    let cells = [Self.kind(of: bytes), "→ \(target)", size(bytes.count), outcome.rawValue]
+    writeLine(time, source, "packet", cells)
   }
 
   /// Logs a stream event from the point of view of the node that causes it.
-  func stream(at time: Instant, _ node: Int, to target: String, size: Int?, _ what: String) {
-    line(time, Self.name(node), "stream", [what, "→ \(target)", size.map { self.size($0) } ?? ""])
+  func stream(at time: Instant, _ node: Int, to target: String, size: Int?, _ text: String) {
+    writeLine(
+      time,
+      Self.name(node),
+      "stream",
+      [text, "→ \(target)", size.map { self.size($0) } ?? ""]
+    )
   }
 
   /// Logs a process event.
-  func process(at time: Instant, _ node: Int, _ what: String) {
-    line(time, Self.name(node), "process", [what])
+  func process(at time: Instant, _ node: Int, _ text: String) {
+    writeLine(time, Self.name(node), "process", [text])
   }
 
   /// Logs the start or end of a fault.
-  func fault(at time: Instant, _ node: Int?, _ what: String) {
-    line(time, node.map(Self.name) ?? "", "fault", [what])
+  func fault(at time: Instant, _ node: Int?, _ text: String) {
+    writeLine(time, node.map(Self.name) ?? "", "fault", [text])
   }
 
   func event(_ observed: ObservedEvent) {
     let (kind, text) = Self.describe(observed.event)
-    line(observed.time, Self.name(observed.node), kind, [text])
+    writeLine(observed.time, Self.name(observed.node), kind, [text])
   }
 
   /// Logs the start of a scenario phase.
-  func scenario(at time: Instant, _ what: String) {
-    line(time, "", "scenario", [what])
+  func scenario(at time: Instant, _ text: String) {
+    writeLine(time, "", "scenario", [text])
   }
 
   static func name(_ node: Int) -> String { "n\(node)" }
 
-  private func line(_ time: Instant, _ node: String, _ kind: String, _ cells: [String]) {
+  private func writeLine(_ time: Instant, _ node: String, _ kind: String, _ cells: [String]) {
     let micros = time.nanoseconds / 1_000
     let fraction = String(micros % 1_000_000)
     let clock =
@@ -104,9 +109,9 @@ extension Trace {
       ("join", "\(ticket.rawValue): the limit of \(limit) members is reached")
     case .leaveFinished(let asked, let acknowledged):
       ("leave", "\(acknowledged.count) of \(asked.count) acknowledged it")
-    case .spreadFinished(let ticket, let missing):
+    case .replicationFinished(let ticket, let missing):
       ("spread", "\(ticket.rawValue): " + (missing.isEmpty ? "replicated" : "missing \(missing)"))
-    case .reachFinished(let ticket, let found): ("reach", "\(ticket.rawValue): \(found)")
+    case .reachabilityChecked(let ticket, let found): ("reach", "\(ticket.rawValue): \(found)")
     case .answersByStreamOnly(let id): ("verdict", "\(id) answers by stream only")
     case .wasPaused(let duration): ("process", "notices that it did not run for \(duration)")
     case .superseded(let id, let endpoint): ("name", "gives its name up to \(id) at \(endpoint)")
@@ -130,28 +135,28 @@ extension Trace {
 
 // MARK: Fault descriptions
 extension Trace {
-  static func words(_ rule: LinkRule?) -> String {
+  static func summary(_ rule: LinkRule?) -> String {
     guard let rule else { return "default conditions" }
-    var words: [String] = []
-    if rule.rejectsStreams { words.append("rejects connections") }
-    if let latency = rule.latency { words.append("latency \(latency)") }
-    if let loss = rule.loss { words.append("loss \(loss)") }
-    if let limit = rule.datagramSizeLimit { words.append("datagrams up to \(limit) B") }
-    if let rate = rule.bandwidth { words.append("\(rate) B/s") }
-    return words.isEmpty ? "default conditions" : words.joined(separator: ", ")
+    var parts: [String] = []
+    if rule.rejectsStreams { parts.append("rejects connections") }
+    if let latency = rule.latency { parts.append("latency \(latency)") }
+    if let loss = rule.loss { parts.append("loss \(loss)") }
+    if let limit = rule.datagramSizeLimit { parts.append("datagrams up to \(limit) B") }
+    if let rate = rule.bandwidth { parts.append("\(rate) B/s") }
+    return parts.isEmpty ? "default conditions" : parts.joined(separator: ", ")
   }
 
-  static func words(_ conditions: NetworkConditions) -> String {
-    var words = ["latency \(conditions.latency)", "loss \(conditions.loss)"]
-    if conditions.duplication != .never { words.append("duplicates \(conditions.duplication)") }
+  static func summary(_ conditions: NetworkConditions) -> String {
+    var parts = ["latency \(conditions.latency)", "loss \(conditions.loss)"]
+    if conditions.duplication != .never { parts.append("duplicates \(conditions.duplication)") }
     if conditions.reordering != .never {
-      words.append("delays \(conditions.reordering) by up to \(conditions.reorderingDelay)")
+      parts.append("delays \(conditions.reordering) by up to \(conditions.reorderingDelay)")
     }
     if conditions.datagramSizeLimit < 65_507 {
-      words.append("datagrams up to \(conditions.datagramSizeLimit) B")
+      parts.append("datagrams up to \(conditions.datagramSizeLimit) B")
     }
-    if let rate = conditions.nodeBandwidth { words.append("\(rate) B/s per node") }
-    if let rate = conditions.linkBandwidth { words.append("\(rate) B/s per link") }
-    return words.joined(separator: ", ")
+    if let rate = conditions.nodeBandwidth { parts.append("\(rate) B/s per node") }
+    if let rate = conditions.linkBandwidth { parts.append("\(rate) B/s per link") }
+    return parts.joined(separator: ", ")
   }
 }

@@ -37,12 +37,12 @@ extension TestCluster {
     let deadline = ContinuousClock.now + timeout.clamped
     while true {
       try checkPrograms()
-      let isLast = ContinuousClock.now >= deadline
-      let seen = try await value()
-      if try condition(seen) { return seen }
-      guard !isLast else {
+      let isLastAttempt = ContinuousClock.now >= deadline
+      let current = try await value()
+      if try condition(current) { return current }
+      guard !isLastAttempt else {
         let summary = "the condition at \(file):\(line) didn't hold within \(timeout)"
-        let lines = ["\(summary); the last value was \(seen)"] + nodes.map(Self.describe)
+        let lines = ["\(summary); the last value was \(current)"] + nodes.map(Self.describe)
         throw TestClusterError(lines.joined(separator: "\n  "))
       }
       try await Task.sleep(for: Self.checkInterval)
@@ -59,8 +59,8 @@ extension TestCluster {
     let entries = node.localMember.entries
     var keys = entries.prefix(listedKeyLimit).map { "\($0.key)=\($0.text.prefix(60))" }
     if entries.count > keys.count { keys.append("\(entries.count - keys.count) more") }
-    let seen = others.isEmpty ? "no other member" : others.joined(separator: ", ")
-    let held = keys.isEmpty ? "no keys" : keys.joined(separator: ", ")
-    return "\(node.name) sees \(seen); it has \(held)".printable
+    let memberList = others.isEmpty ? "no other member" : others.joined(separator: ", ")
+    let keyList = keys.isEmpty ? "no keys" : keys.joined(separator: ", ")
+    return "\(node.name) sees \(memberList); it has \(keyList)".printable
   }
 }

@@ -27,7 +27,7 @@ public func withTestCluster<Result>(
   } catch {
     result = .failure(error)
   }
-  await cluster.end()
+  await cluster.shutDown()
   let value = try result.get()
   try cluster.checkPrograms()
   return value
@@ -130,7 +130,7 @@ extension TestCluster {
     if let failure = state.withLock({ $0.failure }) { throw failure }
   }
 
-  fileprivate func end() async {
+  fileprivate func shutDown() async {
     for node in state.withLock({ $0.nodes }) { crash(node) }
     for (_, task) in state.withLock({ $0.tasks }) { await task.value }
   }

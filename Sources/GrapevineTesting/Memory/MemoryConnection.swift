@@ -8,8 +8,8 @@ import GrapevineTransport
 /// one write stay together. The connection closes when it is released.
 public final class MemoryConnection: Sendable {
   private let end: MemoryEnd
-  private let readers = Locked(MemoryTurns())
-  private let writers = Locked(MemoryTurns())
+  private let readers = Locked(MemoryCallQueue())
+  private let writers = Locked(MemoryCallQueue())
 
   init(_ end: MemoryEnd) {
     self.end = end
@@ -79,11 +79,11 @@ extension MemoryConnection {
     guard limit > 0 else {
       throw MemoryNetworkError(.invalidValue, "a read takes 1 byte or more, not \(limit)")
     }
-    return try await takeTurn(among: readers, timeout) { state in
+    return try await serialized(in: readers, timeout) { state in
       switch state.read(atMost: limit, by: side, { Array($0) }) {
       case .bytes(let bytes): return (.success(bytes), true)
       case .ended: return (.success(nil), false)
-      case .nothing: return (nil, false)
+      case .wouldBlock: return (nil, false)
       case .reset:
         let reason = "connection reset: the peer has broken off, and what it said is lost"
         return (.failure(MemoryNetworkError(.reset, reason)), false)
@@ -116,15 +116,15 @@ extension MemoryConnection {
   ) async throws(MemoryNetworkError) {
     var count = 0
     do {
-      try await takeTurn(among: writers, timeout) {
+      try await serialized(in: writers, timeout) {
         state -> (Result<Void, MemoryNetworkError>?, hasChanged: Bool) in
         switch state.write(bytes[count...], from: side) {
         case .broken:
           let reason = "connection closed: the peer has closed it and reads no more"
           return (.failure(MemoryNetworkError(.closed, reason)), false)
-        case .taken(let taken):
-          count += taken
-          return (count == bytes.count ? .success(()) : nil, taken > 0)
+        case .written(let written):
+          count += written
+          return (count == bytes.count ? .success(()) : nil, written > 0)
         }
       }
     } catch {
@@ -159,18 +159,18 @@ extension MemoryConnection {
   ///
   /// `body` is retried after each change to the connection. It also returns whether it changed the
   /// connection's state.
-  private func takeTurn<Success>(
-    among turns: Locked<MemoryTurns>,
+  private func serialized<Success>(
+    in queue: Locked<MemoryCallQueue>,
     _ timeout: Duration?,
     _ body: (inout MemoryPipe.State) -> (Result<Success, MemoryNetworkError>?, hasChanged: Bool)
   ) async throws(MemoryNetworkError) -> Success {
     let timeLimit = timeout.map { ContinuousClock.now + $0.clamped }
-    let ticket = turns.withLock { $0.enter() }
-    defer { pipe.change { _ in turns.withLock { $0.leave(ticket) } } }
+    let ticket = queue.withLock { $0.enter() }
+    defer { pipe.change { _ in queue.withLock { $0.leave(ticket) } } }
     let outcome: Result<Success, MemoryNetworkError>? = await pipe.attempt { state in
       guard !state.isClosed(side) else { return (.done(.failure(.closedHere)), false) }
-      let (deadline, isFirst) = turns.withLock { turns in
-        (turns.deadline.earlier(timeLimit), turns.isFirst(ticket))
+      let (deadline, isFirst) = queue.withLock { queue in
+        (queue.deadline.earlier(timeLimit), queue.isFirst(ticket))
       }
       if let deadline, deadline <= .now { return (.done(.failure(.deadlineExceeded)), false) }
       guard isFirst else { return (.wait(until: deadline), false) }

@@ -15,18 +15,18 @@ import GrapevineTransport
 ///
 /// The listener closes when it is released.
 public final class MemoryListener: Sendable {
-  private let listening: MemoryListening
+  private let binding: MemoryListenerSocket
   private let network: MemoryNetwork
 
-  init(_ listening: MemoryListening, on network: MemoryNetwork) {
-    self.listening = listening
+  init(_ binding: MemoryListenerSocket, on network: MemoryNetwork) {
+    self.binding = binding
     self.network = network
   }
 }
 
 extension MemoryListener {
   /// The address on which it listens, with the actual port.
-  public var address: Endpoint { listening.backlog.endpoint }
+  public var address: Endpoint { binding.backlog.endpoint }
 
   /// Waits for a connection and accepts it, the oldest first.
   ///
@@ -35,8 +35,8 @@ extension MemoryListener {
   /// - Throws: ``MemoryNetworkError`` with the code `listenerClosed` or `cancelled`.
   public func accept() async throws(MemoryNetworkError) -> MemoryConnection {
     while true {
-      let found: MemoryPipe?? = await listening.backlog.monitor.attempt { state in
-        if let pipe = state.takeFirst() { return (.done(pipe), true) }
+      let found: MemoryPipe?? = await binding.backlog.monitor.attempt { state in
+        if let pipe = state.popFirst() { return (.done(pipe), true) }
         return (state.isClosed ? .done(nil) : .wait(until: nil), false)
       }
       guard let found else { throw .cancelled }
@@ -69,12 +69,12 @@ extension MemoryListener {
   }
 
   /// The number of connections waiting to be accepted.
-  package var waitingCount: Int { listening.backlog.monitor.read { $0.waitingCount } }
+  package var waitingCount: Int { binding.backlog.monitor.read { $0.waitingCount } }
 
   /// The number of tasks waiting in ``accept()``.
-  package var acceptorCount: Int { listening.backlog.monitor.waitingCount }
+  package var acceptorCount: Int { binding.backlog.monitor.waitingCount }
 
-  private var isClosed: Bool { listening.backlog.monitor.read { $0.isClosed } }
+  private var isClosed: Bool { binding.backlog.monitor.read { $0.isClosed } }
 
   private var serverClosed: MemoryNetworkError {
     MemoryNetworkError(.serverClosed, "server closed: the listener on “\(address)” was closed")
@@ -86,7 +86,7 @@ extension MemoryListener {
   ///
   /// - Throws: ``MemoryNetworkError`` with the code `alreadyClosed` the second time.
   public func close() throws(MemoryNetworkError) {
-    guard listening.close() else {
+    guard binding.close() else {
       throw MemoryNetworkError(
         .alreadyClosed,
         "already closed: the listener on “\(address)” was closed before"

@@ -65,7 +65,7 @@ extension MemoryNetwork {
     try MemoryConnection.checkBufferSize(bufferSize)
     do {
       return MemoryListener(
-        try MemoryListening(bind: endpoint, on: base, capacity: bufferSize),
+        try MemoryListenerSocket(bind: endpoint, on: base, capacity: bufferSize),
         on: self
       )
     } catch {

@@ -29,7 +29,7 @@ final class MemoryMailbox: Sendable {
   }
 
   /// Enqueues a datagram; returns false if the queue is full.
-  func put(_ datagram: Datagram) -> Bool {
+  func enqueue(_ datagram: Datagram) -> Bool {
     state.withLock { state in
       let size = datagram.bytes.count + Self.overhead
       guard state.size + size <= Self.sizeLimit else { return false }
@@ -41,19 +41,19 @@ final class MemoryMailbox: Sendable {
   }
 
   /// Removes and returns up to `limit` of the oldest datagrams.
-  func take(atMost limit: Int) -> [Datagram] {
+  func dequeue(atMost limit: Int) -> [Datagram] {
     state.withLock { state in
-      let taken = Array(state.datagrams.prefix(limit))
-      state.datagrams.removeFirst(taken.count)
-      state.size -= taken.reduce(0) { $0 + $1.bytes.count + Self.overhead }
+      let batch = Array(state.datagrams.prefix(limit))
+      state.datagrams.removeFirst(batch.count)
+      state.size -= batch.reduce(0) { $0 + $1.bytes.count + Self.overhead }
       signal.set(!state.datagrams.isEmpty)
-      return taken
+      return batch
     }
   }
 }
 
 /// An in-memory datagram socket, which keeps its address bound until it is released.
-final class MemoryDatagrams: Sendable {
+final class MemoryDatagramSocket: Sendable {
   let network: MemorySwitch
   let mailbox: MemoryMailbox
 
@@ -67,9 +67,9 @@ final class MemoryDatagrams: Sendable {
   }
 }
 
-extension MemoryDatagrams: SubstituteDatagrams {
+extension MemoryDatagramSocket: SubstituteDatagrams {
   func receive(into inbox: DatagramInbox) {
-    for datagram in mailbox.take(atMost: DatagramInbox.capacity) {
+    for datagram in mailbox.dequeue(atMost: DatagramInbox.capacity) {
       inbox.append(datagram.bytes.span, from: datagram.source)
     }
   }

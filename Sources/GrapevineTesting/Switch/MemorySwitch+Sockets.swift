@@ -12,7 +12,7 @@ extension MemorySwitch: SubstituteNetwork {
 
 extension DatagramSocket {
   package convenience init(bind endpoint: Endpoint, on network: MemorySwitch) throws(SystemError) {
-    let memory = try MemoryDatagrams(bind: endpoint, on: network)
+    let memory = try MemoryDatagramSocket(bind: endpoint, on: network)
     self.init(memory, try memory.mailbox.signal.makeDescriptor(), boundTo: memory.mailbox.endpoint)
   }
 }
@@ -23,7 +23,7 @@ extension StreamListener {
 
   package convenience init(bind endpoint: Endpoint, on network: MemorySwitch) throws(SystemError) {
     let signal = try MemorySignal()
-    let memory = try MemoryListening(
+    let memory = try MemoryListenerSocket(
       bind: endpoint,
       on: network,
       capacity: Self.memoryCapacity,

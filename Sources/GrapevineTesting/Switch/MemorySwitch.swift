@@ -32,7 +32,7 @@ package final class MemorySwitch: Sendable {
     let source: Endpoint
     let target: Endpoint
     /// Whether a cut has so far kept the connection attempt from reaching the listener.
-    var isWaiting = false
+    var isBlocked = false
   }
 
   /// Counts of sent datagrams, by outcome.
@@ -58,15 +58,15 @@ package struct MemoryCut: Sendable {
   }
 
   fileprivate func blocks(_ source: Endpoint, _ target: Endpoint) -> Bool {
-    leads(source, target) || !isOneWay && leads(target, source)
+    crossesOutward(source, target) || !isOneWay && crossesOutward(target, source)
   }
 
-  private func leads(_ source: Endpoint, _ target: Endpoint) -> Bool {
-    guard Self.has(source, near) else { return false }
-    return if let far { Self.has(target, far) } else { !Self.has(target, near) }
+  private func crossesOutward(_ source: Endpoint, _ target: Endpoint) -> Bool {
+    guard Self.matches(source, near) else { return false }
+    return if let far { Self.matches(target, far) } else { !Self.matches(target, near) }
   }
 
-  private static func has(_ endpoint: Endpoint, _ set: Set<Endpoint>) -> Bool {
+  private static func matches(_ endpoint: Endpoint, _ set: Set<Endpoint>) -> Bool {
     set.contains(endpoint) || set.contains(endpoint.with(port: 0))
   }
 }
@@ -116,20 +116,20 @@ extension MemorySwitch.State {
   /// Returns the endpoint to bind, replacing a wildcard address with a new host and port 0 with a
   /// free port.
   fileprivate mutating func freeEndpoint(
-    for wanted: Endpoint,
+    for requested: Endpoint,
     isTaken: (Self, Endpoint) -> Bool
   ) throws(SystemError) -> Endpoint {
-    var endpoint = wanted
-    if wanted.isUnspecified { endpoint = nextHost().with(port: wanted.port) }
+    var endpoint = requested
+    if requested.isUnspecified { endpoint = nextHost().with(port: requested.port) }
     guard endpoint.port == 0 else {
       guard isTaken(self, endpoint) else { return endpoint }
-      throw SystemError(code: EADDRINUSE, operation: "bind \(wanted)")
+      throw SystemError(code: EADDRINUSE, operation: "bind \(requested)")
     }
     for _ in Self.firstPort...UInt16.max {
       endpoint = endpoint.with(port: nextPort())
       if mailboxes[endpoint] == nil, backlogs[endpoint] == nil { return endpoint }
     }
-    throw SystemError(code: EADDRINUSE, operation: "bind \(wanted)")
+    throw SystemError(code: EADDRINUSE, operation: "bind \(requested)")
   }
 
   /// Returns the next unused host address in 10.0.0.0/8.
@@ -166,7 +166,7 @@ extension MemorySwitch {
         state.counts.unclaimed += 1
         return
       }
-      if mailbox.put(MemoryMailbox.Datagram(source: source, bytes: bytes)) {
+      if mailbox.enqueue(MemoryMailbox.Datagram(source: source, bytes: bytes)) {
         state.counts.delivered += 1
       } else {
         state.counts.crowdedOut += 1
@@ -201,7 +201,7 @@ extension MemorySwitch {
 
   /// Removes a connection if it has ended.
   private func release(_ pipe: MemoryPipe) {
-    guard pipe.isOver else { return }
+    guard pipe.isFullyClosed else { return }
     state.withLock { state in
       state.connections[pipe.id] = nil
     }
@@ -217,9 +217,9 @@ extension MemorySwitch.State {
     let cut = (out: isCut(source, target), back: isCut(target, source))
     pipe.setCut(fromOpener: cut.out, fromAcceptor: cut.back)
     // Connecting needs both directions, because the listener's reply has to get back.
-    let isWaiting = cut.out || cut.back
-    connections[pipe.id]?.isWaiting = isWaiting
-    guard !isWaiting else { return }
+    let isBlocked = cut.out || cut.back
+    connections[pipe.id]?.isBlocked = isBlocked
+    guard !isBlocked else { return }
     if backlogs[target]?.push(pipe) != true { pipe.refuse() }
   }
 
@@ -227,7 +227,7 @@ extension MemorySwitch.State {
   /// interleave.
   fileprivate mutating func applyCuts() {
     for connection in Array(connections.values) {
-      if connection.isWaiting {
+      if connection.isBlocked {
         route(connection)
       } else {
         connection.pipe.setCut(

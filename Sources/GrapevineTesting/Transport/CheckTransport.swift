@@ -28,7 +28,7 @@ public final class TransportChecks: Sendable {
   let acceptor = TestAcceptor()
   private let dialer: any StreamDialer
   private let timeout: Duration
-  private let checked = Locked<Endpoint?>(nil)
+  private let checkedAddress = Locked<Endpoint?>(nil)
 
   init(dialer: any StreamDialer, timeout: Duration) {
     self.dialer = dialer
@@ -41,16 +41,16 @@ public final class TransportChecks: Sendable {
   public func callAsFunction(_ address: Endpoint) async throws {
     let link = TransportLink(dialer: dialer, address: address, acceptor: acceptor)
     for rule in TransportRule.all { try await check(rule, on: link) }
-    checked.withLock { $0 = address }
+    checkedAddress.withLock { $0 = address }
   }
 
   /// Runs the check that needs a stopped server.
   func finish() async throws {
-    guard let address = checked.withLock({ $0 }) else {
+    guard let address = checkedAddress.withLock({ $0 }) else {
       throw TransportCheckError(rule: "withServer calls runChecks", finding: "it didn't")
     }
     try await check(
-      .failure,
+      .stoppedServer,
       on: TransportLink(dialer: dialer, address: address, acceptor: acceptor)
     )
   }

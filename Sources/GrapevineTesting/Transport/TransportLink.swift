@@ -58,21 +58,21 @@ extension TransportLink.End {
   func expect(_ bytes: [UInt8]) async throws {
     var rest = bytes[...]
     while !rest.isEmpty {
-      let place = "after \(rest.startIndex) of \(bytes.count) bytes"
-      guard let piece = try await connection.read(atMost: rest.count) else {
-        throw TransportLink.Finding(description: "the stream ended \(place)")
+      let progress = "after \(rest.startIndex) of \(bytes.count) bytes"
+      guard let chunk = try await connection.read(atMost: rest.count) else {
+        throw TransportLink.Finding(description: "the stream ended \(progress)")
       }
-      guard piece == Array(rest.prefix(piece.count)) else {
-        throw TransportLink.Finding(description: "wrong bytes came \(place)")
+      guard chunk == Array(rest.prefix(chunk.count)) else {
+        throw TransportLink.Finding(description: "wrong bytes came \(progress)")
       }
-      rest.removeFirst(piece.count)
+      rest.removeFirst(chunk.count)
     }
   }
 
   /// Reads from the stream, and throws unless it has ended.
   func expectEnd() async throws {
-    guard let piece = try await connection.read() else { return }
-    throw TransportLink.Finding(description: "\(piece.count) bytes came that nobody wrote")
+    guard let chunk = try await connection.read() else { return }
+    throw TransportLink.Finding(description: "\(chunk.count) bytes came that nobody wrote")
   }
 }
 

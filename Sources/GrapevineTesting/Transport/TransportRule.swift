@@ -11,13 +11,13 @@ struct TransportRule: Sendable {
   /// The maximum number of unread bytes that a transport may buffer.
   private static let bufferLimit = 64 << 20
   /// A payload that exceeds the default request body limit of common proxies and servers.
-  private static let large = Array(repeatElement(UInt8(0)..<251, count: 8_400).joined())
+  private static let largePayload = Array(repeatElement(UInt8(0)..<251, count: 8_400).joined())
 
   /// The rules for a running server.
   static let all = [
     TransportRule(text: "each byte arrives at once, in both directions") { link in
       let (client, server, _) = try await link.open()
-      try await takeTurns(client, server)
+      try await pingPong(client, server)
     },
     TransportRule(text: "the server gets all bytes in order, and then the end") { link in
       let (client, server, dial) = try await link.open()
@@ -31,18 +31,18 @@ struct TransportRule: Sendable {
     },
     TransportRule(text: "a cancelled dial returns, and its stream ends at the server") { link in
       let (client, server, dial) = try await link.open()
-      try await takeTurns(client, server)
+      try await pingPong(client, server)
       client.connection.close()
       _ = await dial.result
       try await server.expectEnd()
     },
     TransportRule(text: "a reader that stalls stops its writer, and no other stream") { link in
       let (client, server, dial) = try await link.open()
-      async let upstream: Void = fill(client)
-      try await fill(server)
+      async let upstream: Void = writeUntilBlocked(client)
+      try await writeUntilBlocked(server)
       try await upstream
       let (otherClient, otherServer, _) = try await link.open()
-      try await takeTurns(otherClient, otherServer)
+      try await pingPong(otherClient, otherServer)
       client.connection.close()
       _ = await dial.result
       server.connection.close()
@@ -50,13 +50,13 @@ struct TransportRule: Sendable {
   ]
 
   /// The rule for a server that has stopped.
-  static let failure = TransportRule(text: "a dial throws if no server listens") { link in
+  static let stoppedServer = TransportRule(text: "a dial throws if no server listens") { link in
     let (client, dial) = await link.dial()
     defer { client.connection.close() }
     if case .success = await dial.result { throw Finding(description: "it returned") }
   }
 
-  private static func takeTurns(_ client: End, _ server: End) async throws {
+  private static func pingPong(_ client: End, _ server: End) async throws {
     for byte in UInt8(1)...10 {
       for (writer, reader) in [(server, client), (client, server)] {
         try await writer.connection.write([byte])
@@ -69,20 +69,20 @@ struct TransportRule: Sendable {
     try await withThrowingTaskGroup { group in
       group.addTask {
         // Ignore write errors: the reader reports where the stream broke.
-        try? await writer.connection.write(large)
+        try? await writer.connection.write(largePayload)
         try? writer.finishWriting()
       }
-      try await reader.expect(large)
+      try await reader.expect(largePayload)
       try await reader.expectEnd()
     }
   }
 
   /// Writes until the transport has accepted no bytes for two seconds.
-  private static func fill(_ writer: End) async throws {
-    let piece = [UInt8](repeating: 0, count: StreamBridge.capacity)
-    for _ in 0..<bufferLimit / piece.count {
+  private static func writeUntilBlocked(_ writer: End) async throws {
+    let chunk = [UInt8](repeating: 0, count: StreamBridge.capacity)
+    for _ in 0..<bufferLimit / chunk.count {
       do {
-        try await writer.connection.write(piece, timeout: .seconds(2))
+        try await writer.connection.write(chunk, timeout: .seconds(2))
       } catch {
         guard error.code == .deadlineExceeded else { throw error }
         if error.writtenCount == 0 { return }

@@ -17,7 +17,7 @@ package final class MemoryBacklog: Sendable {
     package fileprivate(set) var isClosed = false
 
     /// Removes and returns the oldest connection, which its opener may have abandoned.
-    package mutating func takeFirst() -> MemoryPipe? {
+    package mutating func popFirst() -> MemoryPipe? {
       pipes.isEmpty ? nil : pipes.removeFirst()
     }
   }
@@ -49,7 +49,7 @@ package final class MemoryBacklog: Sendable {
     let descriptor = try pipeSignal.makeDescriptor()
     let first = monitor.change { state in
       defer { signal?.set(!state.pipes.isEmpty) }
-      return state.takeFirst()
+      return state.popFirst()
     }
     guard let pipe = first else { return nil }
     let end = MemoryEnd(pipe, .acceptor)

@@ -53,7 +53,7 @@ extension MemoryEnd: SubstituteStream {
   }
 
   package func resetOnClose() {
-    pipe.change { $0[side].isResettingOnClose = true }
+    pipe.change { $0[side].resetsOnClose = true }
   }
 
   package func finishWriting() throws(SystemError) {
@@ -63,11 +63,11 @@ extension MemoryEnd: SubstituteStream {
   }
 
   /// Writes as many bytes as fit in the buffer, and returns their number.
-  package func write(_ pieces: [UnsafeRawBufferPointer]) throws(SystemError) -> Int {
+  package func write(_ buffers: [UnsafeRawBufferPointer]) throws(SystemError) -> Int {
     let total: Int? = pipe.change { state in
       var total = 0
-      for bytes in pieces {
-        guard case .taken(let count) = state.write(bytes, from: side) else { return nil }
+      for bytes in buffers {
+        guard case .written(let count) = state.write(bytes, from: side) else { return nil }
         total += count
         guard count == bytes.count else { break }
       }
@@ -88,7 +88,7 @@ extension MemoryEnd: SubstituteStream {
     }
     switch outcome {
     case .bytes(let count): return .bytes(count)
-    case .nothing: return .nothing
+    case .wouldBlock: return .wouldBlock
     case .ended: return .ended
     case .reset: throw SystemError(code: ECONNRESET, operation: "recv")
     }

@@ -6,14 +6,14 @@ package final class MemoryMonitor<Value>: Sendable {
     var value: Value
     /// Incremented on every change or wake-up, so that a task about to suspend misses neither.
     var version: UInt64 = 0
-    var waiting: [UInt64: CheckedContinuation<Void, Never>] = [:]
+    var waiters: [UInt64: CheckedContinuation<Void, Never>] = [:]
     var lastID: UInt64 = 0
 
-    mutating func takeWaiting() -> [CheckedContinuation<Void, Never>] {
+    mutating func drainWaiters() -> [CheckedContinuation<Void, Never>] {
       version += 1
-      let taken = Array(waiting.values)
-      waiting = [:]
-      return taken
+      let continuations = Array(waiters.values)
+      waiters = [:]
+      return continuations
     }
   }
 
@@ -36,12 +36,12 @@ extension MemoryMonitor {
   }
 
   /// The number of suspended tasks.
-  package var waitingCount: Int { state.withLock { $0.waiting.count } }
+  package var waitingCount: Int { state.withLock { $0.waiters.count } }
 
   /// Changes the value and wakes all waiting tasks.
   package func change<Result>(_ body: (inout Value) -> Result) -> Result {
     let (result, woken) = state.withLock { state in
-      (body(&state.value), state.takeWaiting())
+      (body(&state.value), state.drainWaiters())
     }
     for continuation in woken { continuation.resume() }
     return result
@@ -61,7 +61,7 @@ extension MemoryMonitor {
       let isCancelled = Task.isCancelled
       let (attempt, version, woken) = state.withLock { state in
         let (attempt, hasChanged) = body(&state.value)
-        let woken = hasChanged ? state.takeWaiting() : []
+        let woken = hasChanged ? state.drainWaiters() : []
         return (attempt, state.version, woken)
       }
       for continuation in woken { continuation.resume() }
@@ -89,12 +89,12 @@ extension MemoryMonitor {
     defer { timer?.cancel() }
     await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
-        let isLate = state.withLock { state in
+        let hasChanged = state.withLock { state in
           guard state.version == version else { return true }
-          state.waiting[id] = continuation
+          state.waiters[id] = continuation
           return false
         }
-        if isLate { continuation.resume() }
+        if hasChanged { continuation.resume() }
       }
     } onCancel: {
       wake(id)
@@ -105,7 +105,7 @@ extension MemoryMonitor {
   private func wake(_ id: UInt64) {
     let continuation = state.withLock { state in
       state.version += 1
-      return state.waiting.removeValue(forKey: id)
+      return state.waiters.removeValue(forKey: id)
     }
     continuation?.resume()
   }

@@ -59,7 +59,7 @@ extension MemoryPipe {
   /// The result of a read.
   package enum ReadOutcome<Bytes> {
     case bytes(Bytes)
-    case nothing
+    case wouldBlock
     case ended
     case reset
   }
@@ -67,7 +67,7 @@ extension MemoryPipe {
   /// The result of a write.
   package enum WriteOutcome: Sendable {
     /// This many bytes were written; zero if the buffer is full.
-    case taken(Int)
+    case written(Int)
     /// The peer has closed its end, or this end has finished writing.
     case broken
   }
@@ -75,30 +75,30 @@ extension MemoryPipe {
 
 extension MemoryPipe {
   /// The buffer and state of one direction.
-  struct Lane {
+  struct OneWayBuffer {
     var queue = ByteQueue()
     /// The number of queued bytes that have been delivered to the reader's end.
-    var arrivedCount = 0
+    var deliveredCount = 0
     var ending: Ending?
     /// The ending, once it has been delivered to the reader's end.
-    var arrivedEnding: Ending?
+    var deliveredEnding: Ending?
     /// Whether a simulated partition is holding back delivery.
     var isCut = false
 
-    mutating func arrive() {
+    mutating func deliver() {
       guard !isCut else { return }
-      arrivedCount = queue.count
-      arrivedEnding = ending
+      deliveredCount = queue.count
+      deliveredEnding = ending
     }
   }
 
   /// The state of one end.
   struct End {
     /// The direction that this end writes to.
-    var lane = Lane()
+    var outbound = OneWayBuffer()
     var isClosed = false
     /// Whether closing sends a reset, so that the peer loses any unread bytes.
-    var isResettingOnClose = false
+    var resetsOnClose = false
     /// Signals an event loop that the end is ready; nil if async tasks use this end.
     var signal: MemorySignal?
     var interest: Interest = []
@@ -131,15 +131,15 @@ extension MemoryPipe.State {
     _ bytes: some Collection<UInt8>,
     from side: MemoryPipe.Side
   ) -> MemoryPipe.WriteOutcome {
-    guard stage != .refused, self[side].lane.ending == nil, !isBroken(for: side) else {
+    guard stage != .refused, self[side].outbound.ending == nil, !isBroken(for: side) else {
       return .broken
     }
-    guard isEstablished else { return .taken(0) }
-    let count = min(bytes.count, capacity - self[side].lane.queue.count)
-    guard count > 0 else { return .taken(0) }
-    self[side].lane.queue.append(bytes.prefix(count))
-    self[side].lane.arrive()
-    return .taken(count)
+    guard isEstablished else { return .written(0) }
+    let count = min(bytes.count, capacity - self[side].outbound.queue.count)
+    guard count > 0 else { return .written(0) }
+    self[side].outbound.queue.append(bytes.prefix(count))
+    self[side].outbound.deliver()
+    return .written(count)
   }
 
   /// Consumes up to `limit` delivered bytes and passes them to `body`.
@@ -148,20 +148,20 @@ extension MemoryPipe.State {
     by side: MemoryPipe.Side,
     _ body: (ArraySlice<UInt8>) -> Bytes
   ) -> MemoryPipe.ReadOutcome<Bytes> {
-    let arrived = self[side.other].lane.arrivedCount
-    let ending = self[side.other].lane.arrivedEnding
+    let available = self[side.other].outbound.deliveredCount
+    let ending = self[side.other].outbound.deliveredEnding
     guard stage != .refused, ending != .reset else { return .reset }
-    guard arrived > 0 else { return ending == nil ? .nothing : .ended }
-    let count = min(limit, arrived)
-    self[side.other].lane.arrivedCount -= count
-    return .bytes(self[side.other].lane.queue.take(atMost: count, body))
+    guard available > 0 else { return ending == nil ? .wouldBlock : .ended }
+    let count = min(limit, available)
+    self[side.other].outbound.deliveredCount -= count
+    return .bytes(self[side.other].outbound.queue.consume(atMost: count, body))
   }
 
   /// Closes this end's sending side; returns false if the peer is not connected.
   mutating func finishWriting(from side: MemoryPipe.Side) -> Bool {
     guard isEstablished, !isBroken(for: side) else { return false }
-    if self[side].lane.ending == nil { self[side].lane.ending = .finished }
-    self[side].lane.arrive()
+    if self[side].outbound.ending == nil { self[side].outbound.ending = .finished }
+    self[side].outbound.deliver()
     return true
   }
 
@@ -172,16 +172,16 @@ extension MemoryPipe.State {
   package mutating func close(_ side: MemoryPipe.Side) {
     guard !self[side].isClosed else { return }
     // As in TCP, closing with unread data resets the connection.
-    let hasUnread = self[side].signal != nil && self[side.other].lane.arrivedCount > 0
-    let isReset = self[side].isResettingOnClose || hasUnread
+    let hasUnread = self[side].signal != nil && self[side.other].outbound.deliveredCount > 0
+    let isReset = self[side].resetsOnClose || hasUnread
     self[side].isClosed = true
     // Keep a listener from accepting a connection whose opener has already closed it.
     if side == .opener, stage == .connecting { stage = .abandoned }
     self[side].signal = nil
-    self[side].lane.ending = isReset ? .reset : .closed
-    self[side.other].lane.queue = ByteQueue()
-    self[side.other].lane.arrivedCount = 0
-    self[side].lane.arrive()
+    self[side].outbound.ending = isReset ? .reset : .closed
+    self[side.other].outbound.queue = ByteQueue()
+    self[side.other].outbound.deliveredCount = 0
+    self[side].outbound.deliver()
   }
 
   /// Closes the opener's end, and marks the connection as abandoned unless it was accepted.
@@ -192,7 +192,7 @@ extension MemoryPipe.State {
 
   /// Returns whether the peer's close or reset has been delivered to `side`.
   package func isBroken(for side: MemoryPipe.Side) -> Bool {
-    let ending = self[side.other].lane.arrivedEnding
+    let ending = self[side.other].outbound.deliveredEnding
     return ending == .closed || ending == .reset
   }
 
@@ -203,18 +203,18 @@ extension MemoryPipe.State {
     let interest = Readiness(rawValue: self[side].interest.rawValue)
     guard stage != .refused else { return interest.union(.failed) }
     guard isEstablished else { return [] }
-    let peer = self[side.other].lane
+    let peer = self[side.other].outbound
     var readiness: Readiness = []
-    if peer.arrivedCount > 0 || peer.arrivedEnding != nil { readiness.insert(.readable) }
-    let lane = self[side].lane
-    if isBroken(for: side) || lane.ending != nil || lane.queue.count < capacity {
+    if peer.deliveredCount > 0 || peer.deliveredEnding != nil { readiness.insert(.readable) }
+    let own = self[side].outbound
+    if isBroken(for: side) || own.ending != nil || own.queue.count < capacity {
       readiness.insert(.writable)
     }
     readiness.formIntersection(interest)
-    return peer.arrivedEnding == .reset ? readiness.union(.failed) : readiness
+    return peer.deliveredEnding == .reset ? readiness.union(.failed) : readiness
   }
 
-  fileprivate func setSignals() {
+  fileprivate func updateSignals() {
     for side in [MemoryPipe.Side.opener, .acceptor] {
       self[side].signal?.set(!readiness(of: side).isEmpty)
     }
@@ -225,7 +225,7 @@ extension MemoryPipe.State {
 extension MemoryPipe {
   package func change<Result>(_ body: (inout State) -> Result) -> Result {
     monitor.change { state in
-      defer { state.setSignals() }
+      defer { state.updateSignals() }
       return body(&state)
     }
   }
@@ -236,7 +236,7 @@ extension MemoryPipe {
   ) async -> Result? {
     await monitor.attempt { state in
       let (attempt, hasChanged) = body(&state)
-      if hasChanged { state.setSignals() }
+      if hasChanged { state.updateSignals() }
       return (attempt, hasChanged)
     }
   }
@@ -272,15 +272,15 @@ extension MemoryPipe {
   /// Stops or resumes delivery in each direction, to simulate a partition.
   package func setCut(fromOpener: Bool, fromAcceptor: Bool) {
     change { state in
-      state[.opener].lane.isCut = fromOpener
-      state[.opener].lane.arrive()
-      state[.acceptor].lane.isCut = fromAcceptor
-      state[.acceptor].lane.arrive()
+      state[.opener].outbound.isCut = fromOpener
+      state[.opener].outbound.deliver()
+      state[.acceptor].outbound.isCut = fromAcceptor
+      state[.acceptor].outbound.deliver()
     }
   }
 
   /// Whether the opener's end is closed, and the other end is closed or was never connected.
-  package var isOver: Bool {
+  package var isFullyClosed: Bool {
     monitor.read { state in
       state.isClosed(.opener) && (state.isClosed(.acceptor) || !state.isEstablished)
     }

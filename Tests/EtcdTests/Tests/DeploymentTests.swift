@@ -12,7 +12,7 @@ import Testing
     func log(_ record: LogRecord) { lines.withLock { $0.append(record.description) } }
   }
 
-  @Test func `Locks stay and pass on behind etcd's gRPC proxy`() async throws {
+  @Test func `Locks are kept and handed over through etcd's gRPC proxy`() async throws {
     let etcd = try await Etcd.single()
     let (address, folder) = ("\(Etcd.randomHost()):\(etcd.port)", try Folder())
     let proxy = try await Child([

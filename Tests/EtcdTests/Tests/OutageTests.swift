@@ -15,7 +15,9 @@ import Testing
   }
 
   @Test(arguments: [Proxy.Fault.hang, .loseResponses])
-  func `A holder that is cut off loses before the next one starts, and recovers`(fault: Proxy.Fault)
+  func `A holder that is cut off loses its lock before the next grant, and recovers`(
+    fault: Proxy.Fault
+  )
     async throws
   {
     let store = try await connect(proxy.url) {
@@ -32,7 +34,8 @@ import Testing
     #expect(try await Caller(store).epoch > epoch)
   }
 
-  @Test func `A lease counts from the request, not from the response`() async throws {
+  @Test func `A lease's deadline is measured from the request, not from the response`() async throws
+  {
     proxy.fault = .slowResponses
     var configuration = EtcdLockStore.Configuration(endpoints: [proxy.url], prefix: "locks")
     (configuration.requestTimeout, configuration.logSink) = (.seconds(4), nil)
@@ -59,7 +62,7 @@ import Testing
     _ = try await waiter.epoch
   }
 
-  @Test func `A lock outlives its lease's duration, though the endpoint hangs`() async throws {
+  @Test func `A lock stays held beyond the lease duration when one endpoint hangs`() async throws {
     let store = try await connect(proxy.url, etcd.url) { $0.leaseDuration = .seconds(24) }
     let epoch = try await Caller(store).epoch
     let blocker = try await Caller(direct, "other").epoch
@@ -112,7 +115,7 @@ import Testing
     try await holder.waitForLoss()
   }
 
-  @Test func `A write whose response is lost is queued once, or removed if cancelled`() async throws
+  @Test func `A claim whose response is lost is queued once, or removed if canceled`() async throws
   {
     let store = try await connect(proxy.url) { $0.requestTimeout = .seconds(15) }
     proxy.fault = .loseResponses
@@ -136,7 +139,9 @@ import Testing
     _ = try await Caller(store).epoch
   }
 
-  @Test func `A lock that took two writes passes on while etcd has no space`() async throws {
+  @Test func `A lock whose claim was retried is handed over while etcd is out of space`()
+    async throws
+  {
     let etcd = try await Etcd.single(["--quota-backend-bytes=100000"])
     let proxy = try Proxy(to: etcd)
     let store = try await connect(proxy.url)
@@ -183,7 +188,8 @@ import Testing
     withExtendedLifetime(members) {}
   }
 
-  @Test func `A lock survives the crash of each member, and a time without a leader`() async throws
+  @Test func `A lock survives the crash of each etcd member, and a period without a leader`()
+    async throws
   {
     let members = try await Etcd.cluster()
     let store = try await connect(members[0].url, members[1].url, members[2].url)

@@ -43,7 +43,7 @@ import Testing
     await store.close()
   }
 
-  @Test func `The lead passes to the next candidate, with a higher epoch`() async throws {
+  @Test func `Leadership passes to the next candidate, with a higher epoch`() async throws {
     let (terms, recorder) = AsyncStream.makeStream(of: (name: String, epoch: UInt64).self)
     let candidates = nodes.map { node in
       Task {
@@ -65,7 +65,7 @@ import Testing
     try await etcd.waitForClaims(0)
   }
 
-  @Test func `A ring has two members, and one after the inner scope has ended`() async throws {
+  @Test func `A member leaves the ring when its withLocks scope ends`() async throws {
     try await nodes[0].withLocks(prefix: "ring", store: connect(etcd.url)) { ring in
       try await nodes[1].withLocks(prefix: "ring", store: connect(etcd.url)) { _ in
         try await eventually("there are two") { ring.memberIDs.count == 2 }
@@ -74,7 +74,7 @@ import Testing
     }
   }
 
-  @Test func `Nine locks follow the workers that come and go`() async throws {
+  @Test func `Nine locks are redistributed as workers join and leave`() async throws {
     var workers = [work(0), work(1)]
     defer { for worker in workers { worker.cancel() } }
     try await waitForShares([3, 6, 0])

@@ -60,7 +60,9 @@ func expectError(
     }
   }
 
-  @Test func `A store logs in again whenever it must, until its password changes`() async throws {
+  @Test func `A store logs in again as needed, and fails once its password has changed`()
+    async throws
+  {
     let store = try await connect(etcd.url) { $0.credentials = worker }
     let epoch = try await Caller(store, "kept").epoch
     try await etcd.enableAuthentication()
@@ -159,7 +161,7 @@ func expectError(
   }
 
   @Test(arguments: ["ed25519", "ec -pkeyopt ec_paramgen_curve:P-521"])
-  func `A server's key of an unsupported kind is reported at the start`(kind: String) async throws {
+  func `An unsupported type of server key is reported at the start`(kind: String) async throws {
     let host = Etcd.randomHost()
     let script = """
       cd \(files.path)

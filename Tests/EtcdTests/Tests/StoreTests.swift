@@ -40,7 +40,7 @@ import Testing
     for (store, key, epoch) in held { #expect(store.guarantees(key, epoch: epoch), "\(key)") }
   }
 
-  @Test func `A key may have the limit's size, and no more`() async throws {
+  @Test func `A key at the size limit is accepted, and a longer one is rejected`() async throws {
     let key = String(repeating: "/", count: EtcdLockStore.keySizeLimit)
     _ = try await Caller(store, key).epoch
     let error = await #expect(throws: EtcdError.self) { try await Caller(store, key + "x").epoch }
@@ -68,7 +68,9 @@ import Testing
     #expect(store.guarantees("key", epoch: epoch))
   }
 
-  @Test func `If keys are deleted, the holder loses and the waiter queues again`() async throws {
+  @Test func `If the etcd keys are deleted, the holder loses its lock and the waiter requeues`()
+    async throws
+  {
     let holder = try await Caller(store).granted()
     let waiter = try await Caller(store).queued()
     try await etcd.control("del --prefix locks/")
@@ -86,7 +88,7 @@ import Testing
     #expect(try await Caller(store).epoch > holder.epoch)
   }
 
-  @Test func `Closing frees the locks and fails the waiters, also in a cancelled task`()
+  @Test func `Closing frees the locks and fails the waiters, even in a canceled task`()
     async throws
   {
     let holder = try await Caller(store).granted()
@@ -108,7 +110,7 @@ import Testing
     try await etcd.waitForClaims(0)
   }
 
-  @Test func `500 locks pass to another store at once`() async throws {
+  @Test func `500 locks pass to another store when the holding store closes`() async throws {
     let other = try await connect(etcd.url)
     for holder in (0..<500).map({ Caller(store, "\($0)") }) { _ = try await holder.epoch }
     let waiters = (0..<500).map { Caller(other, "\($0)") }

@@ -5,7 +5,7 @@ import Testing
 @Suite struct ConfigurationTests {
   private typealias Configuration = EtcdLockStore.Configuration
 
-  @Test func `An invalid setting is named`() async {
+  @Test func `The error for an invalid setting contains its value`() async {
     let long = String(repeating: "p", count: EtcdLockStore.keySizeLimit + 1)
     let mistakes: KeyValuePairs<String, (inout Configuration) -> Void> = [
       "[]": { $0.endpoints = [] },
@@ -54,7 +54,7 @@ import Testing
 }
 
 @Suite struct LeaseTests {
-  @Test func `A lease ends by the clock alone, and a late renewal doesn't revive it`() async throws
+  @Test func `A lease expires at its deadline, and a late renewal doesn't revive it`() async throws
   {
     let lease = Lease(id: 1, deadline: .now + .milliseconds(10))
     try await Task.sleep(until: lease.deadline)

@@ -22,7 +22,10 @@ import Testing
     ("status :70000", "at most 65535"), ("status https://a/", "must begin with http://"),
     ("status :1 --timeout 5", "it must be a duration"),
   ])
-  func `a wrong argument is answered with what would be right`(line: String, answer: String) {
+  func `an invalid argument is rejected with a hint at the correct form`(
+    line: String,
+    answer: String
+  ) {
     let error = #expect(throws: UsageError.self) { try command(line).run() }
     #expect(error?.description.contains(answer) == true)
   }
@@ -32,23 +35,26 @@ import Testing
     ("::1", "[::1]:7000"),
     ("http://[::1]:81/", "[::1]:81"), ("HTTP://web-1:81/members?a#b", "web-1:81"),
   ])
-  func `an address can be typed or pasted`(text: String, place: String) throws {
-    #expect(try PageClient(text, timeout: .seconds(1)).place == place)
+  func `an address can be a host, a port, both, or a URL`(text: String, place: String) throws {
+    #expect(try PageClient(text, timeout: .seconds(1)).displayName == place)
   }
 
   @Test func `without an address, a query asks port 7000 of this machine`() throws {
-    #expect(try Query(.members, CommandOptions([], of: .members)).client?.place == ":7000")
+    #expect(try Query(.members, CommandOptions([], of: .members)).client?.displayName == ":7000")
   }
 
   @Test(arguments: [
     ("http://127.0.0.1:7001/", "127.0.0.1:7001"), ("web-1", "web-1:7000"), (":81", "127.0.0.1:81"),
   ])
-  func `a command joins at port 7000, whatever its own is`(text: String, place: String) throws {
-    #expect(try CommandOptions(["--join", Argument(text)], of: .ask).node.joins == [place])
+  func `--join accepts a URL, a host or a port, and defaults to port 7000`(
+    text: String,
+    place: String
+  ) throws {
+    #expect(try CommandOptions(["--join", Argument(text)], of: .ask).node.joinAddresses == [place])
   }
 
   @Test(arguments: Subcommand.allCases)
-  func `each help has all options within 80 columns`(command: Subcommand) {
+  func `each command's help lists all its options within 80 columns`(command: Subcommand) {
     #expect(command.help.split(separator: "\n").allSatisfy { $0.count <= 80 })
     for option in CommandOptions.table(for: command) {
       #expect(command.help.contains("  \(option.usage) "))
@@ -56,7 +62,7 @@ import Testing
   }
 
   #if !Encryption
-    @Test func `a key file needs the trait, and the error says how to get it`() {
+    @Test func `a key file needs the Encryption trait, and the error says how to enable it`() {
       let error = #expect(throws: UsageError.self) { try KeyFile.sealer(from: "key") }
       #expect(error?.description.contains("--traits Encryption") == true)
     }
@@ -66,7 +72,7 @@ import Testing
     ("", "grapevine runs"), ("get -h", "grapevine get: "), ("help node", "grapevine node: "),
     ("node --help", "grapevine node: "), ("--version", "Grapevine 0."),
   ])
-  func `help names the program`(line: String, start: String) throws {
+  func `help and version texts begin with the program's name`(line: String, start: String) throws {
     guard case .text(let text) = try command(line) else { throw UsageError("it is no text") }
     #expect(text.hasPrefix(start))
   }

@@ -27,7 +27,7 @@ import Testing
     ("show \"a b\" role", .show(name: "a b", key: "role")), ("leave", .leave), ("quit", .leave),
     ("exit", .leave), ("help", .help), ("?", .help),
   ])
-  func `a line is read as what it asks for`(line: String, instruction: Instruction) throws {
+  func `a line is parsed into its instruction`(line: String, instruction: Instruction) throws {
     #expect(try Instruction(line: line.utf8) == instruction)
   }
 
@@ -35,11 +35,11 @@ import Testing
     [32, 10, 9, 34, 92, 0, 255] + Array("🐘".utf8) + [32]
 
   @Test(arguments: ["", "  ", "\t\r"])
-  func `a line of blanks asks for nothing`(line: String) throws {
+  func `a blank line is ignored`(line: String) throws {
     #expect(try Instruction(line: line.utf8) == nil)
   }
 
-  @Test func `a value may have any bytes as they are, a key may not`() throws {
+  @Test func `a value can have arbitrary bytes, but a key must be UTF-8`() throws {
     let line: [UInt8] = Array("set k ".utf8) + [0xFF, 0x20, 0xFE]
     #expect(try Instruction(line: line) == .set(key: "k", value: [0xFF, 0x20, 0xFE]))
     let wrong: [UInt8] = Array("set ".utf8) + [0xFF, 0x20, 1]
@@ -64,27 +64,29 @@ import Testing
     ("set\u{A0}role web", "“set\\u{a0}role” has a non-ASCII space: type a plain one"),
     ("set role\u{A0}web server", "“role\\u{a0}web” has a non-ASCII space"),
   ])
-  func `a wrong line is answered with what would be right`(line: String, answer: String) {
+  func `an invalid line is rejected with a hint at the correct form`(line: String, answer: String) {
     #expect(failure(line)?.contains(answer) == true, "\(failure(line) ?? "taken")")
   }
 
-  @Test func `lines are cut wherever they come in pieces`() {
+  @Test func `input that arrives in chunks is split into lines`() {
     var lines = InputLines()
-    #expect(lines.take(Array("se".utf8)[...]) == [])
+    #expect(lines.consume(Array("se".utf8)[...]) == [])
     #expect(
-      lines.take(Array("t\n\nb\nc".utf8)[...]) == [.whole(Array("set".utf8)), .whole([98])]
+      lines.consume(Array("t\n\nb\nc".utf8)[...]) == [
+        .complete(Array("set".utf8)), .complete([98]),
+      ]
     )
-    #expect(lines.finish() == .whole([99]))
+    #expect(lines.finish() == .complete([99]))
     #expect(lines.finish() == nil)
   }
 
-  @Test func `a line may be as long as its limit and no longer`() {
+  @Test func `a line at the length limit is accepted, and a longer one is rejected`() {
     let longest = [UInt8](repeating: 120, count: InputLines.limit)
     var lines = InputLines()
-    #expect(lines.take(longest[...] + [10]) == [.whole(longest)])
-    #expect(lines.take(longest[...]) == [])
-    #expect(lines.take([120]) == [])
-    #expect(lines.take([120, 10, 121, 10]) == [.tooLong, .whole([121])])
+    #expect(lines.consume(longest[...] + [10]) == [.complete(longest)])
+    #expect(lines.consume(longest[...]) == [])
+    #expect(lines.consume([120]) == [])
+    #expect(lines.consume([120, 10, 121, 10]) == [.tooLong, .complete([121])])
   }
 }
 
@@ -95,47 +97,50 @@ import Testing
     ("a\r\nb\t\"", #""a\r\nb\t\"""#), ("\u{1B}[2J", #""\u{1b}[2J""#),
     ("\u{202E}x", #""\u{202e}x""#), ("a\\\0", #""a\\\u{0}""#),
   ])
-  func `text is shown as it is, unless a terminal would obey it`(text: String, shown: String) {
-    #expect(ByteText.shown(Array(text.utf8)) == shown)
+  func `text is printed verbatim unless it is ambiguous or has control characters`(
+    text: String,
+    shown: String
+  ) {
+    #expect(ByteText.formatted(Array(text.utf8)) == shown)
   }
 
-  @Test func `bytes that are no text are shown one by one`() {
-    #expect(ByteText.shown([0xFF, 65, 0xC3, 0x28]) == #""\xffA\xc3(""#)
-    #expect(ByteText.shown([0xE2, 0x82]) == #""\xe2\x82""#)
+  @Test func `bytes that aren't UTF-8 are printed as hexadecimal escapes`() {
+    #expect(ByteText.formatted([0xFF, 65, 0xC3, 0x28]) == #""\xffA\xc3(""#)
+    #expect(ByteText.formatted([0xE2, 0x82]) == #""\xe2\x82""#)
   }
 
-  @Test func `what is long is cut, with its size`() {
-    #expect(ByteText.shown(Array("abcdef".utf8), limit: 6) == "abcdef")
-    #expect(ByteText.shown(Array("abcdefg".utf8), limit: 6) == "abcdef… (7 B)")
-    #expect(ByteText.shown(Array("é\néé".utf8), limit: 2) == #""é\n"… (7 B)"#)
+  @Test func `a long value is truncated and followed by its size`() {
+    #expect(ByteText.formatted(Array("abcdef".utf8), limit: 6) == "abcdef")
+    #expect(ByteText.formatted(Array("abcdefg".utf8), limit: 6) == "abcdef… (7 B)")
+    #expect(ByteText.formatted(Array("é\néé".utf8), limit: 2) == #""é\n"… (7 B)"#)
   }
 
-  @Test func `a name with blanks stands in quotes`() {
+  @Test func `a name with spaces is quoted`() {
     #expect(ByteText.word("web-1") == "web-1")
     #expect(ByteText.word("own er") == "\"own er\"")
     #expect(ByteText.word("own\u{A0}er") == "\"own\u{A0}er\"")
     #expect(ByteText.word("a \"b\"") == #""a \"b\"""#)
   }
 
-  @Test func `what is shown in full is read back as the same`() throws {
+  @Test func `a printed value parses back to the same bytes`() throws {
     var generator = Xoshiro256(seed: 1)
     for count in 0..<2_000 {
       let bytes = (0..<count % 12).map { _ in
         UInt8(truncatingIfNeeded: generator.next()) >> UInt8(generator.next() & 3)
       }
-      let line = "set k \(ByteText.shown(bytes))"
+      let line = "set k \(ByteText.formatted(bytes))"
       #expect(try Instruction(line: line.utf8) == .set(key: "k", value: bytes), "\(bytes)")
     }
   }
 
-  @Test func `base 64 is that of RFC 4648`() {
+  @Test func `Base64 matches the test vectors of RFC 4648`() {
     let texts = ["", "f", "fo", "foo", "foob", "fooba", "foobar"].map { Array($0.utf8) }
     let expected = ["", "Zg==", "Zm8=", "Zm9v", "Zm9vYg==", "Zm9vYmE=", "Zm9vYmFy"]
     #expect(texts.map { Base64.text(of: $0) } == expected)
     #expect(Base64.text(of: [0xFB, 0xFF]) == "+/8=")
   }
 
-  @Test func `a value of JSON stands on one line, whatever it is`() {
+  @Test func `a nested JSON value can be printed on one line`() {
     let value = JSON.object([
       ("a", .array([.boolean(true), .null, .string("\n")])),
       ("b", .object([("c", .boolean(false))])),

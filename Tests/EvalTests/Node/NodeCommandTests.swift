@@ -13,7 +13,7 @@ import Testing
     try nodeOptions(arguments.map { Argument($0) })
   }
 
-  @Test func `no argument means a node alone on port 7000, named after host and port`() throws {
+  @Test func `by default, a node binds port 7000 and is named after its host and port`() throws {
     let options = try options()
     #expect(options == NodeOptions(program: Program.node))
     #expect(options.bind == ":7000")
@@ -21,23 +21,23 @@ import Testing
     #expect(try self.options("--bind=[::1]:81").name == "\(ProcessIdentity.hostName)-81")
   }
 
-  @Test func `a drawn port leaves the process's number for the name`() throws {
-    let name = "\(ProcessIdentity.hostName)-\(ProcessIdentity.number)"
+  @Test func `with a random port, the default name ends in the process ID`() throws {
+    let name = "\(ProcessIdentity.hostName)-\(ProcessIdentity.pid)"
     #expect(try options("--bind=:0").name == name)
     #expect(try options("--bind", "127.0.0.1:0").name == name)
     #expect(try options("--bind=127.0.0.1:10").name.hasSuffix("-10"))
   }
 
-  @Test func `every option puts its value into the options`() throws {
+  @Test func `each option is parsed into its field`() throws {
     var expected = NodeOptions(program: Program.node)
     expected.bind = "[::1]:7001"
-    expected.joins = ["a.example", "[::1]:7000", "::1", "10.0.0.7", "b:1"]
+    expected.joinAddresses = ["a.example", "[::1]:7000", "::1", "10.0.0.7", "b:1"]
     expected.joinTimeout = .milliseconds(1_500)
     expected.advertise = "10.0.0.8"
-    expected.givenName = "web 1"
+    expected.explicitName = "web 1"
     expected.label = "production"
     expected.interval = .milliseconds(200)
-    expected.settings = [
+    expected.initialKeys = [
       .init(key: "role", value: Array("web".utf8)),
       .init(key: "sum", value: Array("1 + 1 = 2".utf8)), .init(key: "empty", value: []),
     ]
@@ -97,12 +97,15 @@ import Testing
     ("--state=terminating", "--state is “terminating”: it must be viewer or participant"),
     ("--json=out.json", "--json takes no value"),
   ])
-  func `a wrong argument is answered with what would be right`(argument: String, answer: String) {
+  func `an invalid argument is rejected with a hint at the correct form`(
+    argument: String,
+    answer: String
+  ) {
     let failure = failure(["node", argument])
     #expect(failure?.contains(answer) == true, "\(failure ?? "taken")")
   }
 
-  @Test func `a preset gives the gossip settings, but for an interval that is given`() throws {
+  @Test func `a preset supplies the gossip settings, and explicit options override it`() throws {
     let interval = try options("--preset=wan").configuration.gossip.interval
     #expect(interval == GossipConfiguration.wan.interval)
     let gossip = try options("--interval=500ms", "--label=a", "--preset=local").configuration.gossip
@@ -114,18 +117,22 @@ import Testing
     ("local", "127.0.0.2:81", "http://127.0.0.2:81/"), ("local", "192.0.2.1:81", ""),
     ("network", "0.0.0.0:81", "http://192.0.2.1:82/"), ("off", "127.0.0.1:81", ""),
   ])
-  func `the page's URL is one at which it answers`(who: String, bind: String, url: String) throws {
+  func `the status page's URL has an address at which the page is reachable`(
+    who: String,
+    bind: String,
+    url: String
+  ) throws {
     let options = try options("--status-page", who, "--bind", bind)
     let (bound, advertised) = (try #require(Endpoint(bind)), Endpoint(ipv4: 0xC000_0201, port: 82))
     #expect((options.pageURL(bound: bound, advertised: advertised) ?? "") == url)
   }
 
-  @Test func `a network page can be given host names`() throws {
+  @Test func `--page-host adds host names to the status page`() throws {
     let options = try options("--status-page=network", "--page-host=web-1", "--page-host=a.lan")
     #expect(options.configuration.statusPage.hosts == ["web-1", "a.lan"])
   }
 
-  @Test func `what contradicts itself is refused`() {
+  @Test func `repeated, misplaced and oversized arguments are rejected`() {
     #expect(failure(["node", "--name=a", "--name=b"])?.contains("given twice") == true)
     #expect(failure(["node", "--name", "--json"])?.contains("--name needs a value") == true)
     #expect(failure(["--json", "x", "node"])?.contains("must be the first word") == true)
@@ -135,7 +142,7 @@ import Testing
     #expect(long.map { $0.count < 300 } == true)
   }
 
-  @Test func `the help lists every option, command and status within 80 columns`() throws {
+  @Test func `the help lists every option and command within 80 columns`() throws {
     #expect(try Command(arguments: ["node", "--help"]) == .nodeHelp)
     #expect(try Command(arguments: ["-h", "node", "--bind", "x"]) == .nodeHelp)
     let text = Program.node.help
@@ -146,10 +153,10 @@ import Testing
   }
 
   @Test(arguments: ["--bind", "--join-timeout", "--interval", "--state", "--status-page"])
-  func `the default that the help names is that of the options`(name: String) throws {
+  func `the defaults in the help match the actual defaults`(name: String) throws {
     let option = try #require(NodeOptions.table.first { $0.name == name })
     var options = NodeOptions(program: Program.node)
-    try option.put(&options, Argument(option.standard(options)))
+    try option.assign(&options, Argument(option.defaultText(options)))
     #expect(options == NodeOptions(program: Program.node))
   }
 }

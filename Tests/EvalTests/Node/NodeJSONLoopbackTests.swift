@@ -76,7 +76,7 @@ import Testing
     try await node.line(containing: text)
   }
 
-  @Test func `every line is an object, from the start to the end`() async throws {
+  @Test func `every line from startup to exit is a JSON object`() async throws {
     let one = try start("--name=web-1", "--set=role=web", "--label=a \"b\"")
     let address = try await address(of: one)
     let two = try start("--name=web-2", "--join=\(address)", "--label=a \"b\"")
@@ -124,7 +124,9 @@ import Testing
     #expect(second.last?.acknowledged == ["web-1"])
   }
 
-  @Test func `whom it told in vain is told, and no time that was not waited for`() async throws {
+  @Test func `a leaving node reports which members it notified and which acknowledged`()
+    async throws
+  {
     // The long interval keeps the killed node from being declared down before the others leave.
     let options = ["--bind=127.0.0.1:0", "--interval=10s"]
     let one = try NodeTerminal(options + ["--json", "--name=web-1"])
@@ -145,7 +147,9 @@ import Testing
     #expect(last.event == "gone" && last.asked == ["web-2"] && last.acknowledged == [])
   }
 
-  @Test func `a crash and a new life are told with their numbers`() async throws {
+  @Test func `a crash and a restart are reported with the silence and the generations`()
+    async throws
+  {
     let one = try start("--name=web-1")
     let address = try await address(of: one)
     let two = try start("--name=web-2", "--join=\(address)")
@@ -173,7 +177,10 @@ import Testing
     (#"set k "\xc3\x28\x00""#, [0xC3, 0x28, 0]),
     (#"set k "\xed\xa0\x80!""#, [0xED, 0xA0, 0x80, 33]),
   ])
-  func `any bytes come through`(line: String, bytes: [UInt8]) async throws {
+  func `a value with arbitrary bytes is printed as text or Base64 without loss`(
+    line: String,
+    bytes: [UInt8]
+  ) async throws {
     let one = try start("--name=web-1")
     let two = try start("--name=web-2", "--join=\(try await address(of: one))")
     try await wait(two, #""event": "connected""#)

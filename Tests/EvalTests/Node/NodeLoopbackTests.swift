@@ -33,7 +33,7 @@ import Testing
     return node
   }
 
-  @Test func `two terminals see what is typed at either`() async throws {
+  @Test func `commands typed at one node take effect at both nodes`() async throws {
     let (one, address) = try await first()
     let two = try await second(joining: address)
     try await two.line("set web-1 role = web")
@@ -70,7 +70,7 @@ import Testing
   }
 
   @Test(arguments: [false, true])
-  func `a crash is told with the way in which it was found`(isFast: Bool) async throws {
+  func `a crash is reported as a process exit only with fast detection`(isFast: Bool) async throws {
     let options = ["--bind=127.0.0.1:0", "--name=web-1", "--interval=50ms", "--status-page=off"]
     let one = try NodeTerminal(options + (isFast ? [] : ["--no-fast-detection"]))
     let two = try await second(joining: one.address())
@@ -83,7 +83,8 @@ import Testing
     #expect(down.hasSuffix(", its process has ended") == isFast)
   }
 
-  @Test func `a killed node is told as down, and its next life as restarted`() async throws {
+  @Test func `a killed node is reported as down, and its next instance as restarted`() async throws
+  {
     let (one, address) = try await first()
     // No other test takes the port of this address while it is free.
     let two = try await second(joining: address, bind: "127.0.0.22:17946")
@@ -107,7 +108,9 @@ import Testing
     try await again.line("joined web-2")
   }
 
-  @Test func `what is typed wrongly is answered by what would be right`() async throws {
+  @Test func `an invalid command prints an error with a hint, and the node keeps running`()
+    async throws
+  {
     let (one, _) = try await first()
     one.type("mebers")
     try await one.line("error there is no command “mebers” (did you mean members?): the commands")
@@ -132,7 +135,9 @@ import Testing
 // MARK: Shutdown
 extension NodeLoopbackTests {
   @Test(arguments: [SIGINT, SIGTERM, SIGHUP])
-  func `a signal lets it leave, and a second one ends it at once`(signal: CInt) async throws {
+  func `a signal makes the node leave, and a second one makes it exit immediately`(signal: CInt)
+    async throws
+  {
     let (one, address) = try await first()
     let two = try await second(joining: address)
     try await one.line("joined web-2")
@@ -145,7 +150,7 @@ extension NodeLoopbackTests {
     #expect(!one.output.contains("gone"))
   }
 
-  @Test func `nobody who takes note keeps it from leaving`() async throws {
+  @Test func `a node leaves even if no member acknowledges`() async throws {
     let (one, address) = try await first()
     let two = try await second(joining: address)
     try await one.line("joined web-2")
@@ -156,7 +161,7 @@ extension NodeLoopbackTests {
   }
 
   @Test(arguments: [NodeTerminal.Input.empty, .closed])
-  func `without standard input it goes on, and takes no time`(
+  func `without standard input, a node keeps running and doesn't spin`(
     input: NodeTerminal.Input
   ) async throws {
     let (one, address) = try await first()
@@ -174,7 +179,7 @@ extension NodeLoopbackTests {
     try await one.line("left web-2")
   }
 
-  @Test func `the end of who reads its output lets it leave`() async throws {
+  @Test func `a node leaves when the reader of its output closes the pipe`() async throws {
     let (one, address) = try await first()
     let two = try NodeTerminal(
       "--bind=127.0.0.1:0",
@@ -188,7 +193,7 @@ extension NodeLoopbackTests {
     #expect(!one.lines.contains { $0.hasPrefix("DOWN") })
   }
 
-  @Test func `an output that nobody reads does not keep it from leaving`() async throws {
+  @Test func `a node can leave while its output is blocked`() async throws {
     let one = try NodeTerminal("--bind=127.0.0.1:0", reader: .nobody)
     one.type(String(repeating: "help\n", count: 1_000))
     // The pipe has room for 64 KiB, and the output is ten times that.
@@ -209,7 +214,7 @@ private func firstToEnd(_ one: NodeTerminal, _ other: NodeTerminal) async throws
 
 // MARK: Startup
 extension NodeLoopbackTests {
-  @Test func `a port that another has ends it with a word on that`() async throws {
+  @Test func `a node exits with advice if its port is in use`() async throws {
     let (one, address) = try await first()
     let two = try NodeTerminal("--bind", address)
     #expect(try await two.status() == 1)
@@ -218,7 +223,7 @@ extension NodeLoopbackTests {
     #expect(two.errors.contains("another process uses that port: --bind :0"), "\(two.errors)")
   }
 
-  @Test func `wrong arguments end it before it is a node`() async throws {
+  @Test func `invalid arguments exit with status 2 before the node starts`() async throws {
     for (argument, answer) in [
       ("--bnd=:1", "did you mean --bind?"), ("--set=grapevine:x=1", "--set"),
     ] {
@@ -229,7 +234,7 @@ extension NodeLoopbackTests {
     }
   }
 
-  @Test func `nobody to join ends it with the reasons`() async throws {
+  @Test func `a node that can't join exits with the reason for each address`() async throws {
     let node = try NodeTerminal(
       "--bind=127.0.0.23:17946",
       "--join=127.0.0.24",
@@ -243,7 +248,7 @@ extension NodeLoopbackTests {
     #expect(node.errors.contains("\n  127.0.0.24:17947: \(JoinFailure.refused)"))
   }
 
-  @Test func `one that comes before those it is to join waits for them`() async throws {
+  @Test func `a node that starts before its seed waits for it`() async throws {
     let two = try NodeTerminal(
       "--bind=127.0.0.25:17947",
       "--join=127.0.0.25:17946",
@@ -256,7 +261,7 @@ extension NodeLoopbackTests {
     try await one.line("left \(ProcessIdentity.hostName)-17947")
   }
 
-  @Test func `the first node starts with the same addresses as the others`() async throws {
+  @Test func `the first node can use the same --join addresses as the others`() async throws {
     let addresses = ["--join=127.0.0.27:17946", "--join=127.0.0.27:17947"]
     let one = try NodeTerminal(
       ["--bind=127.0.0.27:17946", "--interval=50ms", "--join-timeout=700ms"] + addresses
@@ -269,7 +274,7 @@ extension NodeLoopbackTests {
     try await two.line("connected through \(ProcessIdentity.hostName)-17946")
   }
 
-  @Test func `it can be told to leave while it waits`() async throws {
+  @Test func `a signal stops a node cleanly while it is waiting to join`() async throws {
     let two = try NodeTerminal("--bind=127.0.0.26:17947", "--join=127.0.0.26:17946")
     try await two.line("waiting")
     two.signal(SIGTERM)
@@ -277,7 +282,9 @@ extension NodeLoopbackTests {
     #expect(two.errors.isEmpty)
   }
 
-  @Test func `of two with one name one goes on, and the other says why it ends`() async throws {
+  @Test func `in a name conflict, one node keeps running and the other exits with the reason`()
+    async throws
+  {
     let (one, address) = try await first()
     let two = try await second(joining: address)
     let other = try NodeTerminal(
@@ -294,7 +301,7 @@ extension NodeLoopbackTests {
     try await two.line("set web-1 still = here")
   }
 
-  @Test(.ipv6) func `a participant says so from the start`() async throws {
+  @Test(.ipv6) func `--state=participant makes a node start as a participant`() async throws {
     let node = try NodeTerminal("--bind=[::1]:0", "--name=own er", "--state=participant")
     try await node.line("started \"own er\" at [::1]:")
     node.type("show \"own er\"")

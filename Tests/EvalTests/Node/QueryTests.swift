@@ -19,7 +19,7 @@ import Testing
     var configuration = NodeOptions(
       program: Program.node,
       bind: bind,
-      givenName: name,
+      explicitName: name,
       statusPage: page
     ).configuration
     configuration.statusPage.timeout = .seconds(60)
@@ -33,7 +33,7 @@ import Testing
     let query = try Query(kind, options)
     return try await BlockingThread.run {
       var bytes: [UInt8] = []
-      var output = QueryOutput(isTerminal: isTerminal, write: { bytes += $0 }, pause: {})
+      var output = QueryOutput(isTerminal: isTerminal, write: { bytes += $0 }, waitForNextPoll: {})
       output.warn = { bytes += "warning: \($0)\n".utf8 }
       _ = try query.run(to: output)
       return bytes
@@ -80,8 +80,7 @@ import Testing
     #expect(await ask(.get, node, "web-1", "address").hasSuffix("the keys are role"))
   }
 
-  @Test func `members are filtered by state and by key, and sorted by their numbers`() async throws
-  {
+  @Test func `members are filtered by state and key, and sorted in natural order`() async throws {
     let nodes = try ["worker-10", "worker-2", "東京"].map { try makeNode($0) }
     defer { for node in nodes { node.close() } }
     for number in 1...9 { try nodes[0].set("key-\(number)", "a=\(number)") }
@@ -101,7 +100,7 @@ import Testing
     #expect(try await names("--key=key-9=b", "--key=key-1").isEmpty)
   }
 
-  @Test func `get says that the member is gone`() async throws {
+  @Test func `get warns if the member is down`() async throws {
     let (node, other) = try (makeNode(), makeNode("web-3"))
     defer { node.close() }
     try other.set("http", [0xFF] as [UInt8])
@@ -155,7 +154,9 @@ import Testing
     #expect(await ask(.topics, node).contains("\n\(word) - 1 "))
   }
 
-  @Test func `a script gets the exact bytes of a value, whatever its names are`() async throws {
+  @Test func `a script gets a value's exact bytes, even with unusual member and key names`()
+    async throws
+  {
     let node = try makeNode("../a b+é")
     defer { node.close() }
     let value = (0..<50_000).map { UInt8(truncatingIfNeeded: $0) }
@@ -164,7 +165,7 @@ import Testing
     #expect(try await bytes(.get, words, isTerminal: false) == value)
   }
 
-  @Test func `no control character of a member reaches a terminal`() async throws {
+  @Test func `control characters in names, keys and values never reach a terminal`() async throws {
     let text = "a\u{1b}[2J\u{9b}\u{7f}\r\u{202e}\u{e0001}z"
     let node = try makeNode(text)
     defer { node.close() }
@@ -182,7 +183,7 @@ import Testing
     }
   }
 
-  @Test func `a page that is off is told from a node that is gone`() async throws {
+  @Test func `a disabled status page and a stopped node give different errors`() async throws {
     // No other test takes a port of this address while it is free.
     let node = try makeNode(bind: "127.0.24.1:7000", page: .off)
     #expect(await ask(.status, node).contains("status page is off"))
@@ -193,7 +194,7 @@ import Testing
     }
   }
 
-  @Test func `the time and the size of an answer are limited`() async throws {
+  @Test func `a query fails if the response is too slow or too large`() async throws {
     let node = try makeNode()
     defer { node.close() }
     let listener = try StreamListener(bind: node.address.with(port: 0))

@@ -14,7 +14,7 @@ import Testing
   }
 
   @Test(arguments: [false, true])
-  func `a failed command ends the node only if that is asked for`(fails: Bool) async throws {
+  func `a failed command stops the node only with --fail-on-error`(fails: Bool) async throws {
     let node = try NodeTerminal(["--bind=127.0.0.1:0"] + (fails ? ["--fail-on-error"] : []))
     node.type("delete none\nset later 1\nleave")
     #expect(try await node.status() == (fails ? 1 : 0))
@@ -22,7 +22,7 @@ import Testing
     #expect(node.output.contains("later") != fails)
   }
 
-  @Test func `a node joins the URL that another printed, and says a conflict once`() async throws {
+  @Test func `--join accepts a URL, and a name conflict is reported once`() async throws {
     let holder = try NodeTerminal("--bind=127.0.0.1:0", "--name=a")
     let url = "http://\(try await holder.address())/"
     #expect(try await NodeTerminal("--bind=127.0.0.1:0", "--name=a", "--join", url).status() == 1)
@@ -32,7 +32,9 @@ import Testing
     #expect(holder.lines.count { $0.hasPrefix("CONFLICT") } == 1)
   }
 
-  @Test func `a command gets the payload as input, and its output is the answer`() async throws {
+  @Test func `an --on command gets the payload as input, and its output is the answer`()
+    async throws
+  {
     let node = try NodeTerminal(
       "--bind=127.0.0.1:0",
       "--name=a",
@@ -47,7 +49,7 @@ import Testing
     try await node.line(#"answer a echo: "question a \u{0}\xff""#)
   }
 
-  @Test func `a node that leaves finishes its messages, and counts those without time`()
+  @Test func `a leaving node handles its queued messages, and counts those it had no time for`()
     async throws
   {
     let node = try NodeTerminal("--bind=127.0.0.1:0", "--on", "quick", "sleep 0.2; cat")
@@ -72,7 +74,7 @@ import Testing
     ("exit 3", "1h", "exited with status 3"), ("yes", "1h", "printed more than 1"),
     ("trap '' TERM; sleep 600", "10ms", "stopped after 10ms"),
   ])
-  func `the asker learns why a command failed`(command: String, limit: String, reason: String)
+  func `the asker learns why an --on command failed`(command: String, limit: String, reason: String)
     async throws
   {
     let node = try NodeTerminal("--bind=127.0.0.1:0", "--on-timeout", limit, "--on", "t", command)

@@ -8,7 +8,9 @@ import Testing
 
 /// Tests of a real process with arguments and input that aren't UTF-8 or have stray line endings.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(1))) struct TypedNodeTests {
-  @Test func `two labels in Latin-1 don't become one cluster`() async throws {
+  @Test func `Latin-1 labels are rejected, so that two different ones can't become equal`()
+    async throws
+  {
     for letter: UInt8 in [0xE4, 0xFC] {
       let label = Argument(bytes: Array("--label=M".utf8) + [letter])
       let node = try NodeTerminal(of: ["--bind=127.0.0.1:0", label])
@@ -18,7 +20,9 @@ import Testing
     }
   }
 
-  @Test func `a value comes through by its bytes, from an option and from a line`() async throws {
+  @Test func `a value that isn't UTF-8 keeps its bytes, in --set and in the set command`()
+    async throws
+  {
     let city = Array("M".utf8) + [0xFC]
     let node = try NodeTerminal(of: [
       "--bind=127.0.0.1:0", "--name=web-1", Argument(bytes: Array("--set=city=".utf8) + city),
@@ -32,7 +36,7 @@ import Testing
     try await node.line(#"error “"h\xfcte"” is not UTF-8: names and keys must be"#)
   }
 
-  @Test func `white space around names, labels and addresses is left out`() async throws {
+  @Test func `whitespace around names, labels and addresses is trimmed`() async throws {
     let one = try NodeTerminal(
       "--bind=127.0.0.1:0\r",
       "--name=web-1\r",
@@ -50,14 +54,14 @@ import Testing
     try await two.line("connected through web-1")
   }
 
-  @Test func `a node says by which number it can be killed`() async throws {
+  @Test func `a node prints its process ID at startup`() async throws {
     let text = try NodeTerminal("--bind=127.0.0.1:0")
     #expect(try await text.line("started").hasSuffix(", pid \(text.number)"))
     let json = try NodeTerminal("--bind=127.0.0.1:0", "--json")
     try await json.line(containing: #""pid": \#(json.number),"#)
   }
 
-  @Test func `the program tells its version`() throws {
+  @Test func `--version prints the version`() throws {
     let library = getenv("LD_LIBRARY_PATH").map { ["LD_LIBRARY_PATH=\(String(cString: $0))"] }
     let program = try ChildProgram(
       [try NodeTerminal.program, "--version"],

@@ -52,7 +52,7 @@ struct Cast {
   /// XXH64 isn't cryptographic: for any eight-byte name, some generation produces the given key.
   static func impostor(of key: MemberKey, letter: UInt8) -> Identity {
     let name = Array("twin of ".utf8.dropLast()) + [letter]
-    return Identity(name: name, generation: XXH64Inversion.last(of: key.rawValue, behind: name))
+    return Identity(name: name, generation: XXH64Inversion.suffix(for: key.rawValue, after: name))
   }
 }
 
@@ -66,7 +66,7 @@ enum XXH64Inversion {
 
   /// Returns the eight bytes, as a little-endian number, that hash to `hash` when appended to
   /// `first`.
-  static func last(of hash: UInt64, behind first: [UInt8]) -> UInt64 {
+  static func suffix(for hash: UInt64, after first: [UInt8]) -> UInt64 {
     let word = first.prefix(8).reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
     let lane = rotate(word &* prime2, 31) &* prime1
     let before = rotate((prime5 &+ 16) ^ lane, 27) &* prime1 &+ prime4

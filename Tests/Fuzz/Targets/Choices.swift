@@ -38,7 +38,7 @@ package struct Choices {
   }
 
   /// Returns the next `count` bytes, or fewer at the end of the input.
-  mutating func take(_ count: Int) -> ArraySlice<UInt8> {
+  mutating func nextBytes(_ count: Int) -> ArraySlice<UInt8> {
     let end = min(bytes.count, offset + count)
     defer { offset = end }
     return bytes[offset..<end]

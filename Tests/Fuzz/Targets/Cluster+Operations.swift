@@ -20,8 +20,8 @@ extension Cluster {
     (forger.channel, forger.clock) = (subjects[index].channel, now)
     switch choice >> 3 {
     case 0, 1: update(index, &forger)
-    case 2, 3: carry(&forger)
-    case 4: pass(&forger)
+    case 2, 3: movePackets(&forger)
+    case 4: advanceClock(&forger)
     case 5: advance(index, &forger)
     case 6, 7:
       let count = min(deadlinesLeft, 1 + forger.choices.below(6))
@@ -30,25 +30,25 @@ extension Cluster {
     case 8, 9, 10: stream(index, &forger)
     case 11:
       let other = forger.choices.below(subjects.count + 1)
-      touch(index) { subject, now in
+      drive(index) { subject, now in
         let ticket = subject.input { $0.join(Cast.endpoints[other], now: now) }
         subject.tickets.append(ticket)
       }
-    case 12: withdraw(index, &forger)
-    case 13: spread(index, &forger)
-    case 14: touch(index) { subject, now in subject.input { $0.leave(now: now) } }
-    case 15: touch(index) { subject, now in subject.input { _ = try? $0.beginLeaving(now: now) } }
+    case 12: cancelPending(index, &forger)
+    case 13: waitForReplication(index, &forger)
+    case 14: drive(index) { subject, now in subject.input { $0.leave(now: now) } }
+    case 15: drive(index) { subject, now in subject.input { _ = try? $0.beginLeaving(now: now) } }
     case 16: restart(index, &forger)
     case 17:
       let seeds = [forger.endpoint(), Cast.endpoints[0]]
-      touch(index) { subject, now in subject.input { $0.addSeeds(seeds, now: now) } }
-    case 18: spoilPacket(&forger)
+      drive(index) { subject, now in subject.input { $0.addSeeds(seeds, now: now) } }
+    case 18: corruptPacket(&forger)
     case 19 where choice & 4 == 0:
-      touch(index) { subject, _ in subject.input { $0.reportsEntries.toggle() } }
+      drive(index) { subject, _ in subject.input { $0.reportsEntries.toggle() } }
     case 19: lock(index, &forger)
     case 20:
       let message = forger.choices.byte()
-      touch(index) { $0.sendMessage(message, now: $1) }
+      drive(index) { $0.sendMessage(message, now: $1) }
     case 21..<27: forgeDatagram(index, &forger)
     default: forgeFrames(index, &forger)
     }
@@ -57,7 +57,7 @@ extension Cluster {
   private mutating func lock(_ index: Int, _ forger: inout Forger) {
     let choice = forger.choices.byte()
     let id = LockID(rawValue: UInt64(choice & 3))
-    touch(index) { subject, now in
+    drive(index) { subject, now in
       subject.input { engine in
         if choice & 4 == 0 {
           engine.claimLock(id, now: now)
@@ -82,16 +82,16 @@ extension Cluster {
         let value = [UInt8](repeating: choice, count: 8 * Int(forger.choices.byte()))
         changes.append(.set(key: key, value: value))
       case 4:
-        let patience = Duration.milliseconds(10 * Int(forger.choices.byte()))
-        changes.append(.set(key: key, value: [choice], timeToLive: patience))
+        let lifetime = Duration.milliseconds(10 * Int(forger.choices.byte()))
+        changes.append(.set(key: key, value: [choice], timeToLive: lifetime))
       case 5: changes.append(.set(key: key, value: []))
       case 6: changes += [.set(key: key, value: [1]), .delete(key: key)]
       default:
-        let text = String(decoding: forger.choices.take(4), as: UTF8.self)
+        let text = String(decoding: forger.choices.nextBytes(4), as: UTF8.self)
         changes.append(.set(key: text, value: [choice]))
       }
     }
-    touch(index) { subject, now in
+    drive(index) { subject, now in
       let before = subject.engine.localMember(now: now)
       let result = subject.input { engine in try? engine.update(changes, now: now) }
       guard result == nil else { return }
@@ -99,28 +99,28 @@ extension Cluster {
     }
   }
 
-  private mutating func withdraw(_ index: Int, _ forger: inout Forger) {
+  private mutating func cancelPending(_ index: Int, _ forger: inout Forger) {
     let choice = forger.choices.byte()
-    touch(index) { subject, now in
+    drive(index) { subject, now in
       let position = Int(choice >> 1)
       if choice & 1 == 0, !subject.tickets.isEmpty {
         let ticket = subject.tickets[position % subject.tickets.count]
         subject.input { $0.cancelJoin(ticket, now: now) }
-      } else if !subject.spreads.isEmpty {
-        let ticket = subject.spreads[position % subject.spreads.count]
-        subject.input { $0.cancelSpread(ticket, now: now) }
+      } else if !subject.replicationTickets.isEmpty {
+        let ticket = subject.replicationTickets[position % subject.replicationTickets.count]
+        subject.input { $0.cancelReplicationWait(ticket, now: now) }
       }
     }
   }
 
-  private mutating func spread(_ index: Int, _ forger: inout Forger) {
+  private mutating func waitForReplication(_ index: Int, _ forger: inout Forger) {
     let choice = forger.choices.byte()
-    touch(index) { subject, now in
+    drive(index) { subject, now in
       let deadline = now + .milliseconds(20 * Int(choice))
       let ticket = subject.input {
-        $0.spread(upTo: UInt64(choice & 7), deadline: deadline, now: now)
+        $0.beginReplicationWait(upTo: UInt64(choice & 7), deadline: deadline, now: now)
       }
-      subject.spreads.append(ticket)
+      subject.replicationTickets.append(ticket)
     }
   }
 
@@ -134,7 +134,7 @@ extension Cluster {
   // MARK: The network
 
   /// Delivers, drops, duplicates or reorders some of the packets in flight.
-  private mutating func carry(_ forger: inout Forger) {
+  private mutating func movePackets(_ forger: inout Forger) {
     let choice = forger.choices.byte()
     var place = choice & 1 == 0 ? 0 : forger.choices.below(Self.packetLimit)
     for _ in 0...Int(choice >> 4) where !packets.isEmpty {
@@ -149,7 +149,7 @@ extension Cluster {
   }
 
   /// Advances the clock without running any timers, so the next engine to act finds them overdue.
-  private mutating func pass(_ forger: inout Forger) {
+  private mutating func advanceClock(_ forger: inout Forger) {
     let choice = forger.choices.byte()
     let count = Int(choice >> 2)
     switch choice & 3 {
@@ -162,7 +162,7 @@ extension Cluster {
 
   private mutating func advance(_ index: Int, _ forger: inout Forger) {
     if forger.choices.flag() { now = max(now, min(now + .seconds(60), deadline(of: index))) }
-    touch(index) { $0.advance(to: $1) }
+    drive(index) { $0.advance(to: $1) }
   }
 
   private func deadline(of index: Int) -> Instant { subjects[index].deadline }
@@ -185,12 +185,12 @@ extension Cluster {
 
   // MARK: Forged traffic
 
-  private mutating func spoilPacket(_ forger: inout Forger) {
+  private mutating func corruptPacket(_ forger: inout Forger) {
     guard !packets.isEmpty else { return }
     isHonest = false
     let place = forger.choices.below(packets.count)
     if forger.choices.flag() { packets[place].source = forger.endpoint() }
-    forger.spoil(&packets[place].bytes)
+    forger.corrupt(&packets[place].bytes)
   }
 
   private mutating func forgeDatagram(_ index: Int, _ forger: inout Forger) {
@@ -198,7 +198,7 @@ extension Cluster {
     forger.sequences = subjects[index].sequences
     let source = forger.endpoint()
     let bytes = forger.datagram()
-    touch(index) { $0.receive(bytes, from: source, now: $1) }
+    drive(index) { $0.receive(bytes, from: source, now: $1) }
   }
 
   /// Sends forged frames on an open stream or a new one.
@@ -207,7 +207,7 @@ extension Cluster {
     let choice = forger.choices.byte()
     forger.instance = subjects[Int(choice >> 6) % subjects.count].instance
     let bytes = forger.frames()
-    touch(index) { subject, now in
+    drive(index) { subject, now in
       let id: StreamID
       if choice & 3 == 0 || subject.sockets.isEmpty {
         id = subject.accept(from: Cast.endpoints[Int(choice >> 2 & 7)], peer: nil, now: now)

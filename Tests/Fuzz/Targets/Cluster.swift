@@ -9,7 +9,7 @@ struct Cluster {
   /// Whether all traffic so far has come unmodified from the engines.
   var isHonest = true
   /// Every identity that an engine has had.
-  private var lives: [MemberID] = []
+  private var usedIDs: [MemberID] = []
   private var seed: UInt64 = 1
   let setting: Setting
   /// How many more deadlines the input may run; they are the most expensive operation.
@@ -35,7 +35,7 @@ struct Cluster {
 
   private mutating func subject(_ index: Int, _ id: MemberID) -> Subject {
     seed += 1
-    noteLife(id)
+    recordID(id)
     return Subject(
       Engine(
         id: id,
@@ -60,15 +60,15 @@ struct Cluster {
   }
 
   /// Records an identity; reusing one turns off the honesty checks, as writes can't be attributed.
-  private mutating func noteLife(_ id: MemberID) {
-    if lives.contains(id) { isHonest = false }
-    lives.append(id)
+  private mutating func recordID(_ id: MemberID) {
+    if usedIDs.contains(id) { isHonest = false }
+    usedIDs.append(id)
   }
 
   // MARK: Engine input and output
 
   /// Gives an engine an input, and collects its output.
-  mutating func touch(_ index: Int, _ body: (inout Subject, Instant) -> Void) {
+  mutating func drive(_ index: Int, _ body: (inout Subject, Instant) -> Void) {
     body(&subjects[index], now)
     collect()
   }
@@ -87,17 +87,17 @@ struct Cluster {
         )
       }
       subjects[index].outbox.removeAll(keepingCapacity: true)
-      for id in subjects[index].raised { noteLife(id) }
+      for id in subjects[index].raised { recordID(id) }
       subjects[index].raised.removeAll()
     }
-    sever()
+    resetAbortedPeers()
   }
 
   /// Resets the other ends of aborted connections.
-  private mutating func sever() {
-    for index in subjects.indices where !subjects[index].severed.isEmpty {
-      let severed = subjects[index].severed
-      subjects[index].severed = []
+  private mutating func resetAbortedPeers() {
+    for index in subjects.indices where !subjects[index].abortedPeers.isEmpty {
+      let severed = subjects[index].abortedPeers
+      subjects[index].abortedPeers = []
       for peer in severed { subjects[peer.index].close(peer.id, .reset, now: now) }
       collect()
     }
@@ -109,7 +109,7 @@ struct Cluster {
 
   mutating func deliver(_ packet: Packet) {
     guard let index = subject(at: packet.target) else { return }
-    touch(index) { $0.receive(packet.bytes, from: packet.source, now: $1) }
+    drive(index) { $0.receive(packet.bytes, from: packet.source, now: $1) }
   }
 
   // MARK: Time
@@ -127,7 +127,7 @@ struct Cluster {
       now = max(now, next)
       for index in subjects.indices where index != mute {
         guard subjects[index].deadline <= now else { continue }
-        touch(index) { $0.advance(to: $1) }
+        drive(index) { $0.advance(to: $1) }
       }
       settle(mute: mute)
     }
@@ -196,7 +196,7 @@ struct Cluster {
 
   private mutating func connect(_ index: Int, _ socket: Subject.Socket) {
     guard let other = subject(at: socket.target) else {
-      touch(index) { $0.close(socket.id, .unreachable, now: $1) }
+      drive(index) { $0.close(socket.id, .unreachable, now: $1) }
       return
     }
     let accepted = subjects[other].accept(
@@ -206,7 +206,7 @@ struct Cluster {
     )
     guard let position = subjects[index].socketIndex(socket.id) else { return }
     subjects[index].sockets[position].peer = (other, accepted)
-    touch(index) { $0.opened(socket.id, now: $1) }
+    drive(index) { $0.opened(socket.id, now: $1) }
   }
 
   /// Closes both ends of a connection.

@@ -15,9 +15,13 @@ extension Forger {
     )
     switch choice & 7 {
     case 0:
-      return .segment(header, offset: choices.number(), Array(choices.take(1 + choices.below(40))))
+      return .segment(
+        header,
+        offset: choices.number(),
+        Array(choices.nextBytes(1 + choices.below(40)))
+      )
     case 1, 2:
-      let message = choices.take(choices.below(20))
+      let message = choices.nextBytes(choices.below(20))
       return .segment(header, offset: choices.number(), [UInt8(message.count), 0, 0] + message)
     case 3: return .poll(header, clock: clock, first: position(), end: choices.number())
     case 4, 5:
@@ -55,9 +59,9 @@ extension Subject {
     }
   }
 
-  mutating func noteChannel(_ push: [UInt8]) {
-    let reader = WireReader(PacketHeader.size + PushHead.size..<push.count)
-    guard ChannelSection.isNext(push.span, reader),
+  mutating func recordChannel(_ push: [UInt8]) {
+    let reader = WireReader(PacketHeader.size + PushHeader.size..<push.count)
+    guard ChannelSection.isPresent(push.span, reader),
       case .segment(let header, _, _)? = try? ChannelSection.read(push.span, reader).record
     else { return }
     channel = header.id

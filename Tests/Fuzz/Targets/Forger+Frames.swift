@@ -7,7 +7,7 @@ extension Forger {
     let kind = FrameKind.allCases[Int(choice & 15) % FrameKind.allCases.count]
     var payload: [UInt8] = []
     appendMessage(of: kind, to: &payload)
-    if choice & 0x40 != 0 { spoil(&payload) }
+    if choice & 0x40 != 0 { corrupt(&payload) }
     var bytes: [UInt8] = []
     if choice & 0x80 != 0, payload.count > 1 {
       let half = choices.below(min(256, payload.count))
@@ -39,7 +39,7 @@ extension Forger {
       payload.append(code.rawValue)
       switch code {
       case .busy, .wrongLabel, .closing: break
-      case .versionMismatch: payload += choices.take(2)
+      case .versionMismatch: payload += choices.nextBytes(2)
       case .nameHeld: appendIntroduction(to: &payload)
       }
     case .digest:

@@ -20,7 +20,7 @@ extension Forger {
     if fields & 4 != 0 { appendState(to: &bytes) }
     if fields & 16 != 0, fields & 32 != 0 {
       let field = Section.begin(tag: choices.byte(), in: &bytes)
-      bytes += choices.take(choices.below(12))
+      bytes += choices.nextBytes(choices.below(12))
       Section.end(field, in: &bytes)
     }
     Section.end(head, in: &bytes)
@@ -29,8 +29,8 @@ extension Forger {
   mutating func claim() -> Section.Claim {
     let choice = choices.byte()
     let incarnation = choice & 0x80 == 0 ? UInt64(choice >> 4 & 3) : choices.number()
-    let verdict = Verdict(rawValue: choice & 3) ?? .alive
-    var status = MemberStatus(incarnation: incarnation, verdict: verdict)
+    let verdict = MemberState(rawValue: choice & 3) ?? .alive
+    var status = MemberStatus(incarnation: incarnation, state: verdict)
     for _ in 0..<(choice >> 2 & 3) { status.suspect(by: key()) }
     let age = choice & 0x40 == 0 ? 0 : choices.number()
     return Section.Claim(status: status, age: age, endpoint: endpoint())
@@ -80,7 +80,7 @@ extension Forger {
     let key =
       switch choice & 7 {
       case 0..<6: Array(Self.keys[Int(choice & 7)].utf8)
-      case 6: Array(choices.take(1 + choices.below(20)))
+      case 6: Array(choices.nextBytes(1 + choices.below(20)))
       default: Array(ReservedKeys.leaving.utf8)
       }
     bytes.appendVarint(UInt64(key.count))

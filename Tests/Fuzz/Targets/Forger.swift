@@ -25,7 +25,7 @@ struct Forger {
       return Cast.Identity(Cast.id(index, generation: Cast.generation + UInt64(choices.below(4))))
     case 10: return Cast.Identity(Cast.id(index, generation: choices.number()))
     case 11:
-      let name = choices.take(choices.below(9))
+      let name = choices.nextBytes(choices.below(9))
       return Cast.Identity(name: Array(name), generation: choices.number())
     case 12:
       let name = [UInt8](repeating: UInt8(ascii: "x") &+ choices.byte() & 3, count: 1 + 17 * index)
@@ -66,7 +66,7 @@ struct Forger {
     var bytes: [UInt8] = []
     PacketHeader(kind: kind, label: Cast.label, sender: sender).write(to: &bytes)
     appendBody(of: kind, sender: sender, to: &bytes)
-    if choice & 0x80 != 0 { spoil(&bytes) }
+    if choice & 0x80 != 0 { corrupt(&bytes) }
     return bytes
   }
 
@@ -78,7 +78,7 @@ struct Forger {
       let kind = PacketKind.allCases[Int(choice & 15) % PacketKind.allCases.count]
       PacketHeader(kind: kind, label: Cast.label, sender: key()).write(to: &bytes)
     }
-    bytes += choices.take(choices.below(256))
+    bytes += choices.nextBytes(choices.below(256))
     return bytes
   }
 
@@ -102,13 +102,13 @@ struct Forger {
     case .push:
       let hops = choices.byte()
       let arc = Arc(lower: key(), upper: key())
-      PushHead(hops: hops & 0x3F &+ 1, arc: arc).write(to: &bytes)
+      PushHeader(hops: hops & 0x3F &+ 1, arc: arc).write(to: &bytes)
       guard hops & 0x80 != 0 else { return appendSections(to: &bytes) }
       let speaker = hops & 0x40 == 0 ? sender : key()
-      ChannelSection(speaker: speaker, record: channelRecord()).write(to: &bytes)
+      ChannelSection(origin: speaker, record: channelRecord()).write(to: &bytes)
     case .ping, .ack:
       let target = key()
-      Ping(sequence: sequence(), target: target).writeHead(to: &bytes)
+      Ping(sequence: sequence(), target: target).writeHeader(to: &bytes)
       if choices.flag() { appendSection(about: target, to: &bytes) }
     case .pingRequest: PingRequest(sequence: sequence(), target: key()).write(to: &bytes)
     case .request: appendRequest(to: &bytes)
@@ -203,7 +203,7 @@ struct Forger {
   }
 
   /// Truncates the bytes, or overwrites, duplicates or inserts some.
-  mutating func spoil(_ bytes: inout [UInt8]) {
+  mutating func corrupt(_ bytes: inout [UInt8]) {
     guard !bytes.isEmpty else { return }
     let place = (Int(choices.byte()) << 8 | Int(choices.byte())) % bytes.count
     switch choices.below(5) {
@@ -211,7 +211,7 @@ struct Forger {
     case 1: bytes[place] = choices.byte()
     case 2: bytes[place] ^= 1 << (choices.byte() & 7)
     case 3: bytes.insert(contentsOf: bytes[place..<min(bytes.count, place + 16)], at: place)
-    default: bytes.insert(contentsOf: choices.take(choices.below(16)), at: place)
+    default: bytes.insert(contentsOf: choices.nextBytes(choices.below(16)), at: place)
     }
   }
 }

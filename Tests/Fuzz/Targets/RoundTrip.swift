@@ -20,15 +20,15 @@ enum RoundTrip {
       again.append(try reader.byte(span))
       try checkSections(span, &reader)
     case .push:
-      let head = try PushHead.read(span, &reader)
+      let head = try PushHeader.read(span, &reader)
       head.write(to: &again)
-      try PushHead.validate(span, reader)
-      if ChannelSection.isNext(span, reader) { _ = try ChannelSection.read(span, reader) }
-      _ = PushHead.isRationed(span, reader)
+      try PushHeader.validate(span, reader)
+      if ChannelSection.isPresent(span, reader) { _ = try ChannelSection.read(span, reader) }
+      _ = PushHeader.isRateLimited(span, reader)
       try checkSections(span, &reader)
     case .ping, .ack:
       let ping = try Ping.read(span, &reader)
-      ping.writeHead(to: &again)
+      ping.writeHeader(to: &again)
       if let section = ping.section { check(section, span) }
     case .pingRequest: try PingRequest.read(span, &reader).write(to: &again)
     case .request:

@@ -10,14 +10,14 @@ enum Scene {
         Cluster(4, setting),
         joined(3, setting),
         joined(4, setting),
-        lived(setting),
+        afterChurn(setting),
       ]
     } + [crowded(), bulky()]
 
   private static func joined(_ count: Int, _ setting: Setting) -> Cluster {
     var cluster = Cluster(count, setting)
     for index in 1..<count {
-      cluster.touch(index) { subject, now in
+      cluster.drive(index) { subject, now in
         _ = subject.input { $0.join(Cast.endpoints[0], now: now) }
       }
       cluster.settle()
@@ -30,18 +30,18 @@ enum Scene {
 
   /// Returns a cluster in which one member has left, one is down, one has restarted, and some keys
   /// are deleted.
-  private static func lived(_ setting: Setting) -> Cluster {
+  private static func afterChurn(_ setting: Setting) -> Cluster {
     var cluster = joined(4, setting)
     for index in 0..<4 {
       change([.delete(key: Forger.keys[1])], &cluster, index)
     }
     cluster.run(deadlines: 40)
     cluster.restart(1, as: Cast.id(1, generation: Cast.generation + 2))
-    cluster.touch(1) { subject, now in
+    cluster.drive(1) { subject, now in
       _ = subject.input { $0.join(Cast.endpoints[0], now: now) }
     }
     cluster.run(deadlines: 60)
-    cluster.touch(2) { subject, now in subject.input { $0.leave(now: now) } }
+    cluster.drive(2) { subject, now in subject.input { $0.leave(now: now) } }
     cluster.settle()
     cluster.run(deadlines: 120, mute: 3)
     return cluster
@@ -64,7 +64,7 @@ enum Scene {
         to: &bytes
       )
       Section.end(head, in: &bytes)
-      cluster.touch(0) { $0.receive(bytes, from: Cast.endpoints[5], now: $1) }
+      cluster.drive(0) { $0.receive(bytes, from: Cast.endpoints[5], now: $1) }
     }
     return cluster
   }
@@ -89,7 +89,7 @@ enum Scene {
   }
 
   private static func change(_ changes: [Change], _ cluster: inout Cluster, _ index: Int) {
-    cluster.touch(index) { subject, now in
+    cluster.drive(index) { subject, now in
       _ = subject.input { engine in try? engine.update(changes, now: now) }
     }
   }

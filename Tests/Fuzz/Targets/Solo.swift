@@ -5,7 +5,7 @@ struct Solo {
   private var subject: Subject
   private var now: Instant
   /// The bytes sent on each stream, kept to reassemble them with other chunk boundaries.
-  private var said: [(id: StreamID, bytes: [UInt8])] = []
+  private var streamBytes: [(id: StreamID, bytes: [UInt8])] = []
 
   /// The kind of traffic that most steps generate.
   enum Emphasis {
@@ -26,10 +26,10 @@ struct Solo {
       let choice = forger.choices.byte()
       (forger.channel, forger.clock) = (subject.channel, now)
       switch (emphasis, choice >> 4) {
-      case (.datagrams, 0..<8), (.frames, 0), (.frames, 1): hearDatagram(choice, &forger)
-      case (.datagrams, 8), (.frames, 2..<8): hearFrames(choice, &forger)
+      case (.datagrams, 0..<8), (.frames, 0), (.frames, 1): receiveDatagram(choice, &forger)
+      case (.datagrams, 8), (.frames, 2..<8): receiveFrames(choice, &forger)
       case (_, 8), (_, 9): serve(choice, &forger)
-      case (_, 10), (_, 11): pass(choice, &forger)
+      case (_, 10), (_, 11): advanceClock(choice, &forger)
       case (_, 12): open(choice, &forger)
       default: act(choice, &forger)
       }
@@ -37,7 +37,7 @@ struct Solo {
       subject.check(step)
     }
     subject.check()
-    for stream in said {
+    for stream in streamBytes {
       RoundTrip.checkAssembly(
         of: stream.bytes,
         messageLimit: FrameKind.sizeLimit,
@@ -50,13 +50,13 @@ struct Solo {
 
   // MARK: Traffic from peers
 
-  private mutating func hearDatagram(_ choice: UInt8, _ forger: inout Forger) {
+  private mutating func receiveDatagram(_ choice: UInt8, _ forger: inout Forger) {
     forger.sequences = subject.sequences
     let source = Cast.endpoints[Int(choice & 7)]
     let bytes = choice & 0x78 == 0x78 ? forger.rawDatagram() : forger.datagram()
-    let isStranger = choice & 7 >= 6 && !knows(source)
+    let isUnknownSender = choice & 7 >= 6 && !knows(source)
     subject.receive(bytes, from: source, now: now)
-    guard isStranger else { return }
+    guard isUnknownSender else { return }
     let size = subject.outbox.reduce(0) { $0 + ($1.target == source ? $1.bytes.count : 0) }
     demand(
       size <= max(8 * bytes.count, subject.configuration.maximumPacketSize),
@@ -68,15 +68,15 @@ struct Solo {
     subject.engine.memberSummaries(now: now).contains { $0.address == endpoint }
   }
 
-  private mutating func hearFrames(_ choice: UInt8, _ forger: inout Forger) {
+  private mutating func receiveFrames(_ choice: UInt8, _ forger: inout Forger) {
     guard !subject.sockets.isEmpty else { return open(choice, &forger) }
     let socket = subject.sockets[Int(choice & 7) % subject.sockets.count]
     subject.opened(socket.id, now: now)
     forger.instance = subject.instance
     let bytes =
       choice & 0x78 == 0x78
-      ? Array(forger.choices.take(forger.choices.below(256))) : forger.frames()
-    note(bytes, on: socket.id)
+      ? Array(forger.choices.nextBytes(forger.choices.below(256))) : forger.frames()
+    record(bytes, on: socket.id)
     guard choice & 8 != 0 else { return subject.received(socket.id, bytes, now: now) }
     let size = 1 + forger.choices.below(40)
     for start in stride(from: 0, to: bytes.count, by: size) {
@@ -85,11 +85,11 @@ struct Solo {
     }
   }
 
-  private mutating func note(_ bytes: [UInt8], on id: StreamID) {
-    if let index = said.firstIndex(where: { $0.id == id }) {
-      said[index].bytes += bytes
+  private mutating func record(_ bytes: [UInt8], on id: StreamID) {
+    if let index = streamBytes.firstIndex(where: { $0.id == id }) {
+      streamBytes[index].bytes += bytes
     } else {
-      said.append((id, bytes))
+      streamBytes.append((id, bytes))
     }
   }
 
@@ -117,7 +117,7 @@ struct Solo {
     _ = subject.accept(from: Cast.endpoints[Int(choice & 7)], peer: nil, now: now)
   }
 
-  private mutating func pass(_ choice: UInt8, _ forger: inout Forger) {
+  private mutating func advanceClock(_ choice: UInt8, _ forger: inout Forger) {
     switch choice & 31 {
     case 0..<16: now = max(now, min(now + .seconds(60), subject.engine.nextDeadline))
     case 16..<22: now = now + .milliseconds(forger.choices.below(256))
@@ -145,15 +145,15 @@ struct Solo {
     case 8, 9:
       let deadline = now + .milliseconds(20 * forger.choices.below(256))
       let version = UInt64(choice >> 4)
-      subject.spreads.append(
-        subject.input { $0.spread(upTo: version, deadline: deadline, now: time) }
+      subject.replicationTickets.append(
+        subject.input { $0.beginReplicationWait(upTo: version, deadline: deadline, now: time) }
       )
     case 10:
       guard let ticket = subject.tickets.last else { return }
       subject.input { $0.cancelJoin(ticket, now: time) }
     case 11:
-      guard let ticket = subject.spreads.last else { return }
-      subject.input { $0.cancelSpread(ticket, now: time) }
+      guard let ticket = subject.replicationTickets.last else { return }
+      subject.input { $0.cancelReplicationWait(ticket, now: time) }
     case 12: subject.input { $0.addSeeds([forger.endpoint()], now: time) }
     case 13: subject.input { _ = try? $0.beginLeaving(now: time) }
     case 14: subject.input { $0.leave(now: time) }

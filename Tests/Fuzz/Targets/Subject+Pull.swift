@@ -20,8 +20,8 @@ extension Subject {
       )
       if isAlone { checkFormat(bytes) }
       switch PacketKind(rawValue: bytes[3]) {
-      case .ping, .pingRequest, .request: noteSequence(bytes)
-      case .push: noteChannel(bytes)
+      case .ping, .pingRequest, .request: recordSequence(bytes)
+      case .push: recordChannel(bytes)
       default: break
       }
       outbox.append(Outgoing(target: target, bytes: bytes))
@@ -53,7 +53,7 @@ extension Subject {
         }
         demand(!sockets[index].isConnecting, "\(id) is sent on before it is open")
         demand(bytes.count <= FrameKind.sizeLimit, "a frame of \(bytes.count) bytes")
-        noteInstance(bytes)
+        recordInstance(bytes)
         sockets[index].outgoing += bytes
         demand(
           sockets[index].outgoing.count <= configuration.streamQueueLimit,
@@ -65,8 +65,8 @@ extension Subject {
         sockets[index].isFinishing = true
       case .abort(let id):
         guard let index = socketIndex(id) else { continue }
-        if let peer = sockets.remove(at: index).peer { severed.append(peer) }
-      case .keep: break
+        if let peer = sockets.remove(at: index).peer { abortedPeers.append(peer) }
+      case .keepOpen: break
       }
     }
   }

@@ -9,7 +9,7 @@ struct Subject {
   var outbox: [Outgoing] = []
   var sockets: [Socket] = []
   /// The other ends of connections that the engine aborted.
-  var severed: [(index: Int, id: StreamID)] = []
+  var abortedPeers: [(index: Int, id: StreamID)] = []
   /// The sequence numbers of the engine's most recent requests.
   private(set) var sequences: [SequenceNumber] = []
   /// The instance number from the engine's handshakes.
@@ -19,7 +19,7 @@ struct Subject {
   /// The channel on which the engine last sent a segment.
   var channel: ChannelID = 0
   var tickets: [JoinTicket] = []
-  var spreads: [SpreadTicket] = []
+  var replicationTickets: [ReplicationTicket] = []
 
   struct Outgoing {
     var target: Endpoint
@@ -159,14 +159,14 @@ struct Subject {
 
   // MARK: Values learned from the engine's output
 
-  mutating func noteSequence(_ bytes: [UInt8]) {
+  mutating func recordSequence(_ bytes: [UInt8]) {
     var reader = WireReader(PacketHeader.size..<bytes.count)
     guard let number = try? reader.fixed(bytes.span, size: 4) else { return }
     if sequences.count == 4 { sequences.removeFirst() }
     sequences.append(SequenceNumber(truncatingIfNeeded: number))
   }
 
-  mutating func noteInstance(_ frame: [UInt8]) {
+  mutating func recordInstance(_ frame: [UInt8]) {
     guard frame[0] == FrameKind.hello.rawValue else { return }
     var reader = WireReader(FrameKind.headerSize..<frame.count)
     guard let hello = try? Hello.read(frame.span, &reader) else { return }

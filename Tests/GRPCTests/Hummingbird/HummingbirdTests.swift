@@ -9,7 +9,9 @@ import ServiceLifecycle
 import Testing
 
 /// Checks the transport of docs/hummingbird-node, to which `Gossip.swift` links.
-@Test(.timeLimit(.minutes(3))) func `The Hummingbird example keeps all rules`() async throws {
+@Test(.timeLimit(.minutes(3))) func `The Hummingbird example passes the transport checks`()
+  async throws
+{
   let (certificate, key) = try selfSignedCertificate()
   var trusting = TLSConfiguration.makeClientConfiguration()
   trusting.trustRoots = .certificates([certificate])

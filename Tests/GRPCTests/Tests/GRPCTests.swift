@@ -32,7 +32,7 @@ import Testing
   }
 
   @Test(arguments: ["127.0.0.1", "::1"])
-  func `The transport keeps all rules`(host: String) async throws {
+  func `The gRPC transport passes the transport checks`(host: String) async throws {
     try await checkTransport(dialer) { acceptor, runChecks in
       let transport = transport(host)
       try await withGRPCServer(transport: transport, services: [GossipService(acceptor)]) { _ in
@@ -41,7 +41,7 @@ import Testing
     }
   }
 
-  @Test func `A graceful shutdown leaves the cluster first, and ends`() async throws {
+  @Test func `A graceful shutdown leaves the cluster before the server stops`() async throws {
     let (staying, leaving) = (try node(port: 17_101), try node(port: 17_102))
     defer { for node in [staying, leaving] { node.close() } }
     let events = staying.events()
@@ -129,7 +129,7 @@ import Testing
     }
   }
 
-  @Test func `A dial says what the server lacks`() async throws {
+  @Test func `A failed dial reports a missing service or client certificate`() async throws {
     let node = try node(port: 17_103)
     defer { node.close() }
     let cases: [([any RegistrableRPCService], String)] = [
@@ -148,7 +148,7 @@ import Testing
     }
   }
 
-  @Test func `Chunks are Protocol Buffers, and nothing else is read`() throws {
+  @Test func `Chunks are encoded as Protocol Buffers, and malformed ones are rejected`() throws {
     let coder = ChunkCoder()
     let long = [UInt8](repeating: 0x80, count: 300)
     #expect(coder.serialize(long) as [UInt8] == [0x0A, 0xAC, 0x02] + long)

@@ -16,7 +16,7 @@ extension History {
     let asking = 1 + random.index(nodes.count - 1)
     var asked = random.index(nodes.count - 1)
     if asked >= asking { asked += 1 }
-    transcript?.note("\(asking) asks \(asked) at \(nodes[asking].state.progress)")
+    transcript?.record("\(asking) asks \(asked) at \(nodes[asking].state.progress)")
     send(
       Message(
         from: asking,
@@ -35,15 +35,15 @@ extension History {
     guard isOpen(message.from, message.to) else { return }
     switch message.content {
     case .request(let replica): try answer(message.to, asking: message.from, replica)
-    case .delta(let bytes): try take(bytes, at: message.to, from: message.from)
+    case .delta(let bytes): try receive(bytes, at: message.to, from: message.from)
     }
   }
 
   /// Answers a request: adopts the requester's compaction if allowed, then sends the sections that
   /// fit.
   mutating func answer(_ node: Int, asking: Int, _ replica: Progress) throws {
-    try meet(replica, at: node)
-    var owed = Owed(
+    try adoptCompaction(replica, at: node)
+    var owed = PendingSection(
       key: nodes[node].key,
       replica: replica,
       needsIdentity: random.chance(1, outOf: 4),
@@ -64,12 +64,12 @@ extension History {
       guard bytes.count <= limit else {
         throw HistoryFailure(description: "\(bytes.count) bytes where \(limit) are allowed")
       }
-      transcript?.note("\(node) to \(asking), at \(replica): \(bytes.count) bytes, \(outcome)")
+      transcript?.record("\(node) to \(asking), at \(replica): \(bytes.count) bytes, \(outcome)")
       if !bytes.isEmpty {
         send(Message(from: node, to: asking, content: .delta(bytes)))
       }
       switch outcome {
-      case .complete, .noRoom: return
+      case .complete, .bufferFull: return
       case .partial: coverage.partials += 1
       case .needsStream:
         open(from: node, to: asking)
@@ -78,14 +78,14 @@ extension History {
     }
   }
 
-  mutating func meet(_ replica: Progress, at node: Int) throws {
+  mutating func adoptCompaction(_ replica: Progress, at node: Int) throws {
     let own = nodes[node].state.progress
     guard node != 0, replica.compacted > own.compacted, own.version >= replica.compacted else {
       return
     }
     nodes[node].state.adopt(compacted: replica.compacted)
     coverage.adoptions += 1
-    transcript?.note("\(node) adopts \(replica.compacted)")
+    transcript?.record("\(node) adopts \(replica.compacted)")
     try watches[node].check(nodes[node].state, against: owner, changes: [])
   }
 
@@ -93,7 +93,9 @@ extension History {
   mutating func open(from: Int, to: Int) {
     guard streams.count < 6, isOpen(from, to), isOpen(to, from) else { return }
     let replica = nodes[to].state.progress
-    streams.append(Stream(from: from, to: to, owed: Owed(key: nodes[to].key, replica: replica)))
+    streams.append(
+      Stream(from: from, to: to, owed: PendingSection(key: nodes[to].key, replica: replica))
+    )
   }
 
   /// Writes or delivers the next chunk of a random stream.
@@ -107,7 +109,7 @@ extension History {
     } else if isOpen(streams[index].from, streams[index].to) {
       let bytes = streams[index].pieces.removeFirst()
       var staged = streams[index].staged
-      try take(bytes, at: streams[index].to, from: streams[index].from, staged: &staged)
+      try receive(bytes, at: streams[index].to, from: streams[index].from, staged: &staged)
       streams[index].staged = staged
     }
   }
@@ -120,7 +122,7 @@ extension History {
     if streams[index].snapshot == nil,
       nodes[node].state.offer(to: replica) == .snapshot
     {
-      transcript?.note("\(node) takes a snapshot for \(streams[index].to) at \(replica)")
+      transcript?.record("\(node) takes a snapshot for \(streams[index].to) at \(replica)")
       streams[index].snapshot = SnapshotWriter(
         key: nodes[node].key,
         state: nodes[node].state,
@@ -145,12 +147,12 @@ extension History {
 
   mutating func restart() {
     let node = 1 + random.index(nodes.count - 1)
-    transcript?.note("\(node) starts anew")
+    transcript?.record("\(node) starts anew")
     nodes[node] = MemberRecord(
       id: nodes[0].id,
       endpoint: nodes[0].endpoint,
       status: MemberStatus(),
-      verdictSince: PastInstant(.zero),
+      departedAt: PastInstant(.zero),
       state: VersionedState(hash: SipHash(key0: seed, key1: UInt64(node)))
     )
     watches[node] = ReplicaWatch()
@@ -161,15 +163,15 @@ extension History {
 // MARK: Receiving
 
 extension History {
-  mutating func take(_ bytes: [UInt8], at node: Int, from: Int) throws {
+  mutating func receive(_ bytes: [UInt8], at node: Int, from: Int) throws {
     var staged: StagedSnapshot?
-    try take(bytes, at: node, from: from, staged: &staged)
+    try receive(bytes, at: node, from: from, staged: &staged)
     guard staged == nil else {
       throw HistoryFailure(description: "a packet carried a piece of a snapshot")
     }
   }
 
-  mutating func take(
+  mutating func receive(
     _ bytes: [UInt8],
     at node: Int,
     from: Int,
@@ -196,7 +198,9 @@ extension History {
     } else {
       acceptance = nodes[node].state.apply(state, span, limits: limits, log: &log)
     }
-    transcript?.note("\(node) from \(from), at \(before): \(state), \(acceptance), \(log.changes)")
+    transcript?.record(
+      "\(node) from \(from), at \(before): \(state), \(acceptance), \(log.changes)"
+    )
     coverage.count(acceptance, isSnapshot: state.isSnapshot)
     guard acceptance != .overLimit, acceptance == .accepted || nodes[node].state.progress == before
     else { throw HistoryFailure(description: "\(acceptance) at \(before)") }

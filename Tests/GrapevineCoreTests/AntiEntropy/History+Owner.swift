@@ -8,7 +8,7 @@ extension History {
     body(&change, &random)
     owner = change.owner
     nodes[0].state = change.state
-    transcript?.note("owner: \(change.text)")
+    transcript?.record("owner: \(change.text)")
     try checkOwner()
   }
 
@@ -19,7 +19,7 @@ extension History {
     owner.compact(upTo: bound)
     nodes[0].state.compact(upTo: bound)
     coverage.compactions += 1
-    transcript?.note("owner: compact up to \(bound) at \(owner.version)")
+    transcript?.record("owner: compact up to \(bound) at \(owner.version)")
     try checkOwner()
   }
 

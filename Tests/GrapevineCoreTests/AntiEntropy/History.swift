@@ -42,7 +42,7 @@ struct History {
   struct Stream {
     var from: Int
     var to: Int
-    var owed: Owed
+    var owed: PendingSection
     var snapshot: SnapshotWriter?
     var pieces: [[UInt8]] = []
     var isWritten = false
@@ -77,7 +77,7 @@ struct History {
       id: id,
       endpoint: Endpoint(ipv4: 0x7F00_0001, port: 7_000),
       status: MemberStatus(),
-      verdictSince: PastInstant(.zero),
+      departedAt: PastInstant(.zero),
       state: VersionedState(hash: hash)
     )
     nodes = Array(repeating: record, count: count)
@@ -135,7 +135,7 @@ extension History {
   /// Stops all faults, then has each replica poll one neighbor closer to the owner until all are
   /// equal.
   mutating func settle() throws {
-    transcript?.note("faults stop")
+    transcript?.record("faults stop")
     isCut = isCut.map { _ in false }
     while !messages.isEmpty { try deliver(keeping: false) }
     let parents = nodes.indices.map { $0 == 0 ? 0 : random.index($0) }
@@ -174,7 +174,7 @@ extension History {
 final class Transcript {
   private(set) var lines: [String] = []
 
-  func note(_ line: String) {
+  func record(_ line: String) {
     lines.append(line)
   }
 }

@@ -4,8 +4,8 @@ import Testing
 
 /// Tests replicas under random histories; `CASES` sets their number and `SEED` the first seed.
 @Suite(.computing) struct HistoryTests {
-  @Test(.slow) func `random histories never lose a deletion, go back or end unequal`() {
-    Environment.plantFault()
+  @Test(.slow) func `random histories converge, and never lose a deletion or revert a key`() {
+    Environment.enableMutation()
     var coverage = HistoryCoverage()
     let count = Environment.caseCount(usual: 2_000)
     for index in 0..<count {

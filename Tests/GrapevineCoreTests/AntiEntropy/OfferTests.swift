@@ -14,13 +14,13 @@ struct OfferTests {
       || own.compacted == c
   }
 
-  @Test func `what is offered is what the rule says`() {
+  @Test func `the sender's choice of entries, snapshot or nothing follows the rule`() {
     for own in Self.small {
       for replica in Self.small {
         for isWhole in [false, true] {
           let expected: Offer
           if Self.plainIsAllowed(own, replica) {
-            expected = .plain
+            expected = .incremental
           } else if own.compacted < replica.compacted {
             expected = .nothing
           } else {
@@ -34,7 +34,7 @@ struct OfferTests {
     }
   }
 
-  @Test func `what is accepted is what the rule says`() {
+  @Test func `a replica accepts, refuses or reports a gap according to the rule`() {
     for own in Self.small {
       for base in 0...4 as ClosedRange<Version> {
         for compacted in 0...4 as ClosedRange<Version> {
@@ -43,14 +43,14 @@ struct OfferTests {
             || compacted < own.compacted && own.version < own.compacted
           let expected: Acceptance =
             own.version < base ? .gap : isRefused ? .refused : .accepted
-          let acceptance = Acceptance.plain(base: base, compacted: compacted, own: own)
+          let acceptance = Acceptance.incremental(base: base, compacted: compacted, own: own)
           #expect(acceptance == expected, "\(base), \(compacted) at \(own)")
         }
       }
     }
   }
 
-  @Test func `a snapshot is taken that goes back in neither number`() {
+  @Test func `a snapshot is accepted only if it lowers neither version nor compaction`() {
     for own in Self.small {
       for offered in Self.small {
         let isCurrent = offered.version >= own.version && offered.compacted >= own.compacted

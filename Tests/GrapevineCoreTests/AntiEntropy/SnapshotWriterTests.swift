@@ -15,7 +15,7 @@ struct SnapshotWriterTests {
     return state
   }
 
-  @Test func `pieces of any size bring the state over, and none is much larger than asked`() throws
+  @Test func `chunks of any size transfer the state, and stay close to the requested size`() throws
   {
     for seed in 0..<200 as Range<UInt64> {
       var random = Xoshiro256(seed: seed)
@@ -46,12 +46,12 @@ struct SnapshotWriterTests {
       }
       var log = ChangeLog(isRecording: false)
       #expect(isDone && writer.progress == owner.progress)
-      #expect(try replica.take(bytes, log: &log) == .accepted)
+      #expect(try replica.receive(bytes, log: &log) == .accepted)
       #expect(replica.text == owner.text && replica.progress == owner.progress)
     }
   }
 
-  @Test func `what the replica has is named, not sent`() throws {
+  @Test func `entries that the replica already has are referenced, not sent again`() throws {
     var owner = Samples.state()
     for index in 0..<1_000 { _ = owner.set(key: "key \(index)", value: [1, 2, 3]) }
     var replica = owner
@@ -66,12 +66,12 @@ struct SnapshotWriterTests {
     let isDone = writer.write(to: &bytes, size: 10_000)
     #expect(isDone && bytes.count < 60)
     var log = ChangeLog(isRecording: true)
-    #expect(try replica.take(bytes, log: &log) == .accepted)
+    #expect(try replica.receive(bytes, log: &log) == .accepted)
     #expect(replica.text == owner.text && log.appliedCount == 0)
     #expect(log.changes == [.deleted(key: "key 500", version: 1_001)])
   }
 
-  @Test func `the state is frozen when the writer is made`() throws {
+  @Test func `a snapshot ignores changes made after the writer was created`() throws {
     var owner = Samples.state { _ = $0.set(key: "a", value: [1]) }
     var writer = SnapshotWriter(key: MemberKey(rawValue: 7), state: owner, replica: .none)
     _ = owner.delete(key: "a")
@@ -80,11 +80,11 @@ struct SnapshotWriterTests {
     let isDone = writer.write(to: &bytes, size: 100)
     var replica = Samples.state()
     var log = ChangeLog(isRecording: false)
-    #expect(try isDone && replica.take(bytes, log: &log) == .accepted)
+    #expect(try isDone && replica.receive(bytes, log: &log) == .accepted)
     #expect(replica.live == [Entry(key: "a", value: [1], version: 1)])
   }
 
-  @Test func `an empty state makes one piece`() throws {
+  @Test func `an empty state is written as one chunk`() throws {
     var owner = Samples.state { _ = $0.set(key: "a", value: [1]) }
     var replica = owner
     _ = owner.delete(key: "a")
@@ -97,7 +97,7 @@ struct SnapshotWriterTests {
     var bytes: [UInt8] = []
     let isDone = writer.write(to: &bytes, size: 100)
     var log = ChangeLog(isRecording: true)
-    #expect(try isDone && replica.take(bytes, log: &log) == .accepted)
+    #expect(try isDone && replica.receive(bytes, log: &log) == .accepted)
     #expect(replica.entryCount == 0 && log.changes == [.deleted(key: "a", version: 2)])
   }
 }

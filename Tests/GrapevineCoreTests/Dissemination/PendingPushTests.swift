@@ -1,15 +1,15 @@
 import GrapevineCore
 import Testing
 
-@Suite struct `News that waits to be pushed` {
+@Suite struct `A pending push` {
   private static func key(_ index: Int) -> MemberKey { MemberKey(rawValue: UInt64(index)) }
 
   @Test(arguments: [false, true])
-  func `says that there was more than the limit`(isOfNewcomers: Bool) {
+  func `is marked incomplete when updates exceed the limit`(isOfNewcomers: Bool) {
     var pending = PendingPush()
     func add(_ index: Int) {
       if isOfNewcomers {
-        pending.add(newcomer: Self.key(index))
+        pending.add(newMember: Self.key(index))
       } else {
         pending.add(status: Self.key(index))
       }
@@ -19,10 +19,10 @@ import Testing
     #expect(!pending.isIncomplete)
     add(PendingPush.limit + 1)
     #expect(pending.isIncomplete)
-    #expect(pending.statuses.count + pending.newcomers.count == PendingPush.limit)
+    #expect(pending.statuses.count + pending.newMembers.count == PendingPush.limit)
   }
 
-  @Test func `begins with the own status, however much waits`() {
+  @Test func `puts the node's own status first, even when it is full`() {
     var pending = PendingPush()
     for index in 1...PendingPush.limit + 1 { pending.add(status: Self.key(index)) }
     let own = Self.key(9_999)

@@ -7,41 +7,41 @@ struct RecentPullsTests {
 
   private static func key(_ number: Int) -> MemberKey { MemberKey(rawValue: UInt64(number)) }
 
-  @Test func `two copies of a push make one pull`() {
+  @Test func `two copies of a push trigger only one pull`() {
     var pulls = RecentPulls()
-    let later = Self.now.advanced(by: RecentPulls.patience - 1)
-    #expect(pulls.mayPull(Self.key(1), end: 5, now: Self.now) == true)
-    #expect(pulls.mayPull(Self.key(1), end: 5, now: Self.now) == false)
-    #expect(pulls.mayPull(Self.key(1), end: 4, now: later) == false)
-    #expect(pulls.mayPull(Self.key(1), end: 5, now: later) == false)
+    let later = Self.now.advanced(by: RecentPulls.timeout - 1)
+    #expect(pulls.allowPull(Self.key(1), end: 5, now: Self.now) == true)
+    #expect(pulls.allowPull(Self.key(1), end: 5, now: Self.now) == false)
+    #expect(pulls.allowPull(Self.key(1), end: 4, now: later) == false)
+    #expect(pulls.allowPull(Self.key(1), end: 5, now: later) == false)
   }
 
-  @Test func `what goes further, or is of another member, is asked for`() {
+  @Test func `a higher version or another member triggers a new pull`() {
     var pulls = RecentPulls()
-    #expect(pulls.mayPull(Self.key(1), end: 5, now: Self.now) == true)
-    #expect(pulls.mayPull(Self.key(1), end: 6, now: Self.now) == true)
-    #expect(pulls.mayPull(Self.key(2), end: 5, now: Self.now) == true)
-    #expect(pulls.mayPull(Self.key(1), end: 5, now: Self.now) == false)
+    #expect(pulls.allowPull(Self.key(1), end: 5, now: Self.now) == true)
+    #expect(pulls.allowPull(Self.key(1), end: 6, now: Self.now) == true)
+    #expect(pulls.allowPull(Self.key(2), end: 5, now: Self.now) == true)
+    #expect(pulls.allowPull(Self.key(1), end: 5, now: Self.now) == false)
   }
 
-  @Test func `a pull that has not been answered in time is made again`() {
+  @Test func `a pull may be repeated after it times out`() {
     var pulls = RecentPulls()
-    #expect(pulls.mayPull(Self.key(1), end: 5, now: Self.now) == true)
-    let later = Self.now.advanced(by: RecentPulls.patience)
-    #expect(pulls.mayPull(Self.key(1), end: 5, now: later) == true)
-    #expect(pulls.mayPull(Self.key(1), end: 5, now: later) == false)
+    #expect(pulls.allowPull(Self.key(1), end: 5, now: Self.now) == true)
+    let later = Self.now.advanced(by: RecentPulls.timeout)
+    #expect(pulls.allowPull(Self.key(1), end: 5, now: later) == true)
+    #expect(pulls.allowPull(Self.key(1), end: 5, now: later) == false)
   }
 
-  @Test func `as many as the limit are kept in mind, and one more drives out the oldest`() {
+  @Test func `a pull beyond the limit evicts the oldest one`() {
     var pulls = RecentPulls()
     let limit = RecentPulls.limit
     for number in 1...limit {
-      #expect(pulls.mayPull(Self.key(number), end: 1, now: Self.now) == true)
+      #expect(pulls.allowPull(Self.key(number), end: 1, now: Self.now) == true)
     }
-    #expect(pulls.mayPull(Self.key(1), end: 1, now: Self.now) == false)
-    #expect(pulls.mayPull(Self.key(limit + 1), end: 1, now: Self.now) == true)
-    #expect(pulls.mayPull(Self.key(2), end: 1, now: Self.now) == false)
-    #expect(pulls.mayPull(Self.key(1), end: 1, now: Self.now) == true)
-    #expect(pulls.mayPull(Self.key(2), end: 1, now: Self.now) == true)
+    #expect(pulls.allowPull(Self.key(1), end: 1, now: Self.now) == false)
+    #expect(pulls.allowPull(Self.key(limit + 1), end: 1, now: Self.now) == true)
+    #expect(pulls.allowPull(Self.key(2), end: 1, now: Self.now) == false)
+    #expect(pulls.allowPull(Self.key(1), end: 1, now: Self.now) == true)
+    #expect(pulls.allowPull(Self.key(2), end: 1, now: Self.now) == true)
   }
 }

@@ -58,7 +58,7 @@ struct TreePushTests {
       table.key(at: random.index(table.count)).rawValue &+ random.below(3) &- 1
     }
     switch random.index(5) {
-    case 0: return Arc(around: own)
+    case 0: return Arc(excluding: own)
     case 1: return Arc(lower: .lowest, upper: .highest)
     case 2:
       let key = member(&random)
@@ -87,7 +87,7 @@ struct TreePushTests {
     return levels
   }
 
-  @Test func `every live member of the arc is reached once, and the cutter never`() {
+  @Test func `a push reaches every live member of the arc once, and never the sender`() {
     for index in 0..<Environment.caseCount(usual: 600) {
       var random = Xoshiro256(seed: Environment.firstSeed &+ UInt64(index))
       let table = Samples.table(1 + random.index(300), &random)
@@ -118,13 +118,13 @@ struct TreePushTests {
   /// With a thousand members or more, a few need one extra hop: no sub-arc contains the sender, so
   /// the sub-arcs on its two sides differ slightly in size.
   @Test(arguments: [(2, 1), (9, 1), (64, 2), (73, 2), (300, 3), (4_096, 4)])
-  func `a cluster in which all live is reached in few hops`(count: Int, hops: Int) {
+  func `a push reaches a healthy cluster in a logarithmic number of hops`(count: Int, hops: Int) {
     var random = Xoshiro256(seed: UInt64(count))
     let table = Samples.table(count, allLive: true, &random)
     for position in [0, count / 2, count - 1] {
       var walk = Walk(table, fanout: 8)
       let own = table.key(at: position)
-      walk.follow(Arc(around: own), from: own, hops: 1, &random)
+      walk.follow(Arc(excluding: own), from: own, hops: 1, &random)
       #expect(walk.depth <= (count < 100 ? hops : hops + 1))
       #expect(walk.reached(within: hops) * 100 >= (count - 1) * 97, "\(walk.counts)")
       #expect(walk.visits.reduce(0, +) == count - 1)
@@ -132,7 +132,7 @@ struct TreePushTests {
     }
   }
 
-  @Test func `nobody is sent what nobody on the arc is to have`() {
+  @Test func `an arc without other members has no branches`() {
     var random = Xoshiro256(seed: 1)
     let table = Samples.table(20, allLive: true, &random)
     let own = table.key(at: 7)
@@ -145,7 +145,7 @@ struct TreePushTests {
     #expect(count(Arc(lower: table.key(at: 3), upper: table.key(at: 3))) == 1)
   }
 
-  @Test func `accused members, and those of the first tree, stand at a branch less often`() {
+  @Test func `suspected members and the first tree's receivers are rarely chosen to forward`() {
     var random = Xoshiro256(seed: 3)
     var table = MemberTable(hash: Samples.hash)
     for index in 0..<33 {
@@ -159,14 +159,14 @@ struct TreePushTests {
     var total = 0
     for _ in 0..<200 {
       let first = TreePush.branches(
-        of: Arc(around: own),
+        of: Arc(excluding: own),
         own: own,
         fanout: 8,
         in: table,
         random: &random
       )
       let second = TreePush.branches(
-        of: Arc(around: own),
+        of: Arc(excluding: own),
         own: own,
         fanout: 8,
         avoiding: first.map(\.slot),
@@ -182,7 +182,7 @@ struct TreePushTests {
     #expect(doubled * 4 < total, "\(doubled) of \(total) branches")
   }
 
-  @Test func `a part with nobody but accused members is reached by way of one of them`() {
+  @Test func `a sub-arc of only suspected members still gets a branch`() {
     var random = Xoshiro256(seed: 4)
     var table = MemberTable(hash: Samples.hash)
     for index in 0..<5 {
@@ -192,7 +192,7 @@ struct TreePushTests {
     }
     let own = MemberKey(MemberID(name: "member 0", generation: 1))
     let branches = TreePush.branches(
-      of: Arc(around: own),
+      of: Arc(excluding: own),
       own: own,
       fanout: 2,
       in: table,

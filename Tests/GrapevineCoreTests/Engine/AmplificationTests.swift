@@ -19,7 +19,7 @@ import Testing
   }
 
   @Test(.slow, arguments: PacketKind.allCases, [(512, 8), (1_400, 8), (1_400, 64)])
-  func `a stranger gets back eight times what it sent, or a packet`(
+  func `an unknown address gets back at most eight times what it sent, or one packet`(
     kind: PacketKind,
     limits: (packetSize: Int, burst: Int)
   ) throws {
@@ -47,7 +47,7 @@ import Testing
   }
 
   @Test(arguments: [false, true])
-  func `a member is told all that it lacks only where its address is its own`(
+  func `a member gets a full delta only if it asks from its advertised address`(
     isForged: Bool
   ) throws {
     let scene = try Scene(packetSize: 1_400, burst: 8)
@@ -57,7 +57,9 @@ import Testing
     #expect(isForged ? answered <= 1_400 : answered > 7 * 1_000)
   }
 
-  @Test func `a stranger is asked for what it has although the answer is rationed`() throws {
+  @Test func `a size-limited response to an unknown sender still requests the sender's state`()
+    throws
+  {
     // The response is limited to one packet's size, and part of that is reserved for the digest.
     let scene = try Scene(packetSize: 1_400, burst: 8)
     let question = scene.header(.digest, .unknown) + Scene.everything(count: 1)
@@ -89,10 +91,10 @@ private struct Scene {
     var now = Engine.start
     for index in 0..<(Self.liveCount + Self.deadCount) {
       let isLive = index < Self.liveCount
-      let status = isLive ? MemberStatus() : MemberStatus(verdict: .down)
+      let status = isLive ? MemberStatus() : MemberStatus(state: .down)
       var delta: [UInt8] = [0]
       delta += Self.section(index, status, age: isLive ? 0 : 59_999, entryCount: isLive ? 20 : 0)
-      let peer = Stranger(id: Self.identity(index))
+      let peer = FakePeer(id: Self.identity(index))
       engine.receive(peer.packet(.delta, delta).span, from: Self.endpoint(index), now: now)
     }
     now = now + .seconds(1)
@@ -203,7 +205,7 @@ extension Scene {
       return (0...7).flatMap { flags in sections.map { [UInt8(flags)] + $0 } }
     case .push:
       var head: [UInt8] = []
-      PushHead(hops: 1, arc: Arc(lower: .lowest, upper: .highest)).write(to: &head)
+      PushHeader(hops: 1, arc: Arc(lower: .lowest, upper: .highest)).write(to: &head)
       return sections.map { head + $0 }
     case .ping, .ack:
       return pings
@@ -290,13 +292,13 @@ extension Scene {
     let targets = [MemberKey(engine.localID), Self.key(1), Self.key(Self.liveCount)]
     return targets.flatMap { target -> [[UInt8]] in
       var bytes: [UInt8] = []
-      Ping(sequence: 7, target: target).writeHead(to: &bytes)
+      Ping(sequence: 7, target: target).writeHeader(to: &bytes)
       var section: [UInt8] = []
       let head = Section.begin(target, in: &section)
       let empty = section
       Section.write(
         Section.Claim(
-          status: MemberStatus(incarnation: 3, verdict: .down),
+          status: MemberStatus(incarnation: 3, state: .down),
           age: 1,
           endpoint: engine.localEndpoint
         ),

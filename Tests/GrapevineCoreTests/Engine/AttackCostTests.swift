@@ -5,9 +5,9 @@ import Testing
 /// Tests that handling hostile input costs no more than sending it.
 @Suite(.slow, .timeLimit(.minutes(1))) struct AttackCostTests {
   private let member = MemberID(name: "member", generation: 1)
-  private let stranger = Stranger()
+  private let stranger = FakePeer()
 
-  @Test func `a bound that creeps up to a far tombstone passes each entry once`() {
+  @Test func `raising the compaction bound step by step scans each entry only once`() {
     // This takes minutes if every step scans from the beginning.
     let count: Version = 100_000
     var state = VersionedState(hash: Samples.hash)
@@ -21,7 +21,7 @@ import Testing
 
   /// Sends `sections` on a new stream, and returns whether the engine aborted it.
   private func isEnded(_ engine: inout Engine, by sections: [[UInt8]]) -> Bool {
-    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
     engine.hear(stream, stranger.hello())
     for section in sections { engine.hear(stream, stranger.frame(.delta, section)) }
     return engine.streamActions().contains(.abort(stream))
@@ -31,9 +31,9 @@ import Testing
     HandMadeSection(isSnapshot: true, compacted: end, end: end).bytes(MemberKey(id))
   }
 
-  @Test func `a stream brings eight snapshots of a member, and members in order`() {
+  @Test func `a stream may carry eight snapshots per member, with members in key order`() {
     var engine = Engine.alone()
-    engine.hear(stranger.packet(.delta, [0] + Stranger.section(of: member)))
+    engine.hear(stranger.packet(.delta, [0] + FakePeer.section(of: member)))
     let eight = (1...8).map { snapshot(of: member, $0) }
     #expect(!isEnded(&engine, by: eight))
     #expect(engine.version(of: "member") == 8)
@@ -46,7 +46,7 @@ import Testing
     #expect(isEnded(&engine, by: ids.reversed().map { snapshot(of: $0, 11) }))
   }
 
-  @Test func `the runs of a snapshot that is under way count as memory`() {
+  @Test func `the retained ranges of a staged snapshot count against the state limit`() {
     let runs = (1...1_000 as ClosedRange<Version>).map { 2 * $0...2 * $0 }
     let section = HandMadeSection(
       isSnapshot: true,
@@ -59,16 +59,16 @@ import Testing
     configuration.remoteStateLimit = 16_000
     configuration.valueSizeLimit = 1_000
     var engine = Engine.alone("node", configuration)
-    engine.hear(stranger.packet(.delta, [0] + Stranger.section(of: member)))
+    engine.hear(stranger.packet(.delta, [0] + FakePeer.section(of: member)))
     let before = engine.metrics.drops[.limit]
     #expect(!isEnded(&engine, by: [section.bytes(MemberKey(member))]))
     #expect(engine.metrics.drops[.limit] == before + 1)
     engine.checkInvariants()
   }
 
-  @Test func `a weight and a word on sealing that are as long as values may be are not read`() {
+  @Test func `an overlong weight entry is ignored`() {
     var engine = Engine.alone()
-    engine.hear(stranger.packet(.delta, [0] + Stranger.section(of: member)))
+    engine.hear(stranger.packet(.delta, [0] + FakePeer.section(of: member)))
     let digits = [UInt8](repeating: 0x30, count: 20) + [0x37]
     let entries = [
       StoredEntry(key: ReservedKeys.participant, value: digits, version: 1, isDeleted: false)
@@ -81,16 +81,16 @@ import Testing
 
 /// Tests how a node handles a refusal on streams of different purposes.
 struct RefusedPurposeTests {
-  private let stranger = Stranger()
+  private let stranger = FakePeer()
 
   private func nameHeld(_ id: MemberID, _ status: MemberStatus = MemberStatus()) -> [UInt8] {
     stranger.frame(
       .refusal,
-      [RefusalCode.nameHeld.rawValue] + Stranger.section(of: id, status)
+      [RefusalCode.nameHeld.rawValue] + FakePeer.section(of: id, status)
     )
   }
 
-  @Test func `a leave that is answered by a claim of the name ends`() throws {
+  @Test func `a leave finishes if the peer refuses it with a name conflict`() throws {
     var engine = Engine.alone()
     engine.hear(stranger.packet(.delta, [0] + stranger.section()))
     engine.leave(now: Engine.start)
@@ -105,11 +105,11 @@ struct RefusedPurposeTests {
     )
   }
 
-  @Test func `a look at a rival that is answered by a claim of the name ends`() throws {
+  @Test func `a name check finishes if the peer refuses it with a name conflict`() throws {
     var engine = Engine.alone()
     let rival = MemberID(name: "node", generation: 1)
     for round in 1...2 as ClosedRange<UInt64> {
-      let claim = Stranger.section(of: engine.localID, MemberStatus(incarnation: 7))
+      let claim = FakePeer.section(of: engine.localID, MemberStatus(incarnation: 7))
       engine.hear(stranger.packet(.delta, [0] + claim))
       let opened = engine.streamActions().compactMap {
         if case .open(let id, _) = $0 { id } else { nil }
@@ -124,7 +124,9 @@ struct RefusedPurposeTests {
 
 extension RefusedPurposeTests {
   @Test(arguments: [true, false])
-  func `a name whose holder is busy stays with the holder`(becomesFree: Bool) throws {
+  func `a member keeps its name even if it is too busy to accept the name check`(becomesFree: Bool)
+    throws
+  {
     var configuration = GossipConfiguration()
     configuration.inboundStreamLimit = 1
     configuration.streamTimeout = .seconds(600)
@@ -133,7 +135,7 @@ extension RefusedPurposeTests {
     let seed = pump.add("seed")
     let holder = pump.add("name", generation: 5, configuration)
     _ = pump.join(holder, to: seed)
-    let held = pump.engines[holder].streamAccepted(from: Stranger.endpoint, now: pump.now)
+    let held = pump.engines[holder].streamAccepted(from: FakePeer.endpoint, now: pump.now)
     let newcomer = pump.add("name", generation: 3)
     _ = pump.join(newcomer, to: seed)
     pump.run(for: .seconds(1))
@@ -152,7 +154,7 @@ extension RefusedPurposeTests {
 /// Tests a compaction bound that the owner never set.
 struct ForgedCompactionTests {
   @Test(arguments: [(0, .max), (5, 3)] as [(Int, Version)])
-  func `an owner whose replicas hold a bound above its own begins a later life`(
+  func `an owner raises its generation if a replica has a forged compaction bound`(
     keyCount: Int,
     bound: Version
   ) throws {
@@ -164,7 +166,7 @@ struct ForgedCompactionTests {
     pump.run(for: .seconds(2))
     let key = MemberKey(pump.engines[owner].localID)
     let forged = HandMadeSection(compacted: bound, end: 0).bytes(key)
-    pump.engines[replica].hear(Stranger().packet(.delta, [0] + forged), now: pump.now)
+    pump.engines[replica].hear(FakePeer().packet(.delta, [0] + forged), now: pump.now)
     pump.settle()
     try pump.set(owner, "key", "value")
     pump.run(for: .seconds(5))

@@ -37,18 +37,22 @@ struct BrokenLinkTests {
   }
 
   /// Sets a key, and returns how long it takes to replicate to all members.
-  private static func spread(_ engine: Int, in pump: inout Pump) throws -> Duration? {
+  private static func timeToReplicate(_ engine: Int, in pump: inout Pump) throws -> Duration? {
     try pump.set(engine, "key", "\(pump.now.nanoseconds)")
     let version = try #require(pump.engines[engine].version(of: "node-\(engine)"))
     let start = pump.now
-    let ticket = pump.engines[engine].spread(upTo: version, deadline: .never, now: start)
+    let ticket = pump.engines[engine].beginReplicationWait(
+      upTo: version,
+      deadline: .never,
+      now: start
+    )
     return time(in: &pump) { pump in
-      pump.events[engine].contains(.spreadFinished(ticket, missing: []))
+      pump.events[engine].contains(.replicationFinished(ticket, missing: []))
     }
   }
 
   /// Claims the lock, and returns how long it takes to acquire.
-  private static func take(_ engine: Int, in pump: inout Pump) -> Duration? {
+  private static func timeToLock(_ engine: Int, in pump: inout Pump) -> Duration? {
     pump.engines[engine].claimLock(lock, now: pump.now)
     return time(in: &pump) { $0.engines[engine].lockEpoch(of: lock) != nil }
   }
@@ -78,31 +82,31 @@ struct BrokenLinkTests {
   ]
 
   @Test(arguments: cuts.indices)
-  func `the first lock after a cut takes a moment`(index: Int) throws {
+  func `the first lock after a link is cut takes 250 to 800 ms`(index: Int) throws {
     let (name, count, cuts, streams) = Self.cuts[index]
     var pump = Self.cluster(count)
     Self.cut(&pump, cuts, streams: streams)
-    let time = try #require(Self.take(0, in: &pump), "\(name): no lock")
+    let time = try #require(Self.timeToLock(0, in: &pump), "\(name): no lock")
     Environment.report("\(name): first lock \(time)")
     // A longer time could mean that the node skipped the member instead of reaching it.
     #expect(time >= .milliseconds(250) && time <= .milliseconds(800))
   }
 
   @Test(.slow, arguments: cuts.indices)
-  func `a version and a lock go round a broken link`(index: Int) throws {
+  func `replication waits and locks are routed around a broken link`(index: Int) throws {
     let (name, count, cuts, streams) = Self.cuts[index]
     var pump = Self.cluster(count)
     Self.cut(&pump, cuts, streams: streams)
     let limit = Duration.seconds(3)
     for round in 0..<3 {
-      let spread = try #require(try Self.spread(0, in: &pump), "\(name): no spread")
-      let lock = try #require(Self.take(0, in: &pump), "\(name): no lock")
+      let spread = try #require(try Self.timeToReplicate(0, in: &pump), "\(name): no spread")
+      let lock = try #require(Self.timeToLock(0, in: &pump), "\(name): no lock")
       Environment.report("\(name), round \(round): spread \(spread), lock \(lock)")
       #expect(spread <= limit && lock <= limit)
       pump.engines[0].releaseLock(Self.lock, now: pump.now)
       pump.settle()
       // The node on the other side of the cut can acquire and release the lock too.
-      let other = try #require(Self.take(count - 1, in: &pump), "\(name): no lock over there")
+      let other = try #require(Self.timeToLock(count - 1, in: &pump), "\(name): no lock over there")
       #expect(other <= limit)
       #expect(pump.engines[0].lockEpoch(of: Self.lock) == nil)
       pump.engines[count - 1].releaseLock(Self.lock, now: pump.now)
@@ -110,11 +114,11 @@ struct BrokenLinkTests {
     }
   }
 
-  @Test func `a lock that is held stays held while its link is cut, and changes hands after it`()
+  @Test func `a lock stays held when a link is cut, and moves across the cut on release`()
     throws
   {
     var pump = Self.cluster(3)
-    _ = try #require(Self.take(0, in: &pump))
+    _ = try #require(Self.timeToLock(0, in: &pump))
     Self.cut(&pump, Self.pair(0, 2))
     pump.engines[2].claimLock(Self.lock, now: pump.now)
     pump.run(for: .seconds(20))
@@ -125,7 +129,7 @@ struct BrokenLinkTests {
     #expect(time <= .seconds(1))
   }
 
-  @Test func `two that want one lock across a cut get it one after the other`() throws {
+  @Test func `two nodes that claim a lock across a cut link get it one after the other`() throws {
     for streams in [true, false] {
       var pump = Self.cluster(streams ? 3 : 2)
       let last = pump.engines.count - 1
@@ -145,11 +149,13 @@ struct BrokenLinkTests {
     }
   }
 
-  @Test func `where every packet arrives, each member is asked once and nobody else`() throws {
+  @Test func `without packet loss, each member gets one direct request and no relay is used`()
+    throws
+  {
     var pump = Self.cluster(6)
     for _ in 0..<5 {
-      _ = try #require(try Self.spread(0, in: &pump))
-      _ = try #require(Self.take(0, in: &pump))
+      _ = try #require(try Self.timeToReplicate(0, in: &pump))
+      _ = try #require(Self.timeToLock(0, in: &pump))
       pump.engines[0].releaseLock(Self.lock, now: pump.now)
       pump.run(for: .seconds(1))
     }
@@ -159,7 +165,7 @@ struct BrokenLinkTests {
     #expect(sizes.allSatisfy { $0 < 48 }, "\(sizes)")
   }
 
-  @Test func `a relay of the last release drops what it does not know, and the next is asked`()
+  @Test func `if a relay of an older release drops the request, the next relay is tried`()
     throws
   {
     var pump = Self.cluster(6)
@@ -171,7 +177,7 @@ struct BrokenLinkTests {
       return cuts.contains(Cut(from: packet.from, to: to)) || (isRelayed && to != 3)
     }
     pump.isStreamLost = { from, to in cuts.contains(Cut(from: from, to: to)) }
-    #expect(try #require(try Self.spread(0, in: &pump)) <= .seconds(3))
-    #expect(try #require(Self.take(0, in: &pump)) <= .seconds(3))
+    #expect(try #require(try Self.timeToReplicate(0, in: &pump)) <= .seconds(3))
+    #expect(try #require(Self.timeToLock(0, in: &pump)) <= .seconds(3))
   }
 }

@@ -4,16 +4,16 @@ import Testing
 
 /// Tests the catch-up between two nodes when one knows far more members than the other.
 @Suite(.computing) struct CatchUpTests {
-  private let stranger = Stranger()
-  private let crowd = GossipConfiguration().crowdSize
+  private let stranger = FakePeer()
+  private let crowd = GossipConfiguration().catchUpThreshold
   private var engine = Engine.alone()
   private var now = Engine.start
   private var opened: [Endpoint] = []
 
   private mutating func learn(_ count: Int) {
     let names = (0..<count).map { "member-\(engine.memberCount + $0)" }
-    let sections = names.flatMap { Stranger.section(of: MemberID(name: $0, generation: 1)) }
-    engine.receive(stranger.packet(.delta, [0] + sections).span, from: Stranger.endpoint, now: now)
+    let sections = names.flatMap { FakePeer.section(of: MemberID(name: $0, generation: 1)) }
+    engine.receive(stranger.packet(.delta, [0] + sections).span, from: FakePeer.endpoint, now: now)
     _ = engine.packets()
   }
 
@@ -22,9 +22,9 @@ import Testing
   private mutating func answer(
     to count: Int,
     from name: String = "stranger",
-    at source: Endpoint = Stranger.endpoint
+    at source: Endpoint = FakePeer.endpoint
   ) -> (packets: [PacketKind?], streamCount: Int) {
-    let peer = Stranger(id: MemberID(name: name, generation: 1))
+    let peer = FakePeer(id: MemberID(name: name, generation: 1))
     var body: [UInt8] = []
     Heartbeat(fingerprint: 1, memberCount: count, isScheduled: true).write(to: &body)
     engine.receive(peer.packet(.heartbeat, body).span, from: source, now: now)
@@ -38,24 +38,24 @@ import Testing
     return (engine.packets().map { PacketKind(rawValue: $0[3]) }, streamCount)
   }
 
-  @Test mutating func `up to the limit packets find the members, beyond it a stream`() {
+  @Test mutating func `missing members are fetched by packets, or by stream above a threshold`() {
     #expect(answer(to: 1 + crowd) == ([.digest], 0))
     #expect(answer(to: 2 + crowd) == ([], 1))
   }
 
-  @Test mutating func `a peer that lacks more is told so by a heartbeat`() {
+  @Test mutating func `a peer that is far behind gets a heartbeat instead of a digest`() {
     learn(crowd + 1)
     #expect(answer(to: 2) == ([.digest], 0))
     #expect(answer(to: 1) == ([.heartbeat], 0))
   }
 
-  @Test mutating func `one that is told and does nothing gets a digest and a stream after all`() {
+  @Test mutating func `a peer that stays far behind eventually gets a digest and a stream`() {
     learn(crowd + 1)
-    for _ in 0..<Exchange.stuckCount { #expect(answer(to: 1) == ([.heartbeat], 0)) }
+    for _ in 0..<Exchange.stuckThreshold { #expect(answer(to: 1) == ([.heartbeat], 0)) }
     #expect(answer(to: 1) == ([.digest], 1))
   }
 
-  @Test mutating func `the next stream waits the longer, the more members the node has`() {
+  @Test mutating func `the delay before the next catch-up stream grows with the member count`() {
     #expect(answer(to: 10_000) == ([], 1))
     learn(1_999)
     now = now + .milliseconds(299)
@@ -64,7 +64,8 @@ import Testing
     #expect(answer(to: 10_000) == ([], 1))
   }
 
-  @Test mutating func `it goes to the peer with the most members that was heard meanwhile`() {
+  @Test mutating func `the next catch-up stream goes to the peer that announced the most members`()
+  {
     _ = answer(to: 10_000)
     learn(1_999)
     let best = Endpoint(ipv4: 0x0C00_0009, port: 9_000)
@@ -73,7 +74,8 @@ import Testing
     #expect(answer(to: 8_000) == ([], 1) && opened.last == best)
   }
 
-  @Test mutating func `after the cluster has shrunk, many new members come by stream again`() {
+  @Test mutating func `after the cluster has shrunk, many new members are fetched by stream again`()
+  {
     learn(200)
     #expect(answer(to: 1_000) == ([], 1))
     while engine.memberCount > 1, now < Engine.start + .seconds(600) {
@@ -87,7 +89,7 @@ import Testing
     #expect(answer(to: 1_000) == ([], 1))
   }
 
-  @Test mutating func `where a stream brings nothing packets go on, whatever a peer claims`() {
+  @Test mutating func `a node falls back to packets if the stream fails, whatever a peer claims`() {
     #expect(answer(to: Int(UInt32.max)) == ([], 1))
     now = now + .milliseconds(249)
     #expect(answer(to: 1_000) == ([], 0))
@@ -96,7 +98,7 @@ import Testing
     #expect(answer(to: 1_000) == ([.digest], 0))
   }
 
-  @Test(.slow) func `a small and a large cluster merge by packets where no stream gets through`() {
+  @Test(.slow) func `a small and a large cluster merge by packets if all streams fail`() {
     var pump = Pump()
     for index in 0..<crowd + 6 { _ = pump.add("node-\(index)") }
     _ = pump.join(1, to: 0)
@@ -108,7 +110,7 @@ import Testing
     #expect(pump.engines.allSatisfy { $0.liveMemberCount == crowd + 6 })
   }
 
-  @Test mutating func `members that a node has no room for are not fetched`() {
+  @Test mutating func `a node opens no catch-up stream for members beyond its member limit`() {
     var configuration = GossipConfiguration()
     configuration.memberLimit = 10
     engine = Engine.alone("node", configuration)

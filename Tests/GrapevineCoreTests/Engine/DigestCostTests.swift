@@ -5,7 +5,7 @@ import Testing
 
 /// Tests the cost and content of a response to a digest when the peer lacks far more than fits.
 @Suite(.slow, .timeLimit(.minutes(1))) struct DigestCostTests {
-  private let stranger = Stranger()
+  private let stranger = FakePeer()
 
   /// Creates a node that knows the fake peer and `count` other members, optionally with entries.
   private func engine(
@@ -17,7 +17,7 @@ import Testing
     engine.hear(stranger.packet(.delta, [0] + stranger.section()))
     for index in 0..<count {
       let id = MemberID(name: "member-\(index)", generation: 1)
-      engine.hear(stranger.packet(.delta, [0] + Stranger.section(of: id)))
+      engine.hear(stranger.packet(.delta, [0] + FakePeer.section(of: id)))
       guard let valueSize else { continue }
       let value = String(repeating: "v", count: valueSize)
       let entries = (1...entryCount).map { Samples.entry("key-\($0)", value, at: $0) }
@@ -46,7 +46,7 @@ import Testing
   }
 
   @Test
-  func `who knows nobody is told as much by a large table as by one that fills the answer`()
+  func `answering an empty digest costs about the same for 400 and 8,000 members`()
     throws
   {
     var small = engine(knowing: 400)
@@ -62,7 +62,7 @@ import Testing
     #expect(second.size < 3 * first.size, "\(second.size), \(first.size)")
   }
 
-  @Test func `members that are not listed count by the size of those that are`() throws {
+  @Test func `the size of the missing state is extrapolated from the members examined`() throws {
     // At most 339 members are examined; a stream is used from 32,768 bytes of state.
     var few = engine(knowing: 400, valueSize: 30)
     #expect(try flags(answer(&few).deltas).last == [.final, .more])
@@ -72,20 +72,20 @@ import Testing
     #expect(try flags(answer(&bare).deltas).last == [.final, .more])
   }
 
-  @Test func `who can get no stream hears of a thousand members by packets`() {
+  @Test func `a node whose streams all fail learns a thousand members by packets`() {
     var pump = Pump()
     pump.isStreamLost = { _, _ in true }
     let old = pump.add("old")
     let new = pump.add("new")
     for index in 0..<1_000 {
       let id = MemberID(name: "member-\(index)", generation: 1)
-      pump.engines[old].hear(stranger.packet(.delta, [0] + Stranger.section(of: id)), now: pump.now)
+      pump.engines[old].hear(stranger.packet(.delta, [0] + FakePeer.section(of: id)), now: pump.now)
     }
     pump.settle()
     pump.engines[new].hear(
       stranger.packet(
         .delta,
-        [0] + Stranger.section(of: pump.engines[old].localID, at: pump.engines[old].localEndpoint)
+        [0] + FakePeer.section(of: pump.engines[old].localID, at: pump.engines[old].localEndpoint)
       ),
       now: pump.now
     )
@@ -93,7 +93,8 @@ import Testing
     #expect(pump.engines[new].memberCount > 1_000)
   }
 
-  @Test func `who has no room for more members hears of those that it knows`() throws {
+  @Test func `a response full of new members still updates the members that the peer knows`() throws
+  {
     // Other members fit only in part, and their remainder must not count as an update of a known
     // member.
     var engine = engine(knowing: 200, valueSize: 40, entryCount: 3)
@@ -116,13 +117,13 @@ import Testing
     #expect(keys.last?.first == MemberKey(known))
   }
 
-  @Test func `a packet that accuses many, again and again, has each asked once and in turn`() {
+  @Test func `repeated suspicions of many members cause one ping each, a few at a time`() {
     var engine = engine(knowing: 20)
     let ids = (0..<6).map { MemberID(name: "member-\($0)", generation: 1) }
     var body: [UInt8] = [0]
     for incarnation in 1...4 as ClosedRange<UInt64> {
       let status = MemberStatus(incarnation: incarnation, suspectedBy: [MemberKey(rawValue: 1)])
-      for id in ids { body += Stranger.section(of: id, status) }
+      for id in ids { body += FakePeer.section(of: id, status) }
     }
     engine.hear(stranger.packet(.delta, body))
     #expect(engine.suspectedCount == 6 && engine.metrics.pingsOut == 0)
@@ -135,6 +136,8 @@ import Testing
         }
       )
     }
-    #expect(asked.filter { $0 > 0 } == [SuspicionList.askLimit, 6 - SuspicionList.askLimit])
+    #expect(
+      asked.filter { $0 > 0 } == [SuspicionList.pingBatchLimit, 6 - SuspicionList.pingBatchLimit]
+    )
   }
 }

@@ -3,7 +3,7 @@ import Testing
 
 /// Tests each reason for dropping input: the drop is counted, and nothing is sent back.
 struct DropTests {
-  private let stranger = Stranger()
+  private let stranger = FakePeer()
 
   private func expectDrop(
     _ reason: GossipMetrics.DropReason,
@@ -27,7 +27,7 @@ struct DropTests {
     return packet
   }
 
-  @Test func `what is no packet of this cluster is counted by its reason`() {
+  @Test func `an invalid or foreign packet is counted under its drop reason`() {
     expectDrop(.tooShort, [])
     expectDrop(.tooShort, heartbeat { $0.removeLast($0.count - 15) })
     expectDrop(.wrongMagic, heartbeat { $0[0] = 0x16 })
@@ -40,7 +40,7 @@ struct DropTests {
     expectDrop(.malformed, heartbeat { $0[2] = 0x80 })
   }
 
-  @Test func `a name that is not UTF-8, or not the key's, is dropped`() {
+  @Test func `a name that is not UTF-8 or does not match the member key is dropped`() {
     let section = stranger.section()
     var broken = section
     broken[16] = 0xFF
@@ -49,31 +49,31 @@ struct DropTests {
     expectDrop(.malformed, stranger.packet(.delta, [0] + broken))
   }
 
-  @Test func `a ping for another, and a request to ping someone unknown, are misdirected`() {
+  @Test func `a ping or ping request for an unknown target is dropped as misdirected`() {
     var ping: [UInt8] = []
-    Ping(sequence: 7, target: MemberKey(rawValue: 5)).writeHead(to: &ping)
+    Ping(sequence: 7, target: MemberKey(rawValue: 5)).writeHeader(to: &ping)
     expectDrop(.misdirected, stranger.packet(.ping, ping))
     expectDrop(.misdirected, stranger.packet(.pingRequest, ping))
     expectDrop(.malformed, stranger.packet(.pingRequest, ping + [0]))
   }
 
-  @Test func `a question of an unknown topic is dropped`() {
+  @Test func `a request or reply with an unknown topic is dropped`() {
     expectDrop(.unknownKind, stranger.packet(.request, [1, 0, 0, 0, 5]))
     expectDrop(.unknownKind, stranger.packet(.reply, [1, 0, 0, 0, 3, 9]))
   }
 
   @Test func `a push without hops or without a section is malformed`() {
     var body: [UInt8] = []
-    PushHead(hops: 1, arc: Arc(lower: .lowest, upper: .highest)).write(to: &body)
+    PushHeader(hops: 1, arc: Arc(lower: .lowest, upper: .highest)).write(to: &body)
     expectDrop(.malformed, stranger.packet(.push, body))
     body[0] = 0
     expectDrop(.malformed, stranger.packet(.push, body + stranger.section()))
   }
 
-  @Test func `an own packet from elsewhere is dropped`() {
+  @Test func `a packet with the node's own key from another address is dropped`() {
     var engine = Engine.alone()
     engine.advance(to: Engine.start)
-    let packet = Stranger(id: engine.localID).packet(.heartbeat, [UInt8](repeating: 0, count: 9))
+    let packet = FakePeer(id: engine.localID).packet(.heartbeat, [UInt8](repeating: 0, count: 9))
     engine.hear(packet)
     #expect(engine.metrics.drops[.fromSelf] == 1 && engine.packets() == [])
   }
@@ -85,16 +85,16 @@ struct DropTests {
     expectDrop(.gap, stranger.packet(.delta, bytes))
   }
 
-  @Test func `an earlier life of a known name is stale`() {
+  @Test func `a previous instance of a known member is dropped as stale`() {
     var engine = Engine.alone()
-    let late = Stranger(id: MemberID(name: "stranger", generation: 9))
+    let late = FakePeer(id: MemberID(name: "stranger", generation: 9))
     engine.hear(stranger.packet(.delta, [0] + late.section()))
     engine.hear(stranger.packet(.delta, [0] + stranger.section()))
     #expect(engine.metrics.drops[.stale] == 1 && engine.metrics.drops.total == 1)
     #expect(engine.member(named: "stranger", now: Engine.start)?.generation == 9)
   }
 
-  @Test func `state beyond what is held is a gap, and what may lose a deletion is refused`() {
+  @Test func `a section is dropped if it leaves a version gap or could lose a deletion`() {
     var engine = Engine.alone()
     let key = MemberKey(stranger.id)
     engine.hear(stranger.packet(.delta, [0] + stranger.section()))
@@ -111,12 +111,12 @@ struct DropTests {
     #expect(engine.metrics.drops.total == 2 && engine.version(of: "stranger") == 3)
   }
 
-  @Test func `members up to the limit are taken, and the next is refused`() {
+  @Test func `members are accepted up to the limit, and the next is refused`() {
     var configuration = GossipConfiguration()
     configuration.memberLimit = 3
     var engine = Engine.alone("node", configuration)
     for name in ["one", "two", "three", "four"] {
-      let section = Stranger.section(of: MemberID(name: name, generation: 1))
+      let section = FakePeer.section(of: MemberID(name: name, generation: 1))
       engine.hear(stranger.packet(.delta, [0] + section))
     }
     #expect(engine.memberCount == 3)
@@ -128,7 +128,7 @@ struct DropTests {
     engine.checkInvariants()
   }
 
-  @Test func `entries up to the limit are taken, and the next is refused and told once`() {
+  @Test func `entries are accepted up to the limits, and a refusal is reported once`() {
     var configuration = GossipConfiguration()
     configuration.entryLimit = 1
     configuration.keySizeLimit = 40
@@ -159,7 +159,7 @@ struct DropTests {
     }
   }
 
-  @Test func `state beyond the budget is refused and told once`() {
+  @Test func `state beyond the memory limit is refused, and reported once`() {
     let key = MemberKey(stranger.id)
     func section(_ name: String, _ size: Int, _ base: Version) -> HandMadeSection {
       let value = String(repeating: "v", count: size)

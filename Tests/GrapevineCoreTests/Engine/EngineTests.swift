@@ -3,7 +3,7 @@ import Pacing
 import Testing
 
 struct EngineTests {
-  @Test func `a joiner and its seed hold the same at once`() throws {
+  @Test func `a new node and its seed have the same state right after the join`() throws {
     var pump = Pump()
     let seed = pump.add("seed")
     let joiner = pump.add("joiner")
@@ -32,7 +32,7 @@ struct EngineTests {
     #expect(pump.largestDatagram <= 1_232)
   }
 
-  @Test(.slow) func `a cluster that is in sync sends heartbeats, and a ping now and then`() {
+  @Test(.slow) func `an idle cluster sends only heartbeats and occasional pings`() {
     var pump = Pump()
     let nodes = (0..<8).map { pump.add("node-\($0)") }
     for node in nodes.dropFirst() { _ = pump.join(node, to: 0) }
@@ -67,7 +67,7 @@ struct EngineTests {
     }
   }
 
-  @Test func `a leave is acknowledged, spread, and forgotten after the expiry`() {
+  @Test func `a leave is acknowledged and propagated, and the member later expires`() {
     var pump = Pump()
     for index in 0..<6 { _ = pump.add("node-\(index)") }
     for index in 1..<6 { _ = pump.join(index, to: 0) }
@@ -88,7 +88,7 @@ struct EngineTests {
     #expect(told == [.member(.left(id)), .member(.expired(id))])
   }
 
-  @Test func `a later life replaces the earlier one with one event`() throws {
+  @Test func `a new instance replaces the previous one with a single event`() throws {
     var pump = Pump()
     for index in 0..<4 { _ = pump.add("node-\(index)") }
     for index in 1..<4 { _ = pump.join(index, to: 0) }
@@ -113,7 +113,7 @@ struct EngineTests {
     }
   }
 
-  @Test func `a clock that stepped back does no harm`() throws {
+  @Test func `a node that restarts with a lower generation raises it and rejoins`() throws {
     var pump = Pump()
     _ = pump.add("node-0")
     _ = pump.add("node-1", generation: 1_000)
@@ -134,7 +134,7 @@ struct EngineTests {
     #expect(pump.engines[0].member(named: "node-1", now: pump.now)?.generation == 1_001)
   }
 
-  @Test func `of two live nodes with one name the one in the cluster goes on`() {
+  @Test func `a node with a duplicate name fails to join, and the existing member stays`() {
     var pump = Pump()
     _ = pump.add("node-0")
     _ = pump.add("twin", generation: 7)

@@ -12,7 +12,7 @@ struct ExitMarkTests {
     return stage
   }
 
-  @Test func `two marks, a refusal and silence bring a member down`() {
+  @Test func `a member is down after two exit marks, a refused connection and no ping reply`() {
     var stage = Self.stage()
     stage.mute(0)
     for observer in [1, 2] { stage.pushExit(of: 0, by: observer) }
@@ -27,7 +27,7 @@ struct ExitMarkTests {
   }
 
   @Test(arguments: Gap.allCases)
-  func `less than that does not`(gap: Gap) {
+  func `a member is not declared down if any condition for a fast exit is missing`(gap: Gap) {
     var stage = gap == .switchedOff ? Stage(4, warmUp: .seconds(1)) : Self.stage()
     stage.refusing = gap == .noRefusal ? [] : [0]
     if gap != .answersPings { stage.mute(0) }
@@ -54,31 +54,31 @@ struct ExitMarkTests {
     #expect(stage.engine.exitCheckCount == 64)
   }
 
-  private static func connect(_ stranger: Stranger, to engine: inout Engine) -> StreamID {
+  private static func connect(_ stranger: FakePeer, to engine: inout Engine) -> StreamID {
     engine.hear(stranger.packet(.delta, [0] + stranger.section()))
-    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
     var hello = Array(stranger.hello(.liveness).dropFirst(FrameKind.headerSize))
-    hello.appendFixed(UInt64(Stranger.endpoint.port), size: 2)
+    hello.appendFixed(UInt64(FakePeer.endpoint.port), size: 2)
     engine.hear(stream, stranger.frame(.hello, hello))
     return stream
   }
 
-  @Test func `a node holds one connection for each observer, and 32 in all`() {
+  @Test func `a node keeps one liveness connection per observer, and at most 32 in total`() {
     var engine = Engine.alone()
-    for _ in 0..<3 { _ = Self.connect(Stranger(), to: &engine) }
+    for _ in 0..<3 { _ = Self.connect(FakePeer(), to: &engine) }
     #expect(engine.livenessCounts.held == 1)
     for index in 0..<40 {
-      _ = Self.connect(Stranger(id: MemberID(name: "\(index)", generation: 1)), to: &engine)
+      _ = Self.connect(FakePeer(id: MemberID(name: "\(index)", generation: 1)), to: &engine)
     }
     #expect(engine.livenessCounts.held == 32)
     let aborted = engine.streamActions().count { if case .abort = $0 { true } else { false } }
     #expect(aborted == 43 - 32)
   }
 
-  @Test func `a liveness connection that brings bytes is reset`() {
+  @Test func `a liveness connection that receives data is reset`() {
     var engine = Engine.alone()
-    let stream = Self.connect(Stranger(), to: &engine)
-    #expect(engine.streamActions().last == .keep(stream))
+    let stream = Self.connect(FakePeer(), to: &engine)
+    #expect(engine.streamActions().last == .keepOpen(stream))
     engine.hear(stream, [0])
     #expect(engine.streamActions() == [.abort(stream)])
   }
@@ -88,11 +88,11 @@ extension Stage {
   /// Delivers an observer's push that suspects a member and carries an exit mark.
   fileprivate mutating func pushExit(of index: Int, by observer: Int) {
     var body: [UInt8] = []
-    PushHead(hops: 1, arc: Arc(lower: key(observer), upper: key(observer))).write(to: &body)
+    PushHeader(hops: 1, arc: Arc(lower: key(observer), upper: key(observer))).write(to: &body)
     body += Self.section(of: members[index].id, index, MemberStatus(suspectedBy: [key(observer)]))
     let head = Section.begin(key(index), in: &body)
     ExitMark(incarnation: 0, observer: key(observer)).write(to: &body)
     Section.end(head, in: &body)
-    say(observer, .push, body)
+    send(observer, .push, body)
   }
 }

@@ -5,7 +5,7 @@ import Testing
 /// Tests the limits of failure detection, at each limit and one past it.
 @Suite(.computing) struct FailureLimitTests {
   @Test(arguments: [1, 3, 5])
-  func `as many silent members as the limit are looked into at a time`(limit: Int) {
+  func `concurrent probes of silent members are limited`(limit: Int) {
     var configuration = Stage.wide
     configuration.verificationLimit = limit
     var stage = Stage(5, configuration)
@@ -21,7 +21,7 @@ import Testing
     for index in 0..<5 { #expect(stage.isDown(index) == true) }
   }
 
-  @Test func `as many questions for others as the limit wait, and one more is dropped`() {
+  @Test func `pending indirect probes are limited, and a request beyond the limit is dropped`() {
     var configuration = Stage.wide
     configuration.relayLimit = 16
     var stage = Stage(3, configuration)
@@ -29,7 +29,7 @@ import Testing
     func ask(_ sequence: SequenceNumber) {
       var body: [UInt8] = []
       PingRequest(sequence: sequence, target: stage.key(0)).write(to: &body)
-      stage.say(1, .pingRequest, body)
+      stage.send(1, .pingRequest, body)
     }
     for sequence in 1...16 as ClosedRange<SequenceNumber> { ask(sequence) }
     #expect(stage.engine.metrics.relaysIn == 16 && stage.engine.metrics.drops.total == 0)
@@ -43,14 +43,14 @@ import Testing
     #expect(stage.engine.metrics.relaysIn == 17 && stage.engine.metrics.drops[.limit] == 1)
   }
 
-  @Test func `an answer makes room at once, and goes to the one who asked`() throws {
+  @Test func `a relay forwards the ack to the requester and frees the slot immediately`() throws {
     var configuration = Stage.wide
     configuration.relayLimit = 16
     var stage = Stage(3, configuration)
     for sequence in 1...40 as ClosedRange<SequenceNumber> {
       var body: [UInt8] = []
       PingRequest(sequence: sequence, target: stage.key(0)).write(to: &body)
-      stage.say(1, .pingRequest, body)
+      stage.send(1, .pingRequest, body)
     }
     let acks = stage.packets(.ack)
     #expect(acks.count == 40 && acks.allSatisfy { $0.member == 1 })
@@ -60,26 +60,26 @@ import Testing
     #expect(ack.sequence == 40 && ack.target == stage.key(0) && ack.section == nil)
   }
 
-  @Test func `an answer that no question waits for goes nowhere`() {
+  @Test func `a relay ignores an ack that matches no pending request`() {
     var stage = Stage(3)
     stage.deaf = [0]
     var body: [UInt8] = []
     PingRequest(sequence: 7, target: stage.key(0)).write(to: &body)
-    stage.say(1, .pingRequest, body)
+    stage.send(1, .pingRequest, body)
     for sequence in [0, 7, .max] as [SequenceNumber] {
       var answer: [UInt8] = []
-      Ping(sequence: sequence, target: stage.key(0)).writeHead(to: &answer)
-      stage.say(0, .ack, answer)
+      Ping(sequence: sequence, target: stage.key(0)).writeHeader(to: &answer)
+      stage.send(0, .ack, answer)
     }
     #expect(stage.packets(.ack).isEmpty)
   }
 
-  @Test func `a question about the node itself is answered at once`() throws {
+  @Test func `a ping request for the node itself is acknowledged directly`() throws {
     var stage = Stage(2)
     let own = MemberKey(stage.engine.localID)
     var body: [UInt8] = []
     PingRequest(sequence: 7, target: own).write(to: &body)
-    stage.say(1, .pingRequest, body)
+    stage.send(1, .pingRequest, body)
     let ack = try #require(stage.packets(.ack, to: 1).first)
     var reader = WireReader(PacketHeader.size..<ack.bytes.count)
     let answer = try Ping.read(ack.bytes.span, &reader)
@@ -87,7 +87,7 @@ import Testing
     #expect(stage.packets(.ping).isEmpty)
   }
 
-  @Test func `nobody is asked where no relays are wanted`() {
+  @Test func `no indirect probes are sent if the relay count is zero`() {
     var configuration = Stage.wide
     configuration.relayCount = 0
     var stage = Stage(4, configuration)
@@ -96,12 +96,12 @@ import Testing
     #expect(stage.engine.metrics.relaysOut == 0 && stage.engine.metrics.accusationsOut == 1)
   }
 
-  @Test func `the dead are contacted now and then, and one that lives comes up again`() {
+  @Test func `a down member is contacted occasionally, and comes back up if it refutes`() {
     var configuration = Stage.wide
     configuration.memberExpiry = .seconds(600)
     var stage = Stage(3, configuration)
     stage.mute(0)
-    stage.push(1, about: 0, MemberStatus(verdict: .down))
+    stage.push(1, about: 0, MemberStatus(state: .down))
     stage.run(for: .seconds(2))
     stage.forget()
     stage.run(for: .seconds(20))
@@ -112,12 +112,12 @@ import Testing
     #expect(stage.count(of: .member(.up(stage.members[0].id))) == 1)
   }
 
-  @Test(.slow) func `the buried are contacted ever less often`() {
+  @Test(.slow) func `an expired member is contacted with increasing back-off`() {
     var configuration = Stage.wide
     configuration.memberExpiry = .seconds(2)
     var stage = Stage(3, configuration)
     stage.mute(0)
-    stage.push(1, about: 0, MemberStatus(verdict: .down))
+    stage.push(1, about: 0, MemberStatus(state: .down))
     stage.run(for: .seconds(5))
     #expect(stage.isDown(0) == nil)
     stage.forget()

@@ -20,7 +20,8 @@ import Testing
   ]
 
   @Test(arguments: remnants)
-  func `the owner takes a later generation, and the replica gets its keys`(remnant: Remnant) throws
+  func `the owner raises its generation, and the replica gets the owner's keys`(remnant: Remnant)
+    throws
   {
     var pump = try cluster(replicaHolds: remnant)
     pump.run(for: .seconds(20))
@@ -28,11 +29,13 @@ import Testing
     #expect(owner.localID.generation == 2)
     #expect(pump.engines[1].entry("kept", of: owner.ownKey) != nil)
     #expect(pump.engines[1].entry("foreign", of: owner.ownKey) == nil)
-    #expect(pump.engines[1].isWhole(owner.ownKey) == true)
+    #expect(pump.engines[1].isReplicaComplete(owner.ownKey) == true)
   }
 
   @Test(arguments: remnants.dropLast())
-  func `a replica that exchanges only with a third node tells the owner`(remnant: Remnant) throws {
+  func `a replica notifies the owner even if it syncs only with a third node`(remnant: Remnant)
+    throws
+  {
     var pump = try cluster(replicaHolds: remnant)
     pump.isLost = { $0.from + ($0.to ?? 0) == 1 && $0.kind != .ping && $0.kind != .ack }
     pump.isStreamLost = { $0 + $1 == 1 }
@@ -42,7 +45,7 @@ import Testing
   }
 
   @Test(arguments: [(9, 1), (10, 2)] as [(Version, UInt64)])
-  func `the owner keeps its generation if it wrote the version`(
+  func `the owner keeps its generation only if it wrote the reported version`(
     version: Version,
     generation: UInt64
   ) throws {
@@ -50,9 +53,9 @@ import Testing
     try addOwner(to: &pump)
     var body: [UInt8] = []
     let key = pump.engines[0].ownKey
-    Ping(sequence: 1, target: key).writeHead(to: &body)
+    Ping(sequence: 1, target: key).writeHeader(to: &body)
     body += HandMadeSection(isComplete: false, base: version, end: version).bytes(key)
-    pump.engines[0].hear(Stranger().packet(.ping, body), now: pump.now)
+    pump.engines[0].hear(FakePeer().packet(.ping, body), now: pump.now)
     #expect(pump.engines[0].localID.generation == generation)
   }
 
@@ -69,10 +72,10 @@ import Testing
       end: 20,
       entries: [Samples.entry("foreign", "value", at: remnant.version)]
     )
-    let identity = Stranger.section(of: owner.localID, at: Endpoint(ipv4: 0x0A00_0001, port: 7_000))
-    let delta = Stranger().packet(.delta, [0] + identity + part.bytes(owner.ownKey))
+    let identity = FakePeer.section(of: owner.localID, at: Endpoint(ipv4: 0x0A00_0001, port: 7_000))
+    let delta = FakePeer().packet(.delta, [0] + identity + part.bytes(owner.ownKey))
     pump.engines[replica].hear(delta, now: pump.now)
-    try #require(pump.engines[replica].isWhole(owner.ownKey) == false)
+    try #require(pump.engines[replica].isReplicaComplete(owner.ownKey) == false)
     _ = pump.join(replica, to: third)
     return pump
   }

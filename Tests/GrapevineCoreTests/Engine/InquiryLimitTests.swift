@@ -14,26 +14,26 @@ struct InquiryLimitTests {
     packet.kind == .request && packet.bytes[20] == Inquiry.relayTopic
   }
 
-  @Test func `as many questions for others as the limit wait for an answer, and no more`() {
+  @Test func `pending relayed requests are limited`() {
     var stage = Stage(3, Self.narrow)
     var body: [UInt8] = []
     let route = Inquiry.Route(target: stage.key(1), hops: 1)
     Inquiry.write(.relayed(.version, route), 7, to: &body)
-    for _ in 0..<17 { stage.say(0, .request, body) }
+    for _ in 0..<17 { stage.send(0, .request, body) }
     #expect(stage.packets(.request, to: 1).count == 16)
     #expect(stage.engine.metrics.drops[.limit] == 1)
     // Requests that time out free their slots.
     stage.run(for: .seconds(3))
-    stage.say(0, .request, body)
+    stage.send(0, .request, body)
     #expect(stage.packets(.request, to: 1).count == 17)
   }
 
-  @Test func `an answer goes back once, in the name of the member asked`() throws {
+  @Test func `a relay forwards a reply once, with the target as its sender`() throws {
     var stage = Stage(3)
     var body: [UInt8] = []
     let route = Inquiry.Route(target: stage.key(1), hops: 1)
     Inquiry.write(.relayed(.version, route), 7, to: &body)
-    stage.say(0, .request, body)
+    stage.send(0, .request, body)
     let request = try #require(stage.packets(.request, to: 1).first?.bytes)
     #expect(PacketHeader.sender(of: request.span) == stage.key(0))
     var reader = WireReader(PacketHeader.size..<request.count)
@@ -41,7 +41,7 @@ struct InquiryLimitTests {
     #expect(asked.request == .version)
     var reply: [UInt8] = []
     Inquiry.write(.version(300), asked.sequence, to: &reply)
-    for _ in 0..<3 { stage.say(1, .reply, reply) }
+    for _ in 0..<3 { stage.send(1, .reply, reply) }
     let replies = stage.packets(.reply, to: 0).map(\.bytes)
     #expect(replies.count == 1)
     let answer = try #require(replies.first)
@@ -50,34 +50,34 @@ struct InquiryLimitTests {
     #expect(try Inquiry.readReply(answer.span, &reader) == (7, .version(300)))
   }
 
-  @Test func `nobody is asked by way of another for strangers, nor for itself`() {
+  @Test func `a request is not relayed from or to a non-member, or back to its sender`() {
     var stage = Stage(2)
-    for (asker, target) in [(0, stage.key(0)), (0, MemberKey(Stranger().id))] {
+    for (asker, target) in [(0, stage.key(0)), (0, MemberKey(FakePeer().id))] {
       var body: [UInt8] = []
       Inquiry.write(.relayed(.version, Inquiry.Route(target: target, hops: 2)), 7, to: &body)
-      stage.say(asker, .request, body)
+      stage.send(asker, .request, body)
     }
     var body: [UInt8] = []
     let route = Inquiry.Route(target: stage.key(1), hops: 2)
     Inquiry.write(.relayed(.version, route), 7, to: &body)
-    stage.engine.hear(Stranger().packet(.request, body), now: stage.now)
+    stage.engine.hear(FakePeer().packet(.request, body), now: stage.now)
     #expect(stage.engine.metrics.drops[.misdirected] == 3)
     #expect(stage.packets(.request).isEmpty && stage.engine.metrics.requestsOut == 0)
   }
 
-  @Test(.slow) func `where nobody answers, others get a limited number of questions`() {
+  @Test(.slow) func `a node sends a limited number of relayed requests if no member answers`() {
     var stage = Stage(100, Self.narrow, warmUp: .seconds(1))
-    _ = stage.engine.spread(upTo: 1, deadline: .never, now: stage.now)
+    _ = stage.engine.beginReplicationWait(upTo: 1, deadline: .never, now: stage.now)
     stage.run(for: .milliseconds(500))
     let direct = stage.packets(.request).count { !Self.isRelayed($0) }
     let relayed = stage.packets(.request).count(where: Self.isRelayed)
     #expect(direct == 400 && (16...24).contains(relayed), "\(direct), \(relayed)")
   }
 
-  @Test func `a stream takes as many questions as its limit, and ends with the next`() {
-    let stranger = Stranger()
+  @Test func `a stream is aborted when it exceeds its limit of requests`() {
+    let stranger = FakePeer()
     var engine = Engine.alone()
-    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
     engine.hear(stream, stranger.hello(.inquiry))
     var body: [UInt8] = []
     Inquiry.write(.version, 7, to: &body)

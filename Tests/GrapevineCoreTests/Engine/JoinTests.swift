@@ -7,7 +7,7 @@ struct JoinTests {
     Endpoint(ipv4: 0x0D00_0000 + UInt32(index), port: 7_000)
   }
 
-  @Test func `a join waits for its turn behind silent addresses and is then tried`() {
+  @Test func `a join that is queued behind silent addresses is still tried`() {
     var pump = Pump()
     let seed = pump.add("seed")
     let node = pump.add("node")
@@ -26,7 +26,7 @@ struct JoinTests {
     #expect(pump.events[node].contains(.joinFinished(ticket, joined)))
   }
 
-  @Test func `addresses that answer do not wait for many that are silent`() {
+  @Test func `joins to responsive addresses finish quickly despite many silent ones`() {
     var pump = Pump()
     let seeds = (0..<5).map { pump.add("seed-\($0)") }
     let node = pump.add("node")
@@ -48,7 +48,7 @@ struct JoinTests {
     #expect(outcomeCount { $0 == .failed(.timedOut) } == 45)
   }
 
-  @Test func `beside many that are silent one is given the time to answer late`() {
+  @Test func `each of many silent addresses gets at least a second to answer`() {
     var engine = Engine.alone()
     for index in 0..<21 { _ = engine.join(silentEndpoint(index), now: Engine.start) }
     var openedAt: [StreamID: Instant] = [:]
@@ -67,7 +67,7 @@ struct JoinTests {
             continue
           }
           longest[endpoint] = max(longest[endpoint] ?? 0, now.since(start))
-        case .send, .keep: break
+        case .send, .keepOpen: break
         }
       }
       // One stream stays free for large exchanges with members.
@@ -77,7 +77,7 @@ struct JoinTests {
     #expect(longest.values.allSatisfy { $0 >= 1_000_000_000 })
   }
 
-  @Test func `a join to a closed port, or to one that is silent, says so`() {
+  @Test func `a join fails as refused at a closed port, and times out at a silent one`() {
     var pump = Pump()
     let node = pump.add("node")
     let refused = pump.engines[node].join(silentEndpoint(0), now: pump.now)
@@ -92,7 +92,7 @@ struct JoinTests {
     #expect(pump.engines[node].nextDeadline > pump.now)
   }
 
-  @Test func `a seed that is removed is not contacted any more`() {
+  @Test func `a removed seed is no longer contacted`() {
     var engine = Engine.alone()
     for index in 0..<2 { _ = engine.join(silentEndpoint(index), now: Engine.start) }
     engine.removeSeeds([silentEndpoint(1)], now: Engine.start)
@@ -106,7 +106,7 @@ struct JoinTests {
     #expect(targets == [silentEndpoint(0)])
   }
 
-  @Test func `as many joins as are allowed wait, and one more fails at once`() {
+  @Test func `pending joins are limited, and a join beyond the limit fails immediately`() {
     var configuration = GossipConfiguration()
     configuration.joinLimit = 3
     var engine = Engine.alone("node", configuration)
@@ -116,10 +116,10 @@ struct JoinTests {
     #expect(engine.pulledEvents() == [.joinFinished(ticket, .failed(.busy))])
   }
 
-  @Test func `a join that is called off ends at once and frees its stream`() {
+  @Test func `a canceled join ends immediately and closes its stream`() {
     var engine = Engine.alone()
-    let ticket = engine.join(Stranger.endpoint, now: Engine.start)
-    guard case .open(let stream, Stranger.endpoint)? = engine.streamActions().first else {
+    let ticket = engine.join(FakePeer.endpoint, now: Engine.start)
+    guard case .open(let stream, FakePeer.endpoint)? = engine.streamActions().first else {
       Issue.record("no stream was opened")
       return
     }
@@ -141,9 +141,10 @@ struct JoinTests {
       ([5, 0, 0, 0], .notGrapevine),
     ] as [([UInt8], JoinFailure)]
   )
-  func `an answer that is not a greeting ends the join`(bytes: [UInt8], failure: JoinFailure) {
+  func `a join fails if the response is not a valid handshake`(bytes: [UInt8], failure: JoinFailure)
+  {
     var engine = Engine.alone()
-    let ticket = engine.join(Stranger.endpoint, now: Engine.start)
+    let ticket = engine.join(FakePeer.endpoint, now: Engine.start)
     guard case .open(let stream, _)? = engine.streamActions().first else {
       Issue.record("no stream was opened")
       return
@@ -154,14 +155,14 @@ struct JoinTests {
     engine.checkInvariants()
   }
 
-  @Test func `a busy peer is tried again until it has room`() throws {
+  @Test func `a join is retried until a busy peer accepts it`() throws {
     var configuration = GossipConfiguration()
     configuration.inboundStreamLimit = 1
     var pump = Pump()
     pump.carriesDatagrams = false
     let seed = pump.add("seed", configuration)
     let node = pump.add("node")
-    let held = pump.engines[seed].streamAccepted(from: Stranger.endpoint, now: pump.now)
+    let held = pump.engines[seed].streamAccepted(from: FakePeer.endpoint, now: pump.now)
     let ticket = pump.join(node, to: seed)
     pump.run(for: .seconds(2))
     #expect(pump.events[node] == [])
@@ -172,7 +173,7 @@ struct JoinTests {
     #expect(pump.events[node].contains(.joinFinished(ticket, joined)))
   }
 
-  @Test func `a peer that stays busy is given up after the time-out`() {
+  @Test func `a join to a peer that stays busy fails after the timeout`() {
     var configuration = GossipConfiguration()
     configuration.inboundStreamLimit = 1
     configuration.streamTimeout = .seconds(600)
@@ -180,14 +181,14 @@ struct JoinTests {
     pump.carriesDatagrams = false
     let seed = pump.add("seed", configuration)
     let node = pump.add("node")
-    _ = pump.engines[seed].streamAccepted(from: Stranger.endpoint, now: pump.now)
+    _ = pump.engines[seed].streamAccepted(from: FakePeer.endpoint, now: pump.now)
     let ticket = pump.join(node, to: seed)
     pump.run(for: .seconds(11))
     #expect(pump.events[node] == [.joinFinished(ticket, .failed(.busy))])
   }
 
   @Test(arguments: [("prod", nil), (nil, "prod"), ("prod", "test")] as [(String?, String?)])
-  func `nodes of different labels never merge`(label: String?, other: String?) {
+  func `nodes with different labels never merge`(label: String?, other: String?) {
     var configuration = GossipConfiguration()
     configuration.label = label
     var strange = GossipConfiguration()

@@ -15,8 +15,7 @@ struct LeavingEntryTests {
     pump.events[engine].count { $0 == .member(.leaving(pump.engines[4].localID)) }
   }
 
-  @Test func `others are told once that a member is about to leave, and see no entry of it`() throws
-  {
+  @Test func `peers get one leaving event, and don't see the reserved entry`() throws {
     var pump = Self.cluster()
     try pump.engines[4].beginLeaving(now: pump.now)
     pump.settle()
@@ -38,7 +37,7 @@ struct LeavingEntryTests {
     #expect(pump.engines[4].localMember(now: pump.now).isLeaving)
   }
 
-  @Test func `a newcomer is told of it, after it was told of the member`() throws {
+  @Test func `a new node gets a member's joined event before its leaving event`() throws {
     var pump = Self.cluster()
     try pump.engines[4].beginLeaving(now: pump.now)
     pump.run(for: .seconds(1))
@@ -52,7 +51,7 @@ struct LeavingEntryTests {
     #expect(told == [.member(.joined(id)), .member(.leaving(id))])
   }
 
-  @Test func `one that has left is leaving no more`() throws {
+  @Test func `a member that has left is no longer marked as leaving`() throws {
     var pump = Self.cluster()
     try pump.engines[4].beginLeaving(now: pump.now)
     pump.run(for: .seconds(1))
@@ -63,7 +62,7 @@ struct LeavingEntryTests {
     #expect(throws: StateError.hasLeft) { try pump.engines[4].beginLeaving(now: pump.now) }
   }
 
-  @Test func `one at its limit of entries announces it, and others hold that`() throws {
+  @Test func `a node at its entry limit can announce that it is leaving`() throws {
     var configuration = GossipConfiguration()
     configuration.entryLimit = 2
     var pump = Pump()
@@ -80,7 +79,7 @@ struct LeavingEntryTests {
 }
 
 extension LeavingEntryTests {
-  @Test func `one whose keys must be short can say that it leaves`() throws {
+  @Test func `a node with a tiny key size limit can announce that it is leaving`() throws {
     var configuration = GossipConfiguration()
     configuration.keySizeLimit = 1
     var pump = Pump()

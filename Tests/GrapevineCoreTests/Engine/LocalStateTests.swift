@@ -4,7 +4,7 @@ import Testing
 
 /// Tests changes to a node's own keys, their expiry and their compaction.
 @Suite(.computing) struct LocalStateTests {
-  @Test func `keys of the reserved space are refused, and others like them are not`() throws {
+  @Test func `reserved keys are refused, and similar keys are accepted`() throws {
     var engine = Engine.alone()
     let reserved = ReservedKeys.prefix + "x"
     #expect(throws: StateError.reservedKey(key: reserved)) {
@@ -18,7 +18,8 @@ import Testing
     #expect(try engine.update([.set(like, to: "v")], now: Engine.start) == 1)
   }
 
-  @Test func `keys, values and entries up to their limits are taken, and one past is not`() throws {
+  @Test func `key size, value size and entry count are accepted exactly up to their limits`() throws
+  {
     var configuration = GossipConfiguration()
     configuration.keySizeLimit = 4
     configuration.valueSizeLimit = 8
@@ -69,7 +70,8 @@ import Testing
     }
   }
 
-  @Test(.slow) func `deleted keys leave room for others, and the members take those`() throws {
+  @Test(.slow)
+  func `deleted keys don't count against the entry limit, at the owner or at replicas`() throws {
     var pump = Self.cluster()
     for index in 0..<400 {
       let key = "key-\(index)"
@@ -82,7 +84,7 @@ import Testing
     #expect(pump.engines[2].member(named: "node-0", now: pump.now)?.entries.count == 400)
   }
 
-  @Test(.slow) func `keys that come and go faster than they are heard of need no more room`() throws
+  @Test(.slow) func `keys set and deleted faster than they replicate stay within the limit`() throws
   {
     var pump = Self.cluster()
     for index in 0..<399 { try pump.set(0, "stays-\(index)", "v") }
@@ -98,7 +100,7 @@ import Testing
     #expect(pump.engines[0].localMember(now: pump.now).allEntries.count < 420)
   }
 
-  @Test(.slow) func `keys whose time is over leave room for others`() throws {
+  @Test(.slow) func `expired keys don't count against the entry limit`() throws {
     var pump = Self.cluster()
     for round in 0..<3 {
       let changes = (0..<400).map {
@@ -111,7 +113,7 @@ import Testing
     #expect(pump.engines[1].member(named: "node-0", now: pump.now)?.entries.isEmpty == true)
   }
 
-  @Test func `a key is deleted when its time is over, unless it was set again`() throws {
+  @Test func `a key is deleted when its time to live ends, unless it was set again`() throws {
     var engine = Engine.alone()
     var now = Engine.start
     func set(_ key: String, _ seconds: Int?) throws {
@@ -169,13 +171,13 @@ import Testing
     engine.checkInvariants()
   }
 
-  @Test func `seeds that are no live members are heard from every second round`() {
+  @Test func `a seed that is not a live member is contacted every second round`() {
     var engine = Engine.alone()
-    let member = Stranger()
+    let member = FakePeer()
     let other = Endpoint(ipv4: 0x0C00_0002, port: 9_000)
     engine.hear(member.packet(.delta, [0] + member.section()))
     engine.addSeeds(
-      [Stranger.endpoint, other, engine.localEndpoint, other],
+      [FakePeer.endpoint, other, engine.localEndpoint, other],
       now: Engine.start
     )
     var targets: [Endpoint] = []

@@ -13,7 +13,7 @@ struct LockMemoryTests {
     return Stage(3, configuration)
   }
 
-  @Test func `what a member holds is its own still when the promise is forgotten`() throws {
+  @Test func `a holder keeps its lock after the promise for it is evicted`() throws {
     var stage = Self.makeStage()
     #expect(try stage.ask(0, first, 5, isHeld: true) == LockReply(first, 5, .free))
     // This evicts the promise for the first lock.
@@ -25,7 +25,7 @@ struct LockMemoryTests {
     #expect(try stage.ask(2, second, 9) == LockReply(second, 9, .outbid))
   }
 
-  @Test func `no epoch up to the highest that is forgotten is promised again`() throws {
+  @Test func `a claim must exceed the highest evicted epoch`() throws {
     var stage = Self.makeStage()
     #expect(try stage.ask(0, first, 5) == LockReply(first, 5, .free))
     #expect(try stage.ask(1, second, 9) == LockReply(second, 9, .free))
@@ -36,7 +36,7 @@ struct LockMemoryTests {
     #expect(try stage.ask(2, first, 6) == LockReply(first, 6, .free))
   }
 
-  @Test func `a holder learns of each higher promise`() throws {
+  @Test func `the reply to a holder lists every promise with a higher epoch`() throws {
     var stage = Self.makeStage()
     #expect(try stage.ask(0, first, 5) == LockReply(first, 5, .free))
     #expect(try stage.ask(1, first, 6) == LockReply(first, 6, .free))
@@ -46,7 +46,7 @@ struct LockMemoryTests {
     #expect(batch.items.map(\.promise?.epoch) == [5, 6])
   }
 
-  @Test func `a holder may ask twice`() throws {
+  @Test func `a holder's repeated request gets the same reply`() throws {
     var configuration = Stage.wide
     configuration.lockGrace = .milliseconds(1)
     var stage = Stage(3, configuration)
@@ -84,7 +84,7 @@ extension Stage {
     forget()
     var body: [UInt8] = []
     Inquiry.write(request, 7, to: &body)
-    say(index, .request, body)
+    send(index, .request, body)
     let packet = try #require(packets(.reply, to: index).last)
     var reader = WireReader(PacketHeader.size..<packet.bytes.count)
     return try Inquiry.readReply(packet.bytes.span, &reader).reply

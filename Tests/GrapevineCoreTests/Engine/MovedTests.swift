@@ -3,7 +3,8 @@ import Testing
 
 /// Tests a member whose actual address differs from the one it advertised.
 struct MovedTests {
-  @Test func `what it has comes by streams to where it speaks from`() throws {
+  @Test func `small and large values replicate to and from a member whose address changed`() throws
+  {
     var pump = Pump()
     for name in ["a", "b", "c"] { _ = pump.add(name) }
     for index in 1..<3 { _ = pump.join(index, to: 0) }
@@ -25,7 +26,7 @@ struct MovedTests {
     for engine in pump.engines { #expect(engine.liveMemberCount == 3) }
   }
 
-  @Test func `who sends from elsewhere is told now and then where its member is`() throws {
+  @Test func `a sender at another address is occasionally told its advertised address`() throws {
     var stage = Stage(3)
     func beat(fromElsewhere: Bool) -> [Stage.Packet] {
       var body: [UInt8] = []
@@ -38,7 +39,7 @@ struct MovedTests {
       if fromElsewhere {
         stage.hear(stage.members[1].packet(.heartbeat, body))
       } else {
-        stage.say(1, .heartbeat, body)
+        stage.send(1, .heartbeat, body)
       }
       return stage.packets(.ping)
     }
@@ -53,16 +54,16 @@ struct MovedTests {
     #expect((0..<1_600).allSatisfy { _ in beat(fromElsewhere: false).isEmpty })
   }
 
-  @Test func `one that has left is silent when another goes on under its identity`() {
+  @Test func `a node that has left falls silent when another process uses its identity`() {
     var stage = Stage(3)
     stage.engine.leave(now: stage.now)
     // The claim is ignored while the leave is in progress.
-    tellElsewhere(&stage)
+    claimOtherAddress(&stage)
     #expect(!stage.engine.isSuperseded)
     stage.run(for: .seconds(30))
     #expect(stage.engine.hasLeft && !stage.packets(.heartbeat).isEmpty)
     #expect(stage.events.contains { if case .leaveFinished = $0.event { true } else { false } })
-    tellElsewhere(&stage)
+    claimOtherAddress(&stage)
     #expect(stage.engine.isSuperseded)
     #expect(!stage.events.contains { if case .superseded = $0.event { true } else { false } })
     stage.forget()
@@ -70,7 +71,7 @@ struct MovedTests {
     #expect(stage.packets(.heartbeat).isEmpty)
   }
 
-  @Test func `one that has left is silent when it is forgotten`() {
+  @Test func `a node that has left falls silent after the member expiry`() {
     var configuration = Stage.wide
     configuration.memberExpiry = .seconds(20)
     var stage = Stage(3, configuration)
@@ -86,7 +87,7 @@ struct MovedTests {
   }
 
   /// Delivers a member's claim that the node's identity is alive at another address.
-  private func tellElsewhere(_ stage: inout Stage) {
+  private func claimOtherAddress(_ stage: inout Stage) {
     let own = stage.engine.localID
     let claim = Section.Claim(
       status: MemberStatus(incarnation: 7),
@@ -94,10 +95,10 @@ struct MovedTests {
       endpoint: Endpoint(ipv4: 0x0A00_0077, port: 7_000)
     )
     var body: [UInt8] = []
-    Ping(sequence: 1, target: MemberKey(own)).writeHead(to: &body)
+    Ping(sequence: 1, target: MemberKey(own)).writeHeader(to: &body)
     let head = Section.begin(MemberKey(own), in: &body)
     Section.write(claim, to: &body)
     Section.end(head, in: &body)
-    stage.say(0, .ping, body)
+    stage.send(0, .ping, body)
   }
 }

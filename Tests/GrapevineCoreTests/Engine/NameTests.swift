@@ -3,7 +3,7 @@ import Testing
 
 /// Tests how a node handles its own packets, its previous instances, and duplicates of its name.
 struct NameTests {
-  @Test func `a node that reaches itself by another address goes on as it is`() {
+  @Test func `a node that reaches itself at another address keeps its identity`() {
     var pump = Pump()
     let node = pump.add("node")
     let loopback = Endpoint(ipv4: 0x7F00_0001, port: 7_000)
@@ -15,7 +15,7 @@ struct NameTests {
     #expect(pump.events[node] == [])
   }
 
-  @Test func `own packets from an address where nobody answers change nothing`() {
+  @Test func `a node's own packets from an unresponsive address change nothing`() {
     var pump = Pump()
     let node = pump.add("node")
     let sample = pump.add("sample")
@@ -38,7 +38,7 @@ struct NameTests {
 
 extension NameTests {
   /// Adds unconnected seeds, each of which knows a stopped instance of `name`.
-  private func seedsWithDeadLives(
+  private func addSeedsWithStoppedInstances(
     _ pump: inout Pump,
     _ generations: [UInt64],
     haveLeft: Bool
@@ -56,12 +56,12 @@ extension NameTests {
     arguments: [[1_000, 1_005], [1_005, 1_000], [1_000, 1_000]] as [[UInt64]],
     [true, false]
   )
-  func `a node that joins two clusters at once takes a life above both`(
+  func `a node that joins two clusters picks a generation above both previous instances`(
     generations: [UInt64],
     haveLeft: Bool
   ) throws {
     var pump = Pump()
-    seedsWithDeadLives(&pump, generations, haveLeft: haveLeft)
+    addSeedsWithStoppedInstances(&pump, generations, haveLeft: haveLeft)
     let node = pump.add("name", generation: 1)
     let tickets = [0, 2].map { seed in
       pump.engines[node].join(pump.engines[seed].localEndpoint, now: pump.now)
@@ -82,9 +82,9 @@ extension NameTests {
     }
   }
 
-  @Test func `a name that turns out to be free does not bring a node back that has left`() {
+  @Test func `a node that leaves during a name check does not rejoin when the name is free`() {
     var pump = Pump()
-    seedsWithDeadLives(&pump, [1_000], haveLeft: false)
+    addSeedsWithStoppedInstances(&pump, [1_000], haveLeft: false)
     let friend = pump.add("friend")
     let node = pump.add("name", generation: 1)
     _ = pump.join(node, to: friend)
@@ -99,7 +99,7 @@ extension NameTests {
 }
 
 extension NameTests {
-  @Test func `a life that has left does not return under its own generation`() {
+  @Test func `a node that has left rejoins with a higher generation`() {
     var pump = Pump()
     for name in ["friend", "other", "node"] { _ = pump.add(name) }
     for node in 1...2 { _ = pump.join(node, to: 0) }
@@ -127,7 +127,7 @@ extension NameTests {
     #expect(pump.engines[2].localID == new)
   }
 
-  @Test func `above the highest generation there is none, so the name stays taken`() {
+  @Test func `a name stays taken if its previous instance has the maximum generation`() {
     var pump = Pump()
     let seed = pump.add("seed")
     let old = pump.add("node", generation: .max)
@@ -144,7 +144,7 @@ extension NameTests {
     }
   }
 
-  @Test func `a twin that joins the other one's cluster and has the lower address stays`() {
+  @Test func `of two established duplicates, the joining one with the lower address wins`() {
     var pump = Pump()
     for name in ["friend", "twin", "other", "twin"] { _ = pump.add(name) }
     _ = pump.join(1, to: 0)
@@ -163,7 +163,7 @@ extension NameTests {
   }
 
   @Test(arguments: [1, 3])
-  func `when two clusters with one identity in each merge, one holder goes on`(
+  func `when two clusters with the same identity in each merge, one duplicate survives`(
     further: Int
   ) throws {
     var pump = Pump()
@@ -191,18 +191,18 @@ extension NameTests {
 }
 
 extension NameTests {
-  @Test func `a stranger with the key of the node's next life does not stop that life`() {
+  @Test func `a node skips a generation whose member key collides with another member's`() {
     var engine = Engine.alone()
     let own = MemberID(name: "node", generation: 1)
     let next = MemberID(name: "node", generation: 2)
     // For any eight-byte name, some generation produces any given key.
     let impostor = MemberID(name: "impostor", generation: 18_098_935_855_094_384_385)
     #expect(MemberKey(impostor) == MemberKey(next))
-    let stranger = Stranger()
-    engine.hear(stranger.packet(.delta, [0] + Stranger.section(of: impostor)))
+    let stranger = FakePeer()
+    engine.hear(stranger.packet(.delta, [0] + FakePeer.section(of: impostor)))
     #expect(engine.memberCount == 2)
     engine.hear(
-      stranger.packet(.delta, [0] + Stranger.section(of: own, MemberStatus(verdict: .left)))
+      stranger.packet(.delta, [0] + FakePeer.section(of: own, MemberStatus(state: .left)))
     )
     engine.checkInvariants()
     #expect(engine.localID == MemberID(name: "node", generation: 3))

@@ -4,8 +4,7 @@ import Testing
 
 /// Tests the limits on packet size and on the number of packets sent in response to one.
 struct PacketLimitTests {
-  @Test(.slow) func `packets of 512 bytes carry a cluster that does not fit in one of them`() throws
-  {
+  @Test(.slow) func `a cluster of 40 nodes converges with 512-byte packets`() throws {
     var configuration = GossipConfiguration()
     configuration.maximumPacketSize = 512
     var pump = Pump()
@@ -24,11 +23,11 @@ struct PacketLimitTests {
 
 extension PacketLimitTests {
   @Test(arguments: [1, 2, 3, 8, 64])
-  func `no packet causes more than burst packets`(burst: Int) throws {
+  func `no packet triggers more response packets than the burst limit`(burst: Int) throws {
     var configuration = GossipConfiguration()
     configuration.burst = burst
     configuration.streamThreshold = 1 << 20
-    let member = Stranger()
+    let member = FakePeer()
     var engine = Engine.alone("node", configuration)
     var now = Engine.start
     for index in 0..<600 {
@@ -37,7 +36,7 @@ extension PacketLimitTests {
     }
     // The digest lists an expired member as live, and its sender lacks all of the node's state.
     let buried = MemberID(name: "buried", generation: 1)
-    let dead = Stranger.section(of: buried, MemberStatus(verdict: .left), age: 59_999)
+    let dead = FakePeer.section(of: buried, MemberStatus(state: .left), age: 59_999)
     engine.hear(member.packet(.delta, [0] + member.section() + dead), now: now)
     now = now + .seconds(1)
     engine.advance(to: now)
@@ -60,17 +59,17 @@ extension PacketLimitTests {
 
 extension PacketLimitTests {
   @Test(arguments: [512, 513])
-  func `a push is passed on if it is no larger than own packets may be`(size: Int) throws {
+  func `a push is forwarded only if it fits the node's maximum packet size`(size: Int) throws {
     var configuration = GossipConfiguration()
     configuration.maximumPacketSize = 512
     var engine = Engine.alone("node", configuration)
-    let stranger = Stranger()
+    let stranger = FakePeer()
     let other = MemberID(name: "other", generation: 1)
-    let members = stranger.section() + Stranger.section(of: other)
+    let members = stranger.section() + FakePeer.section(of: other)
     engine.hear(stranger.packet(.delta, [0] + members))
     _ = engine.packets()
     var body: [UInt8] = []
-    PushHead(hops: 1, arc: Arc(lower: .lowest, upper: .highest)).write(to: &body)
+    PushHeader(hops: 1, arc: Arc(lower: .lowest, upper: .highest)).write(to: &body)
     // Pad the push to the wanted size with an unknown field.
     let head = Section.begin(MemberKey(other), in: &body)
     let field = Section.begin(tag: 77, in: &body)
@@ -83,16 +82,16 @@ extension PacketLimitTests {
   }
 
   @Test(arguments: [1, 2, 3, 4, 8])
-  func `who is held for live by a peer and buried here is told of, however small the burst`(
+  func `a peer that lists an expired member as live is corrected, with any burst limit`(
     burst: Int
   ) throws {
     var configuration = GossipConfiguration()
     configuration.burst = burst
-    let member = Stranger()
+    let member = FakePeer()
     var engine = Engine.alone("node", configuration)
     var now = Engine.start
-    let buried = Stranger(id: MemberID(name: "buried", generation: 1))
-    let dead = Stranger.section(of: buried.id, MemberStatus(verdict: .down), age: 59_999)
+    let buried = FakePeer(id: MemberID(name: "buried", generation: 1))
+    let dead = FakePeer.section(of: buried.id, MemberStatus(state: .down), age: 59_999)
     engine.hear(member.packet(.delta, [0] + member.section() + dead), now: now)
     now = now + .seconds(1)
     engine.advance(to: now)
@@ -100,7 +99,7 @@ extension PacketLimitTests {
     var digest: [UInt8] = []
     DigestRange(lower: .lowest, upper: .highest, body: .entries(count: 1)).write(to: &digest)
     DigestEntry(key: MemberKey(buried.id), progress: .none, statusHash: 1).write(to: &digest)
-    let delta = [1] + Stranger.section(of: buried.id, MemberStatus())
+    let delta = [1] + FakePeer.section(of: buried.id, MemberStatus())
     for packet in [member.packet(.digest, digest), buried.packet(.delta, delta)] {
       var toldCount = 0
       for _ in 0..<10 {
@@ -110,14 +109,16 @@ extension PacketLimitTests {
         engine.hear(packet, now: now)
         let packets = engine.packets()
         #expect(packets.count <= burst)
-        if packets.contains(where: { Self.tells($0, of: MemberKey(buried.id)) }) { toldCount += 1 }
+        if packets.contains(where: { Self.mentions($0, member: MemberKey(buried.id)) }) {
+          toldCount += 1
+        }
       }
       #expect(toldCount == 10)
     }
   }
 
   /// Returns whether `packet` is a delta or ping that contains the member's key.
-  private static func tells(_ packet: [UInt8], of key: MemberKey) -> Bool {
+  private static func mentions(_ packet: [UInt8], member key: MemberKey) -> Bool {
     guard packet[3] == PacketKind.delta.rawValue || packet[3] == PacketKind.ping.rawValue else {
       return false
     }

@@ -119,7 +119,7 @@ struct Pump {
         while let action = engines[index].nextStreamAction() {
           isBusy = true
           touched.insert(index)
-          carryOut(action, index)
+          perform(action, index)
         }
         while let event = engines[index].nextEvent() {
           touched.insert(index)
@@ -149,7 +149,7 @@ struct Pump {
     return true
   }
 
-  private mutating func carryOut(_ action: StreamAction, _ index: Int) {
+  private mutating func perform(_ action: StreamAction, _ index: Int) {
     switch action {
     case .open(_, let target) where silent.contains(target): break
     case .open(let stream, let target):
@@ -165,7 +165,7 @@ struct Pump {
       engines[index].streamWrote(stream, bytes.count, now: now)
       guard let peer = peer(of: index, stream) else { return }
       engines[peer.engine].streamReceived(peer.stream, bytes.span, now: now)
-    case .keep: break
+    case .keepOpen: break
     case .finish(let stream), .abort(let stream):
       guard let peer = peer(of: index, stream) else { return }
       links.removeAll { $0.engine == index && $0.stream == stream }

@@ -4,7 +4,7 @@ import Testing
 /// Tests a membership push limit that is small compared to the fanout.
 struct PushBudgetTests {
   @Test(arguments: [2, 8, 16])
-  func `a node at rest is not flooded, however wide it pushes`(fanout: Int) throws {
+  func `an idle node is not rate-limited, whatever its fanout`(fanout: Int) throws {
     var configuration = Stage.wide
     configuration.pushFanout = fanout
     configuration.membershipPushLimit = 16
@@ -14,7 +14,7 @@ struct PushBudgetTests {
     let early = stage.packets(.heartbeat).filter { $0.bytes[PacketHeader.size] == 0 }
     #expect(Set(early.map(\.member)).isSuperset(of: [0, 1, 2]))
     stage.mute(0)
-    #expect(stage.silenceUntilAccused(0) != nil)
+    #expect(stage.silenceUntilSuspected(0) != nil)
     #expect(!stage.packets(.push).isEmpty)
   }
 }

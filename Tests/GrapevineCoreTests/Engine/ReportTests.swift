@@ -3,7 +3,7 @@ import Testing
 
 /// Tests the engine's report on itself and its peers.
 struct ReportTests {
-  @Test func `phi is what the detector compares with its threshold`() {
+  @Test func `the reported phi matches the detector's threshold`() {
     var window = ArrivalWindow(limit: 100, gapLimit: 20)
     let interval: UInt64 = 1_000_000_000
     for index in 0..<100 as Range<UInt64> {
@@ -20,7 +20,7 @@ struct ReportTests {
     #expect(zip(phis, phis.dropFirst()).allSatisfy { $0 <= $1 })
   }
 
-  @Test func `an observed member's silence is told, and how long its answer took`() throws {
+  @Test func `the report shows an observed member's silence and round-trip time`() throws {
     var stage = Stage(4)
     func peer(_ index: Int) throws -> PeerReport {
       try #require(
@@ -45,7 +45,7 @@ struct ReportTests {
     #expect(stage.engine.report(now: stage.now).members.accused == 1)
   }
 
-  @Test func `what a peer lacks is told in versions and bytes until it has it`() throws {
+  @Test func `the report shows the versions and bytes that a peer has not confirmed`() throws {
     var pump = Pump()
     let (a, b) = (pump.add("a"), pump.add("b"))
     _ = pump.join(b, to: a)
@@ -64,9 +64,9 @@ struct ReportTests {
     #expect(report.fingerprint == pump.engines[a].fingerprint)
   }
 
-  @Test func `what others have told and the node lacks is its lag`() throws {
+  @Test func `the version lag counts announced versions that the node lacks`() throws {
     var engine = Engine.alone("node", .init())
-    let member = Stranger()
+    let member = FakePeer()
     engine.hear(member.packet(.delta, [0] + member.section()), now: Engine.start)
     func digest(version: Version) -> [UInt8] {
       var body: [UInt8] = []
@@ -85,10 +85,10 @@ struct ReportTests {
     #expect(engine.report(now: Engine.start).peers[0].versionLag == 7)
   }
 
-  @Test func `a member that comes up again has flapped`() {
+  @Test func `each time a member comes back up counts as a flap`() {
     var stage = Stage(4)
     for incarnation in 1...3 as ClosedRange<UInt64> {
-      stage.push(1, about: 0, MemberStatus(incarnation: incarnation - 1, verdict: .left))
+      stage.push(1, about: 0, MemberStatus(incarnation: incarnation - 1, state: .left))
       stage.push(0, about: 0, MemberStatus(incarnation: incarnation))
     }
     let report = stage.engine.report(now: stage.now)

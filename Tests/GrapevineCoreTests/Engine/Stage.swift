@@ -16,7 +16,7 @@ struct Stage {
 
   var engine: Engine
   var now = Engine.start
-  var members: [Stranger] = []
+  var members: [FakePeer] = []
   /// Members that send no heartbeats.
   var silent: Set<Int> = []
   /// Members that answer no pings.
@@ -62,7 +62,7 @@ struct Stage {
     gap = pace * Self.interval
     engine = Engine.alone("node", configuration)
     for index in 0..<count {
-      let stranger = Stranger(id: MemberID(name: "member-\(index)", generation: 1))
+      let stranger = FakePeer(id: MemberID(name: "member-\(index)", generation: 1))
       members.append(stranger)
       let section = Self.section(of: stranger.id, index, MemberStatus())
       engine.receive(
@@ -160,7 +160,7 @@ struct Stage {
 
   /// Delivers a packet from a non-member.
   mutating func hear(_ packet: [UInt8]) {
-    engine.receive(packet.span, from: Stranger.endpoint, now: now)
+    engine.receive(packet.span, from: FakePeer.endpoint, now: now)
     collect()
   }
 
@@ -171,10 +171,10 @@ struct Stage {
       memberCount: engine.memberCount,
       isScheduled: true
     ).write(to: &body)
-    say(index, .heartbeat, body)
+    send(index, .heartbeat, body)
   }
 
-  mutating func say(_ index: Int, _ kind: PacketKind, _ body: [UInt8]) {
+  mutating func send(_ index: Int, _ kind: PacketKind, _ body: [UInt8]) {
     let packet = members[index].packet(kind, body)
     heardAt[index] = now
     engine.receive(packet.span, from: Self.endpoint(index), now: now)
@@ -193,7 +193,7 @@ struct Stage {
   }
 
   /// Runs until the node suspects a member, and returns how long the member had been silent.
-  mutating func silenceUntilAccused(_ index: Int, atMost duration: Duration = .seconds(15))
+  mutating func silenceUntilSuspected(_ index: Int, atMost duration: Duration = .seconds(15))
     -> UInt64?
   {
     forget()
@@ -205,13 +205,13 @@ struct Stage {
   /// Delivers a push from `sender` with another member's status.
   mutating func push(_ sender: Int, about index: Int, _ status: MemberStatus) {
     var body: [UInt8] = []
-    PushHead(hops: 1, arc: Arc(lower: key(sender), upper: key(sender))).write(to: &body)
-    say(sender, .push, body + Self.section(of: members[index].id, index, status))
+    PushHeader(hops: 1, arc: Arc(lower: key(sender), upper: key(sender))).write(to: &body)
+    send(sender, .push, body + Self.section(of: members[index].id, index, status))
   }
 
   /// Delivers a delta from `sender` with another member's status.
-  mutating func tell(_ sender: Int, about index: Int, _ status: MemberStatus) {
-    say(sender, .delta, [0] + Self.section(of: members[index].id, index, status))
+  mutating func sendDelta(_ sender: Int, about index: Int, _ status: MemberStatus) {
+    send(sender, .delta, [0] + Self.section(of: members[index].id, index, status))
   }
 
   // MARK: Output
@@ -223,19 +223,19 @@ struct Stage {
       var bytes: [UInt8] = []
       while let target = engine.nextDatagram(into: &bytes) {
         isBusy = true
-        take(bytes, to: target)
+        handlePacket(bytes, to: target)
         bytes = []
       }
       while let action = engine.nextStreamAction() {
         isBusy = true
-        if case .open(let stream, let target) = action { take(stream, to: target) }
+        if case .open(let stream, let target) = action { handleStream(stream, to: target) }
       }
       while let event = engine.nextEvent() { events.append((now, event)) }
     }
     engine.checkInvariants()
   }
 
-  private mutating func take(_ bytes: [UInt8], to target: Endpoint) {
+  private mutating func handlePacket(_ bytes: [UInt8], to target: Endpoint) {
     let member = members.indices.first { Self.endpoint($0) == target }
     let kind = PacketKind(rawValue: bytes[3])
     packets.append(Packet(at: now, member: member, kind: kind, bytes: bytes))
@@ -250,7 +250,7 @@ struct Stage {
     }
     guard isAnswered else { return }
     var body: [UInt8] = []
-    Ping(sequence: ping.sequence, target: ping.target).writeHead(to: &body)
+    Ping(sequence: ping.sequence, target: ping.target).writeHeader(to: &body)
     let packet = members[member].packet(.ack, body)
     guard answerDelay == 0 else {
       return delayedAnswers.append((now.advanced(by: answerDelay), packet, target))
@@ -258,7 +258,7 @@ struct Stage {
     engine.receive(packet.span, from: target, now: now)
   }
 
-  private mutating func take(_ stream: StreamID, to target: Endpoint) {
+  private mutating func handleStream(_ stream: StreamID, to target: Endpoint) {
     let member = members.indices.first { Self.endpoint($0) == target }
     opened.append((now, member))
     if let member, refusing.contains(member) { engine.streamClosed(stream, .refused, now: now) }

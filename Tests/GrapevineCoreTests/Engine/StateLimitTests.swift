@@ -3,7 +3,7 @@ import Testing
 
 /// Tests the traffic caused by a node whose memory limit is too small for its peers' state.
 struct StateLimitTests {
-  @Test func `state for which there is no room comes by one stream from each peer in 30 s`()
+  @Test func `state beyond the memory limit is fetched at most once per peer in 25 seconds`()
     throws
   {
     var configuration = GossipConfiguration()

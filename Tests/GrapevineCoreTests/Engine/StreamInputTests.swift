@@ -3,13 +3,13 @@ import Testing
 
 /// Tests which input a stream accepts, and how invalid input or a stalled peer ends it.
 struct StreamInputTests {
-  private let stranger = Stranger()
+  private let stranger = FakePeer()
 
-  @Test func `a second greeting ends the stream`() {
+  @Test func `a second handshake aborts the stream`() {
     // An unknown sender is refused a liveness connection.
     for purpose in StreamPurpose.allCases where purpose != .liveness {
       var engine = Engine.alone()
-      let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+      let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
       engine.hear(stream, stranger.hello(purpose))
       #expect(!engine.streamActions().contains(.abort(stream)))
       engine.hear(stream, stranger.hello(purpose))
@@ -17,7 +17,7 @@ struct StreamInputTests {
     }
   }
 
-  @Test func `the pieces of a digest must go on where the last one ended`() {
+  @Test func `the ranges of a streamed digest must be contiguous`() {
     let middle = MemberKey(rawValue: 1 << 40)
     let next = MemberKey(rawValue: middle.rawValue + 1)
     let wrong: [[UInt8]] = [
@@ -30,13 +30,13 @@ struct StreamInputTests {
     ]
     for bytes in wrong {
       var engine = Engine.alone()
-      let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+      let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
       engine.hear(stream, stranger.hello() + bytes)
       #expect(engine.streamActions().last == .abort(stream))
       #expect(engine.metrics.drops[.malformed] == 1)
     }
     var engine = Engine.alone()
-    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
     let pieces = stranger.digest(through: middle) + stranger.digest(from: next)
     engine.hear(stream, stranger.hello() + pieces)
     #expect(engine.streamActions().last == .send(stream, stranger.frame(.done)))
@@ -44,22 +44,22 @@ struct StreamInputTests {
 }
 
 extension StreamInputTests {
-  @Test func `streams up to the limit are taken, and the next is told to come back`() {
+  @Test func `inbound streams are accepted up to the limit, and the next is refused as busy`() {
     var engine = Engine.alone()
     for _ in 0..<64 {
-      _ = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+      _ = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
     }
     #expect(engine.streamActions() == [] && engine.metrics.streamsRefused == 0)
-    let next = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    let next = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
     let refusal = stranger.frame(.refusal, [RefusalCode.busy.rawValue])
     #expect(engine.streamActions() == [.send(next, refusal), .finish(next)])
     #expect(engine.metrics.streamsRefused == 1)
     engine.checkInvariants()
   }
 
-  @Test func `a peer that says nothing is given up after the time-out`() {
+  @Test func `a stream is aborted after the timeout if the peer sends nothing`() {
     var engine = Engine.alone()
-    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
     let end = Engine.start + .seconds(10)
     engine.advance(to: Instant(nanoseconds: end.nanoseconds - 1))
     #expect(engine.streamActions() == [])
@@ -67,9 +67,9 @@ extension StreamInputTests {
     #expect(engine.streamActions() == [.abort(stream)])
   }
 
-  @Test func `a peer that sends a byte a second is given up after the time-out`() {
+  @Test func `a stream is aborted after the timeout if the peer sends one byte per second`() {
     var engine = Engine.alone()
-    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
     var now = Engine.start
     for byte in stranger.hello() {
       now = now + .seconds(1)
@@ -81,11 +81,11 @@ extension StreamInputTests {
     #expect(engine.memberCount == 1)
   }
 
-  @Test func `a peer that never reads is given up after the time-out`() throws {
+  @Test func `a stream is aborted after the timeout if the peer barely reads`() throws {
     var engine = Engine.alone()
     let value = [UInt8](repeating: 1, count: 1_000_000)
     _ = try engine.update([.set(key: "large", value: value)], now: Engine.start)
-    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
     engine.hear(stream, stranger.hello() + stranger.digest())
     let sent = engine.streamActions().reduce(0) { sum, action in
       if case .send(stream, let bytes) = action { sum + bytes.count } else { sum }
@@ -100,7 +100,7 @@ extension StreamInputTests {
     #expect(engine.streamActions().last == .abort(stream))
   }
 
-  @Test func `a snapshot keeps no more versions than a member may have entries`() {
+  @Test func `a snapshot may not retain more versions than the entry limit allows`() {
     var configuration = GossipConfiguration()
     configuration.entryLimit = 10
     // Reserved keys are allowed in addition to the limit.
@@ -108,7 +108,7 @@ extension StreamInputTests {
     for (count, isTaken) in [(limit, true), (limit + 1, false)] {
       var engine = Engine.alone("node", configuration)
       engine.hear(stranger.packet(.delta, [0] + stranger.section()))
-      let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+      let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
       engine.hear(stream, stranger.hello() + stranger.digest())
       let section = HandMadeSection(
         isSnapshot: true,
@@ -124,11 +124,11 @@ extension StreamInputTests {
     }
   }
 
-  @Test func `the rest of a snapshot is nothing without its beginning`() {
+  @Test func `the continuation of a snapshot is ignored without its first chunk`() {
     var engine = Engine.alone()
     let key = MemberKey(stranger.id)
     engine.hear(stranger.packet(.delta, [0] + stranger.section()))
-    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
     engine.hear(stream, stranger.hello() + stranger.digest())
     let kept = HandMadeSection(end: 5, entries: [Samples.entry("kept", "value", at: 5)])
     engine.hear(stream, stranger.frame(.delta, kept.bytes(key)))
@@ -149,12 +149,14 @@ extension StreamInputTests {
     #expect(engine.entry("kept", of: key) != nil && engine.entry("more", of: key) != nil)
   }
 
-  @Test func `a member is told once to go on anew if a snapshot contradicts its state`() throws {
+  @Test func `a contradictory snapshot causes one ping that makes the owner raise its generation`()
+    throws
+  {
     var owner = Engine.alone("owner")
     let key = owner.ownKey
     var engine = Engine.alone()
-    engine.hear(stranger.packet(.delta, [0] + Stranger.section(of: owner.localID)))
-    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+    engine.hear(stranger.packet(.delta, [0] + FakePeer.section(of: owner.localID)))
+    let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
     engine.hear(stream, stranger.hello() + stranger.digest())
     let held = HandMadeSection(end: 5, entries: [Samples.entry("held", "value", at: 5)])
     engine.hear(stream, stranger.frame(.delta, held.bytes(key)))
@@ -169,7 +171,7 @@ extension StreamInputTests {
     #expect(owner.localID.generation == generation + 1)
   }
 
-  @Test func `snapshots on their way share one budget, whatever streams they come by`() {
+  @Test func `staged snapshots share one memory limit across all streams`() {
     var configuration = GossipConfiguration()
     configuration.remoteStateLimit = 1_000
     var engine = Engine.alone("node", configuration)
@@ -184,7 +186,7 @@ extension StreamInputTests {
       entries: [Samples.entry("k", value, at: 31)]
     )
     for count in 1...3 {
-      let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
+      let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
       engine.hear(stream, stranger.hello() + stranger.digest())
       engine.hear(stream, stranger.frame(.delta, section.bytes(MemberKey(stranger.id))))
       #expect(engine.metrics.stateRefused == (count == 3 ? 1 : 0))

@@ -15,8 +15,8 @@ import Testing
 
   /// Accepts a stream from a new peer and delivers its handshake.
   private func open(_ engine: inout Engine, _ name: String) -> StreamID {
-    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
-    engine.hear(stream, Stranger(id: MemberID(name: name, generation: 1)).hello())
+    let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
+    engine.hear(stream, FakePeer(id: MemberID(name: name, generation: 1)).hello())
     return stream
   }
 
@@ -30,7 +30,7 @@ import Testing
     var rest = size
     while rest > 0 {
       let payload = [UInt8](repeating: 1, count: min(rest, FrameKind.payloadLimit))
-      var frame = Stranger().frame(.delta, payload)
+      var frame = FakePeer().frame(.delta, payload)
       frame[0] |= FrameKind.continuedFlag
       bytes += frame
       rest -= payload.count
@@ -38,7 +38,7 @@ import Testing
     return bytes
   }
 
-  @Test func `the message that is unfinished for longest makes room`() {
+  @Test func `the stream with the oldest incomplete message is aborted at the memory limit`() {
     var engine = Engine.alone("node", configuration)
     let streams = (0..<6).map { open(&engine, "peer-\($0)") }
     _ = engine.streamActions()
@@ -55,26 +55,27 @@ import Testing
     #expect(engine.metrics.drops[.limit] == 1)
   }
 
-  @Test func `a greeting fits in a frame`() {
+  @Test func `a handshake larger than one frame aborts the stream`() {
     var engine = Engine.alone("node", configuration)
-    let stream = engine.streamAccepted(from: Stranger.endpoint, now: Engine.start)
-    var frame = Stranger().frame(.hello, [UInt8](repeating: 1, count: FrameKind.payloadLimit))
+    let stream = engine.streamAccepted(from: FakePeer.endpoint, now: Engine.start)
+    var frame = FakePeer().frame(.hello, [UInt8](repeating: 1, count: FrameKind.payloadLimit))
     frame[0] |= FrameKind.continuedFlag
     engine.hear(stream, frame)
     #expect(aborted(&engine) == [])
-    engine.hear(stream, Stranger().frame(.hello, [1]))
+    engine.hear(stream, FakePeer().frame(.hello, [1]))
     #expect(aborted(&engine) == [stream])
     #expect(engine.metrics.drops[.malformed] == 1)
   }
 
-  @Test func `what waits for peers that do not read is bounded, and none of it is lost`() throws {
+  @Test func `output for peers that don't read is bounded, and is all sent once they read`() throws
+  {
     var engine = Engine.alone("node", configuration)
     let value = [UInt8](repeating: 2, count: Self.valueSize)
     for index in 0..<10 {
       _ = try engine.update([.set(key: "key-\(index)", value: value)], now: Engine.start)
     }
     let streams = (0..<20).map { open(&engine, "peer-\($0)") }
-    for stream in streams { engine.hear(stream, Stranger().digest()) }
+    for stream in streams { engine.hear(stream, FakePeer().digest()) }
     var waiting: [StreamID: [Int]] = [:]
     var sent: [StreamID: Int] = [:]
     func collect() {
@@ -106,7 +107,8 @@ import Testing
   }
 
   @Test(arguments: [false, true])
-  func `who reads nothing does not keep others waiting by what it says`(saysDone: Bool) throws {
+  func `a peer that sends frames but never reads can't starve other streams`(saysDone: Bool) throws
+  {
     var engine = Engine.alone("node", configuration)
     var now = Engine.start
     for index in 0..<40 {
@@ -114,10 +116,10 @@ import Testing
       _ = try engine.update([.set(key: "key-\(index)", value: value)], now: now)
     }
     let deaf = (0..<6).map { open(&engine, "deaf-\($0)") }
-    for stream in deaf { engine.hear(stream, Stranger().digest(), now: now) }
+    for stream in deaf { engine.hear(stream, FakePeer().digest(), now: now) }
     _ = engine.streamActions()
     let reader = open(&engine, "reader")
-    engine.hear(reader, Stranger().digest(), now: now)
+    engine.hear(reader, FakePeer().digest(), now: now)
     var abortedCount = 0
     var sentCount = 0
     for _ in 0..<8 {
@@ -133,21 +135,21 @@ import Testing
       now = now + .milliseconds(9_900)
       engine.advance(to: now)
       for stream in deaf {
-        engine.hear(stream, Stranger().frame(saysDone ? .done : .delta), now: now)
+        engine.hear(stream, FakePeer().frame(saysDone ? .done : .delta), now: now)
       }
-      engine.hear(reader, Stranger().frame(.delta), now: now)
+      engine.hear(reader, FakePeer().frame(.delta), now: now)
     }
     #expect(abortedCount == deaf.count && sentCount > 500_000)
   }
 
   @Test(arguments: [FrameKind.done, .delta, .digest])
-  func `nothing is said after the last word`(kind: FrameKind) {
+  func `a frame after the done frame aborts the stream`(kind: FrameKind) {
     var engine = Engine.alone("node", configuration)
     let stream = open(&engine, "peer")
-    engine.hear(stream, Stranger().digest())
-    engine.hear(stream, Stranger().frame(.done))
+    engine.hear(stream, FakePeer().digest())
+    engine.hear(stream, FakePeer().frame(.done))
     #expect(aborted(&engine) == [] && engine.metrics.drops.total == 0)
-    engine.hear(stream, Stranger().frame(kind))
+    engine.hear(stream, FakePeer().frame(kind))
     #expect(aborted(&engine) == [stream] && engine.metrics.drops[.malformed] == 1)
   }
 }

@@ -23,7 +23,7 @@ struct PacketOnlyTests {
     return pump
   }
 
-  @Test func `what needs a stream comes by way of a member that has one`() throws {
+  @Test func `a large value replicates through a member whose streams work`() throws {
     let pump = try pump(without: [0, 1])
     for engine in pump.engines {
       #expect(engine.entry("large", of: "d")?.value.count == 5_000)
@@ -31,7 +31,7 @@ struct PacketOnlyTests {
     }
   }
 
-  @Test func `one that was busy for long is asked again within a second of having room`() throws {
+  @Test func `a peer that was busy for a long time is retried soon after it has capacity`() throws {
     var configuration = GossipConfiguration()
     configuration.inboundStreamLimit = 1
     configuration.streamTimeout = .seconds(600)
@@ -39,7 +39,7 @@ struct PacketOnlyTests {
     let owner = pump.add("owner", configuration)
     let reader = pump.add("reader")
     _ = pump.join(reader, to: owner)
-    let held = pump.engines[owner].streamAccepted(from: Stranger.endpoint, now: pump.now)
+    let held = pump.engines[owner].streamAccepted(from: FakePeer.endpoint, now: pump.now)
     pump.isStreamLost = { from, _ in from == owner }
     try pump.set(owner, "large", String(repeating: "x", count: 5_000))
     pump.run(for: .seconds(70))
@@ -49,7 +49,7 @@ struct PacketOnlyTests {
     #expect(pump.engines[reader].entry("large", of: "owner")?.value.count == 5_000)
   }
 
-  @Test func `without any stream it stays a member, and what was tried is counted`() throws {
+  @Test func `a member without working streams stays live, and the failures are counted`() throws {
     let pump = try pump(without: [0, 1, 2])
     for engine in pump.engines[..<3] {
       #expect(engine.entry("large", of: "d") == nil)
@@ -75,7 +75,7 @@ struct StreamOnlyTests {
     engine.entry(key, of: name)?.text
   }
 
-  @Test(.slow) func `changes reach it and leave it by stream`() throws {
+  @Test(.slow) func `changes replicate by stream to and from a member without datagrams`() throws {
     var pump = pump()
     for round in 1...3 {
       try pump.set(3, "key", "\(round)")
@@ -91,7 +91,7 @@ struct StreamOnlyTests {
     for engine in pump.engines { #expect(engine.liveMemberCount == 4) }
   }
 
-  @Test(.slow) func `a cluster without any datagram goes on by streams`() throws {
+  @Test(.slow) func `a cluster that loses all datagrams keeps working by streams`() throws {
     var pump = pump()
     pump.isLost = { _ in true }
     for round in 1...3 {
@@ -106,7 +106,7 @@ struct StreamOnlyTests {
     }
   }
 
-  @Test(.slow) func `while nothing changes it costs few streams`() {
+  @Test(.slow) func `an idle cluster opens few streams to a member without datagrams`() {
     var pump = pump()
     pump.run(for: .seconds(60))
     let before = pump.engines.map(\.metrics.streamFallbacks)
@@ -119,7 +119,7 @@ struct StreamOnlyTests {
     #expect(pump.engines[0].metrics.streamFallbacks - before[0] >= 5 * minutes)
   }
 
-  @Test(.slow) func `no stream is opened for it any more when its datagrams are back`() {
+  @Test(.slow) func `fallback streams stop when datagrams work again`() {
     var pump = pump()
     pump.run(for: .seconds(60))
     pump.isLost = { _ in false }

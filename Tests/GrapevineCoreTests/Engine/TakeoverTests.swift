@@ -60,13 +60,13 @@ import Testing
   /// A node that had the holder's generation itself has a member tombstone for it, and never
   /// requests that member.
   @Test(.slow, arguments: [false, true])
-  func `a newcomer that only sends packets finds out that its name is taken`(wasTwin: Bool) throws {
+  func `a new node that only sends packets finds out that its name is taken`(wasTwin: Bool) throws {
     var (pump, holder) = cluster()
     let newcomer = pump.add("name", generation: wasTwin ? 5 : 6)
     if wasTwin {
-      let left = Stage.section(of: pump.engines[holder].localID, 0, MemberStatus(verdict: .left))
-      let packet = Stranger().packet(.delta, [0] + left)
-      pump.engines[newcomer].receive(packet.span, from: Stranger.endpoint, now: pump.now)
+      let left = Stage.section(of: pump.engines[holder].localID, 0, MemberStatus(state: .left))
+      let packet = FakePeer().packet(.delta, [0] + left)
+      pump.engines[newcomer].receive(packet.span, from: FakePeer.endpoint, now: pump.now)
     }
     #expect(pump.engines[newcomer].localID.generation == 6)
     pump.engines[newcomer].addSeeds([pump.engines[0].localEndpoint], now: pump.now)
@@ -79,15 +79,17 @@ import Testing
   }
 
   @Test(arguments: [false, true])
-  func `a twin that others took for the holder does not take its name`(meetsHolder: Bool) throws {
+  func `a duplicate that peers mistook for the name's holder does not take over the name`(
+    meetsHolder: Bool
+  ) throws {
     var (pump, holder) = cluster()
     try pump.set(holder, "key", "value")
     let twin = pump.add("name", generation: 5)
     pump.run(for: .seconds(3))
     // The duplicate learns of one member, whose digests then list the holder's version.
-    let section = Stranger.section(of: pump.engines[0].localID, at: pump.engines[0].localEndpoint)
-    let packet = Stranger().packet(.delta, [0] + section)
-    pump.engines[twin].receive(packet.span, from: Stranger.endpoint, now: pump.now)
+    let section = FakePeer.section(of: pump.engines[0].localID, at: pump.engines[0].localEndpoint)
+    let packet = FakePeer().packet(.delta, [0] + section)
+    pump.engines[twin].receive(packet.span, from: FakePeer.endpoint, now: pump.now)
     // A ping would reveal the holder's address.
     pump.isLost = { $0.to == twin && $0.kind == .ping }
     for _ in 0..<2_000 where pump.engines[twin].localID.generation == 5 {
@@ -101,12 +103,12 @@ import Testing
     #expect(pump.engines[holder].lockEpoch(of: Self.lock) != nil)
   }
 
-  @Test func `a member that has joined keeps its name when a twin has written more`() {
+  @Test func `an established member keeps its name when a duplicate has a higher version`() {
     var (pump, holder) = cluster()
     let twin = pump.add("name", generation: 5)
     func tell(_ engine: Int, _ section: [UInt8]) {
-      let packet = Stranger().packet(.delta, [0] + section)
-      pump.engines[engine].receive(packet.span, from: Stranger.endpoint, now: pump.now)
+      let packet = FakePeer().packet(.delta, [0] + section)
+      pump.engines[engine].receive(packet.span, from: FakePeer.endpoint, now: pump.now)
     }
     var foreign: [UInt8] = []
     let head = Section.begin(pump.engines[holder].ownKey, in: &foreign)
@@ -125,12 +127,12 @@ import Testing
     #expect(raised.localID.generation == 6)
     // The holder is asked before any member has confirmed its new instance.
     pump.carriesDatagrams = false
-    tell(twin, Stranger.section(of: raised.localID, at: raised.localEndpoint))
+    tell(twin, FakePeer.section(of: raised.localID, at: raised.localEndpoint))
     pump.settle()
     #expect(pump.engines[holder].isActive && pump.engines[twin].isSuperseded)
   }
 
-  @Test func `a holder that has left keeps no name, though nobody has heard of it yet`() {
+  @Test func `a member that has left gives up its name even before peers learn of the leave`() {
     var (pump, holder) = cluster()
     pump.isLost = { $0.from == holder && $0.kind != .ack }
     pump.isStreamLost = { from, _ in from == holder }
@@ -145,39 +147,39 @@ import Testing
     #expect(pump.engines[0].member(named: "name", now: pump.now)?.id == pump.engines[next].localID)
   }
 
-  @Test func `a node outlives a later instance that has left and still answers`() {
+  @Test func `a node keeps its name against a later instance that has left but still answers`() {
     var pump = Pump()
     let (node, later) = (pump.add("name", generation: 5), pump.add("name", generation: 9))
     pump.leave(later)
     let other = pump.engines[later]
-    let section = Stranger.section(of: other.localID, at: other.localEndpoint)
-    let packet = Stranger().packet(.delta, [0] + section)
-    pump.engines[node].receive(packet.span, from: Stranger.endpoint, now: pump.now)
+    let section = FakePeer.section(of: other.localID, at: other.localEndpoint)
+    let packet = FakePeer().packet(.delta, [0] + section)
+    pump.engines[node].receive(packet.span, from: FakePeer.endpoint, now: pump.now)
     pump.run(for: .seconds(3))
     #expect(pump.engines[node].isActive && pump.engines[node].localID.generation == 10)
     #expect(!pump.events[later].contains { if case .member = $0 { true } else { false } })
   }
 
-  @Test(.slow) func `a leave ends though the node is told meanwhile that its name is taken`() {
+  @Test(.slow) func `a leave finishes even if the node learns meanwhile that its name is taken`() {
     var (pump, _) = cluster()
     let twin = pump.add("name", generation: 5)
     // The duplicate knows one member, which doesn't answer, and fetches the others from a peer.
-    pump.silent.insert(Stranger.endpoint)
-    let section = Stranger.section(of: Stranger().id, at: Stranger.endpoint)
-    let delta = Stranger().packet(.delta, [0] + section)
-    pump.engines[twin].receive(delta.span, from: Stranger.endpoint, now: pump.now)
+    pump.silent.insert(FakePeer.endpoint)
+    let section = FakePeer.section(of: FakePeer().id, at: FakePeer.endpoint)
+    let delta = FakePeer().packet(.delta, [0] + section)
+    pump.engines[twin].receive(delta.span, from: FakePeer.endpoint, now: pump.now)
     var body: [UInt8] = []
     Heartbeat(fingerprint: 1, memberCount: 1_000, isScheduled: true).write(to: &body)
-    let heartbeat = Stranger(id: pump.engines[0].localID).packet(.heartbeat, body)
+    let heartbeat = FakePeer(id: pump.engines[0].localID).packet(.heartbeat, body)
     pump.engines[twin].receive(heartbeat.span, from: pump.engines[0].localEndpoint, now: pump.now)
     pump.carriesDatagrams = false
     pump.leave(twin)
     #expect(pump.engines[0].metrics.streamsRefused == 1)
     pump.run(for: .seconds(30))
-    #expect(pump.events[twin].contains(.leaveFinished(asked: [Stranger().id], acknowledged: [])))
+    #expect(pump.events[twin].contains(.leaveFinished(asked: [FakePeer().id], acknowledged: [])))
   }
 
-  @Test func `a join that waits for a stream gets the one by which a holder was asked`() {
+  @Test func `a join that waits for a free stream takes the one used by a name check`() {
     var configuration = GossipConfiguration()
     configuration.outboundStreamLimit = 2
     configuration.interval = .milliseconds(50)
@@ -194,7 +196,7 @@ import Testing
     #expect(time > .zero && time < configuration.nameCheckTimeout, "\(time)")
   }
 
-  @Test func `lost packets cost a member nothing, nor does a firewall that takes its streams`() {
+  @Test func `a member keeps its name despite packet loss and blocked streams`() {
     var (pump, holder) = cluster()
     let address = pump.engines[holder].localEndpoint
     pump.silent.insert(address)
@@ -209,7 +211,7 @@ import Testing
     #expect(pump.engines[holder].isActive)
   }
 
-  @Test func `a member that only others can reach keeps its name`() {
+  @Test func `a member that is reachable only through relays keeps its name`() {
     var (pump, holder) = cluster()
     let address = pump.engines[holder].localEndpoint
     pump.isStreamLost = { $0 == 1 && $1 == holder }
@@ -222,7 +224,7 @@ import Testing
   }
 
   @Test(arguments: [3, 5, 9] as [UInt64], [true, false])
-  func `a process that starts again gets its name back`(
+  func `a restarted process gets its name back`(
     generation: UInt64,
     isRefused: Bool
   ) {
@@ -241,7 +243,7 @@ import Testing
     }
   }
 
-  @Test func `a process that starts again right after a twin was refused gets its name back`() {
+  @Test func `a process restarted right after a duplicate was refused gets its name back`() {
     var (pump, holder) = cluster()
     let twin = pump.add("name", generation: 9)
     #expect(join(&pump, twin, to: 0).outcome != nil)
@@ -253,7 +255,7 @@ import Testing
     #expect(time <= .milliseconds(100), "\(time)")
   }
 
-  @Test func `that another newcomer has let a twin in costs a member nothing`() {
+  @Test func `a member keeps its name when another new node has admitted a duplicate`() {
     var (pump, holder) = cluster()
     let fresh = pump.add("fresh")
     let twin = pump.add("name", generation: 9)
@@ -264,7 +266,7 @@ import Testing
     #expect(pump.engines[holder].lockEpoch(of: Self.lock) != nil)
   }
 
-  @Test func `a name that was taken over makes room for the next`() {
+  @Test func `a finished takeover frees its slot`() {
     var (pump, holder) = cluster()
     pump.cut(holder)
     let next = pump.add("name", generation: 9)
@@ -273,7 +275,7 @@ import Testing
   }
 
   @Test(arguments: [(1, 2), (2, 1), (1, 1)] as [(UInt64, UInt64)], [true, false])
-  func `of two newcomers that meet one stays`(
+  func `exactly one of two new nodes with the same name stays active`(
     generations: (UInt64, UInt64),
     areBothJoining: Bool
   ) {
@@ -287,15 +289,15 @@ import Testing
     #expect(twins.count { pump.engines[$0].isActive } == 1)
   }
 
-  @Test func `names are looked into up to a limit, and further newcomers come back`() {
+  @Test func `concurrent name checks are limited`() {
     var engine = Engine.alone()
     for index in 0..<(Takeover.limit + 10) {
       let id = MemberID(name: "member-\(index)", generation: 1)
-      engine.hear(Stranger().packet(.delta, [0] + Stranger.section(of: id)))
-      let newcomer = Stranger(id: MemberID(name: "member-\(index)", generation: 2))
-      engine.hear(newcomer.packet(.delta, [0] + Stranger.section(of: newcomer.id)))
+      engine.hear(FakePeer().packet(.delta, [0] + FakePeer.section(of: id)))
+      let newcomer = FakePeer(id: MemberID(name: "member-\(index)", generation: 2))
+      engine.hear(newcomer.packet(.delta, [0] + FakePeer.section(of: newcomer.id)))
       engine.checkInvariants()
     }
-    #expect(engine.holdings.questions == Takeover.limit)
+    #expect(engine.resourceUsage.pendingRequests == Takeover.limit)
   }
 }

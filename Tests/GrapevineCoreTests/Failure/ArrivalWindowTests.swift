@@ -22,7 +22,7 @@ struct ArrivalWindowTests {
       let mean = gaps.isEmpty ? 0 : gaps.reduce(0, +) / count
       let variance =
         gaps.isEmpty ? 0 : gaps.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / count
-      let floor = gaps.count < ArrivalWindow.cautiousCount ? 0.5 : 0.25
+      let floor = gaps.count < ArrivalWindow.warmUpCount ? 0.5 : 0.25
       let deviation = max(floor, variance.squareRoot())
       let gap = max(1, mean) + deviation * PhiAccrualTests.deviations(phi: phi)
       return min(gap, Double(gapLimit)) * Double(interval)
@@ -33,7 +33,7 @@ struct ArrivalWindowTests {
     }
   }
 
-  @Test func `the gap of a phi is the normal distribution's over the latest gaps`() {
+  @Test func `the silence allowed for a phi follows the normal distribution of recent gaps`() {
     for seed in 0..<200 as Range<UInt64> {
       var random = Xoshiro256(seed: seed)
       let limit = 4 + random.index(70)
@@ -60,7 +60,7 @@ struct ArrivalWindowTests {
     }
   }
 
-  @Test func `missed heartbeats are those that the gaps have room for`() {
+  @Test func `missed heartbeats are counted from the lengths of the gaps`() {
     for seed in 0..<50 as Range<UInt64> {
       var random = Xoshiro256(seed: seed)
       var window = ArrivalWindow(limit: 16, gapLimit: 20)
@@ -75,12 +75,12 @@ struct ArrivalWindowTests {
     }
   }
 
-  @Test func `a rhythm that is not known well counts as an unsteady one`() {
+  @Test func `a window with few samples assumes a larger deviation`() {
     var window = ArrivalWindow(limit: 64, gapLimit: 20)
     let sure = Self.gap(0.25)
     let cautious = Self.gap(0.5)
     #expect(Self.isClose(window.gap(phi: 8, interval: Self.interval), cautious))
-    for _ in 0..<(ArrivalWindow.cautiousCount - 1) {
+    for _ in 0..<(ArrivalWindow.warmUpCount - 1) {
       window.add(Self.interval, interval: Self.interval)
       #expect(Self.isClose(window.gap(phi: 8, interval: Self.interval), cautious))
     }
@@ -98,7 +98,7 @@ struct ArrivalWindowTests {
   }
 
   /// “with a normal model whose mean is at least the interval and whose deviation has a floor”.
-  @Test func `heartbeats that come faster do not make the detector hastier`() {
+  @Test func `faster heartbeats do not shorten the allowed silence`() {
     var fast = ArrivalWindow(limit: 64, gapLimit: 20)
     var usual = fast
     for _ in 0..<64 {
@@ -109,7 +109,7 @@ struct ArrivalWindowTests {
     #expect(fast.gap(phi: 8, interval: Self.interval) == gap)
   }
 
-  @Test func `what has left the window counts no more`() {
+  @Test func `gaps that have left the window no longer count`() {
     var window = ArrivalWindow(limit: 10, gapLimit: 20)
     var fresh = window
     for _ in 0..<10 { window.add(9 * Self.interval, interval: Self.interval) }
@@ -126,7 +126,7 @@ struct ArrivalWindowTests {
   }
 
   /// “The gap that counts is never more than 20 intervals”.
-  @Test func `no gap counts as more than the limit, whatever comes`() {
+  @Test func `gaps are capped at the limit, even for extreme input`() {
     for gapLimit in [3, 20, 1_000] {
       for interval in [10_000_000, 500_000_000, 3_600_000_000_000] as [UInt64] {
         var window = ArrivalWindow(limit: 1_024, gapLimit: gapLimit)
@@ -142,7 +142,7 @@ struct ArrivalWindowTests {
     }
   }
 
-  @Test func `an interval of nothing does not trap`() {
+  @Test func `an interval of zero or the maximum does not trap`() {
     var window = ArrivalWindow(limit: 4, gapLimit: 3)
     window.add(1, interval: 0)
     #expect(window.gap(phi: 8, interval: 0) == 0)

@@ -20,7 +20,7 @@ struct PhiAccrualTests {
     return lower
   }
 
-  @Test func `the table is the normal distribution's, to a thousandth of a deviation`() {
+  @Test func `the table matches the normal distribution to a thousandth of a deviation`() {
     #expect(PhiAccrual.phiMaximum == 128)
     for phi in 1...PhiAccrual.phiMaximum {
       let exact = Self.deviations(phi: phi) * 1_000
@@ -29,7 +29,7 @@ struct PhiAccrualTests {
     }
   }
 
-  @Test func `a higher phi is a longer gap, up to the table's end`() {
+  @Test func `the deviations grow with phi, and are clamped at both ends of the table`() {
     for phi in 1..<PhiAccrual.phiMaximum {
       #expect(PhiAccrual.deviations(phi: phi) < PhiAccrual.deviations(phi: phi + 1))
     }

@@ -55,7 +55,7 @@ import Testing
     "fe80::1%4294967296",
     "fe80::1%1%2", "%1", "::%", "fe80%1::1", "::\u{0}",
   ])
-  func `that is no bare address is refused`(text: String) {
+  func `is refused as a bare address if it is malformed`(text: String) {
     #expect(Endpoint(address: text, port: 1) == nil)
   }
 
@@ -67,11 +67,11 @@ import Testing
     "[::1 ]:1", "[::1]:65536", "[fe80::1%]:1", "[fe80::1%eth0]:1", "[localhost]:1", "localhost:1",
     "1.2.3:1", "[1::2::3]:1", "[::1]]:1", "[::1]:7000\n", "http://127.0.0.1:1",
   ])
-  func `that is no address with a port is refused`(text: String) {
+  func `is refused unless it is a valid address with a port`(text: String) {
     #expect(Endpoint(text) == nil)
   }
 
-  @Test func `of any address and port leads back to it`() {
+  @Test func `parses back to the same endpoint for random addresses and ports`() {
     var state: UInt64 = 1
     func next() -> UInt64 {
       state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
@@ -91,14 +91,14 @@ import Testing
     }
   }
 
-  @Test func `is how it is coded`() throws {
+  @Test func `is used as its JSON encoding`() throws {
     let endpoint = try #require(Endpoint("[fe80::1%2]:7000"))
     #expect(try jsonText(endpoint) == #""[fe80::1%2]:7000""#)
     #expect(try throughJSON(endpoint) == endpoint)
   }
 
   @Test(arguments: [#""127.0.0.1""#, #""localhost:1""#, "7", "null", "{}", #""""#])
-  func `that is none is a decoding error`(json: String) {
+  func `causes a decoding error if it is invalid`(json: String) {
     #expect(throws: DecodingError.self) {
       try fromJSON(Endpoint.self, json)
     }

@@ -42,13 +42,13 @@ private let numbers: [Limit<Int>] = [
   Limit("verificationLimit", \.verificationLimit, 1...1_024),
   Limit("relayLimit", \.relayLimit, 16...65_536),
   Limit("suspicionGrace", \.suspicionGrace, 1...100),
-  Limit("loneAccuserGrace", \.loneAccuserGrace, 1...1_000),
-  Limit("cautionSpan", \.cautionSpan, 0...10_000),
+  Limit("singleSuspicionGrace", \.singleSuspicionGrace, 1...1_000),
+  Limit("flapPenaltySpan", \.flapPenaltySpan, 0...10_000),
   Limit("healthLimit", \.healthLimit, 1...64),
-  Limit("spreadLimit", \.spreadLimit, 1...1_048_576),
+  Limit("replicationWaitLimit", \.replicationWaitLimit, 1...1_048_576),
   Limit("lockMemoryLimit", \.lockMemoryLimit, 1...16_777_216),
   Limit("compactThreshold", \.compactThreshold, 1...1_073_741_824),
-  Limit("graveLimit", \.graveLimit, 1...16_777_216),
+  Limit("memberTombstoneLimit", \.memberTombstoneLimit, 1...16_777_216),
   Limit("memberLimit", \.memberLimit, 2...16_777_216),
   Limit("entryLimit", \.entryLimit, 1...1_073_741_824),
   Limit("keySizeLimit", \.keySizeLimit, 1...65_535),
@@ -77,15 +77,15 @@ private let durations: [Limit<Duration>] = [
   Limit("messages.retention", \.messages.retention, .seconds(1) ... .seconds(300)),
   Limit("tombstoneAge", \.tombstoneAge, .zero...year),
   Limit("memberExpiry", \.memberExpiry, .milliseconds(1)...year),
-  Limit("graveLifetime", \.graveLifetime, .milliseconds(1)...year),
+  Limit("memberTombstoneLifetime", \.memberTombstoneLifetime, .milliseconds(1)...year),
 ]
 
 @Suite struct `A gossip configuration` {
-  @Test func `of defaults is valid`() {
+  @Test func `with the default values is valid`() {
     #expect(throws: Never.self) { try GossipConfiguration().validate() }
   }
 
-  @Test func `has the defaults of the design`() {
+  @Test func `has the expected default values`() {
     let configuration = GossipConfiguration()
     #expect(configuration.interval == .milliseconds(500))
     #expect(configuration.label == nil)
@@ -110,14 +110,14 @@ private let durations: [Limit<Duration>] = [
     #expect(configuration.silenceLimit == 20)
     #expect(configuration.relayCount == 3)
     #expect(configuration.suspicionGrace == 2)
-    #expect(configuration.loneAccuserGrace == 20)
+    #expect(configuration.singleSuspicionGrace == 20)
     #expect(configuration.healthLimit == 8)
     #expect(configuration.fastDetection)
     #expect(configuration.compactThreshold == 500)
     #expect(configuration.tombstoneAge == .seconds(60))
     #expect(configuration.memberExpiry == .seconds(60))
-    #expect(configuration.graveLifetime == .seconds(24 * 3_600))
-    #expect(configuration.graveLimit == 4_096)
+    #expect(configuration.memberTombstoneLifetime == .seconds(24 * 3_600))
+    #expect(configuration.memberTombstoneLimit == 4_096)
     #expect(configuration.memberLimit == 100_000)
     #expect(configuration.entryLimit == 1_000_000)
     #expect(configuration.keySizeLimit == 1_024)
@@ -125,7 +125,8 @@ private let durations: [Limit<Duration>] = [
   }
 
   @Test(arguments: numbers)
-  private func `takes each number at its limits and refuses one past them`(limit: Limit<Int>) throws
+  private func `accepts each number at its limits and refuses values beyond them`(limit: Limit<Int>)
+    throws
   {
     var configuration = GossipConfiguration()
     for value in [limit.allowed.lowerBound, limit.allowed.upperBound] {
@@ -136,14 +137,15 @@ private let durations: [Limit<Duration>] = [
     for value in [limit.allowed.lowerBound - 1, limit.allowed.upperBound + 1, .min, .max] {
       configuration[keyPath: limit.property] = value
       let error = refusal(of: configuration)
-      #expect(
-        error == InvalidConfiguration(name: "gossip.\(limit.name)", value: "\(value)", rule: rule)
-      )
+      #expect(error?.currentName == "gossip.\(limit.name)")
+      #expect(error?.value == "\(value)" && error?.rule == rule)
     }
   }
 
   @Test(arguments: durations)
-  private func `takes each duration at its limits and refuses one past them`(limit: Limit<Duration>)
+  private func `accepts each duration at its limits and refuses values beyond them`(
+    limit: Limit<Duration>
+  )
     throws
   {
     var configuration = GossipConfiguration()
@@ -159,12 +161,12 @@ private let durations: [Limit<Duration>] = [
     for value in past {
       configuration[keyPath: limit.property] = value
       let error = try #require(refusal(of: configuration))
-      #expect(error.name == "gossip.\(limit.name)")
+      #expect(error.currentName == "gossip.\(limit.name)")
       #expect(error.value == "\(value)")
     }
   }
 
-  @Test func `measures a label in bytes, from 1 to 255`() throws {
+  @Test func `accepts a label of 1 to 255 bytes`() throws {
     var configuration = GossipConfiguration()
     for label in ["x", String(repeating: "x", count: 255), String(repeating: "é", count: 127)] {
       configuration.label = label
@@ -183,7 +185,7 @@ private let durations: [Limit<Duration>] = [
     }
   }
 
-  @Test func `takes a label with the line end of its file, and none that lost its bytes`() throws {
+  @Test func `accepts a label with a trailing newline, but not a blank or non-UTF-8 one`() throws {
     var configuration = GossipConfiguration()
     configuration.label = String(repeating: "x", count: 255) + "\r\n"
     try configuration.validate()
@@ -198,7 +200,7 @@ private let durations: [Limit<Duration>] = [
     )
   }
 
-  @Test func `is refused with an error that equals one made of its public properties`() {
+  @Test func `throws an error that is compared only by its public properties`() {
     var configuration = GossipConfiguration()
     configuration.label = "\n"
     let made = InvalidConfiguration(
@@ -211,7 +213,7 @@ private let durations: [Limit<Duration>] = [
     #expect(error?.description != made.description)
   }
 
-  @Test func `is refused for the first value that breaks its rule`() {
+  @Test func `reports the first invalid setting`() {
     var configuration = GossipConfiguration()
     configuration.valueSizeLimit = -1
     configuration.burst = 0

@@ -2,7 +2,7 @@ import GrapevineCore
 import Testing
 
 @Suite struct `An instant` {
-  @Test func `moves on by nanoseconds until the end of time`() {
+  @Test func `advances by nanoseconds and saturates at the maximum`() {
     #expect(Instant.zero.advanced(by: 0) == .zero)
     #expect(Instant(nanoseconds: 5).advanced(by: 7) == Instant(nanoseconds: 12))
     #expect(Instant(nanoseconds: .max - 1).advanced(by: 1) == .never)
@@ -12,7 +12,7 @@ import Testing
     #expect(Instant.never.advanced(by: .max) == .never)
   }
 
-  @Test func `moves on by a duration`() {
+  @Test func `advances by a duration`() {
     #expect(Instant(nanoseconds: 1) + .milliseconds(2) == Instant(nanoseconds: 2_000_001))
     #expect(Instant(nanoseconds: 1) + .zero == Instant(nanoseconds: 1))
     #expect(Instant(nanoseconds: 1) + .seconds(-1) == Instant(nanoseconds: 1))
@@ -20,7 +20,7 @@ import Testing
     #expect(Instant.never + .seconds(1) == .never)
   }
 
-  @Test func `is never before an earlier one`() {
+  @Test func `measures the time since another instant, and never a negative one`() {
     #expect(Instant(nanoseconds: 9).since(Instant(nanoseconds: 4)) == 5)
     #expect(Instant(nanoseconds: 4).since(Instant(nanoseconds: 4)) == 0)
     #expect(Instant(nanoseconds: 4).since(Instant(nanoseconds: 9)) == 0)
@@ -28,7 +28,7 @@ import Testing
     #expect(Instant.zero.since(.never) == 0)
   }
 
-  @Test func `orders by its nanoseconds`() {
+  @Test func `sorts by its nanoseconds`() {
     #expect(Instant.zero < Instant(nanoseconds: 1))
     #expect(Instant(nanoseconds: .max - 1) < .never)
     #expect(!(Instant.never < .never))
@@ -48,7 +48,7 @@ import Testing
       (Duration(secondsComponent: 0, attosecondsComponent: 999_999_999_999_999_999), 999_999_999),
     ] as [(Duration, UInt64)]
   )
-  func `drops what is smaller`(duration: Duration, expected: UInt64) {
+  func `drops fractions of a nanosecond`(duration: Duration, expected: UInt64) {
     #expect(duration.wholeNanoseconds == expected)
   }
 
@@ -56,11 +56,11 @@ import Testing
     Duration.nanoseconds(-1), .seconds(-1), .milliseconds(-1_500), .seconds(Int64.min),
     Duration(secondsComponent: 0, attosecondsComponent: -1),
   ])
-  func `is zero where negative`(duration: Duration) {
+  func `is zero for a negative duration`(duration: Duration) {
     #expect(duration.wholeNanoseconds == 0)
   }
 
-  @Test func `is the maximum where it does not fit`() {
+  @Test func `saturates at the maximum`() {
     // 2^64 ns are 18,446,744,073 s and 709,551,616 ns.
     let longest = Duration.seconds(18_446_744_073) + .nanoseconds(709_551_615)
     #expect(longest.wholeNanoseconds == .max)

@@ -7,7 +7,7 @@ private let composed = "caf\u{E9}"
 private let decomposed = "cafe\u{301}"
 
 @Suite struct `A member's identity` {
-  @Test func `takes two spellings of é for two names`() {
+  @Test func `treats two Unicode spellings of é as different names`() {
     #expect(composed == decomposed)
     let first = MemberID(name: composed, generation: 7)
     let second = MemberID(name: decomposed, generation: 7)
@@ -18,7 +18,7 @@ private let decomposed = "cafe\u{301}"
     #expect(!(first < second))
   }
 
-  @Test func `is equal, and hashes equally, where bytes and generation are`() {
+  @Test func `is compared and hashed by its name's bytes and its generation`() {
     let first = MemberID(name: "web-1", generation: 7)
     let second = MemberID(name: String(decoding: Array("web-1".utf8), as: UTF8.self), generation: 7)
     #expect(first == second)
@@ -28,7 +28,7 @@ private let decomposed = "cafe\u{301}"
     #expect(first != MemberID(name: "WEB-1", generation: 7))
   }
 
-  @Test func `orders by the name's bytes, then by generation`() {
+  @Test func `sorts by the name's bytes, then by generation`() {
     let sorted = [
       MemberID(name: "", generation: .max),
       MemberID(name: "\u{0}", generation: 0),
@@ -59,7 +59,7 @@ private let decomposed = "cafe\u{301}"
     )
   }
 
-  @Test func `is coded with its very bytes`() throws {
+  @Test func `keeps its exact bytes through JSON encoding`() throws {
     let id = MemberID(name: decomposed, generation: .max)
     #expect(try throughJSON(id) == id)
     #expect(
@@ -68,8 +68,8 @@ private let decomposed = "cafe\u{301}"
   }
 }
 
-@Suite struct `A name as a dictionary's key` {
-  @Test func `is found by its own bytes only`() {
+@Suite struct `A name used as a dictionary key` {
+  @Test func `matches only identical bytes`() {
     let numbers = [NameKey(name: composed): 1, NameKey(name: decomposed): 2]
     #expect(numbers[NameKey(name: composed)] == 1)
     #expect(numbers[NameKey(name: decomposed)] == 2)
@@ -105,7 +105,7 @@ private let decomposed = "cafe\u{301}"
     #expect(MemberKey(id).rawValue == expected)
   }
 
-  @Test func `orders by its number, between lowest and highest`() {
+  @Test func `sorts by its raw value, from lowest to highest`() {
     #expect(MemberKey.lowest.rawValue == 0)
     #expect(MemberKey.highest.rawValue == .max)
     #expect(MemberKey.lowest < MemberKey(rawValue: 1))
@@ -116,7 +116,7 @@ private let decomposed = "cafe\u{301}"
 }
 
 @Suite struct `A name's prefix` {
-  @Test func `sorts as the name does, or not at all`() {
+  @Test func `sorts in the same order as the name, unless the prefixes are equal`() {
     let parts = ["", "\0", "a", "b", "\u{7F}", "\u{E9}", "web-1", "node-of-a-cluster"]
     let names = parts.flatMap { first in parts.map { first + $0 } }
     for first in names {

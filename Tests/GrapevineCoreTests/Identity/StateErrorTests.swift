@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-@Suite struct `A refused change` {
+@Suite struct `A state error` {
   @Test(arguments: [
     (StateError.emptyKey, "a key must have at least 1 byte"),
     (
@@ -30,31 +30,31 @@ import Testing
       "the live member web-1#8 has this node's name: restart this node under another"
     ),
   ])
-  func `says what was wrong, and names the value`(error: StateError, text: String) {
+  func `describes the problem and names the offending value`(error: StateError, text: String) {
     #expect(error.description == text)
     #expect("\(error)" == text)
   }
 
-  @Test func `escapes what a terminal would obey`() {
+  @Test func `escapes terminal control characters`() {
     let error = StateError.reservedKey(key: "grapevine:\u{1b}\r")
     #expect(error.description.hasPrefix(#"the key “grapevine:\u{1b}\r” begins"#))
   }
 }
 
 @Suite struct `A change` {
-  @Test func `to text is one to the text's bytes`() {
+  @Test func `with a string value stores its UTF-8 bytes`() {
     #expect(Change.set("k", to: "é") == .set(key: "k", value: [0xC3, 0xA9], timeToLive: nil))
     #expect(Change.set("k", to: "") == .set(key: "k", value: []))
     #expect(Change.set("k", to: "") != .delete(key: "k"))
   }
 
-  @Test func `to a number or Boolean is one to its text`() {
+  @Test func `with a number or Boolean stores it as text`() {
     #expect(Change.set("k", to: 3) == .set("k", to: "3"))
     #expect(Change.set("k", to: 0.5) == .set("k", to: "0.5"))
     #expect(Change.set("k", to: true) == .set("k", to: "true"))
   }
 
-  @Test func `of two spellings of a key is two changes`() {
+  @Test func `distinguishes two Unicode spellings of a key`() {
     #expect(Change.delete(key: "\u{E9}") != .delete(key: "e\u{301}"))
     #expect(Change.set("\u{E9}", to: "") != .set("e\u{301}", to: ""))
   }

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-@Suite struct `A text that people type` {
+@Suite struct `User-entered text` {
   @Test(arguments: [
     ("", ""), (" \t\r\n", ""), ("web 1", "web 1"), ("web-1\n", "web-1"), (" web-1", "web-1"),
     ("\u{feff}web-1\r\n", "web-1"), ("\u{a0}é\u{2028}", "é"), ("e\u{301} ", "e\u{301}"),
@@ -14,7 +14,7 @@ import Testing
     ("web 1 é “\\”", "web 1 é “\\”"), ("a\r\n\tb", #"a\r\n\tb"#), ("\u{1b}[2J", #"\u{1b}[2J"#),
     ("\u{0}\u{9b}\u{202e}\u{2028}\u{feff}\u{a0}", #"\u{0}\u{9b}\u{202e}\u{2028}\u{feff}\u{a0}"#),
   ])
-  func `is printed with what can't be seen escaped`(text: String, printed: String) {
+  func `is printed with invisible characters escaped`(text: String, printed: String) {
     #expect(text.printable == printed)
     #expect(printed.printable == printed)
   }

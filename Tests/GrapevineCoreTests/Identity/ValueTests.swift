@@ -38,17 +38,17 @@ private func member(
     live, tombstone, Entry(key: "k", value: [0, 255], version: .max),
     Entry(key: "e\u{301}", value: [], version: 1),
   ])
-  func `survives coding`(entry: Entry) throws {
+  func `survives a JSON round trip`(entry: Entry) throws {
     #expect(try throughJSON(entry) == entry)
   }
 
-  @Test func `is coded under short names`() throws {
+  @Test func `is encoded with short field names`() throws {
     #expect(
       try jsonText(tombstone) == #"{"deleted":true,"key":"zone","value":[],"version":4}"#
     )
   }
 
-  @Test func `equals one of the same bytes only`() {
+  @Test func `equals another only if all fields match byte for byte`() {
     #expect(
       Entry(key: "\u{E9}", value: [], version: 1) != Entry(key: "e\u{301}", value: [], version: 1)
     )
@@ -63,7 +63,7 @@ private func member(
 }
 
 @Suite struct `A member` {
-  @Test func `prints who, where, how and how much`() {
+  @Test func `prints its identity, address, status, version and entry count`() {
     #expect(member().description == "web-1#7 at 10.0.0.1:7000 (live, version 4, 1 entry)")
     #expect(
       member(isSelf: true).description
@@ -93,7 +93,7 @@ private func member(
     #expect(member()["Role"] == nil)
   }
 
-  @Test func `survives coding`() throws {
+  @Test func `survives a JSON round trip`() throws {
     for member in [
       member(), member(isSelf: true), member(isDown: true, expiry: .milliseconds(1_500)),
       member(hasLeft: true, expiry: .zero),
@@ -102,7 +102,7 @@ private func member(
     }
   }
 
-  @Test func `equals one of the same name's bytes only`() {
+  @Test func `compares names byte for byte`() {
     func named(_ name: String) -> Member {
       Member(
         id: MemberID(name: name, generation: 1),
@@ -138,7 +138,7 @@ private func member(
       "web-1#8 at 10.0.0.2:7000 has the same name as web-1#7", successor
     ),
   ])
-  func `prints itself, knows its member and survives coding`(
+  func `has a description and a member, and survives a JSON round trip`(
     event: Event,
     text: String,
     member: MemberID
@@ -148,7 +148,7 @@ private func member(
     #expect(try throughJSON(event) == event)
   }
 
-  @Test func `of two spellings of a key is two events`() {
+  @Test func `distinguishes two Unicode spellings of a key`() {
     let composed = Event.keyDeleted(web, key: "\u{E9}", version: 1)
     #expect(composed == .keyDeleted(web, key: "\u{E9}", version: 1))
     #expect(composed != .keyDeleted(web, key: "e\u{301}", version: 1))
@@ -163,7 +163,7 @@ private func member(
     #expect(GossipMetrics.DropReason.allCases.allSatisfy { metrics.drops[$0] == 0 })
   }
 
-  @Test func `count drops by reason and in all`() {
+  @Test func `count drops by reason and in total`() {
     var drops = GossipMetrics.Drops()
     for (index, reason) in GossipMetrics.DropReason.allCases.enumerated() {
       drops[reason] += index + 1
@@ -175,7 +175,7 @@ private func member(
     #expect(drops.total == count * (count + 1) / 2)
   }
 
-  @Test func `survive coding`() throws {
+  @Test func `survive a JSON round trip`() throws {
     var metrics = GossipMetrics()
     metrics.packetsIn = 1
     metrics.streamBytesOut = .max
@@ -188,7 +188,7 @@ private func member(
     #"{"counts":[]}"#, #"{"counts":[1]}"#, "{}",
     #"{"counts":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}"#,
   ])
-  func `of drops are read only where there is one for each reason`(json: String) {
+  func `fail to decode unless there is one drop count per reason`(json: String) {
     #expect(throws: DecodingError.self) {
       try fromJSON(GossipMetrics.Drops.self, json)
     }

@@ -6,7 +6,7 @@ struct LocalHealthRuleTests {
   /// “a process that was paused must not accuse anyone on waking … it forgets the silence
   /// that it slept through”.
   @Test(arguments: [1, 10, 600])
-  func `a node that was paused suspects and accuses nobody on waking`(seconds: Int) {
+  func `a node that was paused probes and suspects nobody when it resumes`(seconds: Int) {
     var stage = Stage(6)
     stage.pause(for: .seconds(seconds))
     #expect(stage.pauseCount == 1 && stage.engine.metrics.pauses == 1)
@@ -15,7 +15,7 @@ struct LocalHealthRuleTests {
     #expect(stage.pauseCount == 1)
   }
 
-  @Test func `open suspicions are dropped by a pause`() throws {
+  @Test func `a pause cancels the probes in progress`() throws {
     var stage = Stage(3)
     stage.mute(0)
     while stage.engine.metrics.suspicions == 0 { stage.run(for: .milliseconds(10)) }
@@ -30,7 +30,7 @@ struct LocalHealthRuleTests {
   }
 
   /// “open accusations are prolonged by the pause”.
-  @Test func `an accusation that was open waits for the rest of its time after a pause`() {
+  @Test func `a pause does not count toward a suspicion's grace period`() {
     var stage = Stage(6)
     let status = MemberStatus(suspectedBy: [stage.key(1), stage.key(2)])
     stage.mute(0)
@@ -43,7 +43,7 @@ struct LocalHealthRuleTests {
     #expect(stage.isDown(0) == true)
   }
 
-  @Test func `a node that slept is no last judge of what others said before`() {
+  @Test func `a node that was paused does not mistake itself for the last survivor`() {
     var configuration = GossipConfiguration()
     configuration.observerCount = 1
     var stage = Stage(6, configuration)
@@ -62,20 +62,20 @@ struct LocalHealthRuleTests {
     #expect(stage.isDown(target) == false)
   }
 
-  @Test func `a node that is superseded says nothing of pauses`() {
+  @Test func `a superseded node reports no pauses`() {
     var stage = Stage(3)
-    stage.members[2] = Stranger(id: MemberID(name: "node", generation: 9))
+    stage.members[2] = FakePeer(id: MemberID(name: "node", generation: 9))
     stage.streaming = [2]
-    stage.tell(0, about: 2, MemberStatus())
+    stage.sendDelta(0, about: 2, MemberStatus())
     #expect(stage.engine.isSuperseded)
     stage.forget()
     stage.pause(for: .seconds(60))
-    stage.say(0, .digest, [])
+    stage.send(0, .digest, [])
     #expect(stage.pauseCount == 0)
   }
 
   /// “it raises its thresholds (up to 8 ×)”.
-  @Test func `a node whose ticks come late waits longer for others`() throws {
+  @Test func `a node whose ticks run late waits longer before it pings a silent member`() throws {
     func silence(lateTicks: Int) throws -> UInt64 {
       var configuration = Stage.wide
       configuration.suspicionThreshold = 2
@@ -96,7 +96,7 @@ struct LocalHealthRuleTests {
   }
 
   /// “and accuses nobody until it has run on time for a while”.
-  @Test func `a node that was late accuses nobody for two intervals`() throws {
+  @Test func `a node that ran late suspects nobody for two intervals`() throws {
     var stage = Stage(3)
     stage.mute(0)
     // The late tick happens before the node would suspect the member.
@@ -110,10 +110,10 @@ struct LocalHealthRuleTests {
   }
 
   /// “Hearing nothing at all from anyone for two intervals delays accusations by two more, once”.
-  @Test func `the silence of everyone delays all accusations, once`() throws {
+  @Test func `suspicions are delayed once if all members fall silent`() throws {
     var one = Stage(3)
     one.mute(0)
-    let alone = one.silenceUntilAccused(0)
+    let alone = one.silenceUntilSuspected(0)
     let usual = try #require(alone)
     var all = Stage(3)
     for index in 0..<3 { all.mute(index) }
@@ -128,14 +128,14 @@ struct LocalHealthRuleTests {
   }
 
   /// “hearing less from some changes nothing”.
-  @Test func `the silence of most delays nothing`() throws {
+  @Test func `suspicions are not delayed if only some members fall silent`() throws {
     var one = Stage(5)
     one.mute(0)
-    let alone = one.silenceUntilAccused(0)
+    let alone = one.silenceUntilSuspected(0)
     let usual = try #require(alone)
     var most = Stage(5)
     for index in 0..<2 { most.mute(index) }
-    let silence = most.silenceUntilAccused(0)
+    let silence = most.silenceUntilSuspected(0)
     #expect(silence == usual)
   }
 }

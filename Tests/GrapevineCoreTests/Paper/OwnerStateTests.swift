@@ -4,7 +4,7 @@ import Testing
 /// Tests the rules for changes to a node's own state (design, section 3).
 struct OwnerStateTests {
   /// “`set` of an unchanged live value is a no-op; otherwise version += 1 and the entry takes it”.
-  @Test func `a set of an unchanged value is a no-op, any other takes the next version`() {
+  @Test func `setting an unchanged value is a no-op, and any other set gets the next version`() {
     var state = Samples.state()
     let first = state.set(key: "a", value: [1])
     #expect(first && state.version == 1 && state.find("a")?.version == 1)
@@ -16,7 +16,7 @@ struct OwnerStateTests {
   }
 
   /// “`delete` of an unknown or deleted key is a no-op; otherwise a tombstone with version += 1”.
-  @Test func `a delete leaves a tombstone with the next version, or does nothing`() {
+  @Test func `deleting a live key leaves a tombstone, and any other delete is a no-op`() {
     var state = Samples.state { _ = $0.set(key: "a", value: [1]) }
     let unknown = state.delete(key: "b")
     #expect(!unknown && state.version == 1)
@@ -27,7 +27,7 @@ struct OwnerStateTests {
   }
 
   /// “Delete followed by set of "" must be a real set (kite loses it)”.
-  @Test func `a set of nothing after a delete is a real set`() {
+  @Test func `setting an empty value after a delete is a real change`() {
     var state = Samples.state {
       _ = $0.set(key: "a", value: [])
       _ = $0.delete(key: "a")
@@ -37,7 +37,7 @@ struct OwnerStateTests {
   }
 
   /// This must hold whether or not the replica has seen the deletion.
-  @Test func `a replica takes a set of nothing after a delete for a real set`() throws {
+  @Test func `a replica applies an empty value that was set after a delete`() throws {
     for replicaHasSeenDeletion in [false, true] {
       var owner = Samples.record()
       _ = owner.state.set(key: "a", value: [1])
@@ -45,11 +45,11 @@ struct OwnerStateTests {
       _ = owner.state.delete(key: "a")
       if replicaHasSeenDeletion { replica = owner.state }
       _ = owner.state.set(key: "a", value: [])
-      var owed = Owed(key: owner.key, replica: replica.progress)
+      var owed = PendingSection(key: owner.key, replica: replica.progress)
       var bytes: [UInt8] = []
       _ = owner.write(&owed, to: &bytes, limit: 500, share: 500, entryLimit: 500, now: .zero)
       var log = ChangeLog(isRecording: true)
-      try replica.take(bytes, log: &log)
+      try replica.receive(bytes, log: &log)
       let entry = Entry(key: "a", value: [], version: 3)
       #expect(replica.live == [entry] && log.changes == [.set(entry)])
     }
@@ -81,7 +81,7 @@ struct OwnerStateTests {
   }
 
   /// “Only the owner writes; a delta about oneself is never applied”.
-  @Test func `a delta about oneself is not applied`() throws {
+  @Test func `a node does not apply a delta about its own state`() throws {
     var engine = Self.engine()
     _ = try engine.update([.set("a", to: "1")], now: .zero)
     let id = engine.localID

@@ -30,7 +30,7 @@ import Testing
   /// “64 nodes are reached in 2 hops … with N − 1 packets … It is done `redundancy` (2) times with
   /// other random choices”.
   @Test(.slow, arguments: [1, 2, 4])
-  func `a change reaches all at once, in two hops at most`(redundancy: Int) throws {
+  func `a change reaches all members immediately, in at most two hops`(redundancy: Int) throws {
     var configuration = GossipConfiguration()
     configuration.pushRedundancy = redundancy
     var pump = Self.cluster(20, configuration)
@@ -47,7 +47,7 @@ import Testing
   }
 
   /// “so that a lost packet rarely costs a node”.
-  @Test(.slow) func `one lost packet of the first hop costs no node`() throws {
+  @Test(.slow) func `a change reaches all members even if one first-hop packet is lost`() throws {
     var pump = Self.cluster(20)
     try pump.set(7, "probe", "value")
     let first = pump.packets(.push).filter { $0.from == 7 }.count
@@ -67,7 +67,7 @@ import Testing
   }
 
   /// “own changes are coalesced for 10 ms when more than one comes in that time”.
-  @Test func `the first change goes out at once, and what follows within the pause goes together`()
+  @Test func `the first change is pushed immediately, and changes right after it are coalesced`()
     throws
   {
     var pump = Self.cluster(5)
@@ -88,7 +88,7 @@ import Testing
 
   /// “at most 20 pushes per interval; beyond it … heartbeats and pulls carry them”.
   @Test(arguments: [1, 20])
-  func `no more pushes go out in an interval than the limit`(limit: Int) throws {
+  func `the number of pushes per interval is limited`(limit: Int) throws {
     var configuration = GossipConfiguration()
     configuration.pushPause = .zero
     configuration.pushLimit = limit
@@ -132,7 +132,7 @@ import Testing
   }
 
   /// “`push: .off` leaves pure Scuttlebutt”.
-  @Test func `without push heartbeats and pulls carry everything`() throws {
+  @Test func `with push turned off, heartbeats and pulls replicate everything`() throws {
     var configuration = GossipConfiguration()
     configuration.push = .off
     var pump = Self.cluster(8, configuration)
@@ -148,7 +148,7 @@ import Testing
   }
 
   /// “A change (own write, new standing, new member) is pushed at once”.
-  @Test func `that a member leaves, or is new, is pushed`() {
+  @Test func `leaves and joins are pushed`() {
     var pump = Self.cluster(12)
     pump.leave(5)
     for (index, engine) in pump.engines.enumerated() where index != 5 {
@@ -164,8 +164,7 @@ import Testing
     }
   }
 
-  @Test func `who joins alone does not push whom it joined, as all that it can tell know that one`()
-  {
+  @Test func `a single joining node pushes nothing, and its seed announces it`() {
     var pump = Self.cluster(12)
     let late = pump.add("late")
     _ = pump.join(late, to: 0)
@@ -175,7 +174,7 @@ import Testing
     #expect(pump.engines[0].metrics.pushesOut > 0)
   }
 
-  @Test func `deletions and keys that ran out are pushed`() throws {
+  @Test func `deletions and key expirations are pushed`() throws {
     var pump = Self.cluster(8)
     try pump.set(0, "key", "value")
     pump.run(for: .milliseconds(100))
@@ -196,7 +195,7 @@ import Testing
 struct ForwardingTests {
   private static func push(_ hops: UInt8, _ sections: [UInt8]) -> [UInt8] {
     var bytes: [UInt8] = []
-    PushHead(hops: hops, arc: Arc(lower: .lowest, upper: .highest)).write(to: &bytes)
+    PushHeader(hops: hops, arc: Arc(lower: .lowest, upper: .highest)).write(to: &bytes)
     return bytes + sections
   }
 
@@ -210,14 +209,14 @@ struct ForwardingTests {
   }
 
   /// “a gap triggers an immediate pull of that member from the sender”.
-  @Test func `what a push shows to be missing is asked for at once, once for two copies`() throws {
+  @Test func `a gap in a push triggers an immediate pull, only once for duplicates`() throws {
     var stage = Stage(3)
     let section = Self.state(5, 6, of: stage.key(2))
-    stage.say(1, .push, Self.push(1, section))
+    stage.send(1, .push, Self.push(1, section))
     let digests = stage.packets(.digest)
     #expect(digests.count == 1 && digests.first?.member == 1)
-    stage.say(1, .push, Self.push(1, section))
-    stage.say(0, .push, Self.push(2, section))
+    stage.send(1, .push, Self.push(1, section))
+    stage.send(0, .push, Self.push(2, section))
     #expect(stage.packets(.digest).count == 1 && stage.engine.metrics.pullsOut == 1)
     let bytes = try #require(digests.first).bytes
     var reader = WireReader(PacketHeader.size..<bytes.count)
@@ -226,31 +225,31 @@ struct ForwardingTests {
     let wanted = try DigestEntry.read(bytes.span, &reader)
     #expect(wanted.key == stage.key(2) && wanted.progress == .none)
     // A push with a higher version is a new gap, and a pull that timed out is repeated.
-    stage.say(0, .push, Self.push(2, Self.state(6, 7, of: stage.key(2))))
+    stage.send(0, .push, Self.push(2, Self.state(6, 7, of: stage.key(2))))
     #expect(stage.packets(.digest).count == 2 && stage.packets(.digest).last?.member == 0)
     stage.run(for: .milliseconds(25))
     stage.forget()
-    stage.say(0, .push, Self.push(2, Self.state(6, 7, of: stage.key(2))))
+    stage.send(0, .push, Self.push(2, Self.state(6, 7, of: stage.key(2))))
     #expect(stage.packets(.digest).count == 1)
   }
 
-  @Test func `a member of whom a push speaks and nobody has told is asked for`() {
+  @Test func `a push about an unknown member triggers a pull`() {
     var stage = Stage(3)
     let unknown = MemberKey(MemberID(name: "unknown", generation: 1))
-    stage.say(1, .push, Self.push(1, Self.state(0, 1, of: unknown)))
+    stage.send(1, .push, Self.push(1, Self.state(0, 1, of: unknown)))
     #expect(stage.packets(.digest).count == 1 && stage.packets(.digest).first?.member == 1)
   }
 
-  @Test func `what a push brings whole is applied, and nothing is asked for`() {
+  @Test func `a push without a gap is applied and triggers no pull`() {
     var stage = Stage(3)
-    stage.say(1, .push, Self.push(1, Self.state(0, 1, of: stage.key(2))))
+    stage.send(1, .push, Self.push(1, Self.state(0, 1, of: stage.key(2))))
     #expect(stage.engine.version(of: "member-2") == 1)
     #expect(stage.packets(.digest).isEmpty && stage.engine.metrics.pushesNew == 1)
   }
 
-  @Test func `a push by someone unknown is applied, and not passed on`() {
+  @Test func `a push from an unknown sender is applied, but not forwarded`() {
     var stage = Stage(6)
-    let stranger = Stranger()
+    let stranger = FakePeer()
     let section = Self.state(0, 1, of: stage.key(2))
     let packet = stranger.packet(.push, Self.push(1, section))
     stage.hear(packet)
@@ -259,7 +258,7 @@ struct ForwardingTests {
   }
 
   /// “Forwarding happens whether or not the content was new; the content is forwarded as it came”.
-  @Test func `a push is passed on as it came, new or not`() {
+  @Test func `a push is forwarded unchanged, whether or not its content is new`() {
     var stage = Stage(6)
     var section = Self.state(0, 1, of: stage.key(2))
     // A field that this version does not know.
@@ -270,12 +269,12 @@ struct ForwardingTests {
     Section.end(head, in: &section)
     for round in 1...2 {
       stage.forget()
-      stage.say(1, .push, Self.push(3, section))
+      stage.send(1, .push, Self.push(3, section))
       let pushes = stage.packets(.push)
       #expect(pushes.count == 6 && Set(pushes.map(\.member)).count == 6, "round \(round)")
       for push in pushes {
         #expect(push.bytes[PacketHeader.size] == 4)
-        #expect(Array(push.bytes[(PacketHeader.size + PushHead.size)...]) == section)
+        #expect(Array(push.bytes[(PacketHeader.size + PushHeader.size)...]) == section)
       }
     }
     #expect(stage.engine.metrics.pushesNew == 1)
@@ -283,55 +282,57 @@ struct ForwardingTests {
 
   /// “a hop limit of 16”.
   @Test(arguments: [1, 16, 64])
-  func `a push that has come as far as the limit goes no further`(limit: Int) {
+  func `a push that has reached the hop limit is not forwarded`(limit: Int) {
     var configuration = Stage.wide
     configuration.pushHopLimit = limit
     var stage = Stage(6, configuration)
     let section = Self.state(0, 1, of: stage.key(2))
     for hops in [limit, limit + 1, 255] {
-      stage.say(1, .push, Self.push(UInt8(hops), section))
+      stage.send(1, .push, Self.push(UInt8(hops), section))
       #expect(stage.packets(.push).isEmpty)
     }
     #expect(stage.engine.version(of: "member-2") == 1)
     guard limit > 1 else { return }
-    stage.say(1, .push, Self.push(UInt8(limit - 1), section))
+    stage.send(1, .push, Self.push(UInt8(limit - 1), section))
     #expect(stage.packets(.push).count == 6)
     #expect(stage.packets(.push).allSatisfy { $0.bytes[PacketHeader.size] == UInt8(limit) })
   }
 
-  @Test func `a node without push takes pushes, and passes none on`() {
+  @Test func `a node with push turned off applies pushes, but does not forward them`() {
     var configuration = Stage.wide
     configuration.push = .off
     var stage = Stage(6, configuration)
-    stage.say(1, .push, Self.push(1, Self.state(0, 1, of: stage.key(2))))
+    stage.send(1, .push, Self.push(1, Self.state(0, 1, of: stage.key(2))))
     #expect(stage.engine.version(of: "member-2") == 1 && stage.packets(.push).isEmpty)
   }
 
   @Test(arguments: [16, 40])
-  func `pushes about members alone are passed on as far as the budget goes`(limit: Int) {
+  func `only status pushes are rate-limited, not key updates or the node's own refutation`(
+    limit: Int
+  ) {
     var configuration = Stage.wide
     configuration.membershipPushLimit = limit
     var stage = Stage(6, configuration)
     let status = Stage.section(of: stage.members[2].id, 2, MemberStatus(incarnation: 1))
-    for _ in 0..<20 { stage.say(1, .push, Self.push(1, status)) }
+    for _ in 0..<20 { stage.send(1, .push, Self.push(1, status)) }
     #expect(stage.packets(.push).count == limit)
     // Updates of a member's own keys are not rate-limited.
-    stage.say(1, .push, Self.push(1, Self.state(0, 1, of: stage.key(2))))
+    stage.send(1, .push, Self.push(1, Self.state(0, 1, of: stage.key(2))))
     #expect(stage.packets(.push).count == limit + 6)
     // Neither is the node's own refutation.
     stage.forget()
     let own = stage.engine.localID
     var body: [UInt8] = []
-    Ping(sequence: 5, target: MemberKey(own)).writeHead(to: &body)
+    Ping(sequence: 5, target: MemberKey(own)).writeHeader(to: &body)
     let head = Section.begin(MemberKey(own), in: &body)
     let claim = Section.Claim(
-      status: MemberStatus(verdict: .down),
+      status: MemberStatus(state: .down),
       age: 0,
       endpoint: stage.engine.localEndpoint
     )
     Section.write(claim, to: &body)
     Section.end(head, in: &body)
-    stage.say(1, .ping, body)
+    stage.send(1, .ping, body)
     stage.run(for: .milliseconds(20))
     #expect(Set(stage.packets(.push).map(\.member)).count == 6)
   }

@@ -8,7 +8,7 @@ struct ApplyTests {
     _ section: HandMadeSection
   ) throws -> [VisibleChange] {
     var log = ChangeLog(isRecording: true)
-    try state.take(section.bytes(), log: &log)
+    try state.receive(section.bytes(), log: &log)
     return log.changes
   }
 
@@ -25,10 +25,11 @@ struct ApplyTests {
     }
     var log = ChangeLog(isRecording: false)
     let section = HandMadeSection(end: UInt64(count), entries: entries)
-    return (try state.take(section.bytes(), limits: limits, log: &log), state)
+    return (try state.receive(section.bytes(), limits: limits, log: &log), state)
   }
 
-  @Test func `limits hold at the limit and one past it`() throws {
+  @Test func `entry count, key size and value size are accepted exactly up to their limits`() throws
+  {
     let limits = EntryLimits(entryCount: 3, keySize: 5, valueSize: 10)
     let within = try Self.apply(3, valueSize: 10, keySize: 5, limits: limits)
     #expect(within.0 == .accepted && within.1.progress.version == 3)
@@ -49,11 +50,11 @@ struct ApplyTests {
       end: 4,
       entries: [Samples.entry("k0", "w", at: 3), Samples.entry("k1", nil, at: 4)]
     )
-    #expect(try state.take(section.bytes(), limits: limits, log: &log) == .accepted)
+    #expect(try state.receive(section.bytes(), limits: limits, log: &log) == .accepted)
     #expect(state.text == ["k0=w@3", "k1 deleted@4"])
   }
 
-  @Test func `what an owner at its limit wrote after compaction fits`() throws {
+  @Test func `a compaction frees capacity for new entries in the same section`() throws {
     let limits = EntryLimits(entryCount: 2, keySize: 5, valueSize: 5)
     var state = Samples.state {
       _ = $0.set(key: "a", value: [])
@@ -67,7 +68,7 @@ struct ApplyTests {
       end: 4,
       entries: [Samples.entry("c", "v", at: 4)]
     )
-    #expect(try state.take(section.bytes(), limits: limits, log: &log) == .accepted)
+    #expect(try state.receive(section.bytes(), limits: limits, log: &log) == .accepted)
     #expect(state.text == ["b=@2", "c=v@4"])
   }
 
@@ -82,14 +83,14 @@ struct ApplyTests {
     section.entries = [Samples.entry("c", "v", at: 5)]
     var log = ChangeLog(isRecording: false)
     #expect(throws: MalformedDatagram.malformed) {
-      try state.take(section.bytes(), limits: limits, log: &log)
+      try state.receive(section.bytes(), limits: limits, log: &log)
     }
     section.retained = [2...2]
-    #expect(try state.take(section.bytes(), limits: limits, log: &log) == .accepted)
+    #expect(try state.receive(section.bytes(), limits: limits, log: &log) == .accepted)
     #expect(state.text == ["b=@2", "c=v@5"])
   }
 
-  @Test func `readers hear of sets, overwrites and deletions, in order`() throws {
+  @Test func `sets, overwrites and deletions are reported in order`() throws {
     var state = Samples.state()
     let entries = [
       Samples.entry("a", "1", at: 1), Samples.entry("b", nil, at: 2),
@@ -112,7 +113,7 @@ struct ApplyTests {
     #expect(third.isEmpty)
   }
 
-  @Test func `reserved keys replicate and are not told of`() throws {
+  @Test func `reserved keys replicate, but are not reported as changes`() throws {
     var state = Samples.state()
     let key = ReservedKeys.prefix + "leaving"
     let changes = try Self.changes(
@@ -122,7 +123,7 @@ struct ApplyTests {
     #expect(changes.isEmpty && state.find(key)?.isReserved == true)
   }
 
-  @Test func `a snapshot tells only what differs`() throws {
+  @Test func `a snapshot reports only the keys that changed`() throws {
     var state = Samples.state {
       for key in ["same", "rewritten", "changed", "gone", "buried"] {
         _ = $0.set(key: key, value: Array("1".utf8))
@@ -145,14 +146,14 @@ struct ApplyTests {
     #expect(state.live.map(\.key) == ["same", "rewritten", "changed", "new"])
   }
 
-  @Test func `a snapshot that names what is not held changes nothing`() throws {
+  @Test func `a snapshot that retains entries the replica lacks changes nothing`() throws {
     var state = Samples.state { _ = $0.set(key: "a", value: []) }
     let before = state.text
     var section = HandMadeSection(isSnapshot: true, compacted: 3, base: 2, end: 5)
     section.retained = [1...2]
-    #expect(try state.take(section) == .gap)
+    #expect(try state.receive(section) == .gap)
     _ = state.delete(key: "a")
-    #expect(try state.take(section) == .foreign)
+    #expect(try state.receive(section) == .foreign)
     #expect(before == ["a=@1"] && state.text == ["a deleted@2"] && state.version == 2)
   }
 
@@ -163,15 +164,15 @@ struct ApplyTests {
     }
     var section = HandMadeSection(isSnapshot: true, compacted: 2, base: 2, end: 2)
     section.retained = [2...2]
-    #expect(try state.take(section) == .foreign)
+    #expect(try state.receive(section) == .foreign)
     section.retained = []
     section.base = 0
     section.entries = [Samples.entry("b", nil, at: 2)]
-    #expect(throws: MalformedDatagram.malformed) { try state.take(section) }
+    #expect(throws: MalformedDatagram.malformed) { try state.receive(section) }
     #expect(state.text == ["a deleted@2"])
   }
 
-  @Test func `a snapshot's pieces must join`() throws {
+  @Test func `a snapshot's chunks must be contiguous`() throws {
     var section = HandMadeSection(isSnapshot: true, isComplete: false, end: 9)
     section.entries = [Samples.entry("a", "1", at: 2)]
     var next = HandMadeSection(isSnapshot: true, base: 2, end: 9)
@@ -181,34 +182,34 @@ struct ApplyTests {
     for base in [0, 1, 3] as [Version] {
       next.base = base
       #expect(throws: MalformedDatagram.malformed) {
-        try state.take(section.bytes() + next.bytes(), log: &log)
+        try state.receive(section.bytes() + next.bytes(), log: &log)
       }
     }
     next.base = 2
-    #expect(try state.take(section.bytes() + next.bytes(), log: &log) == .accepted)
+    #expect(try state.receive(section.bytes() + next.bytes(), log: &log) == .accepted)
     #expect(state.text == ["a=1@2", "b=1@7"] && state.version == 9)
   }
 
-  @Test func `a replica is whole when it reaches what its entries were cut at`() throws {
+  @Test func `a replica is complete once it reaches the highest version its senders had`() throws {
     var state = Samples.state()
     #expect(state.isWhole)
     var section = HandMadeSection(isComplete: false, end: 9)
     section.entries = [Samples.entry("a", "1", at: 2)]
-    try state.take(section)
+    try state.receive(section)
     #expect(!state.isWhole && state.horizon == 9)
-    try state.take(HandMadeSection(base: 2, end: 5, horizon: 7))
+    try state.receive(HandMadeSection(base: 2, end: 5, horizon: 7))
     #expect(!state.isWhole && state.horizon == 9, "what was left out at 9 is missing still")
-    try state.take(HandMadeSection(base: 5, end: 9))
+    try state.receive(HandMadeSection(base: 5, end: 9))
     #expect(state.isWhole)
-    try state.take(HandMadeSection(base: 9, end: 10, horizon: 12))
+    try state.receive(HandMadeSection(base: 9, end: 10, horizon: 12))
     #expect(!state.isWhole && state.horizon == 12)
-    try state.take(HandMadeSection(isSnapshot: true, compacted: 10, end: 11))
+    try state.receive(HandMadeSection(isSnapshot: true, compacted: 10, end: 11))
     #expect(state.isWhole && state.version == 11)
   }
 
-  @Test func `a section that brings nothing leaves a replica whole`() throws {
+  @Test func `an empty partial section leaves a replica complete`() throws {
     var state = Samples.state { _ = $0.set(key: "a", value: []) }
-    try state.take(HandMadeSection(isComplete: false, base: 0, end: 9))
+    try state.receive(HandMadeSection(isComplete: false, base: 0, end: 9))
     #expect(state.isWhole)
   }
 }

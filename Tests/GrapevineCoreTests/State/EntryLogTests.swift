@@ -27,12 +27,12 @@ import Testing
     return entries
   }
 
-  @Test(.slow) func `random changes give what an array gives, in copies too`() {
+  @Test(.slow) func `the log and its copies match an array under random changes`() {
     for index in 0..<Environment.caseCount(usual: 40) {
       let seed = Environment.firstSeed &+ UInt64(index)
       var random = Xoshiro256(seed: seed)
       var log = EntryLog()
-      var naive: [(place: EntryLog.Place, entry: Entry)] = []
+      var naive: [(place: EntryLog.Position, entry: Entry)] = []
       var version: Version = 0
       var copies: [(log: EntryLog, content: [Entry])] = []
       for _ in 0..<150 {
@@ -73,8 +73,8 @@ import Testing
     }
   }
 
-  private static func places(of log: EntryLog) -> [EntryLog.Place] {
-    var places: [EntryLog.Place] = []
+  private static func places(of log: EntryLog) -> [EntryLog.Position] {
+    var places: [EntryLog.Position] = []
     var place = log.first()
     while let here = place {
       places.append(here)
@@ -83,7 +83,7 @@ import Testing
     return places
   }
 
-  @Test(arguments: [0, 1]) func `a page takes 16 KiB and not a byte more`(excess: Int) {
+  @Test(arguments: [0, 1]) func `a page stores at most 16 KiB`(excess: Int) {
     var log = EntryLog()
     _ = log.append(Self.entry(ofSize: 10_000, at: 1))
     _ = log.append(Self.entry(ofSize: Self.pageSize - 10_000 + excess, at: 2))
@@ -91,7 +91,7 @@ import Testing
     #expect(log.pageCount == 1 + excess)
   }
 
-  @Test func `a page takes 1,024 entries and not one more`() {
+  @Test func `a page stores at most 1,024 entries`() {
     var log = EntryLog()
     for version in 1...Version(Self.placeCount) {
       _ = log.append(StoredEntry(key: "k", value: [], version: version, isDeleted: true))
@@ -102,7 +102,7 @@ import Testing
     log.checkInvariants()
   }
 
-  @Test func `an entry larger than a page has one of its own, given back with it`() {
+  @Test func `an entry larger than a page gets its own page, which is freed with it`() {
     var log = EntryLog()
     _ = log.append(Self.entry(ofSize: 100, at: 1))
     let before = log.footprint
@@ -117,9 +117,9 @@ import Testing
     log.checkInvariants()
   }
 
-  @Test func `pages that are given back at the end leave nothing`() {
+  @Test func `removing all entries frees all pages`() {
     var log = EntryLog()
-    var places: [EntryLog.Place] = []
+    var places: [EntryLog.Position] = []
     for version: Version in 1...20 {
       places.append(log.append(Self.entry(ofSize: 5_000, at: version)))
     }
@@ -133,7 +133,7 @@ import Testing
     #expect(log.entryCount == 1)
   }
 
-  @Test func `another log's entries are taken over without being copied`() throws {
+  @Test func `appending another log reuses its pages without copying the entries`() throws {
     var first = EntryLog()
     var second = EntryLog()
     for version: Version in 1...1_000 {
@@ -150,18 +150,18 @@ import Testing
     #expect(Self.content(of: first) == all)
   }
 
-  @Test func `more than half of waste is too much`() {
+  @Test func `a log needs a rewrite when more than half of its memory is wasted`() {
     var log = EntryLog()
     let places = (1...90).map { log.append(Self.entry(ofSize: 100, at: $0)) }
     // Keep the page's last entry, so that the page is not freed.
     for place in places.prefix(45) { log.vacate(place) }
-    #expect(!log.isWasteful)
+    #expect(!log.needsRewrite)
     for place in places[45..<50] { log.vacate(place) }
-    #expect(log.isWasteful)
+    #expect(log.needsRewrite)
     let content = Self.content(of: log)
     let before = log.footprint
     log.rewrite()
     log.checkInvariants()
-    #expect(!log.isWasteful && log.footprint < before * 2 / 3 && Self.content(of: log) == content)
+    #expect(!log.needsRewrite && log.footprint < before * 2 / 3 && Self.content(of: log) == content)
   }
 }

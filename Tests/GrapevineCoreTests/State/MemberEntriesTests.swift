@@ -29,7 +29,7 @@ struct MemberEntriesTests {
     #expect(members[0].allEntries.count == 20_001)
   }
 
-  @Test func `a snapshot stays as it was while the state changes`() throws {
+  @Test func `a snapshot is unaffected by later changes`() throws {
     var engine = try Self.engine(deleted: 2)
     try engine.beginLeaving(now: Engine.start)
     let member = engine.localMember(now: Engine.start)

@@ -8,17 +8,17 @@ struct MemberStatusTests {
   /// exceed the limit.
   private static let small: [MemberStatus] = {
     let suspectedBy: [[UInt64]] = [[], [1], [4], [1, 2], [3, 4], [1, 2, 3], [2, 3, 4]]
-    var standings: [MemberStatus] = []
+    var statuses: [MemberStatus] = []
     for incarnation in 0...1 as ClosedRange<UInt64> {
-      for verdict in Verdict.allCases {
+      for verdict in MemberState.allCases {
         for keys in suspectedBy {
-          standings.append(
-            MemberStatus(incarnation: incarnation, verdict: verdict, suspectedBy: keys.map(key))
+          statuses.append(
+            MemberStatus(incarnation: incarnation, state: verdict, suspectedBy: keys.map(key))
           )
         }
       }
     }
-    return standings
+    return statuses
   }()
 
   private static func merged(_ first: MemberStatus, _ second: MemberStatus) -> MemberStatus {
@@ -28,15 +28,15 @@ struct MemberStatusTests {
   }
 
   private static func random(_ random: inout Xoshiro256) -> MemberStatus {
-    let verdicts = Verdict.allCases
+    let verdicts = MemberState.allCases
     return MemberStatus(
       incarnation: random.below(3),
-      verdict: verdicts[random.index(verdicts.count)],
+      state: verdicts[random.index(verdicts.count)],
       suspectedBy: (0..<random.index(6)).map { _ in key(random.below(8) << 61 | random.below(2)) }
     )
   }
 
-  @Test func `merging is idempotent and commutes`() {
+  @Test func `merging is idempotent and commutative`() {
     for first in Self.small {
       #expect(Self.merged(first, first) == first)
       for second in Self.small {
@@ -48,7 +48,7 @@ struct MemberStatusTests {
     }
   }
 
-  @Test func `merging associates`() {
+  @Test func `merging is associative`() {
     for first in Self.small {
       for second in Self.small {
         let both = Self.merged(first, second)
@@ -60,21 +60,21 @@ struct MemberStatusTests {
     }
   }
 
-  @Test func `random standings merge to the same in every order, doubled or not`() {
+  @Test func `random statuses merge to the same result in any order, even with duplicates`() {
     for index in 0..<Environment.caseCount(usual: 2_000) {
       var random = Xoshiro256(seed: Environment.firstSeed &+ UInt64(index))
-      var standings = (0..<(2 + random.index(5))).map { _ in Self.random(&random) }
-      let inOrder = standings.reduce(MemberStatus(), Self.merged)
-      standings += standings.filter { _ in random.chance(1, outOf: 2) }
-      random.shuffle(&standings)
-      let shuffled = standings.reduce(MemberStatus(), Self.merged)
+      var statuses = (0..<(2 + random.index(5))).map { _ in Self.random(&random) }
+      let inOrder = statuses.reduce(MemberStatus(), Self.merged)
+      statuses += statuses.filter { _ in random.chance(1, outOf: 2) }
+      random.shuffle(&statuses)
+      let shuffled = statuses.reduce(MemberStatus(), Self.merged)
       if inOrder != shuffled || inOrder.hash != shuffled.hash {
-        Issue.record("\(standings); \(Environment.replay(case: index, filter: "standings"))")
+        Issue.record("\(statuses); \(Environment.replay(case: index, filter: "statuses"))")
       }
     }
   }
 
-  @Test func `the three smallest observers stay, ascending, each once`() {
+  @Test func `a status keeps the three smallest observer keys, sorted and without duplicates`() {
     for index in 0..<200 {
       var random = Xoshiro256(seed: UInt64(index))
       let keys = (0..<random.index(9)).map { _ in random.below(10) }
@@ -84,7 +84,7 @@ struct MemberStatusTests {
     }
   }
 
-  @Test func `a merge says whether it changed anything`() {
+  @Test func `a merge returns whether it changed anything`() {
     for first in Self.small {
       for second in Self.small {
         var result = first
@@ -94,7 +94,7 @@ struct MemberStatusTests {
     }
   }
 
-  @Test func `different standings have different hashes`() {
+  @Test func `different statuses have different hashes`() {
     #expect(Set(Self.small.map(\.hash)).count == Self.small.count)
     #expect(Set(Self.small.map(\.shortHash)).count == Self.small.count)
   }

@@ -3,7 +3,7 @@ import Pacing
 import Testing
 
 @Suite(.computing) struct MemberTableTests {
-  @Test(.slow) func `random inserts, removals and updates give what a sorted list gives`() {
+  @Test(.slow) func `the table matches a sorted list under random inserts, removals and updates`() {
     for index in 0..<Environment.caseCount(usual: 40) {
       let seed = Environment.firstSeed &+ UInt64(index)
       if let failure = Self.compare(seed: seed) {
@@ -65,7 +65,7 @@ import Testing
     switch step % 3 {
     case 0: _ = record.state.set(key: "key \(step % 5)", value: [UInt8(step & 255)])
     case 1: _ = record.state.delete(key: "key \(step % 5)")
-    default: record.status.merge(MemberStatus(incarnation: UInt64(step / 30), verdict: .down))
+    default: record.status.merge(MemberStatus(incarnation: UInt64(step / 30), state: .down))
     }
   }
 
@@ -124,7 +124,7 @@ import Testing
     return table.key(named: "nobody") == nil ? nil : "name"
   }
 
-  @Test func `the order of arrival makes no difference to the fingerprint`() {
+  @Test func `the fingerprint does not depend on insertion order`() {
     let records = (0..<20).map { Samples.record("member \($0)") }
     var forward = MemberTable(hash: Samples.hash)
     var backward = MemberTable(hash: Samples.hash)
@@ -135,57 +135,57 @@ import Testing
     #expect(backward.fingerprint == 0)
   }
 
-  @Test func `the verdict's age is no part of the fingerprint`() {
+  @Test func `the fingerprint does not depend on when a member went down`() {
     var first = Samples.record()
-    first.status.merge(MemberStatus(verdict: .down))
+    first.status.merge(MemberStatus(state: .down))
     var second = first
-    second.verdictSince = PastInstant(Instant(nanoseconds: 5_000_000_000))
+    second.departedAt = PastInstant(Instant(nanoseconds: 5_000_000_000))
     #expect(first.contribution == second.contribution)
     let now = Instant(nanoseconds: 6_000_000_000)
-    #expect(first.verdictAge(now: now) == 6_000 && second.verdictAge(now: now) == 1_000)
+    #expect(first.departureAge(now: now) == 6_000 && second.departureAge(now: now) == 1_000)
   }
 
-  @Test func `a member is packed until there is more to know of it`() {
+  @Test func `a member is stored packed until the node knows more than its identity`() {
     var table = MemberTable(hash: Samples.hash)
     for index in 0..<100 { table.insert(Samples.record("member \(index)")) }
     let fingerprint = table.fingerprint
     #expect(table.packedCount == 99)
-    for slot in 1..<90 { table.noteHeard(slot, at: Instant(nanoseconds: 1)) }
+    for slot in 1..<90 { table.recordHeard(slot, at: Instant(nanoseconds: 1)) }
     table.checkInvariants()
     #expect(table.packedCount == 10 && table.fingerprint == fingerprint)
     #expect((0..<100).allSatisfy { table[$0].id.name == "member \($0)" })
   }
 
-  @Test func `a packed member is written as its record would be`() {
+  @Test func `a packed member is encoded like its full record`() {
     var random = Xoshiro256(seed: Environment.firstSeed)
     var table = MemberTable(hash: Samples.hash)
     table.insert(Samples.record())
     for slot in 1...100 {
       let record = Self.record(&random)
       table.insert(record)
-      var (packed, whole, owed) = ([UInt8](), [UInt8](), Owed.whole(record.key))
+      var (packed, whole, owed) = ([UInt8](), [UInt8](), PendingSection.newMember(record.key))
       _ = record.write(&owed, to: &whole, limit: 999, share: 999, entryLimit: 999, now: .zero)
       let isPacked = table.writeIfPacked(slot, key: record.key, to: &packed)
       #expect(isPacked == (record.endpoint.scope == 0) && packed == (isPacked ? whole : []))
     }
   }
 
-  @Test func `the last 32 members that were heard are listed, while they live`() {
+  @Test func `the table lists the 32 most recently heard members while they are live`() {
     var table = MemberTable(hash: Samples.hash)
     for slot in 0..<34 {
       table.insert(Samples.record("member \(slot)"))
-      table.noteHeard(slot, at: Instant(nanoseconds: UInt64(1 + slot)))
+      table.recordHeard(slot, at: Instant(nanoseconds: UInt64(1 + slot)))
     }
-    #expect(table.lastHeard(since: .zero) == Array(2..<34))
-    table.noteHeard(30, at: Instant(nanoseconds: 100))
-    table.update(31) { $0.status.verdict = .down }
+    #expect(table.recentlyHeard(since: .zero) == Array(2..<34))
+    table.recordHeard(30, at: Instant(nanoseconds: 100))
+    table.update(31) { $0.status.state = .down }
     _ = table.remove(table.key(inSlot: 33))
     table.insert(Samples.record("member 33"))
-    #expect(table.lastHeard(since: .zero).suffix(3) == [29, 32, 30])
-    #expect(table.lastHeard(since: Instant(nanoseconds: 33)) == [32, 30])
+    #expect(table.recentlyHeard(since: .zero).suffix(3) == [29, 32, 30])
+    #expect(table.recentlyHeard(since: Instant(nanoseconds: 33)) == [32, 30])
   }
 
-  @Test func `a whole record takes 128 bytes`() {
+  @Test func `a full record takes 128 bytes`() {
     #expect(MemoryLayout<MemberRecord>.stride == 128)
     #expect(MemoryLayout<VersionedState>.stride == 16)
   }

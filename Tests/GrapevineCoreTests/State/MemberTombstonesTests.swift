@@ -2,7 +2,7 @@ import GrapevineCore
 import Testing
 
 struct MemberTombstonesTests {
-  private static func graveyard(limit: Int = 3) -> MemberTombstones {
+  private static func makeTombstones(limit: Int = 3) -> MemberTombstones {
     MemberTombstones(limit: limit, lifetime: .seconds(10))
   }
 
@@ -10,8 +10,8 @@ struct MemberTombstonesTests {
     Instant(nanoseconds: seconds * 1_000_000_000)
   }
 
-  @Test func `the limit is kept, and one more drives out the oldest`() {
-    var graves = Self.graveyard()
+  @Test func `a tombstone beyond the limit evicts the oldest one`() {
+    var graves = Self.makeTombstones()
     let records = (0..<4).map { Samples.record("member \($0)") }
     for record in records[..<3] { graves.add(record, isReplaced: false, now: .zero) }
     #expect(graves.count == 3 && graves.find(records[0].key) != nil)
@@ -20,8 +20,8 @@ struct MemberTombstonesTests {
     #expect(records[1...].allSatisfy { graves.find($0.key) != nil })
   }
 
-  @Test func `a grave is forgotten when its time is over, not before`() {
-    var graves = Self.graveyard()
+  @Test func `a tombstone expires at the end of its lifetime, not before`() {
+    var graves = Self.makeTombstones()
     let record = Samples.record()
     graves.add(record, isReplaced: true, now: Self.at(5))
     graves.expire(now: Instant(nanoseconds: Self.at(15).nanoseconds - 1))
@@ -30,8 +30,8 @@ struct MemberTombstonesTests {
     #expect(graves.count == 0)
   }
 
-  @Test func `burying again starts the time anew`() {
-    var graves = Self.graveyard()
+  @Test func `adding a tombstone again restarts its lifetime`() {
+    var graves = Self.makeTombstones()
     let record = Samples.record()
     graves.add(record, isReplaced: false, now: Self.at(0))
     graves.add(record, isReplaced: false, now: Self.at(8))
@@ -41,8 +41,8 @@ struct MemberTombstonesTests {
     #expect(graves.count == 0)
   }
 
-  @Test func `one dug up again does not drive out others`() {
-    var graves = Self.graveyard()
+  @Test func `a removed tombstone frees its slot`() {
+    var graves = Self.makeTombstones()
     let records = (0..<4).map { Samples.record("member \($0)") }
     for record in records[..<3] { graves.add(record, isReplaced: false, now: .zero) }
     graves.remove(records[1].key)
@@ -50,22 +50,22 @@ struct MemberTombstonesTests {
     #expect(graves.count == 3 && graves.find(records[0].key) != nil)
   }
 
-  @Test func `of a grave others are told once a second at most`() {
-    var graves = Self.graveyard()
+  @Test func `a tombstone is sent to peers at most once per second`() {
+    var graves = Self.makeTombstones()
     let record = Samples.record()
     graves.add(record, isReplaced: false, now: Self.at(1))
     let early = Instant(nanoseconds: Self.at(2).nanoseconds - 1)
     let times = [Self.at(1), Self.at(1), early, Self.at(2)]
-    let answers = times.map { graves.mayTell(record.key, now: $0) }
+    let answers = times.map { graves.allowSend(record.key, now: $0) }
     #expect(answers == [true, false, false, true])
-    let isOfAnother = graves.mayTell(Samples.record("another").key, now: Self.at(3))
+    let isOfAnother = graves.allowSend(Samples.record("another").key, now: Self.at(3))
     #expect(!isOfAnother)
   }
 
-  @Test func `random burials give what a sorted list gives`() {
+  @Test func `the tombstones match a list under random additions and removals`() {
     for seed in 0..<50 as Range<UInt64> {
       var random = Xoshiro256(seed: seed)
-      var graves = Self.graveyard(limit: 5)
+      var graves = Self.makeTombstones(limit: 5)
       var naive: [(key: MemberKey, since: UInt64)] = []
       let records = (0..<8).map { Samples.record("member \($0)") }
       var now: UInt64 = 0
@@ -93,29 +93,29 @@ struct MemberTombstonesTests {
 extension MemberTombstonesTests {
   private static let day: UInt64 = 86_400_000_000_000
 
-  private static func buried(
+  private static func addTombstone(
     _ name: String,
-    _ verdict: Verdict = .down,
+    _ verdict: MemberState = .down,
     isReplaced: Bool = false,
     in graves: inout MemberTombstones,
     at now: Instant
   ) -> Endpoint {
     var record = Samples.record(name)
-    record.status.verdict = verdict
+    record.status.state = verdict
     record.endpoint = Endpoint(ipv4: UInt32(graves.count) + 1, port: 1)
     graves.add(record, isReplaced: isReplaced, now: now)
     return record.endpoint
   }
 
-  @Test func `a buried member is contacted after a while, and then ever less often`() {
+  @Test func `an expired member is contacted with exponential back-off`() {
     for seed in 0..<20 as Range<UInt64> {
       var random = Xoshiro256(seed: seed)
       var graves = MemberTombstones(limit: 3, lifetime: .seconds(86_400 * 365))
-      let endpoint = Self.buried("member", in: &graves, at: .zero)
-      var now = Instant(nanoseconds: MemberTombstones.firstContactPause - 1)
+      let endpoint = Self.addTombstone("member", in: &graves, at: .zero)
+      var now = Instant(nanoseconds: MemberTombstones.initialContactBackoff - 1)
       #expect(graves.nextContact(now: now, random: &random) == nil)
       now = now.advanced(by: 1)
-      var pause = MemberTombstones.firstContactPause
+      var pause = MemberTombstones.initialContactBackoff
       for _ in 0..<30 {
         #expect(graves.nextContact(now: now, random: &random) == endpoint)
         pause = min(2 * pause, Self.day)
@@ -124,41 +124,41 @@ extension MemberTombstonesTests {
         #expect(graves.nextContact(now: early, random: &random) == nil)
         now = now.advanced(by: pause)
       }
-      #expect(pause == MemberTombstones.contactPauseLimit && pause == Self.day)
+      #expect(pause == MemberTombstones.contactBackoffLimit && pause == Self.day)
     }
   }
 
-  @Test func `graves are contacted in turn, one at a time`() {
+  @Test func `expired members are contacted one at a time, in order`() {
     var random = Xoshiro256(seed: 5)
-    var graves = Self.graveyard()
+    var graves = Self.makeTombstones()
     var expected: [Endpoint] = []
     for name in ["a", "b", "c"] {
-      expected.append(Self.buried(name, in: &graves, at: .zero))
+      expected.append(Self.addTombstone(name, in: &graves, at: .zero))
     }
-    let now = Instant(nanoseconds: MemberTombstones.firstContactPause)
+    let now = Instant(nanoseconds: MemberTombstones.initialContactBackoff)
     let contacts = (0..<4).map { _ in graves.nextContact(now: now, random: &random) }
     #expect(contacts == expected + [nil])
   }
 
-  @Test func `who left, or was replaced, is not contacted`() {
+  @Test func `a member that left or was replaced is not contacted`() {
     var random = Xoshiro256(seed: 5)
-    var graves = Self.graveyard()
-    _ = Self.buried("left", .left, in: &graves, at: .zero)
-    _ = Self.buried("replaced", isReplaced: true, in: &graves, at: .zero)
+    var graves = Self.makeTombstones()
+    _ = Self.addTombstone("left", .left, in: &graves, at: .zero)
+    _ = Self.addTombstone("replaced", isReplaced: true, in: &graves, at: .zero)
     let late = Instant(nanoseconds: Self.day)
     #expect(graves.nextContact(now: late, random: &random) == nil)
-    let down = Self.buried("down", in: &graves, at: .zero)
+    let down = Self.addTombstone("down", in: &graves, at: .zero)
     #expect(graves.nextContact(now: late, random: &random) == down)
   }
 
-  @Test func `one that is buried again begins with the first pause`() {
+  @Test func `adding a tombstone again resets its back-off`() {
     var random = Xoshiro256(seed: 5)
     var graves = MemberTombstones(limit: 3, lifetime: .seconds(86_400))
-    _ = Self.buried("member", in: &graves, at: .zero)
-    let first = Instant(nanoseconds: MemberTombstones.firstContactPause)
+    _ = Self.addTombstone("member", in: &graves, at: .zero)
+    let first = Instant(nanoseconds: MemberTombstones.initialContactBackoff)
     #expect(graves.nextContact(now: first, random: &random) != nil)
-    _ = Self.buried("member", in: &graves, at: first)
-    let second = first.advanced(by: MemberTombstones.firstContactPause)
+    _ = Self.addTombstone("member", in: &graves, at: first)
+    let second = first.advanced(by: MemberTombstones.initialContactBackoff)
     #expect(
       graves.nextContact(now: Instant(nanoseconds: second.nanoseconds - 1), random: &random) == nil
     )

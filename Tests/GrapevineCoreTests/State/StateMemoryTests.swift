@@ -23,18 +23,18 @@ struct StateMemoryTests {
   }
 
   @Test(.slow, arguments: [1_000, 10_000, 30_000])
-  func `entries of 100 bytes take at most a third more`(count: Int) {
+  func `entries of 100 bytes have at most a third of overhead`(count: Int) {
     let state = Self.filled(count)
     let size = Self.contentSize(of: state)
     #expect((size..<size * 4 / 3).contains(state.footprint), "\(state.footprint) for \(size)")
   }
 
-  @Test func `a state of one small entry takes little`() {
+  @Test func `a state with one small entry uses less than 400 bytes`() {
     #expect(Samples.state().footprint == 0)
     #expect(Samples.state { _ = $0.set(key: "role", value: Array("web".utf8)) }.footprint < 400)
   }
 
-  @Test func `a key that is set again and again takes no more than a few of its values`() {
+  @Test func `a repeatedly overwritten key uses a bounded amount of memory`() {
     var state = Samples.state()
     for index in 0..<5_000 {
       _ = state.set(key: "load", value: Array("value \(index)".utf8))
@@ -43,7 +43,7 @@ struct StateMemoryTests {
     state.checkInvariants()
   }
 
-  @Test(.slow) func `what one key leaves behind among many is given back`() {
+  @Test(.slow) func `overwritten values are reclaimed in a large state`() {
     var state = Self.filled(3_000)
     let before = state.footprint
     for index in 0..<30_000 { _ = state.set(key: "load", value: Array("value \(index)".utf8)) }
@@ -51,7 +51,7 @@ struct StateMemoryTests {
     #expect(state.footprint < before + 40_000)
   }
 
-  @Test func `a large value that is set again and again is there once`() {
+  @Test func `a repeatedly overwritten large value is stored only once`() {
     var state = Self.filled(100)
     for index in 0..<50 {
       _ = state.set(key: "image", value: [UInt8](repeating: UInt8(index), count: 200_000))
@@ -61,7 +61,7 @@ struct StateMemoryTests {
     state.checkInvariants()
   }
 
-  @Test func `a state that is emptied gives all back`() {
+  @Test func `an emptied and compacted state frees its memory`() {
     var state = Self.filled(10_000)
     for index in 0..<10_000 { _ = state.delete(key: "key \(index)") }
     state.compact(upTo: state.version)
@@ -69,7 +69,7 @@ struct StateMemoryTests {
     #expect(state.entryCount == 0 && state.footprint < 256)
   }
 
-  @Test func `setting a key allocates next to nothing`() throws {
+  @Test func `setting a key allocates little`() throws {
     var state = Self.filled(10_000)
     // The storage grows occasionally; these few writes finish before the next growth.
     let set = try Allocations.count {
@@ -78,7 +78,7 @@ struct StateMemoryTests {
     #expect(set.size < 10 * 1_024 + 40_000)
   }
 
-  @Test func `a change beside a frozen copy copies a page, not the state`() throws {
+  @Test func `a change during a snapshot copies one page, not the whole state`() throws {
     var state = Self.filled(10_000)
     let size = Self.contentSize(of: state)
     let writer = SnapshotWriter(key: MemberKey(rawValue: 1), state: state, replica: .none)
@@ -87,7 +87,7 @@ struct StateMemoryTests {
     #expect(writer.progress.version + 1 == state.version)
   }
 
-  @Test func `writing entries out allocates nothing`() throws {
+  @Test func `encoding entries allocates nothing`() throws {
     let state = Self.filled(1_000)
     var bytes: [UInt8] = []
     bytes.reserveCapacity(200_000)
@@ -102,7 +102,7 @@ struct StateMemoryTests {
     #expect(bytes.count > 100_000 && writing.size == 0)
   }
 
-  @Test func `taking entries in allocates in proportion to them`() throws {
+  @Test func `applying entries allocates in proportion to their size`() throws {
     let state = Self.filled(5_000)
     var section = HandMadeSection(end: 5_000)
     state.forEach { entry in

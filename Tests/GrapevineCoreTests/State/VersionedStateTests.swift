@@ -24,7 +24,7 @@ private struct NaiveState {
 }
 
 struct VersionedStateTests {
-  @Test func `random changes give what a naive state gives`() {
+  @Test func `the state matches a naive model under random changes`() {
     for index in 0..<Environment.caseCount(usual: 40) {
       let seed = Environment.firstSeed &+ UInt64(index)
       if let failure = Self.compare(seed: seed) {
@@ -122,7 +122,7 @@ struct VersionedStateTests {
     section.end = naive.version
     var log = ChangeLog(isRecording: false)
     let limits = EntryLimits(entryCount: 1_000, keySize: 100, valueSize: 10_000)
-    let acceptance = try? state.take(section.bytes(), limits: limits, log: &log)
+    let acceptance = try? state.receive(section.bytes(), limits: limits, log: &log)
     precondition(acceptance == .accepted, "a snapshot from \(base) was not taken")
   }
 
@@ -170,7 +170,7 @@ struct VersionedStateTests {
     #expect(state.liveCount == 10_000)
   }
 
-  @Test(.slow) func `keys that come and go for long leave nothing behind`() {
+  @Test(.slow) func `memory does not grow when keys are repeatedly set, deleted and compacted`() {
     var state = Samples.state()
     for index in 0..<20_000 {
       _ = state.set(key: "key \(index)", value: [1, 2, 3])
@@ -181,7 +181,7 @@ struct VersionedStateTests {
     #expect(state.entryCount == 0 && state.footprint <= 256 && state.version == 40_000)
   }
 
-  @Test func `an empty state compacts and is replaced`() {
+  @Test func `an empty state can be compacted and replaced`() {
     var state = Samples.state()
     state.compact(upTo: 0)
     #expect(state.next(after: 0) == nil && state.entry(at: 0) == nil)
@@ -192,7 +192,7 @@ struct VersionedStateTests {
     #expect(state.find("a")?.version == 6)
   }
 
-  @Test func `two spellings of one letter are two keys`() {
+  @Test func `two Unicode spellings of a letter are different keys`() {
     let state = Samples.state {
       _ = $0.set(key: "\u{E9}", value: [1])
       _ = $0.set(key: "e\u{301}", value: [2])
@@ -200,7 +200,7 @@ struct VersionedStateTests {
     #expect(state.find("\u{E9}")?.value == [1] && state.find("e\u{301}")?.value == [2])
   }
 
-  @Test func `a copy keeps what it held`() {
+  @Test func `a copy is unaffected by later changes`() {
     var state = Samples.state { _ = $0.set(key: "a", value: [1]) }
     let frozen = state
     _ = state.set(key: "a", value: [2])

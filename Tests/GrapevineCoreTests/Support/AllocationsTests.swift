@@ -2,7 +2,7 @@ import Allocations
 import Testing
 
 struct AllocationsTests {
-  @Test func `what a thread allocates is counted`() throws {
+  @Test func `the bytes that a thread allocates are counted`() throws {
     let none = try Allocations.count { 1 + 1 }
     #expect(none.size == 0)
     let thousand = try Allocations.count { [UInt8](repeating: 1, count: 1_000) }

@@ -37,14 +37,14 @@ enum Environment {
   }
 
   /// Enables the mutation that `FAULT` names, which needs the `PlantedFaults` trait.
-  static func plantFault() {
+  static func enableMutation() {
     guard let text = getenv("FAULT") else { return }
     let name = String(cString: text)
     #if PlantedFaults
-      guard let fault = PlantedFault(rawValue: name) else {
+      guard let fault = Mutation(rawValue: name) else {
         preconditionFailure("there is no fault \(name)")
       }
-      PlantedFault.current = fault
+      Mutation.current = fault
     #else
       preconditionFailure("this build has no faults; \(name) needs --traits PlantedFaults")
     #endif

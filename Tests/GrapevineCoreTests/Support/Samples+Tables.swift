@@ -13,8 +13,8 @@ extension Samples {
       var record = record("member \(index)", generation: random.below(3))
       if !allLive {
         switch random.index(10) {
-        case 0: record.status.verdict = .down
-        case 1: record.status.verdict = .left
+        case 0: record.status.state = .down
+        case 1: record.status.state = .left
         case 2, 3: record.status.suspect(by: MemberKey(rawValue: random.next()))
         default: break
         }

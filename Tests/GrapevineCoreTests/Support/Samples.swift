@@ -12,7 +12,7 @@ enum Samples {
       id: MemberID(name: name, generation: generation),
       endpoint: endpoint,
       status: MemberStatus(),
-      verdictSince: PastInstant(.zero),
+      departedAt: PastInstant(.zero),
       state: VersionedState(hash: hash)
     )
   }
@@ -87,7 +87,7 @@ extension VersionedState {
   /// Applies all incremental sections and complete snapshots in `bytes`, and returns the last
   /// result.
   @discardableResult
-  mutating func take(
+  mutating func receive(
     _ bytes: [UInt8],
     limits: EntryLimits = Samples.limits,
     log: inout ChangeLog
@@ -119,9 +119,9 @@ extension VersionedState {
   }
 
   @discardableResult
-  mutating func take(_ section: HandMadeSection) throws(MalformedDatagram) -> Acceptance? {
+  mutating func receive(_ section: HandMadeSection) throws(MalformedDatagram) -> Acceptance? {
     var log = ChangeLog(isRecording: false)
-    return try take(section.bytes(), log: &log)
+    return try receive(section.bytes(), log: &log)
   }
 
   /// The live entries, sorted by version.

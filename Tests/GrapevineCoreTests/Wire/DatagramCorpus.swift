@@ -29,7 +29,7 @@ struct DatagramCorpus {
         engines[index].advance(to: now)
       }
       if round == 60 {
-        _ = engines[0].spread(upTo: 1, deadline: now + .seconds(1), now: now)
+        _ = engines[0].beginReplicationWait(upTo: 1, deadline: now + .seconds(1), now: now)
       }
       // Drop the last engine's packets for a while, so that it is probed, suspected and declared
       // down.

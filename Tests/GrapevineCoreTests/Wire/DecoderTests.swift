@@ -16,9 +16,9 @@ import Testing
     case .digest: try DigestRange.validate(span, reader)
     case .delta: try Delta.validate(span, reader)
     case .push:
-      _ = try PushHead.read(span, &reader)
-      try PushHead.validate(span, reader)
-      if ChannelSection.isNext(span, reader) { _ = try ChannelSection.read(span, reader) }
+      _ = try PushHeader.read(span, &reader)
+      try PushHeader.validate(span, reader)
+      if ChannelSection.isPresent(span, reader) { _ = try ChannelSection.read(span, reader) }
     case .ping, .ack: _ = try Ping.read(span, &reader)
     case .pingRequest: _ = try PingRequest.read(span, &reader)
     case .request: _ = try Inquiry.readRequest(span, &reader)
@@ -46,7 +46,8 @@ import Testing
     #endif
   }
 
-  @Test func `spoiled datagrams never trap the decoder, and cost no more than they are`() throws {
+  @Test func `spoiled datagrams never trap the decoder, and allocate in proportion to size`() throws
+  {
     let corpus = DatagramCorpus()
     let count = Environment.caseCount(usual: 20_000)
     var drops = GossipMetrics.Drops()
@@ -76,7 +77,7 @@ import Testing
     #expect(acceptedCount > count / 20)
   }
 
-  @Test func `a valid datagram is read for next to nothing`() throws {
+  @Test func `decoding a valid datagram allocates little`() throws {
     for bytes in DatagramCorpus().datagrams {
       let (reason, size) = try Allocations.count { Self.reason(bytes) }
       #expect(reason == nil)
@@ -84,14 +85,14 @@ import Testing
     }
   }
 
-  @Test func `the datagrams that tests spoil are of all kinds`() {
+  @Test func `the fuzzing corpus contains every packet kind`() {
     let kinds = DatagramCorpus().datagrams.map { $0[3] }
     for kind in PacketKind.allCases {
       #expect(kinds.count { $0 == kind.rawValue } >= 2, "\(kind)")
     }
   }
 
-  @Test func `an engine counts each spoiled datagram once, and changes nothing for one it drops`() {
+  @Test func `an engine counts each spoiled datagram once, and a dropped one has no effect`() {
     let corpus = DatagramCorpus()
     let count = Environment.caseCount(usual: 8_000)
     var engine = corpus.engine

@@ -43,7 +43,7 @@ struct FrameTests {
     return messages
   }
 
-  @Test func `messages come back, however they are cut`() throws {
+  @Test func `messages are reassembled however their bytes are split`() throws {
     for seed in 0..<200 as Range<UInt64> {
       var random = Xoshiro256(seed: seed)
       let messages = (0..<(1 + random.index(4))).map { _ in
@@ -59,7 +59,7 @@ struct FrameTests {
     }
   }
 
-  @Test func `a message at its limit is taken, and one byte more is not`() throws {
+  @Test func `a message at the size limit is accepted, and one byte more is refused`() throws {
     let message = Message(kind: .delta, payload: Array(repeating: 1, count: 100))
     for frameSize in [1, 7, 99, 100] {
       let bytes = message.frames(of: frameSize)
@@ -70,7 +70,7 @@ struct FrameTests {
     }
   }
 
-  @Test func `what is no frame is refused by its header alone`() {
+  @Test func `an invalid frame is refused by its header alone`() {
     let headers: [(bytes: [UInt8], reason: MalformedDatagram)] = [
       ([0, 1, 0, 0], .unknownKind), ([9, 1, 0, 0], .unknownKind), ([0x7F, 1, 0, 0], .unknownKind),
       ([1, 0xFD, 0xFF, 0], .malformed), ([1, 0xFF, 0xFF, 0xFF], .malformed),
@@ -84,7 +84,7 @@ struct FrameTests {
     }
   }
 
-  @Test func `putting a message together costs a small multiple of it`() throws {
+  @Test func `reassembling a message allocates a small multiple of its size`() throws {
     for (size, partSize) in [(60_000, 1_400), (60_000, 60_100), (1_000_000, 65_536)] {
       let message = Message(kind: .delta, payload: Array(repeating: 1, count: size))
       let bytes = message.frames(of: FrameKind.payloadLimit)
@@ -111,7 +111,7 @@ struct FrameTests {
     }
   }
 
-  @Test func `a length that is only claimed costs nothing`() throws {
+  @Test func `a frame's claimed length is not allocated in advance`() throws {
     var assembler = FrameAssembler(messageLimit: 1 << 23)
     let header: [UInt8] = [FrameKind.delta.rawValue, 0xFC, 0xFF, 0, 1, 2, 3]
     let (message, cost) = try Allocations.count {

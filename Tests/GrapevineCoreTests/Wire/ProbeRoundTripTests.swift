@@ -18,7 +18,7 @@ struct ProbeRoundTripTests {
     Section.Claim(
       status: MemberStatus(
         incarnation: RoundTripTests.number(&random),
-        verdict: Verdict.allCases[random.index(3)],
+        state: MemberState.allCases[random.index(3)],
         suspectedBy: (0..<random.index(4)).map { _ in key(&random) }
       ),
       age: RoundTripTests.number(&random),
@@ -46,25 +46,25 @@ struct ProbeRoundTripTests {
     }
   }
 
-  @Test func `pushes`() throws {
+  @Test func `pushes round-trip`() throws {
     for seed in Self.seeds {
       var random = Xoshiro256(seed: seed)
-      let head = PushHead(
+      let head = PushHeader(
         hops: UInt8(random.number(in: 1...255)),
         arc: Arc(lower: Self.key(&random), upper: Self.key(&random))
       )
       var bytes: [UInt8] = []
       head.write(to: &bytes)
-      #expect(bytes.count == PushHead.size)
+      #expect(bytes.count == PushHeader.size)
       var claims: [(key: MemberKey, claim: Section.Claim)] = []
       for _ in 0...random.index(3) {
         claims.append((Self.key(&random), Self.claim(&random)))
         Self.append(claims[claims.count - 1].claim, of: claims[claims.count - 1].key, to: &bytes)
       }
       var reader = WireReader(0..<bytes.count)
-      #expect(try PushHead.read(bytes.span, &reader) == head)
-      try PushHead.validate(bytes.span, reader)
-      let isRationed = PushHead.isRationed(bytes.span, reader)
+      #expect(try PushHeader.read(bytes.span, &reader) == head)
+      try PushHeader.validate(bytes.span, reader)
+      let isRationed = PushHeader.isRateLimited(bytes.span, reader)
       #expect(isRationed)
       for (key, claim) in claims {
         let section = try Section.read(bytes.span, &reader)
@@ -74,29 +74,29 @@ struct ProbeRoundTripTests {
     }
   }
 
-  @Test func `a push that brings changes or someone new is not rationed, wherever they stand`() {
+  @Test func `a push is not rate-limited if any section has key updates or a new member`() {
     let state = HandMadeSection(end: 3, entries: [Samples.entry("a", "b", at: 3)]).bytes()
     let id = MemberID(name: "other", generation: 1)
-    let newcomer = Stranger.section(of: id)
-    let returned = Stranger.section(of: id, MemberStatus(incarnation: 1))
+    let newcomer = FakePeer.section(of: id)
+    let returned = FakePeer.section(of: id, MemberStatus(incarnation: 1))
     for (bytes, isRationed) in [
       (returned, true), (newcomer, false), (state, false), (returned + state, false),
       (newcomer + returned, false), (returned + returned, true),
     ] {
-      let isFound = PushHead.isRationed(bytes.span, WireReader(0..<bytes.count))
+      let isFound = PushHeader.isRateLimited(bytes.span, WireReader(0..<bytes.count))
       #expect(isFound == isRationed)
     }
   }
 
-  @Test func `a push is read to its end, and has a hop and a section`() {
+  @Test func `a push needs a hop count and a complete section, with no trailing bytes`() {
     let read = { (span: Span<UInt8>, reader: inout WireReader) throws(MalformedDatagram) in
-      _ = try PushHead.read(span, &reader)
-      try PushHead.validate(span, reader)
+      _ = try PushHeader.read(span, &reader)
+      try PushHeader.validate(span, reader)
     }
     var bytes: [UInt8] = []
-    PushHead(hops: 1, arc: Arc(lower: .highest, upper: .lowest)).write(to: &bytes)
+    PushHeader(hops: 1, arc: Arc(lower: .highest, upper: .lowest)).write(to: &bytes)
     #expect(Self.fault(in: bytes, read) == .malformed)
-    bytes += Stranger.section(of: MemberID(name: "a", generation: 1))
+    bytes += FakePeer.section(of: MemberID(name: "a", generation: 1))
     #expect(Self.fault(in: bytes, read) == nil)
     #expect(Self.fault(in: Array(bytes.dropLast()), read) == .malformed)
     #expect(Self.fault(in: bytes + [0], read) == .malformed)
@@ -104,12 +104,12 @@ struct ProbeRoundTripTests {
     #expect(Self.fault(in: bytes, read) == .malformed)
   }
 
-  @Test func `pings and acks, with what they say of their target and without`() throws {
+  @Test func `pings and acks round-trip, with and without the target's status`() throws {
     for seed in Self.seeds {
       var random = Xoshiro256(seed: seed)
       let ping = Ping(sequence: Self.sequence(&random), target: Self.key(&random))
       var bytes: [UInt8] = []
-      ping.writeHead(to: &bytes)
+      ping.writeHeader(to: &bytes)
       let claim = random.chance(1, outOf: 2) ? Self.claim(&random) : nil
       if let claim { Self.append(claim, of: ping.target, to: &bytes) }
       var reader = WireReader(0..<bytes.count)
@@ -120,22 +120,22 @@ struct ProbeRoundTripTests {
     }
   }
 
-  @Test func `a ping speaks of its target alone, once`() {
+  @Test func `a ping may carry only one section, about its target`() {
     let read = { (span: Span<UInt8>, reader: inout WireReader) throws(MalformedDatagram) in
       _ = try Ping.read(span, &reader)
     }
     let id = MemberID(name: "a", generation: 1)
     var bytes: [UInt8] = []
-    Ping(sequence: 1, target: MemberKey(id)).writeHead(to: &bytes)
+    Ping(sequence: 1, target: MemberKey(id)).writeHeader(to: &bytes)
     #expect(Self.fault(in: Array(bytes.dropLast()), read) == .malformed)
-    let whole = bytes + Stranger.section(of: id)
+    let whole = bytes + FakePeer.section(of: id)
     #expect(Self.fault(in: whole, read) == nil)
-    #expect(Self.fault(in: whole + Stranger.section(of: id), read) == .malformed)
-    let other = Stranger.section(of: MemberID(name: "b", generation: 1))
+    #expect(Self.fault(in: whole + FakePeer.section(of: id), read) == .malformed)
+    let other = FakePeer.section(of: MemberID(name: "b", generation: 1))
     #expect(Self.fault(in: bytes + other, read) == .malformed)
   }
 
-  @Test func `requests to ping, questions and answers`() throws {
+  @Test func `ping requests, version requests and version replies round-trip`() throws {
     for seed in Self.seeds {
       var random = Xoshiro256(seed: seed)
       let asked = PingRequest(sequence: Self.sequence(&random), target: Self.key(&random))
@@ -159,7 +159,7 @@ struct ProbeRoundTripTests {
     }
   }
 
-  @Test func `questions for others are read as they were written, and one alone fits in them`()
+  @Test func `relayed requests round-trip, and can't be nested`()
     throws
   {
     let read = { (span: Span<UInt8>, reader: inout WireReader) throws(MalformedDatagram) in
@@ -189,7 +189,7 @@ struct ProbeRoundTripTests {
     }
   }
 
-  @Test func `questions about locks and their answers are read as they were written`() throws {
+  @Test func `lock requests and replies round-trip`() throws {
     var random = Xoshiro256(seed: 8)
     for answer in LockAnswer.allCases {
       let sequence = Self.sequence(&random)
@@ -215,7 +215,7 @@ struct ProbeRoundTripTests {
   }
 
   @Test(arguments: [0, 1, LockFormat.batchLimit, LockFormat.batchLimit + 1])
-  func `batches up to their limit are read as they were written`(count: Int) throws {
+  func `lock batches round-trip up to their size limit`(count: Int) throws {
     var random = Xoshiro256(seed: 8)
     let replies = (0..<count).map { index in
       let promise = LockPromise(epoch: 9, owner: index % 2 == 0 ? nil : Self.key(&random))
@@ -241,7 +241,7 @@ struct ProbeRoundTripTests {
     #expect(readReply == (count <= LockFormat.batchLimit ? reply : nil))
   }
 
-  @Test func `a question or answer that is short, long, or of another topic is not read`() {
+  @Test func `a request or reply that is truncated, too long or of an unknown topic is rejected`() {
     var request: [UInt8] = []
     Inquiry.write(.version, 9, to: &request)
     var reply: [UInt8] = []

@@ -13,7 +13,7 @@ struct RingAnnouncementTests {
     )
   }
 
-  @Test func `it has the documented bytes, and more may follow`() {
+  @Test func `an announcement has the documented encoding, and trailing bytes are ignored`() {
     var announcement = announcement([.held, .queued, .declined])
     announcement.header.isWithdrawn = true
     let value = Self.firstPart + [1, 1, 3] + Self.zeros + [0, 0]
@@ -21,7 +21,7 @@ struct RingAnnouncementTests {
     #expect(RingAnnouncement(value + [9]) == announcement)
   }
 
-  @Test func `the ring's name follows if it has room`() {
+  @Test func `the ring's name is appended if it fits`() {
     let plain = announcement([.held]).value(sizeLimit: 100)
     var named = announcement([.held])
     named.name = "é"
@@ -34,7 +34,7 @@ struct RingAnnouncementTests {
     }
   }
 
-  @Test func `the first part alone is one of an earlier release, and none of it may be missing`() {
+  @Test func `the first part alone decodes as an older release's format, unless truncated`() {
     var earlier = announcement([.held, .queued])
     earlier.header.isExtended = false
     #expect(RingAnnouncement(Self.firstPart) == earlier)
@@ -45,12 +45,12 @@ struct RingAnnouncementTests {
   }
 
   @Test(arguments: [29, 3_213, 100_000])
-  func `it says when not all locks fit`(size: Int) throws {
+  func `an announcement sets a flag if not all locks fit`(size: Int) throws {
     for count in [1, size / 8 - 3, size / 8].filter({ $0 > 0 }) {
       let value = announcement(.init(repeating: .held, count: count)).value(sizeLimit: size)
       let read = try #require(RingAnnouncement(value))
-      #expect(value.count <= size && read.header.holdsMore == (read.locks.count < count))
-      #expect(read.header.holdsMore == (count == size / 8))
+      #expect(value.count <= size && read.header.isTruncated == (read.locks.count < count))
+      #expect(read.header.isTruncated == (count == size / 8))
       // Earlier releases read this flag, and only the first part.
       #expect((value[0] & 2 != 0) == (count > RingAnnouncement.capacity(in: size)))
     }
@@ -63,7 +63,7 @@ struct RingAnnouncementTests {
     #expect(RingAnnouncement(value + [UInt8](repeating: 0, count: 40_000)) == nil)
   }
 
-  @Test func `changes are read as they were written, and malformed ones as none`() {
+  @Test func `changes round-trip, and malformed changes decode as empty`() {
     let changes = announcement([.unlisted, .held, .declined, .queued, .held]).locks
     let value = RingAnnouncement.value(changes: changes)
     #expect(RingAnnouncement.changes(in: value) == changes)

@@ -18,7 +18,7 @@ struct RoundTripTests {
     random.next() >> random.below(64)
   }
 
-  @Test func `packet headers`() throws {
+  @Test func `packet headers round-trip`() throws {
     for seed in Self.seeds {
       var random = Xoshiro256(seed: seed)
       for kind in PacketKind.allCases {
@@ -39,13 +39,13 @@ struct RoundTripTests {
     }
   }
 
-  @Test func `a labelled and an unlabelled node differ`() {
+  @Test func `different labels have different hashes, and no label hashes to zero`() {
     #expect(PacketHeader.hash(label: nil) == 0)
     #expect(PacketHeader.hash(label: "") != 0 && PacketHeader.hash(label: "a") != 0)
     #expect(PacketHeader.hash(label: "a") != PacketHeader.hash(label: "b"))
   }
 
-  @Test func `a header names what is wrong with it`() throws {
+  @Test func `an invalid header is rejected with a specific reason`() throws {
     var bytes: [UInt8] = []
     PacketHeader(kind: .digest, label: 5, sender: .lowest).write(to: &bytes)
     func reason(_ offset: Int, _ value: UInt8) -> MalformedDatagram? {
@@ -66,7 +66,7 @@ struct RoundTripTests {
     #expect(throws: MalformedDatagram.tooShort) { try PacketHeader.read(short.span, label: 5) }
   }
 
-  @Test func `heartbeats`() throws {
+  @Test func `heartbeats round-trip`() throws {
     for seed in Self.seeds {
       var random = Xoshiro256(seed: seed)
       let heartbeat = Heartbeat(
@@ -85,7 +85,7 @@ struct RoundTripTests {
     }
   }
 
-  @Test func `digests`() throws {
+  @Test func `digests round-trip`() throws {
     for seed in Self.seeds {
       var random = Xoshiro256(seed: seed)
       var keys = (0..<random.index(8)).map { _ in random.next() }
@@ -111,7 +111,7 @@ struct RoundTripTests {
       for (index, range) in ranges.enumerated() {
         let start = bytes.count
         range.write(to: &bytes)
-        #expect(bytes.count - start <= DigestRange.sizeMaximum)
+        #expect(bytes.count - start <= DigestRange.maximumSize)
         if index > 0 { for entry in entries { Self.write(entry, to: &bytes) } }
       }
       var reader = WireReader(0..<bytes.count)
@@ -125,7 +125,7 @@ struct RoundTripTests {
     }
   }
 
-  @Test func `a digest speaks of no part of the key space twice`() {
+  @Test func `a digest's ranges must be sorted and must not overlap`() {
     func isValid(_ bounds: [(lower: UInt64, upper: UInt64)], isFingerprint: Bool) -> Bool {
       var bytes: [UInt8] = []
       for (lower, upper) in bounds {
@@ -149,10 +149,10 @@ struct RoundTripTests {
     let start = bytes.count
     entry.write(to: &bytes)
     #expect(bytes.count - start == entry.size)
-    #expect((DigestEntry.sizeMinimum...DigestEntry.sizeMaximum).contains(entry.size))
+    #expect((DigestEntry.minimumSize...DigestEntry.maximumSize).contains(entry.size))
   }
 
-  @Test func `a digest's entries lie in order and in their range`() {
+  @Test func `a digest's entries must be sorted and within their range`() {
     let entry = { DigestEntry(key: MemberKey(rawValue: $0), progress: .none, statusHash: 0) }
     func isValid(_ keys: [UInt64], from lower: UInt64 = 10, to upper: UInt64 = 20) -> Bool {
       var bytes: [UInt8] = []
@@ -169,7 +169,7 @@ struct RoundTripTests {
     #expect(!isValid([], from: 11, to: 10))
   }
 
-  @Test func `whole sections`() throws {
+  @Test func `complete sections round-trip`() throws {
     for seed in Self.seeds {
       var random = Xoshiro256(seed: seed)
       let name = String(repeating: "\u{E9}", count: 1 + random.index(127))
@@ -177,7 +177,7 @@ struct RoundTripTests {
       record.endpoint = Self.endpoint(&random)
       record.status = MemberStatus(
         incarnation: Self.number(&random),
-        verdict: Verdict.allCases[random.index(3)],
+        state: MemberState.allCases[random.index(3)],
         suspectedBy: (0..<random.index(4)).map { _ in MemberKey(rawValue: random.next()) }
       )
       for index in 0..<random.index(9) {
@@ -185,7 +185,7 @@ struct RoundTripTests {
         if random.chance(1, outOf: 4) { _ = record.state.delete(key: "key \(index % 5)") }
       }
       var bytes: [UInt8] = []
-      var owed = Owed.whole(record.key)
+      var owed = PendingSection.newMember(record.key)
       let outcome = record.write(
         &owed,
         to: &bytes,
@@ -230,7 +230,7 @@ struct RoundTripTests {
     #expect(read == held)
   }
 
-  @Test func `fields of an unknown tag are passed over`() throws {
+  @Test func `fields with an unknown tag are skipped`() throws {
     var bytes: [UInt8] = []
     let head = Section.begin(MemberKey(rawValue: 3), in: &bytes)
     for tag in [0, 5, 255] as [UInt8] {
@@ -246,7 +246,7 @@ struct RoundTripTests {
     #expect(section.identity?.generation == 2 && section.state == nil && reader.isAtEnd)
   }
 
-  @Test func `a field that comes twice is refused`() throws {
+  @Test func `a duplicate field is refused`() throws {
     for tag in Section.Tag.identity...Section.Tag.retained {
       var bytes: [UInt8] = []
       let head = Section.begin(MemberKey(rawValue: 3), in: &bytes)

@@ -60,7 +60,7 @@ struct StreamTests {
         bytes += part
         engine.streamWrote(id, part.count, now: now)
       case .open(let id, _): engine.streamClosed(id, .refused, now: now)
-      case .finish, .abort, .keep: break
+      case .finish, .abort, .keepOpen: break
       }
     }
     var datagram: [UInt8] = []
@@ -69,7 +69,7 @@ struct StreamTests {
     return bytes
   }
 
-  @Test func `the two hold the same when nothing is spoiled`() throws {
+  @Test func `a recorded join transfers the state when nothing is spoiled`() throws {
     let conversation = try Self.conversation()
     #expect(conversation.caller.count > 500 && conversation.callee.count > 500)
     var engine = conversation.engines[1]

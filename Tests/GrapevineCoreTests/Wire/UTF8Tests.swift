@@ -18,7 +18,7 @@ struct UTF8Tests {
     isValid(bytes) == (String(validating: bytes, as: UTF8.self) != nil)
   }
 
-  @Test func `all sequences of one and two bytes`() {
+  @Test func `validation matches the standard library for all one- and two-byte sequences`() {
     for first in 0...255 as ClosedRange<UInt8> {
       #expect(Self.isRight([first]))
       for second in 0...255 as ClosedRange<UInt8> where !Self.isRight([first, second]) {
@@ -27,7 +27,7 @@ struct UTF8Tests {
     }
   }
 
-  @Test(.slow) func `all sequences of three and four bytes at the borders`() {
+  @Test(.slow) func `validation matches the standard library at three- and four-byte boundaries`() {
     for first in Self.edges {
       for second in Self.edges {
         for third in Self.edges {
@@ -41,7 +41,7 @@ struct UTF8Tests {
     }
   }
 
-  @Test func `random bytes and random text`() {
+  @Test func `validation matches the standard library for random and corrupted text`() {
     for seed in 0..<2_000 as Range<UInt64> {
       var random = Xoshiro256(seed: seed)
       var text = String.UnicodeScalarView()
@@ -58,7 +58,7 @@ struct UTF8Tests {
     }
   }
 
-  @Test func `only the range that is asked for is looked at`() {
+  @Test func `only the requested range is validated`() {
     let bytes: [UInt8] = [0xFF, 0x41, 0xC3, 0xA9, 0xFF]
     #expect(Self.isValid(bytes, 1..<4) && Self.isValid(bytes, 0..<0))
     #expect(

@@ -9,7 +9,7 @@ struct VarintTests {
     return value
   }
 
-  @Test func `numbers around every power of two come back, in as many bytes as announced`() throws {
+  @Test func `numbers around every power of two round-trip, with the predicted size`() throws {
     var values: [UInt64] = [0, 1, .max]
     for shift in 1..<64 as Range<UInt64> {
       values += [(1 << shift) - 1, 1 << shift, (1 << shift) + 1]
@@ -22,7 +22,7 @@ struct VarintTests {
     }
   }
 
-  @Test func `the size grows by one with each seven bits`() {
+  @Test func `the size grows by one byte for every seven bits`() {
     #expect(varintSize(0) == 1 && varintSize(127) == 1)
     for count in 1...8 as ClosedRange<UInt64> {
       #expect(varintSize((1 << (7 * count)) - 1) == Int(count))
@@ -41,7 +41,7 @@ struct VarintTests {
       Array(repeating: 0xFF, count: 11),
     ] as [[UInt8]]
   )
-  func `what is cut off, too large or not in its shortest form is refused`(bytes: [UInt8]) {
+  func `a truncated, overflowing or overlong varint is refused`(bytes: [UInt8]) {
     #expect(throws: MalformedDatagram.malformed) { try Self.read(bytes) }
   }
 
@@ -53,7 +53,7 @@ struct VarintTests {
     #expect(throws: MalformedDatagram.malformed) { try reader.count(bytes.span, limit: 199) }
   }
 
-  @Test func `numbers of fixed size lie with the lowest byte first`() throws {
+  @Test func `fixed-size numbers are little-endian`() throws {
     for size in 0...8 {
       var bytes: [UInt8] = []
       bytes.appendFixed(0x8877_6655_4433_2211, size: size)

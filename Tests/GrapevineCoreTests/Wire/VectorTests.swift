@@ -3,7 +3,7 @@ import GrapevineCore
 import Testing
 
 struct VectorTests {
-  @Test func `every example of the format's page is what the code writes`() throws {
+  @Test func `the encoder produces every example in the wire format documentation`() throws {
     let page = try Self.readPage()
     let documented = Self.vectors(in: page)
     #expect(documented.map(\.name) == Vectors.all.map(\.name))
@@ -12,7 +12,7 @@ struct VectorTests {
     }
   }
 
-  @Test func `every documented packet is read again`() throws {
+  @Test func `every documented packet can be decoded`() throws {
     for vector in Self.vectors(in: try Self.readPage()) {
       let bytes = vector.bytes
       guard bytes.first == PacketHeader.magic else { continue }
@@ -24,8 +24,8 @@ struct VectorTests {
       case .digest: try DigestRange.validate(bytes.span, reader)
       case .delta: try Delta.validate(bytes.span, reader)
       case .push:
-        _ = try PushHead.read(bytes.span, &reader)
-        try PushHead.validate(bytes.span, reader)
+        _ = try PushHeader.read(bytes.span, &reader)
+        try PushHeader.validate(bytes.span, reader)
       case .ping, .ack: _ = try Ping.read(bytes.span, &reader)
       case .pingRequest: _ = try PingRequest.read(bytes.span, &reader)
       case .request: _ = try Inquiry.readRequest(bytes.span, &reader)
@@ -34,7 +34,7 @@ struct VectorTests {
     }
   }
 
-  @Test func `every documented frame is put together again`() throws {
+  @Test func `every documented frame can be reassembled`() throws {
     for vector in Self.vectors(in: try Self.readPage()) where vector.name.hasPrefix("frame-") {
       var assembler = FrameAssembler(messageLimit: 1_000)
       var offset = 0

@@ -31,11 +31,11 @@ enum Vectors {
 
   private static var segment: [UInt8] {
     packet(.push) { bytes in
-      PushHead(hops: 1, arc: Arc(lower: MemberKey(bob), upper: MemberKey(bob))).write(to: &bytes)
+      PushHeader(hops: 1, arc: Arc(lower: MemberKey(bob), upper: MemberKey(bob))).write(to: &bytes)
       let id: ChannelID = 0x1122_3344_5566_7788
       let header = ChannelHeader(id: id, isBroadcast: true, sender: alice, topic: "t")
       let record = ChannelRecord.segment(header, offset: 0, [2, 0, 0] + "hi".utf8)
-      ChannelSection(speaker: MemberKey(alice), record: record).write(to: &bytes)
+      ChannelSection(origin: MemberKey(alice), record: record).write(to: &bytes)
     }
   }
 
@@ -157,7 +157,7 @@ enum Vectors {
     packet(.delta) { bytes in
       bytes.append(Delta.Flags.final.rawValue)
       let head = Section.begin(MemberKey(bob), in: &bytes)
-      let status = MemberStatus(incarnation: 4, verdict: .down, suspectedBy: [MemberKey(alice)])
+      let status = MemberStatus(incarnation: 4, state: .down, suspectedBy: [MemberKey(alice)])
       let endpoint = Endpoint(ipv6: 0x2001_0DB8_0000_0000, 1, port: 7_000)
       Section.write(
         Section.Claim(status: status, age: 1_500, endpoint: endpoint),
@@ -173,7 +173,7 @@ enum Vectors {
         lower: MemberKey(rawValue: 0xC000_0000_0000_0000),
         upper: MemberKey(rawValue: 0x2FFF_FFFF_FFFF_FFFF)
       )
-      PushHead(hops: 2, arc: arc).write(to: &bytes)
+      PushHeader(hops: 2, arc: arc).write(to: &bytes)
       let head = Section.begin(MemberKey(bob), in: &bytes)
       let state = Section.beginState(
         isSnapshot: false,
@@ -194,12 +194,12 @@ enum Vectors {
   private static let sequence: SequenceNumber = 0x1122_3344
 
   private static var ping: [UInt8] {
-    packet(.ping) { Ping(sequence: sequence, target: MemberKey(bob)).writeHead(to: &$0) }
+    packet(.ping) { Ping(sequence: sequence, target: MemberKey(bob)).writeHeader(to: &$0) }
   }
 
   private static var pingOfAccused: [UInt8] {
     packet(.ping) { bytes in
-      Ping(sequence: sequence, target: MemberKey(bob)).writeHead(to: &bytes)
+      Ping(sequence: sequence, target: MemberKey(bob)).writeHeader(to: &bytes)
       let head = Section.begin(MemberKey(bob), in: &bytes)
       let status = MemberStatus(incarnation: 4, suspectedBy: [MemberKey(alice)])
       Section.write(claim(of: status), to: &bytes)
@@ -214,12 +214,12 @@ enum Vectors {
   }
 
   private static var ack: [UInt8] {
-    packet(.ack) { Ping(sequence: sequence, target: MemberKey(bob)).writeHead(to: &$0) }
+    packet(.ack) { Ping(sequence: sequence, target: MemberKey(bob)).writeHeader(to: &$0) }
   }
 
   private static var ackOfRefuted: [UInt8] {
     packet(.ack) { bytes in
-      Ping(sequence: sequence, target: MemberKey(alice)).writeHead(to: &bytes)
+      Ping(sequence: sequence, target: MemberKey(alice)).writeHeader(to: &bytes)
       let head = Section.begin(MemberKey(alice), in: &bytes)
       let endpoint = Endpoint(ipv4: 0x0A00_0001, port: 7_000)
       let status = MemberStatus(incarnation: 5)

@@ -24,15 +24,15 @@ import Testing
   /// Fakes the steps, waiting for `pause` before the last one, and returns any violation.
   private func isViolation(
     _ steps: [Step],
-    graveLimit: Int = 4_096,
+    memberTombstoneLimit: Int = 4_096,
     after pause: Duration = .zero
   ) throws -> Violation? {
     var configuration = GossipConfiguration()
-    configuration.graveLimit = graveLimit
-    configuration.graveLifetime = .seconds(10)
+    configuration.memberTombstoneLimit = memberTombstoneLimit
+    configuration.memberTombstoneLifetime = .seconds(10)
     let simulation = Simulation.cluster(2, seed: 81, configuration: configuration)
     try simulation.requireConvergence(within: .seconds(10))
-    simulation.judgesVerdicts = false
+    simulation.checksFalsePositives = false
     let first = simulation.engine(at: 1).localID
     simulation.crash(1)
     simulation.restart(1, generation: 2)
@@ -71,7 +71,7 @@ import Testing
       [.replaced, .laterDown, .laterExpired, .laterJoined],
     ] as [[Step]]
   )
-  func `what may happen to a member is no violation`(steps: [Step]) throws {
+  func `a valid sequence of member events passes the check`(steps: [Step]) throws {
     #expect(try isViolation(steps) == nil)
   }
 
@@ -89,27 +89,28 @@ import Testing
       [.replaced, .laterDown, .laterExpired, .joined],
     ] as [[Step]]
   )
-  func `what may not happen to a member is a violation`(steps: [Step]) throws {
+  func `an invalid sequence of member events is a violation`(steps: [Step]) throws {
     let violation = try #require(try isViolation(steps))
     #expect([EventOrderCheck.name, NameCheck.name].contains(violation.check))
     // The steps before the last are valid, so the last one causes the violation.
     #expect(try isViolation(steps.dropLast()) == nil)
   }
 
-  @Test func `who is buried may come back once later graves have taken its place`() throws {
+  @Test func `a removed member may rejoin once newer tombstones have evicted its tombstone`() throws
+  {
     let steps: [Step] = [.replaced, .laterDown, .laterExpired, .joined]
-    #expect(try isViolation(steps, graveLimit: 2)?.check == EventOrderCheck.name)
-    #expect(try isViolation(steps, graveLimit: 1) == nil)
+    #expect(try isViolation(steps, memberTombstoneLimit: 2)?.check == EventOrderCheck.name)
+    #expect(try isViolation(steps, memberTombstoneLimit: 1) == nil)
   }
 
-  @Test func `who is buried may come back once the time of its grave is over`() throws {
+  @Test func `a removed member may rejoin once its tombstone has expired`() throws {
     for steps in [[.left, .expired, .joined], [.down, .expired, .joined]] as [[Step]] {
       #expect(try isViolation(steps, after: .seconds(9))?.check == EventOrderCheck.name)
       #expect(try isViolation(steps, after: .seconds(11)) == nil)
     }
   }
 
-  @Test func `who is buried may come back in a higher incarnation`() throws {
+  @Test func `a removed member may rejoin with a higher incarnation`() throws {
     var configuration = GossipConfiguration()
     configuration.memberExpiry = .seconds(10)
     let simulation = Simulation.cluster(4, seed: 84, configuration: configuration)
@@ -125,16 +126,16 @@ import Testing
     // The same sequence without a higher incarnation is a violation.
     for event in [.down(id), .expired(id), .joined(id)] as [Event] {
       #expect(simulation.violation == nil)
-      simulation.judgesVerdicts = false
+      simulation.checksFalsePositives = false
       simulation.pretend(.member(event), at: 0)
     }
     #expect(simulation.violation?.check == EventOrderCheck.name)
   }
 
-  @Test func `a process that starts anew may be told all again`() throws {
+  @Test func `a restarted node may report the same member events again`() throws {
     let simulation = Simulation.cluster(3, seed: 82)
     try simulation.requireConvergence(within: .seconds(10))
-    simulation.judgesVerdicts = false
+    simulation.checksFalsePositives = false
     let id = simulation.engine(at: 1).localID
     simulation.pretend(.member(.down(id)), at: 0)
     simulation.crash(0, .process)
@@ -147,10 +148,10 @@ import Testing
     #expect(simulation.violation?.check == EventOrderCheck.name)
   }
 
-  @Test func `what a node shows must be what it told last`() throws {
+  @Test func `a node's member list must match the last events that it emitted`() throws {
     let simulation = Simulation.cluster(3, seed: 83)
     try simulation.requireConvergence(within: .seconds(10))
-    simulation.judgesVerdicts = false
+    simulation.checksFalsePositives = false
     simulation.pretend(.member(.down(simulation.engine(at: 1).localID)), at: 0)
     let violation = #expect(throws: Violation.self) { try simulation.verify() }
     #expect(violation?.check == EventOrderCheck.name)

@@ -3,7 +3,8 @@ import GrapevineSimulation
 import Testing
 
 extension Lie {
-  static let all = sizes + times + memories + traffic + keys + members + verdicts + peace
+  static let all =
+    sizes + times + memories + traffic + keys + members + failureDetection + convergence
 
   private static let sizes = [
     Lie(LimitCheck.self, "a packet is a byte too large") { simulation in
@@ -85,7 +86,7 @@ extension Lie {
       try simulation.run(for: .seconds(5))
       simulation.setBandwidth(2, bytesPerSecond: 100_000)
       simulation.healAll()
-      while simulation.engine(at: 2).holdings.stagedBytes == 0 {
+      while simulation.engine(at: 2).resourceUsage.stagedBytes == 0 {
         try simulation.run(for: .milliseconds(10))
       }
       configuration.remoteStateLimit = 0
@@ -179,23 +180,23 @@ extension Lie {
     },
   ]
 
-  private static let peace = [
+  private static let convergence = [
     Lie(ConvergenceCheck.self, "a node that is cut off has changed") { simulation in
       simulation.isolate([4])
       try simulation.set(4, "key", "unheard")
       try simulation.requireConvergence(within: .seconds(1))
     },
-    Lie(SpreadCheck.self, "a spread ends although one that lives was cut off") { simulation in
+    Lie(ReplicationCheck.self, "a spread ends although one that lives was cut off") { simulation in
       simulation.isolate([4])
       let version = try simulation.set(0, "key", "value")
       let ticket = simulation.mutate(0) { engine, now in
-        engine.spread(upTo: version, deadline: now + .seconds(60), now: now)
+        engine.beginReplicationWait(upTo: version, deadline: now + .seconds(60), now: now)
       }
-      simulation.pretend(.spreadFinished(ticket, missing: []), at: 0)
+      simulation.pretend(.replicationFinished(ticket, missing: []), at: 0)
     },
-    Lie(GhostCheck.self, "a dead member is held for live") { simulation in
+    Lie(StaleMemberCheck.self, "a dead member is held for live") { simulation in
       simulation.crash(4)
-      try simulation.requireNoGhosts(detection: .zero)
+      try simulation.requireNoStaleMembers(detection: .zero)
     },
     Lie(LockCheck.self, "a second node takes a lock that is held") { simulation in
       let id = LockID(prefix: "ring", key: "key")
@@ -209,15 +210,15 @@ extension Lie {
       simulation.pretend(.lockGranted(id, epoch: 7), at: 0)
       simulation.pretend(.lockGranted(id, epoch: 7), at: 1)
     },
-    Lie(AccordCheck.self, "a dead member is listed") { simulation in
-      try simulation.requireAccord(among: [0, 1, 2, 3, 4])
+    Lie(MembershipCheck.self, "a dead member is listed") { simulation in
+      try simulation.requireExactMembership(among: [0, 1, 2, 3, 4])
       simulation.crash(4)
-      try simulation.requireAccord(among: [0, 1, 2, 3])
+      try simulation.requireExactMembership(among: [0, 1, 2, 3])
     },
-    Lie(AccordCheck.self, "a live member is called down") { simulation in
+    Lie(MembershipCheck.self, "a live member is called down") { simulation in
       simulation.crash(4)
       try simulation.run(for: .seconds(20))
-      try simulation.requireAccord(among: [0, 1, 2, 3, 4])
+      try simulation.requireExactMembership(among: [0, 1, 2, 3, 4])
     },
   ]
 }

@@ -146,7 +146,7 @@ extension Lie {
       simulation.pretend(.member(.up(simulation.engine(at: 1).localID)), at: 0)
     },
     Lie(EventOrderCheck.self, "one that is buried joins as if it were not") { simulation in
-      simulation.judgesVerdicts = false
+      simulation.checksFalsePositives = false
       let id = simulation.engine(at: 1).localID
       for event in [.down(id), .expired(id), .joined(id)] as [Event] {
         simulation.pretend(.member(event), at: 0)
@@ -157,22 +157,22 @@ extension Lie {
     },
   ]
 
-  static let verdicts = [
+  static let failureDetection = [
     Lie(ExitCheck.self, "a running process is said to have ended") { simulation in
       simulation.pretend(.detail(.down(simulation.engine(at: 2).localID, by: .exit)), at: 1)
     },
-    Lie(VerdictCheck.self, "one that runs is called down") { simulation in
+    Lie(FalsePositiveCheck.self, "one that runs is called down") { simulation in
       simulation.pretend(.member(.down(simulation.engine(at: 1).localID)), at: 0)
     },
-    Lie(AccusationCheck.self, "a node accuses before an interval is over") { simulation in
+    Lie(SuspicionCheck.self, "a node accuses before an interval is over") { simulation in
       var configuration = simulation.configuration(of: 1)
       configuration.interval = .seconds(60)
       for node in simulation.nodeIndices { simulation.pretend(configuration, at: node) }
-      simulation.judgesVerdicts = false
+      simulation.checksFalsePositives = false
       simulation.crash(4)
       try simulation.run(for: .seconds(20))
     },
-    Lie(AccusationCheck.self, "a node accuses without having asked") { simulation in
+    Lie(SuspicionCheck.self, "a node accuses without having asked") { simulation in
       let other = try settledCluster()
       other.crash(4)
       while simulation.violation == nil {
@@ -182,31 +182,31 @@ extension Lie {
           let accuser = other.engine(at: node)
           simulation.mutate(node) { engine, _ in engine = accuser }
         }
-        try other.requireNoGhosts(detection: .seconds(20))
+        try other.requireNoStaleMembers(detection: .seconds(20))
       }
     },
     Lie(CorroborationCheck.self, "verdicts come before their grace is over") { simulation in
       var configuration = simulation.configuration(of: 1)
       configuration.suspicionGrace = 100
-      configuration.loneAccuserGrace = 1_000
+      configuration.singleSuspicionGrace = 1_000
       for node in simulation.nodeIndices { simulation.pretend(configuration, at: node) }
       simulation.crash(4)
       try simulation.run(for: .seconds(20))
     },
-    Lie(StandingCheck.self, "an incarnation is told that the member never took") { simulation in
-      try simulation.slander(3, MemberStatus(incarnation: 5), at: 2)
+    Lie(MemberStatusCheck.self, "an incarnation is told that the member never took") { simulation in
+      try simulation.forgeStatus(3, MemberStatus(incarnation: 5), at: 2)
     },
-    Lie(StandingCheck.self, "a verdict is told that nobody reached") { simulation in
+    Lie(MemberStatusCheck.self, "a verdict is told that nobody reached") { simulation in
       // Use an unknown member, because the node would ask a known member directly.
       let late = simulation.add(name: "late")
-      try simulation.slander(late, MemberStatus(verdict: .down), at: 2)
+      try simulation.forgeStatus(late, MemberStatus(state: .down), at: 2)
     },
-    Lie(StandingCheck.self, "a leave is told that never was") { simulation in
-      try simulation.slander(3, MemberStatus(verdict: .left), at: 2)
+    Lie(MemberStatusCheck.self, "a leave is told that never was") { simulation in
+      try simulation.forgeStatus(3, MemberStatus(state: .left), at: 2)
     },
-    Lie(StandingCheck.self, "an accuser is named that never accused") { simulation in
+    Lie(MemberStatusCheck.self, "an accuser is named that never accused") { simulation in
       let accuser = MemberKey(simulation.engine(at: 4).localID)
-      try simulation.slander(3, MemberStatus(suspectedBy: [accuser]), at: 2)
+      try simulation.forgeStatus(3, MemberStatus(suspectedBy: [accuser]), at: 2)
     },
   ]
 }

@@ -57,11 +57,11 @@ extension Simulation {
   }
 
   /// Sends `node` a forged push with a status for `member`, and runs the checks.
-  func slander(_ member: Int, _ status: MemberStatus, at node: Int) throws {
-    judgesVerdicts = false
+  func forgeStatus(_ member: Int, _ status: MemberStatus, at node: Int) throws {
+    checksFalsePositives = false
     let key = MemberKey(engine(at: member).localID)
     var body: [UInt8] = []
-    PushHead(hops: 1, arc: Arc(lower: key, upper: key)).write(to: &body)
+    PushHeader(hops: 1, arc: Arc(lower: key, upper: key)).write(to: &body)
     let head = Section.begin(key, in: &body)
     Section.write(identity: engine(at: member).localID, to: &body)
     Section.write(

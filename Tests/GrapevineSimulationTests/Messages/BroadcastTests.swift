@@ -4,162 +4,180 @@ import Pacing
 import Testing
 
 @Suite(.computing) struct BroadcastTests {
-  @Test func `A broadcast takes two hops, three packets a member, and then silence`() throws {
-    let post = try Post(20)
-    try post.broadcast(["hello"])
-    try post.run(for: .microseconds(2_100))
-    #expect((0..<20).allSatisfy { post[$0] == ["hello"] })
-    try post.run(for: .seconds(32))
-    let metrics = (0..<20).map(post.metrics)
+  @Test func `A broadcast arrives in two hops and costs three packets per member in total`() throws
+  {
+    let cluster = try MessageCluster(20)
+    try cluster.broadcast(["hello"])
+    try cluster.run(for: .microseconds(2_100))
+    #expect((0..<20).allSatisfy { cluster[$0] == ["hello"] })
+    try cluster.run(for: .seconds(32))
+    let metrics = (0..<20).map(cluster.metrics)
     #expect(metrics.reduce(0) { $0 + $1.packetsOut } == 3 * 19)
     #expect(metrics.allSatisfy { $0.sendBufferSize + $0.receiveBufferSize == 0 })
   }
 
   @Test(.slow, arguments: 1...3 as ClosedRange<UInt64>)
-  func `Lost, repeated and reordered packets change nothing`(seed: UInt64) throws {
-    let post = try Post(12, seed: seed)
-    post.simulation.conditions.loss = .percent(25)
-    post.simulation.conditions.duplication = .percent(20)
-    post.simulation.conditions.reordering = .percent(20)
-    let texts = Post.numbers(0..<300) + ["", Post.text(size: 9_000), "last"]
-    try post.broadcast(texts)
-    try post.run(for: .seconds(3))
-    #expect((0..<12).allSatisfy { post[$0] == texts })
+  func `Broadcasts arrive once and in order despite loss, duplication and reordering`(seed: UInt64)
+    throws
+  {
+    let cluster = try MessageCluster(12, seed: seed)
+    cluster.simulation.conditions.loss = .percent(25)
+    cluster.simulation.conditions.duplication = .percent(20)
+    cluster.simulation.conditions.reordering = .percent(20)
+    let texts = MessageCluster.numbers(0..<300) + ["", MessageCluster.text(size: 9_000), "last"]
+    try cluster.broadcast(texts)
+    try cluster.run(for: .seconds(3))
+    #expect((0..<12).allSatisfy { cluster[$0] == texts })
   }
 
   @Test(
     .slow,
     arguments: [(20, ["0", "1", "2", "3"]), (40, ["0", "-2", "3"]), (700, ["0", "-2", "3"])]
   )
-  func `A member that was cut off gets or counts everything`(seconds: Int, got: [String]) throws {
-    let post = try Post(3)
-    try post.broadcast(["0"])
-    try post.run(for: .seconds(1))
-    post.simulation.isolate([2])
-    try post.broadcast(["1", "2"])
-    try post.run(for: .seconds(seconds))
-    post.simulation.healAll()
-    try post.run(for: .seconds(9))
-    #expect(post[2] == got.dropLast())
-    try post.broadcast(["3"])
-    try post.run(for: .seconds(1))
-    #expect(post[2] == got)
+  func `After a partition, a member receives each broadcast or counts it as missed`(
+    seconds: Int,
+    got: [String]
+  ) throws {
+    let cluster = try MessageCluster(3)
+    try cluster.broadcast(["0"])
+    try cluster.run(for: .seconds(1))
+    cluster.simulation.isolate([2])
+    try cluster.broadcast(["1", "2"])
+    try cluster.run(for: .seconds(seconds))
+    cluster.simulation.healAll()
+    try cluster.run(for: .seconds(9))
+    #expect(cluster[2] == got.dropLast())
+    try cluster.broadcast(["3"])
+    try cluster.run(for: .seconds(1))
+    #expect(cluster[2] == got)
   }
 
-  @Test func `A topic that began and ended during a cut is counted`() throws {
-    let post = try Post(3)
-    post.simulation.isolate([2])
-    try post.broadcast(Post.numbers(0..<7))
-    try post.run(for: .seconds(45))
-    post.simulation.healAll()
-    try post.run(for: .seconds(9))
-    #expect(post[2] == ["-7"])
-  }
-
-  @Test func `A newcomer gets what is sent after it joined, before the sender knows it`() throws {
-    let post = try Post(3)
-    try post.broadcast(["before"])
-    try post.run(for: .seconds(1))
-    let newcomer = post.simulation.add(name: "new")
-    post.simulation.isolate([0])
-    post.simulation.join(newcomer, to: 1)
-    try post.run(for: .milliseconds(50))
-    #expect(post.simulation.member(named: "new", at: 0) == nil)
-    try post.broadcast(["after"])
-    post.simulation.healAll()
-    try post.run(for: .seconds(3))
-    #expect(post[newcomer] == ["after"])
-  }
-
-  @Test func `All get what one got of a sender that crashed`() throws {
-    let post = try Post(14) { $0.pushFanout = 16 }
-    post.simulation.partition([0], from: Array(2..<14))
-    try post.broadcast(["last words"])
-    try post.run(for: .milliseconds(5))
-    post.simulation.crash(0)
-    #expect(post[2].isEmpty)
-    try post.run(for: .seconds(6))
-    #expect((1..<14).allSatisfy { post[$0] == ["last words"] })
-  }
-
-  @Test(.slow) func `A member that wakes up late doesn't bring a gone sender's broadcasts back`()
+  @Test func `Broadcasts on a topic that was active only during a partition count as missed`()
     throws
   {
-    let post = try Post(3)
-    try post.broadcast(["once"])
-    try post.run(for: .seconds(1))
-    post.simulation.pause(2)
-    post.simulation.leave(0)
-    try post.run(for: .seconds(700))
-    post.simulation.resume(2)
-    try post.run(for: .seconds(100))
-    #expect(post[1] == ["once"] && post[2] == ["once"])
+    let cluster = try MessageCluster(3)
+    cluster.simulation.isolate([2])
+    try cluster.broadcast(MessageCluster.numbers(0..<7))
+    try cluster.run(for: .seconds(45))
+    cluster.simulation.healAll()
+    try cluster.run(for: .seconds(9))
+    #expect(cluster[2] == ["-7"])
   }
 
-  @Test func `A noisy topic delays neither another topic nor state`() throws {
-    let post = try Post(4) { $0.messages.rateLimit = 300_000 }
-    post.simulation.conditions.nodeBandwidth = 1_000_000
-    try post.broadcast(Array(repeating: Post.text(size: 50_000), count: 20), on: "noisy")
-    try post.run(for: .milliseconds(200))
-    try post.broadcast(["quiet"])
-    try post.simulation.set(0, "key", "value")
-    try post.run(for: .milliseconds(10))
+  @Test func `A new member gets a broadcast sent after it joined but before the sender knew of it`()
+    throws
+  {
+    let cluster = try MessageCluster(3)
+    try cluster.broadcast(["before"])
+    try cluster.run(for: .seconds(1))
+    let newcomer = cluster.simulation.add(name: "new")
+    cluster.simulation.isolate([0])
+    cluster.simulation.join(newcomer, to: 1)
+    try cluster.run(for: .milliseconds(50))
+    #expect(cluster.simulation.member(named: "new", at: 0) == nil)
+    try cluster.broadcast(["after"])
+    cluster.simulation.healAll()
+    try cluster.run(for: .seconds(3))
+    #expect(cluster[newcomer] == ["after"])
+  }
+
+  @Test func `If one member received a crashed sender's broadcast, all members receive it`() throws
+  {
+    let cluster = try MessageCluster(14) { $0.pushFanout = 16 }
+    cluster.simulation.partition([0], from: Array(2..<14))
+    try cluster.broadcast(["last words"])
+    try cluster.run(for: .milliseconds(5))
+    cluster.simulation.crash(0)
+    #expect(cluster[2].isEmpty)
+    try cluster.run(for: .seconds(6))
+    #expect((1..<14).allSatisfy { cluster[$0] == ["last words"] })
+  }
+
+  @Test(.slow) func `A member that resumes late doesn't replay a departed sender's broadcasts`()
+    throws
+  {
+    let cluster = try MessageCluster(3)
+    try cluster.broadcast(["once"])
+    try cluster.run(for: .seconds(1))
+    cluster.simulation.pause(2)
+    cluster.simulation.leave(0)
+    try cluster.run(for: .seconds(700))
+    cluster.simulation.resume(2)
+    try cluster.run(for: .seconds(100))
+    #expect(cluster[1] == ["once"] && cluster[2] == ["once"])
+  }
+
+  @Test func `A busy topic delays neither other topics nor state replication`() throws {
+    let cluster = try MessageCluster(4) { $0.messages.rateLimit = 300_000 }
+    cluster.simulation.conditions.nodeBandwidth = 1_000_000
+    try cluster.broadcast(
+      Array(repeating: MessageCluster.text(size: 50_000), count: 20),
+      on: "noisy"
+    )
+    try cluster.run(for: .milliseconds(200))
+    try cluster.broadcast(["quiet"])
+    try cluster.simulation.set(0, "key", "value")
+    try cluster.run(for: .milliseconds(10))
     for node in 1..<4 {
-      #expect(post[node] == ["quiet"])
-      #expect(post.simulation.engine(at: node).entry("key", of: "node-0") != nil)
+      #expect(cluster[node] == ["quiet"])
+      #expect(cluster.simulation.engine(at: node).entry("key", of: "node-0") != nil)
     }
   }
 
-  @Test func `A crashed member holds back the others for a moment only`() throws {
-    let post = try Post(4)
-    post.simulation.crash(3)
-    try post.broadcast([Post.text(size: 200_000)])
-    try post.run(atMost: .milliseconds(400)) { post[1].count + post[2].count == 2 }
+  @Test func `A crashed member delays delivery to the others only briefly`() throws {
+    let cluster = try MessageCluster(4)
+    cluster.simulation.crash(3)
+    try cluster.broadcast([MessageCluster.text(size: 200_000)])
+    try cluster.run(atMost: .milliseconds(400)) { cluster[1].count + cluster[2].count == 2 }
   }
 
   /// The network drops either all datagrams or only the large ones.
-  @Test(arguments: [0, 600]) func `Messages pass where packets don't`(sizeLimit: Int) throws {
-    let post = try Post(3)
-    post.simulation.conditions.datagramSizeLimit = sizeLimit
-    let text = Post.text(size: 5_000)
-    try post.broadcast([text])
-    try post.ask(text, of: [1])
-    try post.run(atMost: .seconds(3)) { post[2] == [text] && post.answers.map(\.text) == [text] }
+  @Test(arguments: [0, 600]) func `Messages arrive even if UDP is blocked`(sizeLimit: Int) throws {
+    let cluster = try MessageCluster(3)
+    cluster.simulation.conditions.datagramSizeLimit = sizeLimit
+    let text = MessageCluster.text(size: 5_000)
+    try cluster.broadcast([text])
+    try cluster.ask(text, of: [1])
+    try cluster.run(atMost: .seconds(3)) {
+      cluster[2] == [text] && cluster.answers.map(\.text) == [text]
+    }
   }
 
-  @Test func `Two members that can't talk use a third`() throws {
-    let post = try Post(5)
-    post.simulation.partition([0], from: [1])
-    let text = Post.text(size: 100_000)
-    try post.broadcast(["all"])
-    try post.ask(text, of: [1])
-    try post.run(atMost: .seconds(1)) { post[1] == ["all"] && post.answers.map(\.text) == [text] }
-    try post.ask("the way is known now", of: [1])
-    try post.run(atMost: .milliseconds(5)) { post.answers.count == 2 }
+  @Test func `Two members with no direct route exchange messages through a relay`() throws {
+    let cluster = try MessageCluster(5)
+    cluster.simulation.partition([0], from: [1])
+    let text = MessageCluster.text(size: 100_000)
+    try cluster.broadcast(["all"])
+    try cluster.ask(text, of: [1])
+    try cluster.run(atMost: .seconds(1)) {
+      cluster[1] == ["all"] && cluster.answers.map(\.text) == [text]
+    }
+    try cluster.ask("the way is known now", of: [1])
+    try cluster.run(atMost: .milliseconds(5)) { cluster.answers.count == 2 }
   }
 
   @Test func `A small call travels in packets, a large one over a stream`() throws {
-    let post = try Post(2)
-    let before = post.simulation.traffic(of: 0).streamBytesOut
-    try post.ask("small", of: [1])
-    try post.run(atMost: .milliseconds(3)) { post.answers.count == 1 }
-    #expect(post.simulation.traffic(of: 0).streamBytesOut == before)
-    try post.ask(Post.text(size: 500_000), of: [1])
-    try post.run(atMost: .milliseconds(200)) { post.answers.count == 2 }
-    #expect(post.simulation.traffic(of: 0).streamBytesOut - before > 350_000)
-    try post.run(for: .seconds(2))
-    #expect(post.simulation.engine(at: 0).holdings.streams == 0)
+    let cluster = try MessageCluster(2)
+    let before = cluster.simulation.traffic(of: 0).streamBytesOut
+    try cluster.ask("small", of: [1])
+    try cluster.run(atMost: .milliseconds(3)) { cluster.answers.count == 1 }
+    #expect(cluster.simulation.traffic(of: 0).streamBytesOut == before)
+    try cluster.ask(MessageCluster.text(size: 500_000), of: [1])
+    try cluster.run(atMost: .milliseconds(200)) { cluster.answers.count == 2 }
+    #expect(cluster.simulation.traffic(of: 0).streamBytesOut - before > 350_000)
+    try cluster.run(for: .seconds(2))
+    #expect(cluster.simulation.engine(at: 0).resourceUsage.streams == 0)
   }
 
-  @Test(.slow) func `A call ends for a member that crashes, and its channels are forgotten`() throws
+  @Test(.slow) func `A call to a crashed member fails, and the channels are later removed`() throws
   {
-    let post = try Post(3)
-    post.simulation.crash(2)
-    try post.ask("?", of: [0, 1, 2])
-    try post.run(atMost: .seconds(4)) { !post.failures.isEmpty }
-    #expect(post.failures.map(\.reason) == [.down])
-    #expect(post.answers.map(\.sender.name) == ["node-0", "node-1"])
-    try post.run(for: .seconds(620))
-    #expect(post.metrics(0).channelCount + post.metrics(1).channelCount == 0)
+    let cluster = try MessageCluster(3)
+    cluster.simulation.crash(2)
+    try cluster.ask("?", of: [0, 1, 2])
+    try cluster.run(atMost: .seconds(4)) { !cluster.failures.isEmpty }
+    #expect(cluster.failures.map(\.reason) == [.down])
+    #expect(cluster.answers.map(\.sender.name) == ["node-0", "node-1"])
+    try cluster.run(for: .seconds(620))
+    #expect(cluster.metrics(0).channelCount + cluster.metrics(1).channelCount == 0)
   }
 }

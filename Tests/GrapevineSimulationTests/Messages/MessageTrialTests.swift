@@ -5,17 +5,17 @@ import Testing
 
 @Suite(.computing) struct MessageTrialTests {
   @Test(.slow, arguments: 1...Scale.pick(UInt64(2), usual: 6, full: 6))
-  func `Messages keep their promises under faults`(seed: UInt64) throws {
+  func `Delivery guarantees hold under faults`(seed: UInt64) throws {
     let report = try MessageTrial(seed: seed, sizeLimit: 4_000).run()
     #expect(report.deliveries > report.broadcasts && report.answers > 0)
   }
 
   @Test(.slow, arguments: 1...2 as ClosedRange<UInt64>)
-  func `Broadcasts keep their pace under load`(seed: UInt64) throws {
+  func `Broadcasts pass the load trial`(seed: UInt64) throws {
     #expect(try LoadTrial(seed: seed).run().broadcasts > 0)
   }
 
-  @Test(.slow) func `A seed gives the same trial again`() throws {
+  @Test(.slow) func `The same seed gives the same trial report`() throws {
     let reports = try (0..<2).map { _ in try MessageTrial(seed: 7, sizeLimit: 100).run() }
     #expect(reports[0] == reports[1])
   }
@@ -25,22 +25,25 @@ import Testing
     ([0, 1, 2], true), ([0, -1, 2], true), ([-3], true), ([0, 1, 1, 2], false), ([0, 2, 1], false),
     ([1, 2], false), ([0, 1], false), ([0, -2, 2], false), ([], false),
   ])
-  func `The check finds repeats, disorder and uncounted gaps`(got: [Int], isRight: Bool) {
+  func `The message check detects duplicates, reordering and unreported gaps`(
+    got: [Int],
+    isRight: Bool
+  ) {
     let simulation = Simulation.cluster(2, seed: 1)
     let check = MessageCheck(simulation)
-    for node in 0..<2 { check.started(node) }
+    for node in 0..<2 { check.didStart(node) }
     let (sender, topic) = (simulation.engine(at: 0).localID, MessageCheck.topics[0])
-    check.told(.member(.joined(sender)), by: 1)
+    check.didEmit(.member(.joined(sender)), by: 1)
     let sent = (0..<3).map { _ in
       let payload = check.payload(of: 0, topic: 0, size: 5)
-      check.noteBroadcast(payload, by: 0, topic: 0)
+      check.recordBroadcast(payload, by: 0, topic: 0)
       return MessageEvent.broadcast(ClusterMessage(sender: sender, topic: topic, payload: payload))
     }
-    for event in sent { check.told(.message(event), by: 0) }
+    for event in sent { check.didEmit(.message(event), by: 0) }
     for number in got {
       let event = number < 0 ? .missed(-number, topic: topic, sender: sender) : sent[number]
-      check.told(.message(event), by: 1)
+      check.didEmit(.message(event), by: 1)
     }
-    #expect((simulation.violation == nil && check.firstShortfall() == nil) == isRight)
+    #expect((simulation.violation == nil && check.firstLaggingNode() == nil) == isRight)
   }
 }

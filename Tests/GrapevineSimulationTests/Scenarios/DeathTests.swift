@@ -5,7 +5,7 @@ import Testing
 
 /// Crashes of one or many members: they are detected, and the members never reappear.
 @Suite(.computing) struct DeathTests {
-  @Test(.slow) func `a crash is told once, and forgotten once, and nobody brings the member back`()
+  @Test(.slow) func `a crashed member is reported down once, expires once, and never returns`()
     throws
   {
     let count = Scale.nodeCount
@@ -26,11 +26,11 @@ import Testing
       #expect(watch.count(.up(id), at: node) == 0)
     }
     #expect(simulation.agree(Array(0..<victim)))
-    try simulation.requireNoGhosts()
+    try simulation.requireNoStaleMembers()
   }
 
   @Test(.slow, arguments: [1, 2, 8])
-  func `with any number of observers an idle node sends little, and a crash is found`(count: Int)
+  func `with any observer count, idle traffic is low and a crash is detected`(count: Int)
     throws
   {
     var configuration = GossipConfiguration()
@@ -45,7 +45,7 @@ import Testing
     #expect(watch.downs.map(\.node).sorted() == Array(0..<9))
   }
 
-  @Test(.slow) func `newcomers do not keep a dead member listed`() throws {
+  @Test(.slow) func `a crashed member expires even while new members keep joining`() throws {
     let (simulation, watch) = try Simulation.settled(Scale.pick(12, full: 64), seed: 1_02)
     let id = simulation.engine(at: 5).localID
     simulation.crash(5)
@@ -69,7 +69,9 @@ import Testing
     #expect(isGone)
   }
 
-  @Test func `a newcomer is told that the dead are down, and never takes one for live`() throws {
+  @Test func `a new member learns that a crashed member is down, and never lists it as live`()
+    throws
+  {
     let (simulation, watch) = try Simulation.settled(8, seed: 1_03, loss: .percent(5))
     let id = simulation.engine(at: 5).localID
     simulation.crash(5)
@@ -87,7 +89,8 @@ import Testing
     }
   }
 
-  @Test func `who gets a dead member's address under another name keeps nobody alive`() throws {
+  @Test func `a crashed member stays down when a node with another name reuses its address`() throws
+  {
     let (simulation, watch) = try Simulation.settled(8, seed: 1_04)
     let id = simulation.engine(at: 5).localID
     simulation.crash(5, .process)
@@ -130,7 +133,7 @@ import Testing
     ]
 
   @Test(.slow, arguments: losses)
-  func `the loss of many is found out in time, and not by a storm`(loss: Loss) throws {
+  func `a mass failure is detected in time and without a packet storm`(loss: Loss) throws {
     for seed in 0..<Scale.pick(1 as UInt64, usual: 3, full: 10) {
       let (simulation, watch) = try Simulation.settled(loss.count, seed: 1_100 + seed)
       var random = Xoshiro256(seed: seed)

@@ -28,14 +28,14 @@ import Testing
   }
 
   @Test(arguments: [(2, 3), (3, 3), (12, 3), (6, 1)])
-  func `all know of a killed process within 10 ms`(count: Int, observerCount: Int) throws {
+  func `all members detect a killed process within 10 ms`(count: Int, observerCount: Int) throws {
     let simulation = try Self.settled(count) { $0.observerCount = observerCount }
     simulation.crash(1, .process)
     try simulation.run(for: .milliseconds(10))
     #expect(Self.detections(simulation).allSatisfy { $0 == [.exit] })
   }
 
-  @Test func `the last survivor needs no second observer`() throws {
+  @Test func `the last survivor detects exits without a second observer`() throws {
     let simulation = try Self.settled(3)
     simulation.crash(1, .process)
     simulation.crash(2, .process)
@@ -61,7 +61,9 @@ import Testing
   }
 
   @Test(arguments: Hindrance.allCases)
-  func `without the kernel's word a crash is found by silence`(hindrance: Hindrance) throws {
+  func `a crash is detected by timeout when fast detection is unavailable`(hindrance: Hindrance)
+    throws
+  {
     let simulation = try Self.settled(5) {
       $0.fastDetection = hindrance != .switchedOff
     } before: {
@@ -74,7 +76,7 @@ import Testing
     #expect(Self.detections(simulation).allSatisfy { $0 == [.silence] || $0 == [.report] })
   }
 
-  @Test func `resets and refusals raise no suspicion, and observers connect again`() throws {
+  @Test func `reset and refused connections raise no suspicion, and observers reconnect`() throws {
     let simulation = try Self.settled(4)
     simulation.setLinks(of: 1, LinkRule(rejectsStreams: true))
     simulation.resetStreams(of: 1)
@@ -86,7 +88,8 @@ import Testing
     #expect(simulation.engine(at: 1).livenessCounts == (3, 3))
   }
 
-  @Test func `a member behind a proxy is tried once, and may restart that proxy`() throws {
+  @Test func `observers try a proxied member once, and a proxy restart raises no suspicion`() throws
+  {
     let simulation = try Self.settled(4, before: { $0.restartProxy(of: 1) })
     simulation.restartProxy(of: 1)
     try simulation.run(for: .seconds(5))
@@ -105,7 +108,7 @@ import Testing
     #expect(simulation.sum(\.accusationsOut) == 0)
   }
 
-  @Test func `a process that restarts at once is down by the answer of its successor`() throws {
+  @Test func `an exit is detected even if the process restarts immediately`() throws {
     let simulation = try Self.settled(5)
     simulation.crash(1, .process)
     simulation.restart(1, generation: 2)

@@ -11,7 +11,7 @@ import Testing
   /// Creates a cluster of `count` nodes plus the node under test, which comes last.
   private static func cluster(_ count: Int, seed: UInt64) throws -> (Simulation, Watch) {
     let (simulation, watch) = try Simulation.settled(count + 1, seed: seed)
-    simulation.judgesVerdicts = false
+    simulation.checksFalsePositives = false
     return (simulation, watch)
   }
 
@@ -24,7 +24,7 @@ import Testing
     let id = simulation.engine(at: last).localID
     for node in 0..<last {
       #expect(1...3 ~= watch.count(.down(id), at: node), "at \(node)")
-      #expect(simulation.engine(at: node).status(of: MemberKey(id))?.verdict != .alive)
+      #expect(simulation.engine(at: node).status(of: MemberKey(id))?.state != .alive)
     }
     let others = watch.downs.filter { $0.node != last && $0.event.member != id }
     #expect(others.isEmpty, "\(others.prefix(3))")
@@ -34,7 +34,10 @@ import Testing
     .slow,
     arguments: Scale.pick([(1, 11)], full: [(1, 23), (2, 23), (3, 23), (1, 5), (1, 60)])
   )
-  func `a host that few can reach goes down and stays so`(reaching: Int, count: Int) throws {
+  func `a host that few members can reach is declared down and stays down`(
+    reaching: Int,
+    count: Int
+  ) throws {
     let (simulation, watch) = try Self.cluster(count, seed: 1_401)
     let cut = simulation.partition([count], from: Array(reaching..<count))
     try simulation.run(for: .seconds(60 * Self.minutes))
@@ -45,7 +48,9 @@ import Testing
     #expect(time != nil)
   }
 
-  @Test(.slow) func `a host that can't send to most goes down and stays so`() throws {
+  @Test(.slow) func `a host that can't send to most members is declared down and stays down`()
+    throws
+  {
     let (simulation, watch) = try Self.cluster(Self.count, seed: 1_402)
     _ = simulation.partitionOneWay(from: [Self.count], to: Array(1..<Self.count))
     try simulation.run(for: .seconds(60 * Self.minutes))
@@ -53,7 +58,7 @@ import Testing
   }
 
   /// This fails for about one seed in twenty, where the damped host's refutation comes too late.
-  @Test(.slow) func `a host that most can't send to stays live, as they hear it`() throws {
+  @Test(.slow) func `a host that can send to all members but hears only one stays live`() throws {
     let (simulation, watch) = try Self.cluster(Self.count, seed: 1_403)
     _ = simulation.partitionOneWay(from: Array(1..<Self.count), to: [Self.count])
     try simulation.run(for: .seconds(60 * Self.minutes))
@@ -61,7 +66,7 @@ import Testing
     for node in 0..<Self.count { #expect(watch.count(.down(id), at: node) == 0, "at \(node)") }
   }
 
-  @Test(.slow) func `who was cut off once comes back at once`() throws {
+  @Test(.slow) func `a node that was isolated only once recovers within 3 seconds`() throws {
     for length in Scale.pick([50], full: [5, 50, 200]) {
       let (simulation, _) = try Self.cluster(Self.count, seed: 1_404)
       simulation.isolate([Self.count])
@@ -72,7 +77,7 @@ import Testing
     }
   }
 
-  @Test(.slow) func `halves of a cluster that part again and again come back each time`() throws {
+  @Test(.slow) func `a cluster that is split in half repeatedly recovers each time`() throws {
     let (simulation, _) = try Self.cluster(9, seed: 1_405)
     for _ in 0..<6 {
       let cut = simulation.partition(Array(0..<5), from: Array(5..<10))
@@ -83,7 +88,7 @@ import Testing
     }
   }
 
-  @Test(.slow) func `a network that fails for all again and again keeps nobody down`() throws {
+  @Test(.slow) func `all members recover after each of several total network outages`() throws {
     for count in [2, 8] {
       let (simulation, _) = try Self.cluster(count - 1, seed: 1_406)
       for _ in 0..<6 {
@@ -96,7 +101,7 @@ import Testing
     }
   }
 
-  @Test(.slow) func `a host that stays down costs about as much as the idle cluster`() throws {
+  @Test(.slow) func `a host that stays down adds less than 125 percent to idle traffic`() throws {
     let (simulation, _) = try Self.cluster(Self.count, seed: 1_407)
     func packetCount(of duration: Duration) throws -> Int {
       let before = simulation.sum(\.packetsOut)

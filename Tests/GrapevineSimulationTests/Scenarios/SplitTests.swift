@@ -13,12 +13,12 @@ import Testing
   )
 
   @Test(.slow, arguments: lengths)
-  func `two halves that both write agree after the split`(seconds: Int) throws {
+  func `two halves that both write converge after the partition heals`(seconds: Int) throws {
     let length = Duration.seconds(seconds)
     let count = Scale.nodeCount
     let half = count / 2
     let (simulation, watch) = try Simulation.settled(count, seed: 1_21)
-    if length > .seconds(600) { simulation.judgesVerdicts = false }
+    if length > .seconds(600) { simulation.checksFalsePositives = false }
     let partition = simulation.partition(Array(0..<half), from: Array(half..<count))
     let end = simulation.now + length
     var turn = 0
@@ -43,7 +43,7 @@ import Testing
     }
     #expect(watch.downs.count >= count * half)
 
-    watch.forget()
+    watch.reset()
     simulation.resetPeaks()
     simulation.heal(partition)
     let time = try simulation.time(within: .seconds(120)) { $0.agree(Array(0..<count)) }
@@ -64,7 +64,7 @@ import Testing
     try simulation.verify()
   }
 
-  @Test func `two clusters merge where one node of the one knows an address of the other`() throws {
+  @Test func `two clusters merge when one node has a seed address in the other cluster`() throws {
     let simulation = Simulation(seed: 1_22)
     for index in 0..<12 { simulation.add(name: "node-\(index)") }
     for node in 1..<6 { simulation.join(node, to: 0) }
@@ -77,27 +77,27 @@ import Testing
     #expect(time != nil)
   }
 
-  @Test(.slow) func `a member that all have forgotten, graves and all, comes back by its seeds`()
+  @Test(.slow) func `a member rejoins through its seeds after its tombstones have expired`()
     throws
   {
     var configuration = GossipConfiguration()
     configuration.memberExpiry = .seconds(10)
     // The default of one day takes too long to simulate, except in full-size runs.
-    configuration.graveLifetime = Scale.pick(.seconds(60), full: .seconds(86_400))
+    configuration.memberTombstoneLifetime = Scale.pick(.seconds(60), full: .seconds(86_400))
     let (simulation, watch) = try Simulation.settled(8, seed: 1_23, configuration: configuration)
     simulation.isolate([7])
-    try simulation.run(for: configuration.graveLifetime + .seconds(60))
+    try simulation.run(for: configuration.memberTombstoneLifetime + .seconds(60))
     let id = simulation.engine(at: 7).localID
     for node in 0..<7 { #expect(simulation.member(named: id.name, at: node) == nil) }
     #expect(simulation.engine(at: 7).memberCount == 1)
-    watch.forget()
+    watch.reset()
     simulation.healAll()
     let time = try simulation.time(within: .seconds(60)) { $0.agree(Array(0..<8)) }
     #expect(time != nil)
     for node in 0..<7 { #expect(watch.count(.joined(id), at: node) == 1) }
   }
 
-  @Test func `a member that all have buried comes back though it knows no seed`() throws {
+  @Test func `an expired member with no seeds rejoins while its tombstones remain`() throws {
     var configuration = GossipConfiguration()
     configuration.memberExpiry = .seconds(10)
     let simulation = Simulation(seed: 1_24)

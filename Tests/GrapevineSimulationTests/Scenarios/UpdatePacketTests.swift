@@ -18,11 +18,11 @@ import Testing
     return Double(simulation.sum(\.heartbeatsOut) - before) / 20
   }
 
-  @Test func `an update that comes along two trees causes one early heartbeat`() throws {
+  @Test func `an update pushed along two trees causes one early heartbeat per node`() throws {
     #expect((1...1.5).contains(try Self.heartbeats(pushRedundancy: 2)))
   }
 
-  @Test func `an update that comes only once causes four`() throws {
+  @Test func `an update pushed along one tree causes four early heartbeats per node`() throws {
     #expect((4...4.5).contains(try Self.heartbeats(pushRedundancy: 1)))
   }
 }

@@ -27,30 +27,30 @@ enum Scale {
 
 /// Records the member events of all nodes, except key changes.
 final class Watch {
-  struct Told {
+  struct Record {
     let time: Instant
     let node: Int
     let event: Event
   }
 
-  private(set) var all: [Told] = []
+  private(set) var all: [Record] = []
   /// The reports that a member answers only over TCP, each with the reporting node.
   private(set) var streamOnly: [(node: Int, member: MemberID)] = []
 
   init(_ simulation: Simulation) {
-    simulation.eventHandler = { self.take($0) }
+    simulation.eventHandler = { self.record($0) }
   }
 
-  func forget() {
+  func reset() {
     all = []
     streamOnly = []
   }
 
-  private func take(_ observed: ObservedEvent) {
+  private func record(_ observed: ObservedEvent) {
     switch observed.event {
     case .member(.keySet), .member(.keyDeleted): break
     case .member(let event):
-      all.append(Told(time: observed.time, node: observed.node, event: event))
+      all.append(Record(time: observed.time, node: observed.node, event: event))
     case .answersByStreamOnly(let id): streamOnly.append((observed.node, id))
     default: break
     }
@@ -60,7 +60,7 @@ final class Watch {
     all.count { $0.node == node && $0.event == event }
   }
 
-  var downs: [Told] {
+  var downs: [Record] {
     all.filter { told in
       if case .down = told.event { true } else { false }
     }

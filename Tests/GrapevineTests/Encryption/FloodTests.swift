@@ -32,7 +32,7 @@
         }
       }
 
-      @Test(.hearsAll) func `Floods of packets that nobody sealed use up neither memory nor time`()
+      @Test(.hearsAll) func `Floods of unauthenticated packets don't exhaust memory or CPU`()
         async throws
       {
         let field = try await Field()
@@ -61,7 +61,7 @@
         }
       }
 
-      @Test func `Masses of streams that nobody sealed use up no memory`() async throws {
+      @Test func `A flood of unauthenticated streams doesn't exhaust memory`() async throws {
         let field = try await Field()
         let arena = field.arena
         let count = Arena.hasFullSize ? 5_000 : 1_000

@@ -10,7 +10,7 @@
     @Suite struct Keyrings {
       private static let bytes = (0..<32).map { UInt8($0 * 7 + 1) }
 
-      @Test func `A ring changes as its rules let it`() throws {
+      @Test func `A keyring enforces its rules for adding, using and removing keys`() throws {
         let keys = (0..<18).map { _ in SealingKey.random() }
         let ring = try Keyring(keys[0])
         #expect(ring.keys == SealingKeys(primary: keys[0].id, all: [keys[0].id]))
@@ -31,7 +31,7 @@
         #expect(throws: KeyringError.tooManyKeys(limit: 16)) { try ring.add(keys[17]) }
       }
 
-      @Test func `Observers hear of each change until they have heard enough`() throws {
+      @Test func `An observer is called for each key change until it returns false`() throws {
         let ring = try Keyring(.random())
         let told = Locked<[Int]>([])
         ring.observeKeys { [weak ring] in
@@ -47,7 +47,7 @@
         #expect(told.withLock { $0 } == [2, 3])
       }
 
-      @Test func `A key has 32 bytes, and its number is its own`() throws {
+      @Test func `A key has 32 bytes, parses from hexadecimal, and has a distinct ID`() throws {
         for size in [0, 16, 31, 33] {
           #expect(throws: KeyringError.wrongSize(size)) {
             try SealingKey(bytes: [UInt8](repeating: 1, count: size))
@@ -77,7 +77,7 @@
       }
 
       /// If these values changed, nodes of different builds couldn't communicate.
-      @Test func `What is derived and sealed is the same in each build`() throws {
+      @Test func `Key IDs and ciphertexts match fixed test vectors`() throws {
         let expected: [SealingKey.Algorithm: (id: String, sealed: [UInt8])] = [
           .aes256GCM: (
             "40ec1694",
@@ -140,7 +140,7 @@
         }
       }
 
-      @Test func `Nothing that is printed shows a key`() throws {
+      @Test func `No description, dump or error reveals a key`() throws {
         let key = try SealingKey(bytes: Self.bytes)
         let ring = try Keyring(key)
         var configuration = Node.Configuration()

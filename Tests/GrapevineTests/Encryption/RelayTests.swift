@@ -9,7 +9,9 @@ extension EncryptionTests {
   /// Tests encrypted requests that a relay forwards on the requester's behalf.
   @Suite(.nodesStay) struct Relays {
     @Test(arguments: [false, true])
-    func `A version and a lock go round a broken link under a seal`(isOneWay: Bool) async throws {
+    func `Replication waits and locks route around a broken link when encrypted`(isOneWay: Bool)
+      async throws
+    {
       let network = MemorySwitch()
       let ring = try TestKeyring(.random())
       let nodes = try await makeCluster("a", "b", "c") { configuration in

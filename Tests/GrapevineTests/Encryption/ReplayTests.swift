@@ -7,7 +7,7 @@ import Testing
 extension EncryptionTests {
   /// Tests replays of captured traffic.
   @Suite(.nodesStay) struct Replay {
-    @Test(.hearsAll) func `What was heard is refused when it comes again, and counted`()
+    @Test(.hearsAll) func `Replayed packets and streams are rejected and counted`()
       async throws
     {
       let tap = try WireTap()
@@ -36,7 +36,7 @@ extension EncryptionTests {
     /// Checks what docs/security.md says about a receiver without replay state: it accepts a
     /// replayed handshake once, but nothing after it.
     @Test(.hearsAll)
-    func `A stream that is brought to a node that starts anew ends after its greeting`()
+    func `A stream replayed to a freshly started node ends after its handshake`()
       async throws
     {
       let tap = try WireTap()
@@ -74,7 +74,7 @@ extension EncryptionTests {
       #expect(carol.memberCount == 1 && dave.memberCount == 1)
     }
 
-    @Test func `No number is used twice under a key, whoever shares it and starts again`()
+    @Test func `No nonce is reused when nodes share a key and restart`()
       async throws
     {
       let witness = WitnessKeyring(try TestKeyring(.random()))

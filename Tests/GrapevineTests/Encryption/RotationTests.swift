@@ -65,7 +65,7 @@ extension EncryptionTests {
       }
     }
 
-    @Test func `Sixteen live nodes change their key and lose nothing`() async throws {
+    @Test func `Sixteen running nodes rotate their key without disruption`() async throws {
       let old = TestKey.random()
       let new = TestKey.random()
       let team = try await Team(16, .require) { try TestKeyring(old) }
@@ -92,7 +92,9 @@ extension EncryptionTests {
       #expect(team.faults == [])
     }
 
-    @Test func `A live plain cluster comes to require keys step by step`() async throws {
+    @Test func `A running plaintext cluster switches to required encryption step by step`()
+      async throws
+    {
       let key = TestKey.random()
       let team = try await Team(5, .accept) { try TestKeyring(key) }
       // A node without keys can be a member as long as no node encrypts.
@@ -123,7 +125,7 @@ extension EncryptionTests {
       #expect(team.faults == [])
     }
 
-    @Test func `A key that is removed opens nothing any more`()
+    @Test func `Traffic sealed with a removed key is rejected`()
       async throws
     {
       let old = TestKey.random()
@@ -148,7 +150,7 @@ extension EncryptionTests {
       }
     }
 
-    @Test func `A mode can't be set where there is no key`() throws {
+    @Test func `Setting the sealing mode fails on a node without keys`() throws {
       let node = try makeNode("plain")
       let error = #expect(throws: NodeError.self) { try node.setSealingMode(.seal) }
       #expect(error?.code == .invalidConfiguration)

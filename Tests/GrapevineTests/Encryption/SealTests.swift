@@ -24,7 +24,7 @@ import Testing
   }
 
   @Test(arguments: [0, 1, 1 << 40, UInt64.max - 1_000_000])
-  func `A window refuses what has come and what is too old, and nothing else`(
+  func `The replay window rejects exactly the numbers that are repeated or too old`(
     start: UInt64
   ) {
     var random = Xoshiro256(seed: start)
@@ -46,7 +46,7 @@ import Testing
     }
   }
 
-  @Test func `A window ends where it should, to the number`() {
+  @Test func `The replay window's boundaries are exact`() {
     var window = ReplayWindow()
     window.insert(5_000)
     #expect(window.isFresh(5_001 - ReplayWindow.size))
@@ -54,10 +54,10 @@ import Testing
     #expect(!window.isFresh(5_000) && window.isFresh(5_001) && !window.isFresh(.max))
   }
 
-  @Test func `Sessions are bounded, and those that speak stay`() {
+  @Test func `The session table is bounded and keeps active sessions`() {
     var sessions = PeerSessions()
-    func name(_ number: UInt64) -> PeerSessions.Name {
-      PeerSessions.Name(
+    func name(_ number: UInt64) -> PeerSessions.SessionID {
+      PeerSessions.SessionID(
         SealHead(
           kind: .packet,
           key: SealingKeyID(rawValue: 1),
@@ -68,30 +68,30 @@ import Testing
       )
     }
     let kept = PeerSessions.Session()
-    sessions.note(kept, name(0))
+    sessions.markActive(kept, name(0))
     for number in 1...UInt64(3 * PeerSessions.limit) {
-      sessions.note(PeerSessions.Session(), name(number))
+      sessions.markActive(PeerSessions.Session(), name(number))
       #expect(sessions.count <= PeerSessions.limit)
       guard number % 1_000 == 0 else { continue }
       #expect(sessions.find(name(0)) === kept)
-      sessions.note(kept, name(0))
+      sessions.markActive(kept, name(0))
     }
     #expect(sessions.find(name(1)) == nil)
     // A lookup alone doesn't protect a session from eviction.
     for number in 1...UInt64(PeerSessions.limit) {
-      sessions.note(PeerSessions.Session(), name(.max - number))
+      sessions.markActive(PeerSessions.Session(), name(.max - number))
       _ = sessions.find(name(0))
     }
     #expect(sessions.find(name(0)) == nil)
   }
 
-  @Test func `A session ends in time, and the next one has keys of its own`() throws {
+  @Test func `A session ends at its packet limit, and the next one derives new keys`() throws {
     let ring = try TestKeyring(.random())
     let key = ring.keys.primary
     let sender = MemberKey(rawValue: 3)
     var sessions: [UInt64] = []
     var session = SealingSession()
-    func reserve(_ count: Int) throws -> SealingSession.Run {
+    func reserve(_ count: Int) throws -> SealingSession.NumberReservation {
       let run = session.reserve(count, for: sender, key) { head in
         sessions.append(head.session)
         return ring.makeCipher(for: key, context: Seal.context(.packets, label: [], [head]))
@@ -111,7 +111,7 @@ import Testing
     #expect(session.nextStream().session == next.session)
   }
 
-  @Test func `A key's number is read back from its text, and from nothing else`() {
+  @Test func `A key ID parses from its description and rejects other formats`() {
     for number in [0, 1, 0x0123_ABCD, UInt32.max] {
       let id = SealingKeyID(rawValue: number)
       #expect(id.description.count == 8 && SealingKeyID(id.description) == id)
@@ -121,7 +121,7 @@ import Testing
     }
   }
 
-  @Test func `What a member says of its keys is read back, whatever a peer makes of it`() throws {
+  @Test func `A member's published key list round-trips, and malformed text is rejected`() throws {
     let ids = (1...20).map { SealingKeyID(rawValue: $0) }
     let few = MemberSealing(mode: .seal, primary: ids[1], all: Array(ids[..<3]))
     #expect(few.all == [ids[1], ids[0], ids[2]])
@@ -199,7 +199,7 @@ private struct Line {
 
 @Suite struct SealedStreamTests {
   @Test(.slow, arguments: [1, 2, 31, 32, 33, 1_000, 65_536])
-  func `A stream says what was said, in whatever pieces it comes`(size: Int) throws {
+  func `A stream delivers the original bytes however they are split`(size: Int) throws {
     var line = try Line()
     let opening = try line.open(Line.hello)
     var heard: [UInt8] = []
@@ -218,19 +218,19 @@ private struct Line {
     #expect(rest == frames.flatMap { $0 })
   }
 
-  @Test func `What is said before it is known how waits, on either side`() throws {
+  @Test func `Both ends buffer outgoing data until the handshake has established keys`() throws {
     var line = try Line()
-    #expect(try line.answer([1, 2, 3]) == [] && line.answerers.isHolding)
+    #expect(try line.answer([1, 2, 3]) == [] && line.answerers.hasPendingFrames)
     let opening = try line.open(Line.hello)
-    #expect(try line.open([4, 5]) == [] && line.openers.isHolding)
+    #expect(try line.open([4, 5]) == [] && line.openers.hasPendingFrames)
     let (plain, answer) = try line.hear(opening[...])
-    #expect(plain == Line.hello && !line.answerers.isHolding && !answer.isEmpty)
+    #expect(plain == Line.hello && !line.answerers.hasPendingFrames && !answer.isEmpty)
     let (told, more) = try line.hearAnswer(answer[...])
-    #expect(told == [1, 2, 3] && !line.openers.isHolding)
+    #expect(told == [1, 2, 3] && !line.openers.hasPendingFrames)
     #expect(try line.hear(more[...]).plain == [4, 5])
   }
 
-  @Test func `A change of any byte ends a stream`() throws {
+  @Test func `Changing any byte ends a stream`() throws {
     var line = try Line()
     let opening = try line.open(Line.hello)
     for index in opening.indices where index > 0 {
@@ -258,7 +258,7 @@ private struct Line {
     }
   }
 
-  @Test func `Pieces can be neither left out, doubled nor turned round`() throws {
+  @Test func `Records that are skipped, duplicated or reflected are rejected`() throws {
     var line = try Line()
     _ = try line.hear(try line.open(Line.hello)[...])
     _ = try line.hearAnswer(try line.answer([0])[...])
@@ -272,7 +272,7 @@ private struct Line {
     #expect(throws: SealFault.badTag) { try line.hearAnswer(first[...]) }
   }
 
-  @Test func `An opening is heard once, and the rest not even then`() throws {
+  @Test func `A replayed stream is rejected, at the latest after its opening record`() throws {
     var line = try Line()
     let opening = try line.open(Line.hello)
     _ = try line.hear(opening[...])
@@ -287,7 +287,7 @@ private struct Line {
     #expect(throws: SealFault.badTag) { try line.hear(rest[...]) }
   }
 
-  @Test func `Two that bring the same opening at a time are not both heard`() throws {
+  @Test func `Of two concurrent streams with the same opening, only one is accepted`() throws {
     var line = try Line()
     let opening = try line.open(Line.hello)
     _ = try line.hear(opening.dropLast())
@@ -298,7 +298,7 @@ private struct Line {
     #expect(throws: SealFault.replayed) { try line.hear(opening.suffix(1)) }
   }
 
-  @Test func `A greeting in another's name is refused`() throws {
+  @Test func `A handshake that doesn't name the sealing member is rejected`() throws {
     var line = try Line()
     // Only a key holder can try this: it seals as one member and identifies itself as another.
     let frame = Forger.frame(.refusal, [1])
@@ -306,7 +306,7 @@ private struct Line {
     #expect(throws: SealFault.senderMismatch) { try line.hear(opening[...]) }
   }
 
-  @Test func `Streams follow the mode, and end when it or the keys change`() throws {
+  @Test func `A stream ends when the sealing mode forbids it or its key is removed`() throws {
     var line = try Line(.accept)
     #expect(try line.open(Line.hello) == Line.hello)
     #expect(try line.answer([7]) == [])
@@ -332,7 +332,7 @@ private struct Line {
     #expect(throws: SealFault.unknownKey) { try sealed.hear(said[...]) }
   }
 
-  @Test func `The engine is told of its own bytes alone`() throws {
+  @Test func `Write progress counts only plaintext bytes, not encryption overhead`() throws {
     var line = try Line()
     var sent = try line.open(Line.hello)
     _ = try line.hear(sent[...])
@@ -340,7 +340,7 @@ private struct Line {
     sent += try line.open([UInt8](repeating: 1, count: 40_000))
     for size in [1, 7, 48, 100, 16_384, 100_000] {
       var fresh = line
-      let steps = sent.pieces(of: size).map { fresh.openers.noteWritten($0.count) }
+      let steps = sent.pieces(of: size).map { fresh.openers.recordWritten($0.count) }
       #expect(steps.reduce(0, +) == Line.hello.count + 40_000)
       #expect(zip(steps, sent.pieces(of: size)).allSatisfy { $0 <= $1.count })
     }

@@ -18,7 +18,9 @@ extension EncryptionTests {
       try #require(node.sealingMetrics)
     }
 
-    @Test func `A node with another key can't join, and is counted`() async throws {
+    @Test func `A node with a different key can't join, and its traffic is counted as rejected`()
+      async throws
+    {
       let pair = try await makePair(try TestKeyring(.random()))
       let ring = try TestKeyring(.random())
       let stranger = try makeNode("mallory") { $0.sealer = ring }
@@ -33,7 +35,9 @@ extension EncryptionTests {
       }
     }
 
-    @Test func `Nor does it start alone where its own address is among the seeds`() async throws {
+    @Test func `A node with a different key fails to join even if it lists its own address`()
+      async throws
+    {
       let rings = [try TestKeyring(.random()), try TestKeyring(.random())]
       let other = try makeNode("alice") { $0.sealer = rings[0] }
       let stranger = try makeNode("mallory") { $0.sealer = rings[1] }
@@ -43,7 +47,7 @@ extension EncryptionTests {
       #expect(error?.failures.map(\.reason) == [.notJoined(.interrupted)])
     }
 
-    @Test func `A node of another label with the same key can't join`() async throws {
+    @Test func `A node with the same key but a different label can't join`() async throws {
       let ring = try TestKeyring(.random())
       let pair = try await makePair(ring)
       let other = try makeNode("mallory") { configuration in
@@ -70,7 +74,9 @@ extension EncryptionTests {
     }
 
     /// Tries the attacks that docs/security.md lists for a plaintext cluster.
-    @Test func `Who has no key can neither read nor forge nor take a name over`() async throws {
+    @Test func `An attacker without a key can't read state, forge packets or steal a name`()
+      async throws
+    {
       let pair = try await makePair(try TestKeyring(.random()))
       let target = pair[0].address
       try pair[0].set("password", "swordfish")
@@ -88,7 +94,7 @@ extension EncryptionTests {
       let lie = Forger.section(
         ids[1],
         isNamed: false,
-        MemberStatus(verdict: .left),
+        MemberStatus(state: .left),
         at: pair[1].address
       )
       socket.send(Forger("liar").push(lie), to: target)
@@ -112,7 +118,7 @@ extension EncryptionTests {
     }
 
     @Test(.hearsAll)
-    func `Sealed packets that are changed, cut or made up are refused by their reason`()
+    func `Modified, truncated or forged sealed packets are rejected and counted by reason`()
       async throws
     {
       let tap = try WireTap()
@@ -153,7 +159,7 @@ extension EncryptionTests {
     }
 
     /// Builds a key holder's packets by hand, following docs/wire-format.md.
-    @Test func `Who has the key can't seal in one name and speak in another, nor count anew`()
+    @Test func `Even a key holder's packets are rejected for a wrong sender or a reused number`()
       async throws
     {
       let ring = try TestKeyring(.random())
@@ -200,7 +206,7 @@ extension EncryptionTests {
       #expect(answers.map(\.count) == [76, 76] && socket.receiveAll().isEmpty)
     }
 
-    @Test func `Sessions that are made up leave nothing behind`() async throws {
+    @Test func `Packets with forged sessions leave no session state behind`() async throws {
       let ring = try TestKeyring(.random())
       let pair = try await makePair(ring)
       let socket = RawDatagrams()
@@ -230,7 +236,7 @@ extension EncryptionTests {
     }
 
     @Test(arguments: SealingMode.allCases)
-    func `A node that is busy says so as it is spoken to, and is joined when it is not`(
+    func `In every sealing mode, a busy node refuses cleanly and is joined later`(
       mode: SealingMode
     ) async throws {
       let ring = try TestKeyring(.random())
@@ -252,7 +258,7 @@ extension EncryptionTests {
       #expect(busy.sealingMetrics?.refusedStreams.total == 0)
     }
 
-    @Test func `Streams that say little or nonsense are ended, and leave room for members`()
+    @Test func `Incomplete or malformed streams are closed, and new members can still join`()
       async throws
     {
       let ring = try TestKeyring(.random())

@@ -32,7 +32,9 @@ extension EncryptionTests {
       return (tap.pieces(nodes[0].address.port, nodes[1].address.port), nodes)
     }
 
-    @Test(.hearsAll) func `Nothing that is told can be read, whatever way it takes`() async throws {
+    @Test(.hearsAll) func `Encryption hides keys, values and names on both UDP and TCP`()
+      async throws
+    {
       let ring = try TestKeyring(.random())
       let (pieces, nodes) = try await passSecret { $0.sealer = ring }
       let packets = pieces.filter(\.isDatagram)
@@ -56,7 +58,9 @@ extension EncryptionTests {
     }
 
     /// Shows that the test above would detect plaintext.
-    @Test(.hearsAll) func `Without a seal all that is told can be read`() async throws {
+    @Test(.hearsAll) func `Without encryption, keys and values are readable on the wire`()
+      async throws
+    {
       let (pieces, _) = try await passSecret { _ in }
       for isDatagram in [true, false] {
         let heard = pieces.filter { $0.isDatagram == isDatagram }
@@ -65,7 +69,7 @@ extension EncryptionTests {
       #expect(pieces.contains { $0.contains(Self.keyText) })
     }
 
-    @Test(.hearsAll) func `A full packet is as large as is allowed, and none is larger`()
+    @Test(.hearsAll) func `Sealed packets approach the size limit but never exceed it`()
       async throws
     {
       let tap = try WireTap()
@@ -90,7 +94,7 @@ extension EncryptionTests {
       #expect(sizes.min() == 26 + 48)
     }
 
-    @Test func `A packet too small to hold a seal as well is refused`() throws {
+    @Test func `Size limits that are too small for encryption are rejected`() throws {
       var configuration = Node.Configuration()
       configuration.gossip.maximumPacketSize = 559
       try configuration.validate()

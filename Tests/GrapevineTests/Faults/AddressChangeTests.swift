@@ -14,7 +14,7 @@ import Testing
 struct AddressChangeTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)
 
-  @Test func `A process that starts on another host under its name takes its place`() async throws {
+  @Test func `A process restarted on another host replaces its previous instance`() async throws {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await start(in: lab)
     nodes[2].end()
@@ -29,7 +29,7 @@ struct AddressChangeTests {
   }
 
   /// The previous instance keeps running while unplugged, and finds its name taken when it returns.
-  @Test func `A process whose name was taken while it was cut off gives way`() async throws {
+  @Test func `A process gives up its name if it was replaced during a partition`() async throws {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await start(in: lab)
     let cut = MonotonicClock.now()
@@ -50,7 +50,7 @@ struct AddressChangeTests {
     }
   }
 
-  @Test func `A host that loses its address for a while is down for as long`() async throws {
+  @Test func `A host that loses its address is down until the address returns`() async throws {
     let lab = try NetworkLab(hosts: 3)
     let nodes = try await start(in: lab)
     let address = "address %s \(NetworkLab.address(of: 3))/24 dev eth0"
@@ -92,7 +92,9 @@ struct AddressChangeTests {
     }
   }
 
-  @Test func `A port is bound again at once, whatever became of its streams`() async throws {
+  @Test func `A restarted process rebinds its port immediately despite leftover connections`()
+    async throws
+  {
     let lab = try NetworkLab(hosts: 3)
     var nodes = try await start(in: lab)
     let bind = "\(NetworkLab.address(of: 3)):7000"

@@ -14,12 +14,12 @@ import Testing
 struct AdvertiseTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)
 
-  @Test func `Hosts with IPv6 alone make a cluster`() async throws {
+  @Test func `IPv6-only hosts form a cluster`() async throws {
     let lab = try NetworkLab(hosts: 3, family: .ipv6)
     try await expectCluster(in: lab) { "[\(NetworkLab.longAddress(of: $0))]:7000" }
   }
 
-  @Test func `Hosts without any IPv6 make a cluster`() async throws {
+  @Test func `Hosts with IPv6 disabled form a cluster`() async throws {
     let lab = try NetworkLab(hosts: 3)
     for host in 1...3 {
       let name = "net/ipv6/conf/all/disable_ipv6"
@@ -28,7 +28,7 @@ struct AdvertiseTests {
     try await expectCluster(in: lab) { "\(NetworkLab.address(of: $0)):7000" }
   }
 
-  @Test func `Hosts with both families tell the address of IPv4`() async throws {
+  @Test func `Dual-stack hosts advertise their IPv4 address`() async throws {
     let lab = try NetworkLab(hosts: 3, family: .ipv6)
     for host in 1...3 { try lab.run("ip -n host\(host) address add 10.77.0.\(host)/24 dev eth0") }
     try await expectCluster(in: lab) { "10.77.0.\($0):7000" }
@@ -36,7 +36,7 @@ struct AdvertiseTests {
 
   /// Containers often get these ranges, which aren't among the private ones.
   @Test(arguments: ["100.64.7", "198.18.7", "203.0.113"])
-  func `Any range of addresses will do`(_ network: String) async throws {
+  func `Hosts advertise addresses outside the private ranges too`(_ network: String) async throws {
     let lab = try NetworkLab(hosts: 3)
     for host in 1...3 {
       try lab.run("ip -n host\(host) address flush dev eth0")
@@ -45,7 +45,7 @@ struct AdvertiseTests {
     try await expectCluster(in: lab) { "\(network).\($0):7000" }
   }
 
-  @Test func `Of several interfaces the one that is named counts`() async throws {
+  @Test func `A node advertises the address of the configured interface`() async throws {
     let lab = try NetworkLab(hosts: 3)
     for host in 1...3 {
       // No other host is on the new interface's network.
@@ -68,7 +68,7 @@ struct AdvertiseTests {
   }
 
   /// The first interface stands for a container bridge that is older than the network card.
-  @Test func `The address of a bridge that leads nowhere gives way`() async throws {
+  @Test func `The default route's IPv4 address is preferred over an older bridge's`() async throws {
     let lab = try NetworkLab(hosts: 3)
     for host in 1...3 {
       try lab.run(
@@ -91,7 +91,7 @@ struct AdvertiseTests {
   }
 
   /// For IPv6, the last interface's address would otherwise be the first choice.
-  @Test func `So does that of a younger bridge with IPv6`() async throws {
+  @Test func `The default route's IPv6 address is preferred over a newer bridge's`() async throws {
     let lab = try NetworkLab(hosts: 3, family: .ipv6)
     for host in 1...3 {
       try lab.run(
@@ -107,7 +107,7 @@ struct AdvertiseTests {
   }
 
   /// The kernel creates a temporary address next to the stable one and uses it as the source.
-  @Test func `A temporary address is told to nobody`() async throws {
+  @Test func `A temporary IPv6 address is not advertised`() async throws {
     let lab = try NetworkLab(hosts: 2, family: .ipv6)
     let address = NetworkLab.longAddress(of: 2)
     try lab.run("sh -c 'echo 2 >/proc/sys/net/ipv6/conf/eth0/use_tempaddr'", on: 2)
@@ -132,7 +132,7 @@ struct AdvertiseTests {
     #expect(told == "address-of [\(address)]:7000")
   }
 
-  @Test func `A deprecated address gives way to a preferred one`() async throws {
+  @Test func `A preferred IPv6 address is advertised instead of a deprecated one`() async throws {
     let lab = try NetworkLab(hosts: 3, family: .ipv6)
     for host in 1...3 {
       try lab.run(

@@ -32,7 +32,7 @@ struct BrokenLinkTests {
     Cut.allCases.map { ($0, 3) } + [(.datagrams, 2)]
 
   @Test(arguments: cases)
-  func `A version and a lock go round a broken link within three seconds`(
+  func `Replication waits and locks route around a broken link within three seconds`(
     cut: Cut,
     hosts: Int
   ) async throws {

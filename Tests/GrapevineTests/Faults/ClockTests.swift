@@ -12,7 +12,7 @@ import Testing
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)
   private static let year = 365 * 86_400 * 1_000
 
-  @Test func `Steps of the wall clock change nothing for a node that runs`() async throws {
+  @Test func `Wall-clock steps don't affect a running node`() async throws {
     let nodes = try await makeChildren(3, interval: interval)
     let start = MonotonicClock.now()
     try await nodes[0].ask("lease key 3000", answer: "version")
@@ -44,7 +44,9 @@ import Testing
   }
 
   /// A generation is the start time, so clock steps produce generations that are out of order.
-  @Test func `Each life of a name replaces the one before, whatever the clock says`() async throws {
+  @Test func `Each new instance replaces the previous one regardless of the wall clock`()
+    async throws
+  {
     var nodes = try await makeChildren(3, interval: interval)
     let first = try await nodes[0].address()
     let clocks = [-20 * Self.year, 100 * Self.year, 0, -1_000]
@@ -69,7 +71,8 @@ import Testing
   ///
   /// One machine has run for ten years. Another has just booted, so its uptime is shorter than the
   /// age of the down status that it receives.
-  @Test func `Machines that started years apart agree when a member is forgotten`() async throws {
+  @Test func `Machines whose uptimes differ by years agree on when a member expires`() async throws
+  {
     let expiry = Duration.seconds(8)
     let old = Duration.seconds(10 * 365 * 86_400)
     let a = try start("a", uptimeOffset: old, expiry: expiry)

@@ -17,7 +17,9 @@ struct ExhaustionTests {
   /// Uses a slow link and a small send buffer, so that a datagram finds the buffer full or no
   /// memory for its remaining fragments.
   @Test(arguments: [1_400, 16_000])
-  func `A node whose socket has no room counts that and goes on`(packetSize: Int) async throws {
+  func `A node whose send buffer is full counts the failures and keeps running`(packetSize: Int)
+    async throws
+  {
     let lab = try NetworkLab(hosts: 3)
     let nodes = try await lab.startAll(interval: interval, options: ["packet=\(packetSize)"])
     try lab.run("tc -n host3 qdisc add dev eth0 root tbf rate 40kbit burst 2000 limit 100000")
@@ -42,7 +44,7 @@ struct ExhaustionTests {
     try await agree(nodes)
   }
 
-  @Test func `A node without descriptors gossips, and takes streams again when it has some`()
+  @Test func `A node out of descriptors keeps gossiping and resumes streams when it has some`()
     async throws
   {
     let lab = try NetworkLab(hosts: 3)

@@ -35,7 +35,9 @@ struct FirewallTests {
   }
 
   @Test(arguments: Fault.allCases)
-  func `Nobody goes down, and a later kill is known at once`(fault: Fault) async throws {
+  func `A connection fault brings no member down, and a later kill is detected as an exit`(
+    fault: Fault
+  ) async throws {
     let lab = try NetworkLab(hosts: 4)
     if fault == .fullAcceptQueue { try lab.run("sysctl -qw net.core.somaxconn=4", on: 1) }
     if fault == .flushedConntrack {
@@ -80,7 +82,9 @@ struct FirewallTests {
   }
 
   @Test(arguments: ["input", "output"])
-  func `A host that rejects everything is found by silence`(chain: String) async throws {
+  func `A host that rejects all traffic is detected by timeout, not as an exit`(chain: String)
+    async throws
+  {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await lab.startAll(interval: Self.interval)
     try await Self.waitForConnections(of: nodes, count: 3)
@@ -96,7 +100,7 @@ struct FirewallTests {
     for node in nodes.dropFirst() { #expect(Self.ways(node).count <= 1) }
   }
 
-  @Test func `A proxy that restarts brings nobody down`() async throws {
+  @Test func `Restarting a TCP proxy causes no suspicion`() async throws {
     let lab = try NetworkLab(hosts: 4)
     // Connections to the node's port go to the proxy, and packets to the node.
     let redirect = "type nat hook prerouting priority 0; tcp dport 7000 redirect to :7001;"
@@ -114,7 +118,7 @@ struct FirewallTests {
   }
 
   @Test(arguments: [[], ["tcp-only"]])
-  func `A killed process is known by its exit`(options: [String]) async throws {
+  func `A killed process is detected by its exit`(options: [String]) async throws {
     let nodes = try ["a", "b", "c", "d"].map {
       try ChildNode($0, interval: Self.interval, options: options)
     }
@@ -126,7 +130,7 @@ struct FirewallTests {
     }
   }
 
-  @Test func `Liveness connections take a quarter of the descriptors at most`() async throws {
+  @Test func `Liveness connections use at most a quarter of the descriptors`() async throws {
     // The child would inherit descriptors from `swift test`.
     let script = #"for n in {3..15}; do exec {n}>&-; done; exec prlimit --nofile=16 "$@""#
     let launcher = ["bash", "-c", script, "bash"]

@@ -16,7 +16,7 @@ struct FoundAddressTests {
 
   /// Virtual machines have such a NAT interface for outbound traffic, with the same address on
   /// each.
-  @Test func `Six hosts that share an address on one network find each other on another`()
+  @Test func `Six hosts with the same NAT address find each other on a second network`()
     async throws
   {
     let lab = try NetworkLab(hosts: 6)
@@ -59,7 +59,7 @@ struct FoundAddressTests {
     }
   }
 
-  @Test func `A node that starts before its host has an address is known by it later`()
+  @Test func `A node that starts before its host has an address advertises it later`()
     async throws
   {
     let lab = try NetworkLab(hosts: 2)
@@ -81,7 +81,7 @@ struct FoundAddressTests {
   }
 
   /// The IPv4 address is the host's first choice, but the others can't reach it.
-  @Test func `Among hosts with IPv6 alone one with both tells that`() async throws {
+  @Test func `A dual-stack host among IPv6-only hosts switches to its IPv6 address`() async throws {
     let lab = try NetworkLab(hosts: 3, family: .ipv6)
     try lab.run("ip -n host3 address add 10.77.0.3/24 dev eth0")
     let nodes = try zip(["a", "b", "c"], 1...3).map { name, host in
@@ -98,7 +98,9 @@ struct FoundAddressTests {
   }
 
   /// Every host has the bridge, so the route to its address is local on each of them.
-  @Test func `A member that tells the address of a bridge leads no other to do so`() async throws {
+  @Test func `A member that advertises a bridge address doesn't make its peer do the same`()
+    async throws
+  {
     let lab = try makeLabWithBridges()
     let right = try lab.start("a", on: 1, bind: ":7000", interval: interval)
     let options = ["advertise=172.17.0.1"]
@@ -111,7 +113,7 @@ struct FoundAddressTests {
     #expect(try await ownAddress(of: right) == address)
   }
 
-  @Test func `A route that is lost for a moment changes no address`() async throws {
+  @Test func `Losing a route briefly doesn't change the advertised address`() async throws {
     let lab = try makeLabWithBridges()
     let nodes = try zip(["a", "b"], 1...2).map { name, host in
       // The peer must not be declared down, even if this test oversleeps on a busy machine.
@@ -127,7 +129,7 @@ struct FoundAddressTests {
     try await agree(nodes)
   }
 
-  @Test func `Who connects and says nothing changes no address, and the first member does`()
+  @Test func `The first member to join can change a node's address, but a silent client can't`()
     async throws
   {
     let lab = try NetworkLab(hosts: 2)
@@ -167,7 +169,7 @@ struct FoundAddressTests {
     return String(answer.words[1])
   }
 
-  @Test func `A member that tells a wrong address is named in the log, with the remedy`()
+  @Test func `A member that advertises a wrong address is logged, along with the fix`()
     async throws
   {
     let lab = try NetworkLab(hosts: 4)

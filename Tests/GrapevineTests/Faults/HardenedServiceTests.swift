@@ -23,7 +23,7 @@ struct HardenedServiceTests {
     ] : []
 
   @Test(arguments: AddressFamily.allCases)
-  func `A node that may not use netlink finds its address, and names`(
+  func `A node without netlink access finds its address and resolves names`(
     family: AddressFamily
   ) async throws {
     let lab = try NetworkLab(hosts: 2, family: family)
@@ -44,7 +44,9 @@ struct HardenedServiceTests {
     try await agree(nodes)
   }
 
-  @Test func `Of the sockets that a service gets a node takes its own`() async throws {
+  @Test func `A socket-activated node picks its own sockets from those passed to the service`()
+    async throws
+  {
     let lab = try NetworkLab(hosts: 2)
     let names = ["web:grapevine:grapevine", "web.socket:web.socket:web.socket"]
     let nodes = try (1...2).map { host in

@@ -14,7 +14,7 @@ struct LinkTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)
 
   @Test(arguments: Unplugging.allCases, AddressFamily.allCases)
-  func `A host that is cut off is down, and up when its cable is back`(
+  func `A disconnected host is declared down, and is up again when it reconnects`(
     way: Unplugging,
     family: AddressFamily
   ) async throws {
@@ -52,7 +52,7 @@ struct LinkTests {
     #expect((unreachable > 0) == (way == .interfaceDown))
   }
 
-  @Test func `A cable that is pulled while much is on its way delays it and no more`()
+  @Test func `Unplugging a host during a large transfer only delays the transfer`()
     async throws
   {
     let lab = try NetworkLab(hosts: 3)
@@ -76,7 +76,7 @@ struct LinkTests {
   }
 
   /// The link queues half a second of traffic and drops the rest.
-  @Test func `A slow line that state fills brings nobody down`() async throws {
+  @Test func `Saturating a slow link with state brings no member down`() async throws {
     let lab = try NetworkLab(hosts: 3)
     let nodes = try await lab.startAll(interval: interval)
     try lab.setRate("2mbit", of: 3)
@@ -90,7 +90,9 @@ struct LinkTests {
   }
 
   @Test(arguments: [1_500, 1_000])
-  func `Halves that lose each other find each other again`(maximumUnit: Int) async throws {
+  func `The halves of a partitioned cluster merge again after it heals`(maximumUnit: Int)
+    async throws
+  {
     let lab = try NetworkLab(hosts: 6, switches: 2)
     if maximumUnit < 1_500 {
       // The far half and its trunk have a smaller MTU and silently drop larger packets.

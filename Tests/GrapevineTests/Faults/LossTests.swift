@@ -13,7 +13,7 @@ import Testing
 struct LossTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)
 
-  @Test func `One way that is cut brings nobody down and keeps nothing back`() async throws {
+  @Test func `A one-way cut brings no member down and doesn't block replication`() async throws {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await lab.startAll(interval: interval)
     try lab.drop(PacketFilter(.goesTo(host: 2)), sentBy: 1)
@@ -34,7 +34,7 @@ struct LossTests {
   @Test(arguments: [
     ("prohibit", "forbidden"), ("unreachable", "unreachable"), ("blackhole", "unreachable"),
   ])
-  func `A peer to which the system refuses to send is reached by others`(
+  func `A peer behind a rejecting route is reached through other members`(
     route: String,
     counter: String
   ) async throws {
@@ -51,7 +51,9 @@ struct LossTests {
     #expect(try await nodes[0].count(Substring(counter), of: "transport") > 0)
   }
 
-  @Test func `A host that hears and is not heard is down, and calls nobody down`() async throws {
+  @Test func `A host that can receive but not send is down, and declares no member down`()
+    async throws
+  {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await lab.startAll(interval: interval)
     try lab.drop(PacketFilter(), sentBy: 4)
@@ -71,7 +73,7 @@ struct LossTests {
     }
   }
 
-  @Test func `A host that is heard and does not hear brings nobody else down`() async throws {
+  @Test func `A host that can send but not receive brings no other member down`() async throws {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await lab.startAll(interval: interval)
     let cut = MonotonicClock.now()
@@ -90,7 +92,7 @@ struct LossTests {
     }
   }
 
-  @Test func `Packets that are lost by chance bring nobody down and keep nothing back`()
+  @Test func `Random packet loss brings no member down and doesn't block replication`()
     async throws
   {
     let lab = try NetworkLab(hosts: 5)

@@ -17,7 +17,7 @@ struct NameServiceTests {
   /// The host of the name server.
   private static let server = 4
 
-  @Test func `A name whose answers change is followed`() async throws {
+  @Test func `A node follows changes in the DNS records of its seed`() async throws {
     let lab = try makeLab()
     try startServer(in: lab)
     try answer([NetworkLab.address(of: 1)], in: lab)
@@ -38,7 +38,7 @@ struct NameServiceTests {
     for node in nodes { #expect(node.first("event down", after: .zero) == nil) }
   }
 
-  @Test func `A name that fails at first is asked for again`() async throws {
+  @Test func `A seed name that fails to resolve at first is retried`() async throws {
     let lab = try makeLab()
     let nodes = [
       try lab.start("a", on: 1, interval: interval),
@@ -54,7 +54,8 @@ struct NameServiceTests {
   }
 
   @Test(arguments: [false, true])
-  func `A name with addresses of both families leads to one cluster`(isHalfDead: Bool) async throws
+  func `A seed name with IPv4 and IPv6 addresses leads to one cluster`(isHalfDead: Bool)
+    async throws
   {
     let lab = try makeLab()
     for host in 1...3 {
@@ -72,7 +73,7 @@ struct NameServiceTests {
     for node in nodes { #expect(node.first("event down", after: .zero) == nil) }
   }
 
-  @Test func `A name with more addresses than fit in a packet is read whole`() async throws {
+  @Test func `A DNS answer that is too large for one packet is read completely`() async throws {
     let lab = try makeLab()
     try startServer(in: lab)
     // Most addresses are unused; the real one may appear anywhere in the answer.
@@ -85,7 +86,7 @@ struct NameServiceTests {
     try await agree(nodes, within: .seconds(120))
   }
 
-  @Test func `A name server that goes away holds up nothing`() async throws {
+  @Test func `An unreachable DNS server blocks neither gossip nor leaving`() async throws {
     let lab = try makeLab()
     try startServer(in: lab)
     try answer([NetworkLab.address(of: 1)], in: lab)

@@ -30,7 +30,7 @@ struct SizeTests {
   ///
   /// The case with a larger packet size shows that the fragment counters work.
   @Test(arguments: AddressFamily.allCases, [nil, 1_300])
-  func `By default nothing is fragmented on a path for 1,280 bytes`(
+  func `By default, no packet is fragmented at an MTU of 1,280 bytes`(
     family: AddressFamily,
     packetSize: Int?
   ) async throws {
@@ -46,7 +46,7 @@ struct SizeTests {
     #expect((count > 0) == (packetSize != nil), "\(count) fragments")
   }
 
-  @Test func `State gets through where long datagrams vanish`() async throws {
+  @Test func `State replicates over TCP when large datagrams are dropped`() async throws {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await lab.startAll(interval: interval)
     for host in 1...4 {
@@ -60,7 +60,7 @@ struct SizeTests {
     #expect(fallbacks > 0)
   }
 
-  @Test func `A host that takes short packets only gets all state`() async throws {
+  @Test func `A host with a small MTU receives all state`() async throws {
     let lab = try NetworkLab(hosts: 4)
     // TCP negotiates its segment size, but UDP senders never learn of the limit.
     try lab.setMaximumUnit(800, of: 4)
@@ -70,7 +70,7 @@ struct SizeTests {
     #expect(try await nodes[3].metric("streamFallbacks") > 0)
   }
 
-  @Test func `A host to which no datagram gets has all state by streams`() async throws {
+  @Test func `A host without UDP connectivity receives all state over TCP`() async throws {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await lab.startAll(interval: interval)
     try lab.drop(PacketFilter(.isDatagram), sentBy: 4)
@@ -88,7 +88,7 @@ struct SizeTests {
   }
 
   /// Lowers the MTU at the switch, which drops large datagrams and large TCP segments alike.
-  @Test func `What is too long for a path holds up nothing that is short`() async throws {
+  @Test func `Data that is too large for a path doesn't block small updates`() async throws {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await lab.startAll(interval: interval, options: ["stream-timeout=1000"])
     let start = MonotonicClock.now()

@@ -7,7 +7,7 @@ import Testing
 /// Tests sockets that are shut down from outside, and system calls that fail.
 @Suite(.slow, .inTurn, .serialized, .nodesStay, .timeLimit(.minutes(3)))
 struct SocketOutageTests {
-  @Test func `A node whose sockets are shut down has them back before anybody notices`()
+  @Test func `A node reopens sockets that were shut down, before it is declared down`()
     async throws
   {
     let sockets = try bindSocketPair()
@@ -44,7 +44,7 @@ struct SocketOutageTests {
     #expect(a.metrics.sockets.failedAccepts == 1)
   }
 
-  @Test func `A node that can send no more replaces its socket`() async throws {
+  @Test func `A node replaces a socket that can no longer send`() async throws {
     let sockets = try bindSocketPair()
     let duplicate = dup(sockets.datagrams)
     defer { close(duplicate) }
@@ -63,7 +63,7 @@ struct SocketOutageTests {
   }
 
   /// An administrator may do this, or a program that cleans up the connections of a dead host.
-  @Test func `A node whose sockets are destroyed is a member as before`() async throws {
+  @Test func `A node whose sockets are destroyed stays a member`() async throws {
     let lab = try NetworkLab(hosts: 2)
     let nodes = try await lab.startAll(interval: .milliseconds(500))
     func destroy(_ sockets: String) throws -> String {
@@ -105,7 +105,7 @@ struct SocketOutageTests {
   ]
 
   /// Guards against busy loops, which would use a whole processor for each broken socket.
-  @Test func `A socket that is broken costs next to no processor time`() async throws {
+  @Test func `A broken socket costs almost no processor time`() async throws {
     let interval = Duration.milliseconds(500)
     let nodes = try await makeChildren(Self.outages.count + 1, interval: interval)
     var connections: [StreamConnection] = []

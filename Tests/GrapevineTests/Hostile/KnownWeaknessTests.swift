@@ -9,7 +9,7 @@ extension HostileTests {
   ///
   /// If one of these tests fails because the weakness was fixed, update that page.
   @Suite(.amongFew, .nodesStay, .serialized) struct KnownWeaknesses {
-    @Test func `A later life that answers elsewhere takes a node's name`() async throws {
+    @Test func `A live instance with a higher generation can steal a node's name`() async throws {
       let arena = try await Arena()
       let later = try makeNode("victim") { $0.generation = arena.victimID.generation + 1 }
       // The attacker must already be a member of some cluster, because a new node would yield.
@@ -23,7 +23,7 @@ extension HostileTests {
       }
     }
 
-    @Test func `Whoever asks by stream is told all keys and values`() async throws {
+    @Test func `Any TCP client can read all keys and values`() async throws {
       let arena = try await Arena()
       try await arena.victim.ask("set password swordfish", answer: "version")
       let stream = RawStream(to: arena.target)
@@ -33,7 +33,7 @@ extension HostileTests {
       #expect(String(decoding: answer, as: UTF8.self).contains("swordfish"))
     }
 
-    @Test func `That a member has left is believed of anyone, and it takes a later life`()
+    @Test func `A forged leave is believed and forces the member to start a new instance`()
       async throws
     {
       let arena = try await Arena()
@@ -43,7 +43,7 @@ extension HostileTests {
       let section = Forger.section(
         id,
         isNamed: false,
-        MemberStatus(verdict: .left),
+        MemberStatus(state: .left),
         at: member.address
       )
       let start = MonotonicClock.now()
@@ -58,7 +58,7 @@ extension HostileTests {
       try await arena.exchange()
     }
 
-    @Test func `A crash is hidden by heartbeats in the name of the dead`() async throws {
+    @Test func `Forged heartbeats hide a member's crash`() async throws {
       // Without fast detection, the member disappears as silently as a dead host.
       let arena = try await Arena(fastDetection: false)
       let socket = RawDatagrams()

@@ -7,7 +7,7 @@ import Testing
 extension HostileTests {
   /// Tests well-formed packets with false content.
   @Suite(.amongFew, .nodesStay, .serialized) struct Lies {
-    @Test func `Digests that claim a billion members get no more than others`() async throws {
+    @Test func `Digests that claim a billion members do no harm`() async throws {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
@@ -43,7 +43,8 @@ extension HostileTests {
       #expect(try await arena.counter("known") == 3)
     }
 
-    @Test func `A later life that turns to a node does not get its name`() async throws {
+    @Test func `A newer instance that contacts a node directly doesn't get its name`() async throws
+    {
       let arena = try await Arena()
       let later = Forger(MemberID(name: "victim", generation: arena.victimID.generation + 1))
       let socket = RawDatagrams()
@@ -62,7 +63,9 @@ extension HostileTests {
       try await arena.victim.ask("set key value", answer: "version")
     }
 
-    @Test func `Deltas with gaps and lies about strangers come to nothing`() async throws {
+    @Test func `Deltas with version gaps and false claims about an unknown member do no harm`()
+      async throws
+    {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
@@ -81,7 +84,7 @@ extension HostileTests {
       let packets = claims.flatMap { claim in
         [
           MemberStatus(), MemberStatus(incarnation: .max),
-          MemberStatus(incarnation: 3, verdict: .left),
+          MemberStatus(incarnation: 3, state: .left),
         ]
         .flatMap { status in
           let section = Forger.section(liar.id, status, at: socket.endpoint, claim)
@@ -98,7 +101,7 @@ extension HostileTests {
       try await arena.expectLimitedStrangers(1)
     }
 
-    @Test func `Lies about the state of an honest member are outlived`() async throws {
+    @Test func `An honest member recovers from forged state with a new instance`() async throws {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
@@ -121,7 +124,7 @@ extension HostileTests {
     }
 
     @Test(arguments: Self.liesAboutSelf.indices)
-    func `Lies about the receiver itself are outlived`(index: Int) async throws {
+    func `A node recovers from false claims about itself`(index: Int) async throws {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let lie = Self.liesAboutSelf[index]
@@ -134,7 +137,7 @@ extension HostileTests {
     }
 
     @Test(arguments: Self.liesAboutSelf.indices)
-    func `A node does not yield its name to lies, however often it hears them`(
+    func `A node keeps its name under repeated false claims about itself`(
       index: Int
     ) async throws {
       let arena = try await Arena()
@@ -168,7 +171,8 @@ extension HostileTests {
       try await arena.expectVictimToLive()
     }
 
-    @Test func `A verdict with invented observers is outlived`() async throws {
+    @Test func `A member recovers from a forged down status with invented observers`() async throws
+    {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
@@ -177,7 +181,7 @@ extension HostileTests {
       try await arena.withstand("verdicts with invented observers") {
         for round in 0..<UInt64(rounds) {
           var accused = MemberStatus(incarnation: round)
-          var condemned = MemberStatus(incarnation: round, verdict: .down)
+          var condemned = MemberStatus(incarnation: round, state: .down)
           for accuser in 1...3 {
             accused.suspect(by: MemberKey(rawValue: round << 8 | UInt64(accuser)))
             condemned.suspect(by: MemberKey(rawValue: round << 8 | UInt64(accuser)))
@@ -196,12 +200,14 @@ extension HostileTests {
       try await arena.expectHonestToLive()
     }
 
-    @Test func `A forged verdict with true observers makes nobody down who answers`() async throws {
+    @Test func `A forged down status with real observers doesn't bring a live member down`()
+      async throws
+    {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
       let member = arena.honest[0]
-      var status = MemberStatus(verdict: .down)
+      var status = MemberStatus(state: .down)
       status.suspect(by: MemberKey(arena.honest[1].id))
       status.suspect(by: key)
       let section = Forger.section(member.id, isNamed: false, status, at: member.address)
@@ -262,10 +268,10 @@ extension HostileTests.Lies {
 
   static var liesAboutSelf: [Lie] {
     [
-      Lie(name: "it is down", status: MemberStatus(verdict: .down)),
-      Lie(name: "it is down, later", status: MemberStatus(incarnation: 1 << 40, verdict: .down)),
+      Lie(name: "it is down", status: MemberStatus(state: .down)),
+      Lie(name: "it is down, later", status: MemberStatus(incarnation: 1 << 40, state: .down)),
       Lie(name: "its last incarnation is used up", status: MemberStatus(incarnation: .max)),
-      Lie(name: "it has left", status: MemberStatus(verdict: .left)),
+      Lie(name: "it has left", status: MemberStatus(state: .left)),
       Lie(name: "it wrote more", claim: Forger.Claim(end: 5, entries: [(5, "forged", [1])])),
       Lie(
         name: "it wrote as much as one can",
@@ -273,7 +279,7 @@ extension HostileTests.Lies {
       ),
       Lie(name: "it is elsewhere", isElsewhere: true),
       Lie(name: "a later life of it lives", generation: 1, isElsewhere: true),
-      Lie(name: "a later life of it is down", status: MemberStatus(verdict: .down), generation: 5),
+      Lie(name: "a later life of it is down", status: MemberStatus(state: .down), generation: 5),
     ]
   }
 }

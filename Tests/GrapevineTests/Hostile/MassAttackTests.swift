@@ -20,7 +20,7 @@ extension HostileTests {
     }
 
     @Test(arguments: Load.allCases)
-    func `A flood of packets does not keep a node from its cluster`(load: Load) async throws {
+    func `A packet flood doesn't cut a node off from its cluster`(load: Load) async throws {
       let arena = try await Arena()
       let key = MemberKey(arena.victimID)
       let packets = Self.packets(of: load, to: key, others: arena.honest.map(\.id))
@@ -69,7 +69,7 @@ extension HostileTests {
       }
     }
 
-    @Test func `1600 invented members are forgotten again`() async throws {
+    @Test func `1600 invented members expire over time`() async throws {
       // Among so many members, the three real ones take about a hundred intervals to find each
       // other.
       let arena = try await Arena(newsLimit: .seconds(240))
@@ -101,7 +101,7 @@ extension HostileTests {
       try await arena.exchange()
     }
 
-    @Test func `No more members are held than the limit says`() async throws {
+    @Test func `Invented members never exceed the member limit`() async throws {
       let limit = 50
       let arena = try await Arena(options: ["member-limit=\(limit)"])
       let socket = RawDatagrams()

@@ -7,7 +7,7 @@ import Testing
 extension HostileTests {
   /// Tests packets that are corrupted, replayed or sent in another member's name.
   @Suite(.amongFew, .nodesStay, .serialized) struct Packets {
-    @Test func `Packets that are cut off are dropped and counted`() async throws {
+    @Test func `Truncated packets are dropped and counted`() async throws {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let forger = Forger("forger")
@@ -27,7 +27,7 @@ extension HostileTests {
       #expect(broken >= sent.withLock { $0 } * 3 / 4, "\(broken) of \(sent.withLock { $0 })")
     }
 
-    @Test func `Packets with bytes of chance in them do no harm`() async throws {
+    @Test func `Randomly mutated packets do no harm`() async throws {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let count = Arena.hasFullSize ? 1_000_000 : 20_000
@@ -51,7 +51,7 @@ extension HostileTests {
       try await arena.expectLimitedStrangers(2)
     }
 
-    @Test func `Bytes of chance are dropped`() async throws {
+    @Test func `Packets of random bytes are dropped`() async throws {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let drops = try await arena.counter("drops")
@@ -68,7 +68,7 @@ extension HostileTests {
       #expect(try await arena.counter("drops") >= drops + count)
     }
 
-    @Test func `Packets that are played again take nothing back`() async throws {
+    @Test func `Replayed packets don't roll back state`() async throws {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let spy = Forger("spy")
@@ -94,7 +94,7 @@ extension HostileTests {
       #expect(words[1] == "new")
     }
 
-    @Test func `Packets in the names of members do no harm`() async throws {
+    @Test func `Packets that impersonate members do no harm`() async throws {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let stranger = MemberID(name: "stranger", generation: 1)

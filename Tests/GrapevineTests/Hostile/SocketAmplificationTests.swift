@@ -10,7 +10,7 @@ extension HostileTests {
   /// The limit is eight times the bytes received, or one packet. The engine tests cover all packet
   /// kinds and many senders.
   @Suite(.amongFew, .nodesStay, .serialized) struct Amplification {
-    @Test func `No packet of a stranger brings back more than eight times its bytes`()
+    @Test func `A reply to an unknown address is at most eight times the request, or one packet`()
       async throws
     {
       let arena = try await Arena()
@@ -63,7 +63,7 @@ extension HostileTests {
       ]
     }
 
-    @Test func `No stream brings back more before it has greeted as it should`() async throws {
+    @Test func `A stream without a valid handshake gets no amplified reply`() async throws {
       let arena = try await Arena()
       try await arena.victim.ask("fill 100 300", answer: "filled")
       let hello = Forger("stranger").hello()

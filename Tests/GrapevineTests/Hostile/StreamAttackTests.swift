@@ -7,7 +7,7 @@ import Testing
 extension HostileTests {
   /// Tests streams that try to exhaust a node's limited resources.
   @Suite(.amongFew, .nodesStay, .serialized) struct Streams {
-    @Test func `A thousand connections at once leave room for members`() async throws {
+    @Test func `A thousand simultaneous connections don't lock out members`() async throws {
       let arena = try await Arena()
       try await arena.withstand("1000 connections at once") {
         let streams = (0..<1_000).map { _ in RawStream(to: arena.target) }
@@ -17,7 +17,7 @@ extension HostileTests {
       try await arena.expectNewcomer()
     }
 
-    @Test func `Greetings that never end are given up`() async throws {
+    @Test func `Incomplete handshakes time out`() async throws {
       let arena = try await Arena()
       let hello = Forger("slow").hello()
       try await arena.withstand("200 greetings that never end") {
@@ -30,7 +30,7 @@ extension HostileTests {
       try await arena.expectNewcomer()
     }
 
-    @Test func `Streams that trickle do not keep their place`() async throws {
+    @Test func `Streams that trickle their handshake are closed`() async throws {
       let arena = try await Arena()
       let hello = Forger("trickler").hello()
       // Send twenty bytes per stream timeout.
@@ -92,7 +92,7 @@ extension HostileTests {
       try await arena.expectNewcomer()
     }
 
-    @Test func `Greetings longer than a frame are broken off`() async throws {
+    @Test func `A handshake longer than one frame closes the stream`() async throws {
       let arena = try await Arena(interval: Arena.longInterval)
       try await arena.withstand("64 greetings of a mebibyte") {
         let piece = [UInt8](repeating: 1, count: FrameKind.payloadLimit)
@@ -106,7 +106,7 @@ extension HostileTests {
       }
     }
 
-    @Test func `Frames that claim 4 GiB get no memory`() async throws {
+    @Test func `Frames that claim 4 GiB are dropped without allocating it`() async throws {
       let arena = try await Arena()
       let hello = Forger("giant").hello()
       // A frame's length has only three bytes, but the lengths inside it can claim anything.
@@ -140,7 +140,7 @@ extension HostileTests {
     }
 
     @Test(arguments: [false, true])
-    func `Streams that are opened and closed in masses leave nothing`(
+    func `Rapidly opening and closing thousands of streams leaks nothing`(
       isReset: Bool
     ) async throws {
       let arena = try await Arena()

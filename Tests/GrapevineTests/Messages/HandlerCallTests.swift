@@ -20,7 +20,7 @@ import Testing
     try await eventually("all notes have come") { noteCount.withLock { $0 } == 100 }
   }
 
-  @Test func `A loop over a sequence sends to its own topic`() async throws {
+  @Test func `A loop that reads a topic can send to that same topic`() async throws {
     let node = try makeNode("a")
     let stream = try node.messages("t")
     try node.broadcast("t", "x")
@@ -32,7 +32,7 @@ import Testing
     #expect(texts == ["x", "xx", "xxx"])
   }
 
-  @Test func `Sends fill half of a busy receiver's queue, and then move in step with it`()
+  @Test func `Sends fill half of a busy receiver's queue and then wait for it to read`()
     async throws
   {
     let node = try makeNode("a") { $0.watcherQueueLimit = 6 }
@@ -52,7 +52,7 @@ import Testing
     #expect(await stream.texts(2) == ["3", "4"])
   }
 
-  @Test func `Questions nest deeper than the limits of answers and calls`() async throws {
+  @Test func `Requests can nest deeper than the answer and call limits`() async throws {
     let (a, b, _) = try await makeCalmCluster {
       $0.gossip.messages.answerLimit = 1
       $0.gossip.messages.callLimit = 1
@@ -67,20 +67,22 @@ import Testing
     #expect(try await a.ask("t", "", to: .named(["b"]), timeout: endless).texts == ["abababab"])
   }
 
-  @Test func `Callers wait for room in order, without trying again, and block no other member`()
+  @Test func `Callers wait for capacity in order, without polling or blocking other recipients`()
     async throws
   {
     let (a, b, c) = try await makeCalmCluster {
       $0.gossip.interval = .seconds(60)
       $0.gossip.messages.callLimit = 2
     }
-    let (stream, lane) = (try b.messages("t"), RoomQueue.Lane(.call, topic: "t", recipients: ["b"]))
+    let (stream, lane) = (
+      try b.messages("t"), BackpressureQueue.Lane(.call, topic: "t", recipients: ["b"])
+    )
     try c.receive("t") { _ in }
     var tasks: [Task<Void, any Error>] = []
     for number in 0..<20 {
       tasks.append(Task { try await a.send("t", "\(number)", to: "b", timeout: endless) })
       try await eventually("it waits") {
-        a.messageMetrics.callsOut + a.hub.messages.room.count(in: lane) == number + 1
+        a.messageMetrics.callsOut + a.hub.messages.backpressure.count(in: lane) == number + 1
       }
     }
     #expect(a.messageMetrics.refusals < 5)
@@ -90,7 +92,7 @@ import Testing
     #expect(await stream.texts(19) == (0..<20).filter { $0 != 7 }.map(String.init))
   }
 
-  @Test func `A caller that waits for room ends with its timeout, or with its node`() async throws {
+  @Test func `A wait for capacity ends on timeout or when the node closes`() async throws {
     let node = try makeNode("a") { $0.gossip.messages.callLimit = 1 }
     let unread = try node.messages("t")
     let tasks = (0..<2).map { _ in Task { try await node.send("t", "", to: "a", timeout: endless) }

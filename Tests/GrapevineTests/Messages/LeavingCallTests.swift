@@ -5,7 +5,7 @@ import Testing
 
 /// Tests how a leaving node handles incoming calls.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct LeavingCallTests {
-  @Test func `It finishes the question that it has, and refuses later ones`() async throws {
+  @Test func `A leaving node finishes the current request and refuses new ones`() async throws {
     let (a, b, _) = try await makeCalmCluster()
     let (gate, opener) = AsyncStream<Void>.makeStream()
     try b.set("role", "server")
@@ -32,7 +32,7 @@ import Testing
     #expect(await taken.texts == ["slow"])
   }
 
-  @Test func `It waits until its receiver has read the sends that have returned`() async throws {
+  @Test func `Leaving waits until the receiver has read all acknowledged sends`() async throws {
     let node = try makeNode("a")
     let (gate, opener) = AsyncStream<Void>.makeStream()
     let count = Locked(0)
@@ -60,7 +60,7 @@ import Testing
     #expect(seen.withLock { $0 } == ["slow", "next"])
   }
 
-  @Test(.slow) func `It refuses the calls that no handler has begun in time`() async throws {
+  @Test(.slow) func `A leaving node refuses calls that no handler started in time`() async throws {
     let (a, b, _) = try await makeCalmCluster { $0.gossip.messages.answerLimit = 1 }
     let unread = try b.messages("t")
     try b.answer("t") { _ in

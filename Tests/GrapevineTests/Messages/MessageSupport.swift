@@ -10,7 +10,7 @@ func makeCalmCluster(
   let nodes = try await makeCluster("a", "b", "c") {
     $0.gossip.interval = .milliseconds(200)
     $0.gossip.suspicionGrace = 100
-    $0.gossip.loneAccuserGrace = 1_000
+    $0.gossip.singleSuspicionGrace = 1_000
     adjust(&$0)
   }
   return (nodes[0], nodes[1], nodes[2])

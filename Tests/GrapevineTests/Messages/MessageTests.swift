@@ -9,7 +9,9 @@ import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct MessageTests {
   @Test(arguments: ["plain", "encrypted", "without UDP"])
-  func `All three kinds arrive, small and large`(network: String) async throws {
+  func `Broadcasts, sends and requests arrive with small and large payloads`(network: String)
+    async throws
+  {
     let keyring = try TestKeyring(TestKey.random())
     let (a, b, c) = try await makeCalmCluster {
       if network == "encrypted" { $0.sealer = keyring }
@@ -58,7 +60,7 @@ import Testing
     #expect(errors.allSatisfy { $0?.code == .invalidMessage && $0?.value == topic })
   }
 
-  @Test func `A topic without listeners is counted, and callers hear of it`() async throws {
+  @Test func `Messages without a listener are counted and reported to the caller`() async throws {
     let (a, b, _) = try await makeCalmCluster()
     _ = try b.messages("t")
     try b.receive("t") { _ in }.cancel()
@@ -77,7 +79,8 @@ import Testing
   }
 
   @Test(arguments: [false, true])
-  func `A receiver that sleeps delays nobody, and learns what it missed`(byBytes: Bool) async throws
+  func `A stalled receiver doesn't block other topics and learns how much it missed`(byBytes: Bool)
+    async throws
   {
     let (a, b, _) = try await makeCalmCluster {
       if byBytes { $0.watcherQueueByteLimit = 3 } else { $0.watcherQueueLimit = 3 }
@@ -96,7 +99,8 @@ import Testing
     #expect(await sleeper.texts(4) == ["1", "2", "-7", "n"])
   }
 
-  @Test func `A send waits until the program takes it, and expires unseen`() async throws {
+  @Test func `A send waits until the receiver reads it, and is discarded on timeout`() async throws
+  {
     let node = try makeNode("a")
     let stream = try node.messages("t")
     let error = await #expect(throws: NodeError.self) {
@@ -110,7 +114,7 @@ import Testing
     try await sent
   }
 
-  @Test func `A fast sender fails or waits, as it chooses`() async throws {
+  @Test func `A sender chooses whether to fail or wait when its queue is full`() async throws {
     let (a, b, _) = try await makeCalmCluster {
       $0.gossip.messages.queueLimit = 4
       $0.gossip.messages.callLimit = 1
@@ -131,7 +135,7 @@ import Testing
     _ = try await (first, second)
   }
 
-  @Test func `Members are chosen by name, key or role`() async throws {
+  @Test func `Recipients are selected by name, key or role`() async throws {
     let (a, b, c) = try await makeCalmCluster()
     for (node, name) in [(a, "a"), (b, "b"), (c, "c")] { try node.answer("who") { _ in name } }
     try b.set("role", "db")
@@ -151,7 +155,7 @@ import Testing
     #expect(error?.code == .unknownMember && error?.value == "d")
   }
 
-  @Test func `A member that leaves while it is asked is reported at once`() async throws {
+  @Test func `A member that leaves during a request is reported immediately`() async throws {
     let (a, b, c) = try await makeCalmCluster()
     let isCancelled = Locked<Bool?>(nil)
     try b.answer("t") { _ in
@@ -172,7 +176,7 @@ import Testing
     try await eventually("closing cancels the handler") { isCancelled.withLock { $0 } == true }
   }
 
-  @Test func `A handler answers as many questions at a time as it may`() async throws {
+  @Test func `A handler answers no more concurrent requests than the answer limit`() async throws {
     let node = try makeNode { $0.gossip.messages.answerLimit = 2 }
     let count = Locked(0)
     let token = try node.answer("t") { _ in
@@ -198,7 +202,7 @@ import Testing
     #expect(await answers.texts == ["four", "four"])
   }
 
-  @Test func `What is broadcast just before leaving arrives`() async throws {
+  @Test func `A message broadcast just before leaving still arrives`() async throws {
     let (a, b, _) = try await makeCalmCluster { $0.gossip.messages.rateLimit = 100_000 }
     let (stream, text) = (try b.messages("t"), String(repeating: "x", count: 3_000))
     try a.broadcast("t", text)

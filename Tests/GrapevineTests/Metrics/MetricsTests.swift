@@ -47,7 +47,7 @@ import Testing
     return samples
   }
 
-  @Test func `all that is told agrees with what the node says elsewhere`() async throws {
+  @Test func `the Prometheus text agrees with the node's state and counters`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
     try nodes[1].set("key", "value")
     try await eventually("a has it") { nodes[0].text(of: "key", member: "b") == "value" }
@@ -76,7 +76,7 @@ import Testing
     #expect(told.contains { $0.name == "grapevine_peer_phi" && $0.value < 128 })
   }
 
-  @Test func `the list of metrics has each sample of the text once`() async throws {
+  @Test func `the metric families list each sample of the Prometheus text once`() async throws {
     let nodes = try await makeCluster("a", "b")
     let metrics = nodes[0].metrics
     let families = metrics.families
@@ -101,13 +101,13 @@ import Testing
     )
   }
 
-  @Test func `whole numbers are told without a point`() throws {
+  @Test func `whole numbers are printed without a decimal point`() throws {
     let text = try makeNode("a").metrics.prometheusText()
     #expect(text.contains("grapevine_node_info{") && text.contains("} 1\n"))
     #expect(!text.contains(".0\n"))
   }
 
-  @Test func `labels are escaped, and their names made such as can be read`() throws {
+  @Test func `label values are escaped and label names are sanitized`() throws {
     let node = try makeNode("a\"\\\nb")
     defer { node.close() }
     let text = node.metrics.prometheusText(labels: ["cluster": "eu\"1", "9 lives": "é"])
@@ -116,7 +116,7 @@ import Testing
     #expect(text.contains("node=\"a\\\"\\\\\\nb\""))
   }
 
-  @Test func `a label that a metric has itself is not told twice`() throws {
+  @Test func `a custom label that clashes with a built-in one is renamed, not duplicated`() throws {
     let node = try makeNode("a")
     defer { node.close() }
     let text = node.metrics.prometheusText(
@@ -127,7 +127,7 @@ import Testing
     #expect(text.contains("\(constant),node=\"a\","))
   }
 
-  @Test func `a label keeps its name whoever comes`() async throws {
+  @Test func `custom labels have the same names with and without peers`() async throws {
     let labels: KeyValuePairs = ["peer": "x", "on": "y", "__name__": "z", "zone": "1"]
     let constant = "{exported_peer=\"x\",exported_on=\"y\",exported___name__=\"z\",zone=\"1\""
     let nodes = try await makeCluster("a", "b")
@@ -137,14 +137,14 @@ import Testing
     }
   }
 
-  @Test func `the names of labels are those that metrics have`() async throws {
+  @Test func `the reserved label names are exactly those that the metrics use`() async throws {
     let ring = try TestKeyring(.random())
     let nodes = try await makeCluster("a", "b") { $0.sealer = ring }
     let labels = nodes[0].metrics.families.flatMap(\.samples).flatMap(\.labels)
     #expect(Set(labels.map(\.name)) == Set(LabelName.allCases.map(\.rawValue)))
   }
 
-  @Test func `what was sealed and refused is told of nodes with keys alone`() async throws {
+  @Test func `only nodes with encryption keys export encryption metrics`() async throws {
     let ring = try TestKeyring(.random())
     let nodes = try await makeCluster("a", "b") { $0.sealer = ring }
     let seed = "\(nodes[0].address)"
@@ -168,7 +168,7 @@ import Testing
     #expect(!plain.metrics.prometheusText().contains("seal_"))
   }
 
-  @Test func `what is told of single peers can be left out`() async throws {
+  @Test func `per-peer metrics can be omitted`() async throws {
     let metrics = try await makeCluster("a", "b")[0].metrics
     let families = metrics.withoutPeers.families
     #expect(!families.contains { $0.samples.contains { $0.labels.contains { $0.name == "peer" } } })
@@ -181,7 +181,7 @@ import Testing
   }
 
   /// Checks the figures in `docs/metrics.md` and ``NodeMetrics/withoutPeers``.
-  @Test func `of 1,000 members there are 8,100 samples, or 124 without peers`() async throws {
+  @Test func `1,000 members produce about 8,100 samples, or 124 without peers`() async throws {
     let nodes = try await makeCluster("web-1", "web-2", "web-3", "web-4", "web-5", "web-6")
     // A node observes about three others, and hears of the rest now and then. The rings are random,
     // so one node may observe all five, or none.
@@ -208,7 +208,7 @@ import Testing
     #expect((12_000...13_000).contains(sizes[1]), "\(sizes)")
   }
 
-  @Test func `several nodes make one page`() async throws {
+  @Test func `the metrics of several nodes combine into one page`() async throws {
     let metrics = try await makeCluster("a", "b", "c").map(\.metrics)
     let page = NodeMetrics.prometheusText(of: metrics, labels: ["node": "host-7"])
     let told = try samples(page)
@@ -223,7 +223,7 @@ import Testing
     #expect(NodeMetrics.prometheusText(of: []).isEmpty)
   }
 
-  @Test func `nodes with one name are told apart by their addresses`() throws {
+  @Test func `nodes with the same name are distinguished by their addresses`() throws {
     let nodes = try [makeNode("web"), makeNode("web"), makeNode("db")]
     let metrics = (nodes + [nodes[0]]).map(\.metrics)
     let told = try samples(NodeMetrics.prometheusText(of: metrics))
@@ -233,7 +233,7 @@ import Testing
   }
 
   @Test(.slow)
-  func `promtool has nothing to say about the page of three nodes`() async throws {
+  func `the combined page of three nodes passes promtool's check`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
     let page = NodeMetrics.prometheusText(of: nodes.map(\.metrics))
     #expect(try Promtool.check(page) == "status 0\n")

@@ -4,7 +4,7 @@ import Testing
 
 /// Tests reachability checks over UDP, TCP and relays, on real sockets.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct ReachabilityTests {
-  @Test func `a member that is well answers in every way`() async throws {
+  @Test func `a healthy member is reachable over UDP, TCP and relays`() async throws {
     let nodes = try await makeCluster("a", "b", "c", "d")
     try await eventually("a knows all") { nodes[0].liveMemberCount == 4 }
     let found = try await nodes[0].reachability(of: "b", timeout: .seconds(30))
@@ -15,7 +15,7 @@ import Testing
     #expect("\(found)".hasPrefix("\(nodes[1].id): packets "))
   }
 
-  @Test func `a member whose packets are cut off is reached by way of the others`() async throws {
+  @Test func `a member without a direct path is reachable through a relay`() async throws {
     // At the usual short interval, a busy machine leaves the relay too little time.
     let nodes = try await makeCluster("a", "b", "c") { $0.gossip.interval = .seconds(1) }
     try await eventually("a knows all") { nodes[0].liveMemberCount == 3 }
@@ -26,7 +26,7 @@ import Testing
     #expect(found.silence != nil)
   }
 
-  @Test func `what can't be tried is said`() async throws {
+  @Test func `a check throws for an unknown member, on cancellation and on close`() async throws {
     let nodes = try await makeCluster("a", "b")
     for name in ["a", "nobody", ""] {
       let error = await #expect(throws: NodeError.self) {

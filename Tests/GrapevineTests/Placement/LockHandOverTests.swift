@@ -69,7 +69,9 @@ import Testing
     try await eventually("it has begun") { hasBegun.withLock { $0 } }
   }
 
-  @Test func `A ring names the owners that its placement names, and no viewer`() async throws {
+  @Test func `A ring assigns keys to the same owners as its placement, and none to viewers`()
+    async throws
+  {
     let nodes = try await makeCluster("a", "b", "viewer", adjust: steady)
     let placement = nodes[2].attach(try HashRing<Peer>(tokensPerNode: 64))
     let keys = (0..<200).map { "key-\($0)" }
@@ -84,7 +86,9 @@ import Testing
   }
 
   @Test(arguments: [true, false])
-  func `All agree on owners while a member has other rules`(hasPlacement: Bool) async throws {
+  func `All members agree on owners even if one has different placement settings`(
+    hasPlacement: Bool
+  ) async throws {
     let nodes = try await makeCluster("a", "b", "other", adjust: steady)
     try await nodes[0].changeShardState(to: .participant, timeout: .seconds(60))
     try await withRings(Array(nodes[...1]), evenly: keys) { rings in
@@ -104,7 +108,8 @@ import Testing
     }
   }
 
-  @Test func `The next holder starts when it asks and the work has ended`() async throws {
+  @Test func `A lock moves once the new owner requests it and the old work has ended`() async throws
+  {
     try await withMovedKey { lock, rings, nodes in
       func allSee(_ name: String?) -> Bool {
         rings.allSatisfy { $0.holder(of: "key")?.name == name }
@@ -141,7 +146,9 @@ import Testing
   }
 
   @Test(arguments: [true, false])
-  func `Who leaves or has no placement doesn't wait for ever`(leaves: Bool) async throws {
+  func `A holder that is leaving or has no placement releases keys without a request`(leaves: Bool)
+    async throws
+  {
     let nodes = try await makeCluster("a", "b") { $0.gossip.lockGrace = .milliseconds(100) }
     func move(_ ring: LockRing) async throws {
       for key in keys { _ = try await ring.lock(key) }
@@ -157,7 +164,9 @@ import Testing
     }
   }
 
-  @Test func `Twelve shards on five, six and five workers move four times`() async throws {
+  @Test func `Scaling from five workers to six and back moves only four of twelve shards`()
+    async throws
+  {
     let nodes = try await makeCluster("a", "b", "c", "d", "e", "f", adjust: steady)
     let work = Locked((starts: 0, running: Set<String>()))
     let serve: @Sendable (LockRing) async throws -> Void = { [keys] ring in
@@ -190,7 +199,9 @@ import Testing
       return work.withLock { $0.starts }
     }
     try await eventually("no node is new") {
-      nodes.allSatisfy { $0.runtime.inspectEngine { engine, now in engine.mayTakeLocks(now: now) } }
+      nodes.allSatisfy {
+        $0.runtime.inspectEngine { engine, now in engine.canAcquireLocks(now: now) }
+      }
     }
     try await withRings(Array(nodes[..<5]), evenly: keys) { five in
       let tasks = five.map { ring in Task { try await serve(ring) } }
@@ -207,7 +218,7 @@ import Testing
     }
   }
 
-  @Test func `Another member stands in while an owner's store can't grant locks`() async throws {
+  @Test func `Another member takes over while the owner's store can't grant locks`() async throws {
     let nodes = try await makeCluster("a", "b", adjust: steady)
     let store = OpenStore()
     store.works.withLock { $0 = false }
@@ -222,7 +233,9 @@ import Testing
     }
   }
 
-  @Test func `A lock that its store doesn't guarantee is lost at once and for good`() async throws {
+  @Test func `A lock is lost immediately and permanently once its store can't guarantee it`()
+    async throws
+  {
     let store = OpenStore()
     try await withRings([makeNode("a")], stores: ["a": store]) { rings in
       let lock = try await rings[0].lock("key")
@@ -233,7 +246,7 @@ import Testing
     }
   }
 
-  @Test func `Serving ends with an error, a cancellation or the leave`() async throws {
+  @Test func `Serving ends on an error, on cancellation or when the node leaves`() async throws {
     let node = try makeNode("a", steady)
     try await withRings([node]) { [keys] rings in
       await #expect(throws: Failure()) {
@@ -255,7 +268,7 @@ import Testing
     }
   }
 
-  @Test func `Too many even keys and a negative drain period are refused`() async throws {
+  @Test func `Too many evenly placed keys and a negative drain period are rejected`() async throws {
     let node = try makeNode("a")
     let most = (0..<LockRing.listedKeyLimit).map { "\($0)" }
     try await withRings([node], evenly: most + ["0"]) { #expect($0[0].owns("0")) }

@@ -18,7 +18,7 @@ import Testing
     (0..<count).map { "\(worker * 100 + $0)" }
   }
 
-  @Test func `A ring has two members, and one after the inner scope has ended`() async throws {
+  @Test func `A node is a ring member only for the duration of its scope`() async throws {
     let nodes = try await makeCluster("a", "b", adjust: quick)
     try await nodes[0].withLocks(prefix: "ring") { ring in
       #expect(ring.memberIDs.map(\.name) == ["a"])
@@ -31,7 +31,7 @@ import Testing
     }
   }
 
-  @Test func `A body's error comes out as it is, and cancelling ends the scope`() async throws {
+  @Test func `The scope rethrows its body's error and ends on cancellation`() async throws {
     let node = try makeNode("a", quick)
     await #expect(throws: Failure()) {
       try await node.withLocks(prefix: "ring") { ring in
@@ -54,7 +54,9 @@ import Testing
     try await node.withLocks(prefix: "ring") { ring in _ = try await ring.lock("key") }
   }
 
-  @Test func `A key that is held is the same lock, with a higher epoch each time`() async throws {
+  @Test func `Locking a held key returns the same lock, and each new lock has a higher epoch`()
+    async throws
+  {
     let node = try makeNode("a", quick)
     try await node.withLocks(prefix: "ring") { ring in
       let first = try await ring.lock("key")
@@ -73,7 +75,7 @@ import Testing
     }
   }
 
-  @Test func `Who waits for a key with a limit is told when the time is over`() async throws {
+  @Test func `Waiting for a key that another member holds fails at the timeout`() async throws {
     let nodes = try await makeCluster("0", "1", adjust: quick)
     let keys = KeyNumberRing(keys: ["1"])
     try await nodes[0].withLocks(prefix: "ring", sharder: keys) { ring in
@@ -96,7 +98,7 @@ import Testing
     }
   }
 
-  @Test func `What a lock performs is cancelled when it is unlocked`() async throws {
+  @Test func `Unlocking cancels the work that runs under the lock`() async throws {
     let node = try makeNode("a", quick)
     try await node.withLocks(prefix: "ring") { ring in
       let lock = try await ring.lock("key")
@@ -112,7 +114,7 @@ import Testing
     }
   }
 
-  @Test func `What hears that a lock is lost does not hold up the store that says so`()
+  @Test func `A blocked cancellation handler doesn't block the store that reports a lost lock`()
     async throws
   {
     let node = try makeNode("a", quick)
@@ -164,7 +166,7 @@ import Testing
     for worker in workers { await worker.stop() }
   }
 
-  @Test func `A worker that is added gets its share`() async throws {
+  @Test func `A newly added worker gets its share of the keys`() async throws {
     let nodes = try await makeCluster("0", "100", adjust: quick)
     let all = (0..<3).flatMap { keys($0) }
     var workers = nodes.map { Worker(node: $0, keys: all) }
@@ -181,7 +183,7 @@ import Testing
     for worker in workers { await worker.stop() }
   }
 
-  @Test func `Many that lock a key at once get one lock, and it is really held`() async throws {
+  @Test func `Concurrent requests for a key all get the same lock, which is held`() async throws {
     let nodes = try await makeCluster("a", "b", adjust: quick)
     try await nodes[0].withLocks(prefix: "ring") { ring in
       for _ in 0..<50 {
@@ -207,7 +209,7 @@ import Testing
   }
 
   @Test(.slow, arguments: [true, false])
-  func `Who leaves or is closed waits for nothing any more, and holds nothing`(
+  func `Leaving or closing releases all locks and fails pending requests`(
     leaves: Bool
   ) async throws {
     let nodes = try await makeCluster("0", "100", adjust: quick)
@@ -229,7 +231,7 @@ import Testing
     }
   }
 
-  @Test func `Who is about to leave hands its keys over`() async throws {
+  @Test func `A node that announces its leave hands over its keys`() async throws {
     let nodes = try await makeCluster("0", "100", adjust: quick)
     let sharder = KeyNumberRing(keys: ["50"])
     try await nodes[0].withLocks(prefix: "ring", sharder: sharder) { ring in
@@ -246,7 +248,7 @@ import Testing
     }
   }
 
-  @Test func `Rings have limits, and a node is a member of each once`() async throws {
+  @Test func `A node joins a limited number of rings, and each ring only once`() async throws {
     let node = try makeNode("a", quick)
     try await nest(node, 0)
     node.close()
@@ -275,7 +277,7 @@ import Testing
     }
   }
 
-  @Test func `Waiting for what another owns ends with the scope, the task, or the node`()
+  @Test func `Waiting for another member's key ends on cancellation or with the scope`()
     async throws
   {
     let nodes = try await makeCluster("0", "100", adjust: quick)

@@ -73,7 +73,7 @@ import Testing
     try await eventually("the last has moved") { shop.keys(of: "b").count == 6 }
   }
 
-  @Test func `Stuck work is reported, costs no key its holder, and doesn't hold up the leave`()
+  @Test func `Stuck work is reported and blocks neither the hand-over nor leaving`()
     async throws
   {
     let (sink, shop) = (RecordingSink(), Workshop())
@@ -138,7 +138,7 @@ import Testing
     try await eventually("a has five") { shop.keys(of: "a").count == 5 }
   }
 
-  @Test func `An outsider finds holders in more rings than it keeps in memory`() async throws {
+  @Test func `A non-member finds holders after querying more rings than it caches`() async throws {
     let nodes = try await makeCluster("a", "outsider", adjust: steady)
     try await nodes[0].withLocks(prefix: "ring") { ring in
       _ = try await ring.lock("key")

@@ -4,7 +4,7 @@ import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct PeerObserverTests {
-  @Test func `Observers are called in order, with lists that differ, until they end`()
+  @Test func `Observers are called in order for each peer change until they unsubscribe`()
     async throws
   {
     let nodes = try await makeCluster("a", "b")
@@ -101,7 +101,7 @@ import Testing
     }
   }
 
-  @Test func `An observer that goes with the node may still ask it`() throws {
+  @Test func `An observer that is released on close may call the node from its deinit`() throws {
     let node = try makeNode("node")
     let seen = Locked<[PeerState]>([])
     do {
@@ -112,7 +112,7 @@ import Testing
     #expect(seen.withLock { $0 } == [.viewer])
   }
 
-  @Test func `A node that is let go of does not wait for an observer`() async throws {
+  @Test func `Releasing a node doesn't wait for a running observer`() async throws {
     let gate = Gate()
     defer { gate.open() }
     let isTold = Locked(false)
@@ -129,7 +129,7 @@ import Testing
     #expect(gone == nil && !isTold.withLock { $0 })
   }
 
-  @Test func `After close none is called, also none that was about to be`() async throws {
+  @Test func `No observer is called after close, even for a pending change`() async throws {
     for _ in 0..<8 {
       let nodes = try await makeCluster("a", "b")
       let isClosed = Locked(false)
@@ -146,7 +146,9 @@ import Testing
     }
   }
 
-  @Test func `Participants alone are passed on, and all peers with them`() async throws {
+  @Test func `A participant observer gets all peers, but only when the participants change`()
+    async throws
+  {
     let nodes = try await makeCluster("a", "b")
     let lists = Locked<[[PeerState]]>([])
     nodes[0].observe(
@@ -168,7 +170,7 @@ import Testing
     #expect(lists.withLock { $0 }.count == 2)
   }
 
-  @Test func `Lists come as a sequence, the first one at once, the end with the node`()
+  @Test func `The peer list sequence starts with the current list and ends on close`()
     async throws
   {
     let node = try makeNode("node")
@@ -180,7 +182,7 @@ import Testing
     #expect(await lists.next() == nil)
   }
 
-  @Test func `Who waits for peers hears that the node has lost its name`() async throws {
+  @Test func `Waits for peers end when the node loses its name`() async throws {
     let nodes = try await makeCluster("a", "b")
     let twin = try makeNode("b") { $0.generation = 1 }
     let waiting = Task { try await twin.waitForSize(9) }
@@ -193,7 +195,7 @@ import Testing
     await reading.value
   }
 
-  @Test func `A size is waited for`() async throws {
+  @Test func `Waiting for a cluster size ends on success, timeout or cancellation`() async throws {
     let nodes = try await makeCluster("a", "b")
     #expect(try await nodes[0].waitForSize(2).map(\.name) == ["a", "b"])
     let waiting = Task { try await nodes[0].waitForSize(3) }

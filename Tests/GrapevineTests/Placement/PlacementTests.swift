@@ -23,7 +23,9 @@ import Testing
     #expect(owners.map(\.name) == ["first-node"] && ring.isOwnedBySelf(ShardKey("k"), for: .read))
   }
 
-  @Test func `States follow one another, and no other way`() async throws {
+  @Test func `The shard state only advances from viewer to participant to terminating`()
+    async throws
+  {
     let node = try makeNode("node")
     defer { node.close() }
     for (states, next) in [
@@ -45,7 +47,7 @@ import Testing
     }
   }
 
-  @Test func `Who waits for more members is told how many there are`() async throws {
+  @Test func `A timed-out wait for a cluster size reports the current size`() async throws {
     let node = try makeNode("node")
     let error = await #expect(throws: NodeError.self) {
       try await node.waitForSize(3, timeout: .milliseconds(1))
@@ -53,7 +55,7 @@ import Testing
     #expect(error?.reason.hasPrefix("waited for 3 members, found 1,") == true)
   }
 
-  @Test func `A weight is in its limits`() async throws {
+  @Test func `A weight must be between 1 and 10,000`() async throws {
     for (weight, isTaken) in [(0, false), (1, true), (10_000, true), (10_001, false)] {
       let node = try makeNode("node")
       defer { node.close() }
@@ -67,7 +69,7 @@ import Testing
     }
   }
 
-  @Test func `All come to the same placement, and a change of state waits for them`() async throws {
+  @Test func `All nodes have the same placement once a shard state change returns`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
     let rings = try nodes.map(ring)
     for node in nodes { try await node.changeShardState(to: .participant) }
@@ -87,7 +89,7 @@ import Testing
     }
   }
 
-  @Test func `Who is told of a change finds the sharder up to date`() async throws {
+  @Test func `The sharder is up to date when observers and watchers are called`() async throws {
     let nodes = try await makeCluster("a", "b")
     let ring = try ring(nodes[0])
     let seen = Locked<[(told: [String], owners: [String])]>([])
@@ -111,7 +113,7 @@ import Testing
     #expect(seen.withLock { $0 }.contains { $0.told.isEmpty && $0.owners.isEmpty })
   }
 
-  @Test func `A restart begins as a viewer`() async throws {
+  @Test func `A restarted node begins as a viewer`() async throws {
     let seed = try makeNode("seed")
     defer { seed.close() }
     let first = try makeNode("node")

@@ -26,7 +26,7 @@ private struct Scale {
 @Suite(.slow, .serialized, .amongFew, .timeLimit(.minutes(3))) struct PauseTests {
   private let scale = Scale.current
 
-  @Test func `A process that stops briefly is not called down`() async throws {
+  @Test func `A process that pauses briefly is not declared down`() async throws {
     let nodes = try await makeChildren(4, interval: scale.interval)
     let start = try await stopBriefly(nodes[3])
     try await Task.sleep(for: scale.interval * 20)
@@ -35,7 +35,9 @@ private struct Scale {
     }
   }
 
-  @Test func `A process that stops for long is down, and up at once when it wakes`() async throws {
+  @Test func `A process that pauses for long is down, and up again soon after it resumes`()
+    async throws
+  {
     let nodes = try await makeChildren(4, interval: scale.interval)
     let sleeper = nodes[3]
     let stop = MonotonicClock.now()
@@ -74,7 +76,7 @@ private struct Scale {
     }
   }
 
-  @Test func `A process that wakes after it was forgotten is a member again`() async throws {
+  @Test func `A process that resumes after it has expired becomes a member again`() async throws {
     let interval = Duration.milliseconds(100)
     let nodes = try await makeChildren(4, interval: interval, expiry: .seconds(1))
     let sleeper = nodes[3]
@@ -128,7 +130,7 @@ private struct Scale {
 @Suite(.slow, .serialized, .amongFew, .timeLimit(.minutes(2))) struct KillTests {
   private let interval = Duration.milliseconds(100)
 
-  @Test func `A process that is killed is down`() async throws {
+  @Test func `A killed process is declared down`() async throws {
     let nodes = try await makeChildren(3, interval: interval)
     let kill = MonotonicClock.now()
     nodes[2].signal(SIGKILL)

@@ -120,7 +120,7 @@ import Testing
     second.close()
   }
 
-  @Test func `Runtimes on loops of their own find each other too`() async throws {
+  @Test func `Runtimes on separate loops find each other`() async throws {
     let seed = try Self.makeRuntime("seed", on: EventLoop())
     try seed.start()
     let others = try (0..<8).map { index in
@@ -137,7 +137,7 @@ import Testing
     seed.close()
   }
 
-  @Test func `Joining a port where nobody listens is refused`() async throws {
+  @Test func `Joining a port without a listener fails as refused`() async throws {
     let loop = try EventLoop()
     let listener = Listener()
     let runtime = try Self.makeRuntime("alone", on: loop, delegate: listener)
@@ -152,7 +152,7 @@ import Testing
     runtime.close()
   }
 
-  @Test func `Nothing moves before the start`() throws {
+  @Test func `A runtime sends nothing before it is started`() throws {
     let loop = try EventLoop()
     let peer = try DatagramSocket(bind: Self.loopback4)
     let runtime = try Self.makeRuntime("idle", on: loop)
@@ -163,7 +163,7 @@ import Testing
     runtime.close()
   }
 
-  @Test func `A port in use is an error before any engine is made`() throws {
+  @Test func `A port in use fails before the engine is created`() throws {
     let loop = try EventLoop()
     let first = try Self.makeRuntime("first", on: loop)
     let error = #expect(throws: SystemError.self) {
@@ -174,7 +174,7 @@ import Testing
     #expect(error?.code == EADDRINUSE)
   }
 
-  @Test func `An error of the engine's maker frees the port`() throws {
+  @Test func `An error while creating the engine frees the port`() throws {
     struct Refusal: Error {}
     let loop = try EventLoop()
     let bound = Locked<Endpoint?>(nil)
@@ -188,7 +188,7 @@ import Testing
     #expect(throws: Never.self) { try bindingAgain { try PortPair(bind: endpoint) } }
   }
 
-  @Test func `Closing frees the port at once, twice is harmless, and the engine can be read`()
+  @Test func `Closing frees the port, is idempotent, and leaves the engine readable`()
     throws
   {
     let loop = try EventLoop()
@@ -239,7 +239,7 @@ import Testing
     peer.close()
   }
 
-  @Test func `Loss on purpose is repaired and counted`() async throws {
+  @Test func `Updates replicate despite injected packet loss, which is counted`() async throws {
     let loop = try EventLoop()
     let loss = SendLoss(rate: 0.5, seed: 7)
     let first = try Self.makeRuntime("first", on: loop, sendLoss: loss)
@@ -256,7 +256,9 @@ import Testing
     second.close()
   }
 
-  @Test func `A connection that ends in any way leaves the node working`() async throws {
+  @Test func `A node keeps working after connections are closed, reset or half-closed`()
+    async throws
+  {
     let loop = try EventLoop()
     let runtime = try Self.makeRuntime("target", on: loop)
     try runtime.start()
@@ -276,7 +278,9 @@ import Testing
     other.close()
   }
 
-  @Test func `A refused peer reads why, then the end, and is cut off if it stays`() async throws {
+  @Test func `A refused peer receives a refusal and EOF, and is reset if it stays connected`()
+    async throws
+  {
     let loop = try EventLoop()
     let runtime = try Self.makeRuntime("busy", on: loop, streamTimeout: .milliseconds(300)) {
       $0.inboundStreamLimit = 1
@@ -294,7 +298,7 @@ import Testing
     var outcomes: [StreamConnection.ReadOutcome] = []
     try await eventually("the refusal has come") {
       let outcome = try second.read(into: buffer)
-      if outcome != .nothing { outcomes.append(outcome) }
+      if outcome != .wouldBlock { outcomes.append(outcome) }
       return outcome == .ended
     }
     #expect(outcomes.count >= 2)
@@ -343,7 +347,7 @@ import Testing
     }
   }
 
-  @Test func `A runtime that is let go of stops, and leaves no socket`() async {
+  @Test func `A released runtime stops and closes its sockets`() async {
     await #expect(processExitsWith: .success) {
       func socketCount() -> Int {
         guard let directory = opendir("/proc/self/fd") else { return -1 }

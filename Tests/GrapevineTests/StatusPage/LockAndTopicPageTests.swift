@@ -21,7 +21,9 @@ import Testing
     try await eventually("\(path) has \(part)") { page(path, of: node).contains(part) }
   }
 
-  @Test func `A bystander sees the leader, and a hand-over while it happens`() async throws {
+  @Test func `A node outside the election shows the leader and a hand-over in progress`()
+    async throws
+  {
     let nodes = try ["a", "b", "c"].map(makePage)
     let (a, b, c) = (nodes[0], nodes[1], nodes[2])
     for node in [b, c] { try await node.join([a.address.description]) }
@@ -38,7 +40,9 @@ import Testing
     try await shows(c, "/locks", #""state":"held","holder":"b","next":null,"since":1"#)
   }
 
-  @Test func `Only members know the names of keys, and rings count as no keys`() async throws {
+  @Test func `Only ring members show lock key names, and rings don't add to the key count`()
+    async throws
+  {
     let (a, b) = try (makePage("a"), makePage("b"))
     try a.update((0..<200).map { .set("k\($0)", to: "") })
     try await a.withLocks(prefix: "shards") { ring in
@@ -54,7 +58,7 @@ import Testing
     try await shows(b, "/locks", #""rings":[]"#)
   }
 
-  @Test func `Beyond 256 rings, those without members make room`() async throws {
+  @Test func `Beyond 256 rings, empty rings are evicted to show new ones`() async throws {
     let (a, b) = try (makePage("a"), makePage("b"))
     try await b.join([a.address.description])
     for number in 0...256 {
@@ -77,7 +81,9 @@ import Testing
   }
 
   @Test(arguments: [(false, 256), (true, 512)])
-  func `Further topics are counted together`(isHeard: Bool, limit: Int) async throws {
+  func `Topics beyond the limit are counted in a single entry`(isHeard: Bool, limit: Int)
+    async throws
+  {
     var configuration = Node.Configuration(name: "a", bind: "127.0.0.1:0")
     configuration.logSink = nil
     configuration.gossip.messages.topicLimit = 1_024

@@ -22,12 +22,12 @@ import Testing
     }
   }
 
-  @Test func `By default the port speaks no HTTP`() async throws {
+  @Test func `The port doesn't serve HTTP by default`() async throws {
     #expect(try await makeNode().get("/").code == nil)
   }
 
   @Test(arguments: [Node.Transport.datagramsAndStreams, .streams])
-  func `Each path answers next to gossip`(transport: Node.Transport) async throws {
+  func `Every path is served on the gossip port`(transport: Node.Transport) async throws {
     let nodes = try ["a", "b/é ?"].map { try makePage($0) { $0.transport = transport } }
     let (a, b) = (nodes[0], nodes[1])
     try b.update([.set("role", to: "web"), .set(key: "k &=", value: [0xFF, 1])])
@@ -54,7 +54,7 @@ import Testing
     while a.metrics.peers.first?.roundTrip == nil { _ = try await a.get("/members") }
   }
 
-  @Test func `What members publish is escaped, and cut between characters`() async throws {
+  @Test func `Keys and values are escaped, and truncated at character boundaries`() async throws {
     let node = try makePage("<b>")
     try node.set("\"\\", "\u{1b}</script>")
     try node.set("long", "x" + String(repeating: "é", count: 40))
@@ -63,7 +63,9 @@ import Testing
     #expect(answer.has(#"é","size":81,"version":2,"truncated":true"#) && !answer.has("<"))
   }
 
-  @Test func `A member with many keys is counted, and shown in part`() async throws {
+  @Test func `The member list counts all of a member's keys but shows only the first few`()
+    async throws
+  {
     let node = try makePage()
     try node.update((0..<200).map { .set("k\($0)", to: "") })
     try node.announceLeaving()
@@ -71,7 +73,7 @@ import Testing
     #expect(answer.has(#""keyCount":200,"#, #""k3""#) && !answer.has(#""k4""#))
   }
 
-  @Test func `Changes tell of a crash, however busy a key is`() async throws {
+  @Test func `The change log keeps a crash however often a key changes`() async throws {
     let (a, b) = try (makePage(), makeNode("b"))
     try await b.join([a.address.description])
     try await a.waitForSize(2)
@@ -90,7 +92,9 @@ import Testing
     #expect(try await a.get("/changes?after=\(Int.max)").has(#""missed":0,"changes":[]"#))
   }
 
-  @Test func `A node is ready by its program's condition, until it leaves`() async throws {
+  @Test func `A node is ready when the program's condition holds, until it starts leaving`()
+    async throws
+  {
     let node = try makePage { $0.isReady = { $0.text(of: "warm", member: "a") != nil } }
     #expect(try await node.get("/ready").code == 503)
     try node.set("warm", "")
@@ -100,7 +104,7 @@ import Testing
     #expect(try await node.get("/live").code == 200)
   }
 
-  @Test func `Other sites can't read it through a browser`() async throws {
+  @Test func `Other sites can't read the page through a browser`() async throws {
     let (local, open) = try (
       makePage(), makePage("b", .network) { $0.statusPage.hosts = ["b.lan"] }
     )
@@ -123,7 +127,8 @@ import Testing
   }
 
   @Test(arguments: [false, true])
-  func `An encrypted cluster shows only where the program says so`(shows: Bool) async throws {
+  func `An encrypted cluster's state is shown only if the program opts in`(shows: Bool) async throws
+  {
     let keyring = try TestKeyring(.random())
     let nodes = try ["a", "b"].map { name in
       try makePage(name) { ($0.sealer, $0.statusPage.showsEncryptedCluster) = (keyring, shows) }
@@ -137,7 +142,9 @@ import Testing
     #expect(try await nodes[0].get("/ready").code == 200)
   }
 
-  @Test func `Requests are read in pieces, and wrong ones are told why`() async throws {
+  @Test func `A request may arrive in pieces, and an invalid one gets the right status code`()
+    async throws
+  {
     let node = try makePage { $0.statusPage.requestSizeLimit = 1_024 }
     let head = try await node.hear("H", "EAD /live HTTP/1.0\r", "\nHost: localhost\r\n\r", "\n")
     #expect(head.code == 200 && head.has("Content-Length: 5\r\n") && head.body.isEmpty)
@@ -180,7 +187,7 @@ import Testing
   }
 
   @Test(arguments: ["", "GET /mem"])
-  func `Clients that stall keep out neither a join nor a probe`(said: String) async throws {
+  func `Stalled clients block neither joins nor health probes`(said: String) async throws {
     let node = try makePage {
       $0.statusPage.connectionLimit = 4
       $0.gossip.inboundStreamLimit = 8
@@ -197,12 +204,12 @@ import Testing
     try await eventually("all are closed") { streams.allSatisfy(\.isEnded) }
   }
 
-  @Test func `Half a request is given up after the timeout`() async throws {
+  @Test func `An incomplete request is dropped after the timeout`() async throws {
     let node = try makePage { $0.statusPage.timeout = .milliseconds(100) }
     #expect(try await node.hear("GET / HT").text.isEmpty)
   }
 
-  @Test(.slow) func `Responses that nobody reads are bounded`() async throws {
+  @Test(.slow) func `The memory for unread responses is bounded`() async throws {
     let node = try makePage { $0.statusPage.responseByteLimit = 1_300_000 }
     try node.set("k", String(repeating: "x", count: 600_000))
     let streams = (0..<3).map { _ in RawStream(to: node.address, receiving: 4_096) }
@@ -224,7 +231,7 @@ import Testing
     try await eventually("it is gone") { kept == nil }
   }
 
-  @Test func `Wrong settings are named`() {
+  @Test func `An invalid setting is named in the error`() {
     let cases: [(String, (inout Node.StatusPage) -> Void)] = [
       ("hosts", { $0.hosts = ["web:7000"] }), ("connectionLimit", { $0.connectionLimit = 0 }),
       ("requestSizeLimit", { $0.requestSizeLimit = 1_023 }), ("timeout", { $0.timeout = .zero }),

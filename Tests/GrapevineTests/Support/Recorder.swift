@@ -20,28 +20,28 @@ final class Recorder: Watcher {
     events.compactMap { if case .nameConflict(_, let rival, _) = $0 { rival } else { nil } }
   }
 
-  private func note(_ notice: Notice) {
+  private func record(_ notice: Notice) {
     beforeNoting(notice)
     notes.withLock { $0.append(notice) }
   }
 
-  func didJoin(_ member: MemberID) { note(.event(.joined(member))) }
-  func didBeginToLeave(_ member: MemberID) { note(.event(.leaving(member))) }
-  func didLeave(_ member: MemberID) { note(.event(.left(member))) }
-  func didGoDown(_ member: MemberID) { note(.event(.down(member))) }
-  func didComeUp(_ member: MemberID) { note(.event(.up(member))) }
-  func didSet(_ entry: Entry, of member: MemberID) { note(.event(.keySet(member, entry))) }
+  func didJoin(_ member: MemberID) { record(.event(.joined(member))) }
+  func didBeginToLeave(_ member: MemberID) { record(.event(.leaving(member))) }
+  func didLeave(_ member: MemberID) { record(.event(.left(member))) }
+  func didGoDown(_ member: MemberID) { record(.event(.down(member))) }
+  func didComeUp(_ member: MemberID) { record(.event(.up(member))) }
+  func didSet(_ entry: Entry, of member: MemberID) { record(.event(.keySet(member, entry))) }
   func didDelete(_ key: String, version: Version, of member: MemberID) {
-    note(.event(.keyDeleted(member, key: key, version: version)))
+    record(.event(.keyDeleted(member, key: key, version: version)))
   }
-  func didExpire(_ member: MemberID) { note(.event(.expired(member))) }
-  func didReplace(_ old: MemberID, by new: MemberID) { note(.event(.replaced(old, by: new))) }
+  func didExpire(_ member: MemberID) { record(.event(.expired(member))) }
+  func didReplace(_ old: MemberID, by new: MemberID) { record(.event(.replaced(old, by: new))) }
   func didFindNameConflict(with rival: MemberID, at address: Endpoint) {
     // The callback doesn't pass the node's own ID, so use a placeholder.
     let own = MemberID(name: "", generation: 0)
-    note(.event(.nameConflict(own: own, rival: rival, address: address)))
+    record(.event(.nameConflict(own: own, rival: rival, address: address)))
   }
-  func didMiss(_ count: Int, members: [Member]) { note(.missed(count: count, members: members)) }
+  func didMiss(_ count: Int, members: [Member]) { record(.missed(count: count, members: members)) }
 }
 
 /// A copy of the other members' keys, rebuilt from a snapshot and the notices that follow it.
@@ -80,10 +80,10 @@ struct Mirror: Equatable {
       keys[id.name] = [:]
       versions[id.name] = 0
     case .keySet(let id, let entry):
-      note(entry.version, of: id, event)
+      recordVersion(entry.version, of: id, event)
       keys[id.name, default: [:]][entry.key] = entry.value
     case .keyDeleted(let id, let key, let version):
-      note(version, of: id, event)
+      recordVersion(version, of: id, event)
       keys[id.name]?[key] = nil
     case .expired(let id):
       keys[id.name] = nil
@@ -92,7 +92,7 @@ struct Mirror: Equatable {
     }
   }
 
-  private mutating func note(_ version: Version, of id: MemberID, _ event: Event) {
+  private mutating func recordVersion(_ version: Version, of id: MemberID, _ event: Event) {
     if version <= versions[id.name] ?? 0 { repetitions.append(event) }
     versions[id.name] = version
   }

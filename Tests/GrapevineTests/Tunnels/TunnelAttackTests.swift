@@ -12,7 +12,7 @@ extension HostileTests {
       try await arena.victim.count(word, of: "sockets")
     }
 
-    @Test func `A thousand connections that say nothing leave room for members`() async throws {
+    @Test func `A thousand silent connections don't lock out members`() async throws {
       let arena = try await Arena(transport: .streams)
       try await arena.withstand("1000 silent connections") {
         let streams = (0..<1_000).map { _ in RawStream(to: arena.target) }
@@ -23,7 +23,7 @@ extension HostileTests {
       try await arena.expectNewcomer()
     }
 
-    @Test func `A thousand tunnels leave room for members`() async throws {
+    @Test func `A thousand tunnels don't lock out members`() async throws {
       let arena = try await Arena(transport: .streams)
       try await arena.withstand("1000 tunnels") {
         for round in 0..<3 {
@@ -38,7 +38,7 @@ extension HostileTests {
       try await arena.expectNewcomer()
     }
 
-    @Test func `Preambles that are none, and lengths that no packet has, end a tunnel`()
+    @Test func `An invalid preamble or packet length closes a tunnel`()
       async throws
     {
       let arena = try await Arena(transport: .streams)
@@ -59,7 +59,7 @@ extension HostileTests {
       try await arena.expectNewcomer()
     }
 
-    @Test func `Preambles that trickle are cut off in time`() async throws {
+    @Test func `Preambles that trickle in time out`() async throws {
       let arena = try await Arena(transport: .streams)
       let preamble = TunnelFormat.preamble(of: address(1))
       try await arena.withstand("64 preambles that trickle") {
@@ -73,7 +73,7 @@ extension HostileTests {
       #expect(try await sockets("late", of: arena) >= 64)
     }
 
-    @Test func `Packets that come by half do not fill the memory`() async throws {
+    @Test func `Incomplete packets don't fill the memory`() async throws {
       let arena = try await Arena(transport: .streams)
       try await arena.withstand("250 packets of 64 KiB without an end") {
         let packet = TunnelFormat.frame([UInt8](repeating: 1, count: 65_507).span).dropLast()
@@ -89,7 +89,8 @@ extension HostileTests {
       try await arena.expectNewcomer()
     }
 
-    @Test func `Who claims others' addresses takes nothing of theirs`() async throws {
+    @Test func `A tunnel that claims a member's address receives none of its traffic`() async throws
+    {
       let arena = try await Arena(transport: .streams)
       let claimed = try #require(Endpoint(arena.honest[0].address.description))
       try await arena.withstand("tunnels in another's address") {
@@ -106,7 +107,9 @@ extension HostileTests {
       }
     }
 
-    @Test func `Addresses that lead nowhere do not cost the tunnels of others`() async throws {
+    @Test func `Claims of unresponsive addresses don't disrupt the tunnels of members`()
+      async throws
+    {
       let arena = try await Arena(transport: .streams)
       // The kernel accepts connections there, but nothing ever answers.
       let listener = try StreamListener(bind: Endpoint(ipv4: 0, port: 0))
@@ -122,7 +125,7 @@ extension HostileTests {
       try await arena.expectNewcomer()
     }
 
-    @Test func `Who takes tunnels and reads nothing fills neither memory nor queues`()
+    @Test func `Peers that accept tunnels but never read don't fill memory or queues`()
       async throws
     {
       let arena = try await Arena(transport: .streams)

@@ -13,7 +13,7 @@ import Testing
 struct TunnelLinkTests {
   private let interval = Duration.milliseconds(Environment.isFull ? 500 : 100)
 
-  @Test func `Hosts between which UDP is dropped are a cluster all the same`() async throws {
+  @Test func `TCP-only hosts form a cluster on a network that drops UDP`() async throws {
     let lab = try NetworkLab(hosts: 8)
     for host in 1...8 { try lab.drop(PacketFilter(.isDatagram), sentBy: host) }
     let nodes = try await lab.startAll(interval: interval, options: ["tcp-only"])
@@ -31,7 +31,9 @@ struct TunnelLinkTests {
     for host in 1...8 { #expect(try lab.dropCount(at: host) == 0) }
   }
 
-  @Test func `A cable that is cut is found out, and what it cut off comes back`() async throws {
+  @Test func `An unplugged host is declared down and recovers when it is plugged in again`()
+    async throws
+  {
     let lab = try NetworkLab(hosts: 4)
     let nodes = try await lab.startAll(interval: interval, options: ["tcp-only"])
     let cut = MonotonicClock.now()

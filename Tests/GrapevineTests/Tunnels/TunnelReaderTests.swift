@@ -48,7 +48,7 @@ import Testing
   }
 
   @Test(arguments: [1, 2, 3, 7, 64, 1_000, 16_384])
-  func `Packets come out as they went in, in whatever pieces they come`(piece: Int) throws {
+  func `Packets are read unchanged however the bytes are split`(piece: Int) throws {
     let sizes = [1, 2, 16, 1_400, TunnelFormat.packetLimit] + [Int](repeating: 5, count: 200)
     let packets = sizes.map { size in (0..<size).map { UInt8(truncatingIfNeeded: $0 &* 7) } }
     for sender in [Self.sender, Endpoint(ipv6: 0xFD77 << 48, 9, port: 1)] {
@@ -56,12 +56,12 @@ import Testing
       let bytes =
         TunnelFormat.preamble(of: sender) + packets.flatMap { TunnelFormat.frame($0.span) }
       #expect(try read(bytes, piece: piece, by: &reader) == packets)
-      #expect(reader.sender == sender && reader.heldByteCount == 0)
+      #expect(reader.sender == sender && reader.partialByteCount == 0)
     }
   }
 
   @Test(arguments: 0..<UInt64(50))
-  func `Whatever comes is read alike in all pieces, or refused`(seed: UInt64) {
+  func `Corrupted input gives the same result however the bytes are split`(seed: UInt64) {
     var random = Xoshiro256(seed: seed)
     var bytes = TunnelFormat.preamble(of: Self.sender)
     for _ in 0..<20 {
@@ -79,17 +79,17 @@ import Testing
     default: Issue.record("\(inOnePiece) is not \(inPieces)")
     }
     #expect(whole.sender == cut.sender)
-    #expect(whole.heldByteCount == cut.heldByteCount || (try? inOnePiece.get()) == nil)
+    #expect(whole.partialByteCount == cut.partialByteCount || (try? inOnePiece.get()) == nil)
   }
 
-  @Test func `No more is held than has come, and that of one packet`() throws {
+  @Test func `The reader buffers only the received bytes of an incomplete packet`() throws {
     var reader = TunnelReader()
     _ = try read(TunnelFormat.preamble(of: Self.sender) + [0xE3, 0xFF, 1, 2, 3], by: &reader)
-    #expect(reader.heldByteCount == 5)
+    #expect(reader.partialByteCount == 5)
     #expect(reader.sender == Self.sender)
   }
 
-  @Test func `A packet has a byte at least, and as many as UDP takes at most`() {
+  @Test func `A packet's length must be between one byte and the UDP maximum`() {
     let preamble = TunnelFormat.preamble(of: Self.sender)
     #expect(refuses([0, 0], after: preamble))
     #expect(!refuses([1, 0], after: preamble))
@@ -100,7 +100,7 @@ import Testing
     #expect(refuses([0xFF], after: preamble + [1, 0, 9, 0xFF]))
   }
 
-  @Test func `A preamble with anything wrong is refused as soon as that is there`() {
+  @Test func `An invalid preamble is rejected as soon as the invalid field arrives`() {
     let good = TunnelFormat.preamble(of: Self.sender)
     #expect(good == [0x54, 1, 4, 10, 0, 0, 2, 0x58, 0x1B])
     #expect(!refuses(good))
@@ -113,7 +113,7 @@ import Testing
   }
 
   /// A listener distinguishes streams from tunnels by their first byte.
-  @Test func `No stream begins as a tunnel does`() throws {
+  @Test func `No stream starts with the same byte as a tunnel`() throws {
     for kind in FrameKind.allCases {
       #expect(kind.rawValue & ~FrameKind.continuedFlag != TunnelFormat.magic)
       #expect(kind.rawValue | FrameKind.continuedFlag != TunnelFormat.magic)

@@ -44,7 +44,7 @@ import Testing
     return nodes
   }
 
-  @Test func `Eight nodes without a UDP socket are one cluster`() async throws {
+  @Test func `Eight nodes without UDP sockets form a cluster`() async throws {
     let usual = try makeNode("usual")
     let nodes = try await makeNodes("a", "b", "c", "d", "e", "f", "g", "h") {
       // Under a sanitizer, eight quicker nodes take more than two processors.
@@ -67,8 +67,8 @@ import Testing
     }
     for node in nodes {
       let counts = node.transportMetrics
-      #expect(counts.tunnelsOpened > 0 && counts.tunnelsTaken > 0, "\(counts)")
-      #expect(counts.tunnelsMalformed == 0 && counts.tunnelsLate == 0, "\(counts)")
+      #expect(counts.tunnelsOpened > 0 && counts.tunnelsAccepted > 0, "\(counts)")
+      #expect(counts.tunnelsMalformed == 0 && counts.tunnelsTimedOut == 0, "\(counts)")
     }
     // Both packets and streams work in both directions.
     #expect(try await nodes[3].reachability(of: "f", timeout: .seconds(30)).isFull)
@@ -82,7 +82,7 @@ import Testing
     }
   }
 
-  @Test(.ipv6) func `Nodes at IPv6 addresses and on one loop are a cluster, too`() async throws {
+  @Test(.ipv6) func `TCP-only nodes form a cluster over IPv6 on a shared loop`() async throws {
     let loop = try Node.Loop()
     let nodes = try await makeNodes("a", "b", "c") {
       $0.bind = "[::1]:0"
@@ -94,7 +94,9 @@ import Testing
     }
   }
 
-  @Test func `What is out of reach gets no packet, and what is lost is made up for`() async throws {
+  @Test func `Injected cuts and packet loss apply to tunnels, and replication recovers`()
+    async throws
+  {
     let nodes = try await makeNodes("a", "b") { $0.sendLoss = SendLoss(rate: 0.3, seed: 5) }
     nodes[0].setUnreachable([nodes[1].address])
     nodes[1].setUnreachable([nodes[0].address])
@@ -107,7 +109,7 @@ import Testing
     #expect(nodes.allSatisfy { $0.runtime.withSendLoss { $0.count } > 0 })
   }
 
-  @Test func `A tunnel that is not used is closed, and opened again when it is`() async throws {
+  @Test func `An idle tunnel is closed and reopened on demand`() async throws {
     let nodes = try await makeNodes("a", "b") {
       $0.gossip.interval = .milliseconds(200)
       $0.tunnelLimits.idleTime = .milliseconds(20)
@@ -116,7 +118,7 @@ import Testing
     try await eventually("tunnels come and go") {
       zip(nodes, before).allSatisfy {
         $0.transportMetrics.tunnelsOpened > $1.tunnelsOpened + 2
-          && $0.transportMetrics.tunnelsTaken > $1.tunnelsTaken + 2
+          && $0.transportMetrics.tunnelsAccepted > $1.tunnelsAccepted + 2
       }
     }
     // Closing idle tunnels lost no packets.
@@ -126,7 +128,7 @@ import Testing
     }
   }
 
-  @Test func `A cluster of more members than there may be tunnels holds together`() async throws {
+  @Test func `A cluster with more members than the tunnel limit keeps working`() async throws {
     let nodes = try await makeNodes("a", "b", "c", "d", "e", "f") {
       $0.gossip.interval = .milliseconds(100)
       $0.tunnelLimits.outboundLimit = 2
@@ -141,16 +143,16 @@ import Testing
         }
       }
     }
-    #expect(nodes.allSatisfy { $0.transportMetrics.tunnelsDisplaced > 0 })
+    #expect(nodes.allSatisfy { $0.transportMetrics.tunnelsEvicted > 0 })
     let downs = recorder.events.filter { if case .down = $0 { true } else { false } }
     #expect(downs.isEmpty, "\(downs)")
   }
 
-  @Test func `A peer that starts again at its address is reached again`() async throws {
+  @Test func `A peer that restarts at the same address is reachable again`() async throws {
     let nodes = try await makeNodes("a", "b", "c") {
       // A failed tunnel isn't retried during the test unless the peer connects first.
-      $0.tunnelLimits.shortestPause = .seconds(600)
-      $0.tunnelLimits.longestPause = .seconds(600)
+      $0.tunnelLimits.initialBackoff = .seconds(600)
+      $0.tunnelLimits.maximumBackoff = .seconds(600)
     }
     let address = nodes[1].address.description
     nodes[1].close()
@@ -173,11 +175,12 @@ import Testing
     }
     // Its peers open tunnels to it immediately, however long it was away.
     try await eventually("packets get there") {
-      next.transportMetrics.tunnelsTaken == 2
+      next.transportMetrics.tunnelsAccepted == 2
     }
   }
 
-  @Test func `A peer that takes nothing holds up nobody else, and is given up`() async throws {
+  @Test func `A tunnel to a peer that never reads fails without blocking other peers`() async throws
+  {
     let nodes = try await makeNodes("a", "b") {
       $0.tunnelLimits.queueLimit = 4_096
       $0.tunnelLimits.kernelBufferSize = 4_096
@@ -192,7 +195,7 @@ import Testing
     try await eventually("it is given up") {
       for _ in 0..<100 { asker.send(question) }
       let counts = nodes[0].transportMetrics
-      return counts.sendsWithoutRoom > 0 && counts.tunnelsFailed > 0
+      return counts.sendsBufferFull > 0 && counts.tunnelsFailed > 0
     }
     #expect(deaf.takenCount > 0)
     try nodes[0].set("last", "word")
@@ -235,7 +238,9 @@ import Testing
     #expect(answers.isEmpty && node.transportMetrics.tunnelsFailed == 1)
   }
 
-  @Test func `Who has a node connect somewhere has it say nothing but its address`() async throws {
+  @Test func `A node tricked into connecting to a third party sends only its own address`()
+    async throws
+  {
     let node = try makeNode("node") {
       $0.transport = .streams
       $0.tunnelLimits.openTimeout = .milliseconds(500)
@@ -256,7 +261,7 @@ import Testing
     try await eventually("the node gives up") {
       do {
         switch try connection.read(into: buffer) {
-        case .nothing: return false
+        case .wouldBlock: return false
         case .ended: return true
         case .bytes(let count): said += buffer[..<count]
         }
@@ -270,20 +275,20 @@ import Testing
     #expect(node.transportMetrics.tunnelsFailed == 1)
   }
 
-  @Test func `A node that sends by UDP refuses tunnels, and counts them`() async throws {
+  @Test func `A node that uses UDP refuses tunnels and counts them`() async throws {
     let usual = try makeNode("usual")
     let other = try makeNode("other") { $0.transport = .streams }
     // The join uses a stream, so it succeeds despite the mismatch.
     try await other.join([usual.address.description])
     try await eventually("it is told") { usual.transportMetrics.tunnelsUnwanted > 0 }
-    #expect(usual.transportMetrics.tunnelsTaken == 0)
+    #expect(usual.transportMetrics.tunnelsAccepted == 0)
     try await eventually("the other has noticed") { other.transportMetrics.tunnelsFailed > 0 }
     #expect(other.transportMetrics.tunnelsOpened == 0)
     let text = usual.metrics.prometheusText()
     #expect(text.contains("grapevine_tunnels_refused_total{reason=\"unwanted\"}"))
   }
 
-  @Test func `Nodes with keys are a cluster, and who has none gets nothing in`() async throws {
+  @Test func `Encrypted TCP-only nodes form a cluster and reject plaintext packets`() async throws {
     let key = TestKey.random()
     let nodes = try await makeNodes("a", "b", "c") { configuration in
       configuration.sealer = try? TestKeyring(key)

@@ -8,7 +8,7 @@ import ShiftedClock
 // process's system resources.
 extension NodeProcess {
   /// Executes a command; returns false if it is unknown.
-  static func obeyFault(_ words: [String], _ node: Node) throws -> Bool {
+  static func executeFault(_ words: [String], _ node: Node) throws -> Bool {
     let numbers = words.compactMap { Int($0) }
     switch words.first {
     case "fill" where words.count == 4 && numbers.count == 2:
@@ -40,7 +40,7 @@ extension NodeProcess {
       WallClockShift.step(milliseconds: numbers[0])
       say("wall \(WallClock.millisecondsSince1970())")
     default:
-      return obeySockets(words, node)
+      return executeSocketCommand(words, node)
     }
     return true
   }
@@ -78,12 +78,12 @@ extension NodeProcess {
   private static func transport(of node: Node) -> String {
     let metrics = node.transportMetrics
     return """
-      withoutRoom \(metrics.sendsWithoutRoom) withoutMemory \(metrics.sendsWithoutMemory) \
+      withoutRoom \(metrics.sendsBufferFull) withoutMemory \(metrics.sendsWithoutMemory) \
       refused \(metrics.sendsRefused) unreachable \(metrics.sendsUnreachable) \
       tooLarge \(metrics.sendsTooLarge) forbidden \(metrics.sendsForbidden) \
       otherwise \(metrics.sendsFailedOtherwise) receivesFailed \(metrics.receivesFailed) \
       acceptsFailed \(metrics.acceptsFailed) acceptsExhausted \(metrics.acceptsExhausted) \
-      afterEnd \(metrics.sendsAfterEnd)
+      afterEnd \(metrics.sendsAfterShutdown)
       """
   }
 }

@@ -6,7 +6,7 @@ import GrapevineTransport
 // Commands that let the hostile-peer tests inspect the node and fill it with state.
 extension NodeProcess {
   /// Executes a command; returns false if it is unknown.
-  static func obeyQuestion(_ words: [String], _ node: Node) throws -> Bool {
+  static func executeQuery(_ words: [String], _ node: Node) throws -> Bool {
     switch words.first {
     case "process":
       say("process \(getpid())")
@@ -36,19 +36,19 @@ extension NodeProcess {
   private static func sockets(of node: Node) -> String {
     let metrics = node.transportMetrics
     return """
-      taken \(metrics.tunnelsTaken) opened \(metrics.tunnelsOpened) \
-      failed \(metrics.tunnelsFailed) displaced \(metrics.tunnelsDisplaced) \
-      malformed \(metrics.tunnelsMalformed) late \(metrics.tunnelsLate) \
-      withoutRoom \(metrics.sendsWithoutRoom) withoutTunnel \(metrics.sendsWithoutTunnel)
+      taken \(metrics.tunnelsAccepted) opened \(metrics.tunnelsOpened) \
+      failed \(metrics.tunnelsFailed) displaced \(metrics.tunnelsEvicted) \
+      malformed \(metrics.tunnelsMalformed) late \(metrics.tunnelsTimedOut) \
+      withoutRoom \(metrics.sendsBufferFull) withoutTunnel \(metrics.sendsWithoutTunnel)
       """
   }
 
   private static func holdings(of node: Node) -> String {
     let held = node.holdings
     return """
-      members \(held.members) buried \(held.buried) streams \(held.streams) \
+      members \(held.members) buried \(held.memberTombstones) streams \(held.streams) \
       streamBytes \(held.streamBytes) stagedBytes \(held.stagedBytes) packets \(held.packets) \
-      questions \(held.questions) exchanges \(held.exchanges)
+      questions \(held.pendingRequests) exchanges \(held.exchanges)
       """
   }
 

@@ -8,7 +8,7 @@ import GrapevineTransport
 // sockets.
 extension NodeProcess {
   /// Executes a command; returns false if it is unknown.
-  static func obeySockets(_ words: [String], _ node: Node) -> Bool {
+  static func executeSocketCommand(_ words: [String], _ node: Node) -> Bool {
     switch words.first {
     case "refuse":
       // refuse CALL…
@@ -46,7 +46,7 @@ extension NodeProcess {
       let isConnected = target.withPointer { Glibc.connect(raw, $0, $1) } == 0
       say(isConnected ? "connected" : "failed to connect")
     case "lookup" where words.count == 2:
-      switch Resolver.askSystem(words[1], 7_000) {
+      switch Resolver.systemLookUp(words[1], 7_000) {
       case .success(let found): say("lookup \(found.map(\.description).joined(separator: " "))")
       case .failure(let error): say("lookup failed \(error)")
       }

@@ -31,7 +31,7 @@ enum NodeProcess {
     node.watch(PrintingWatcher())
     say("address \(node.address)")
     while let line = readLine() {
-      await obey(line.split(separator: " ").map(String.init), node)
+      await execute(line.split(separator: " ").map(String.init), node)
     }
   }
 
@@ -68,7 +68,7 @@ enum NodeProcess {
     }
   }
 
-  private static func obey(_ words: [String], _ node: Node) async {
+  private static func execute(_ words: [String], _ node: Node) async {
     do {
       switch words.first {
       case "join":
@@ -90,7 +90,7 @@ enum NodeProcess {
       case "metrics":
         say("metrics \(metrics(of: node))")
       default:
-        guard try !obeyQuestion(words, node), try !obeyFault(words, node) else { return }
+        guard try !executeQuery(words, node), try !executeFault(words, node) else { return }
         say("unknown \(words.joined(separator: " "))")
       }
     } catch {

@@ -17,7 +17,7 @@ public struct Computing: SuiteTrait, TestTrait, TestScoping {
     performing body: @concurrent @Sendable () async throws -> Void
   ) async throws {
     guard testCase != nil else { return try await body() }
-    try await withTaskExecutorPreference(PatientThreads.shared) { try await body() }
+    try await withTaskExecutorPreference(LowPriorityExecutor.shared) { try await body() }
   }
 }
 
@@ -27,8 +27,8 @@ extension Trait where Self == Computing {
 }
 
 /// A task executor with two low-priority threads.
-private final class PatientThreads: TaskExecutor {
-  static let shared = PatientThreads()
+private final class LowPriorityExecutor: TaskExecutor {
+  static let shared = LowPriorityExecutor()
 
   private static let count = 2
   /// The threads' nice value; 19 is the lowest priority.
@@ -39,7 +39,7 @@ private final class PatientThreads: TaskExecutor {
   private init() {
     for _ in 0..<Self.count {
       do {
-        try NativeThread.start(name: "computing") { PatientThreads.shared.run() }
+        try NativeThread.start(name: "computing") { LowPriorityExecutor.shared.run() }
       } catch {
         preconditionFailure("no thread can be started: \(error)")
       }

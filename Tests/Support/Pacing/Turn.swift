@@ -11,7 +11,7 @@ public struct Turn: SuiteTrait, TestScoping {
   ///
   /// All tests start together. Until the tests without a trait have finished, a task that wakes up
   /// queues behind them, which can take a minute.
-  private static let rush = Task {
+  private static let startupRush = Task {
     var promptCount = 0
     while promptCount < 10 {
       let time = try await ContinuousClock().measure {
@@ -30,7 +30,7 @@ public struct Turn: SuiteTrait, TestScoping {
     testCase: Test.Case?,
     performing body: @concurrent @Sendable () async throws -> Void
   ) async throws {
-    try await Self.rush.value
+    try await Self.startupRush.value
     await Self.gate.enter(width)
     do {
       try await body()
@@ -57,7 +57,7 @@ extension Trait where Self == Turn {
 private actor Turnstile {
   static let width = 12
 
-  private var room = Turnstile.width
+  private var freeSlots = Turnstile.width
   private var waiting: [(width: Int, continuation: CheckedContinuation<Void, Never>)] = []
 
   func enter(_ width: Int) async {
@@ -68,16 +68,16 @@ private actor Turnstile {
   }
 
   func leave(_ width: Int) {
-    room += width
+    freeSlots += width
     admit()
   }
 
   private func admit() {
     while let index = waiting.indices.min(by: { waiting[$0].width < waiting[$1].width }),
-      waiting[index].width <= room
+      waiting[index].width <= freeSlots
     {
       let next = waiting.remove(at: index)
-      room -= next.width
+      freeSlots -= next.width
       next.continuation.resume()
     }
   }

@@ -22,12 +22,12 @@ uint64_t allocations_in_use(void);
 
 /// Serves allocations of at least `size` bytes with mmap, so that freeing one returns its pages to
 /// the system and growing arrays don't fragment the heap.
-void allocations_map_from(int size);
+void allocations_set_mmap_threshold(int size);
 
 /// Returns free heap memory to the system.
-void allocations_give_back(void);
+void allocations_trim(void);
 
 /// Makes the kernel kill this process when the thread that started it exits.
-void parent_takes_along(void);
+void exit_with_parent(void);
 
 #endif

@@ -8,7 +8,7 @@ struct AllocationCount: Equatable {
 
   /// Returns the allocations of `body` on the calling thread, plus any that other threads credit
   /// meanwhile.
-  static func made(by body: () throws -> Void) rethrows -> AllocationCount {
+  static func measure(_ body: () throws -> Void) rethrows -> AllocationCount {
     let (count, size) = total
     try body()
     return AllocationCount(count: total.count - count, size: total.size - size)

@@ -5,33 +5,33 @@ internal import GrapevineCommandLine
 enum Bench {
   static func run(_ measurement: Measurement) throws -> Outcome {
     let options = measurement.options
-    let benchmarks = options.only.map(Benchmark.named) ?? Benchmark.all
+    let benchmarks = options.benchmarkFilter.map(Benchmark.named) ?? Benchmark.all
     if let count = options.operations {
       var outcome = Outcome()
-      for benchmark in benchmarks { outcome.lines.append(try repeated(benchmark, count)) }
+      for benchmark in benchmarks { outcome.lines.append(try runForProfiler(benchmark, count)) }
       return outcome
     }
-    let thresholds = try thresholds(options)
+    let thresholds = try loadThresholds(options)
     // Don't truncate the file yet: it may also be the input, and must survive a failed run.
-    let record = try options.recordPath.map { path in try OutputFile(path: path, emptied: false) }
-    let found = try measure(benchmarks, measurement.progress)
-    var outcome = outcome(found)
+    let record = try options.recordPath.map { path in try OutputFile(path: path, truncate: false) }
+    let results = try measure(benchmarks, measurement.progress)
+    var outcome = outcome(results)
     if let thresholds {
-      let verdict = thresholds.verdict(on: found)
-      outcome.failures += verdict.failures
+      let checkResult = thresholds.check(results)
+      outcome.failures += checkResult.failures
       outcome.lines +=
-        verdict.notes.isEmpty ? [] : ["", "better than \(options.checkPath ?? ""):"]
-      outcome.lines += verdict.notes.map { "  \($0)" }
+        checkResult.improvements.isEmpty ? [] : ["", "better than \(options.checkPath ?? ""):"]
+      outcome.lines += checkResult.improvements.map { "  \($0)" }
     }
-    try record?.write(Thresholds.json(found).text + "\n")
+    try record?.write(Thresholds.json(results).text + "\n")
     return outcome
   }
 
   /// Rejects unknown benchmark names and conflicting options.
-  static func check(_ options: Options) throws {
-    if let only = options.only, Benchmark.named(only).isEmpty {
+  static func validate(_ options: Options) throws {
+    if let only = options.benchmarkFilter, Benchmark.named(only).isEmpty {
       let advice = "eval bench --help lists the families"
-      throw UsageError(no: "benchmark", only, among: Benchmark.allNames, advice: advice)
+      throw UsageError(unknown: "benchmark", only, among: Benchmark.allNames, advice: advice)
     }
     let files = [
       ("--check", options.checkPath), ("--record", options.recordPath),
@@ -40,7 +40,7 @@ enum Bench {
     if options.operations != nil, let (name, _) = files.first(where: { $0.1 != nil }) {
       throw UsageError("--operations measures nothing for \(name): leave out \(name)")
     }
-    if options.recordPath != nil, options.only != nil {
+    if options.recordPath != nil, options.benchmarkFilter != nil {
       throw UsageError("--record is for all benchmarks: leave out --only")
     }
   }
@@ -48,13 +48,13 @@ enum Bench {
   /// Runs only a benchmark's setup, its warm-up and `count` operations, for use under a profiler.
   ///
   /// - Returns: A line with the allocations of those operations.
-  private static func repeated(_ benchmark: Benchmark, _ count: Int) throws -> String {
+  private static func runForProfiler(_ benchmark: Benchmark, _ count: Int) throws -> String {
     let work = try benchmark.prepare()
     try work(benchmark.operationCount)
-    return try AllocationCount.made { try work(count) }.line(of: benchmark.name)
+    return try AllocationCount.measure { try work(count) }.line(of: benchmark.name)
   }
 
-  private static func thresholds(_ options: Options) throws -> Thresholds? {
+  private static func loadThresholds(_ options: Options) throws -> Thresholds? {
     guard options.checkPath != nil || options.recordPath != nil else { return nil }
     guard Evaluation.isOptimized else {
       throw CommandError("this is a debug build: --check and --record need swift run -c release")
@@ -71,22 +71,24 @@ enum Bench {
 
   private static func measure(_ all: [Benchmark], _ progress: Progress) throws -> [BenchFigures] {
     // Measure all times first, before the callgrind processes load the machine.
-    var found = try all.map { benchmark in
+    var results = try all.map { benchmark in
       progress.report("\(benchmark.name): time")
       return try BenchFigures(measuring: benchmark)
     }
-    guard Evaluation.isOptimized, let valgrind = ChildProgram.find("valgrind") else { return found }
+    guard Evaluation.isOptimized, let valgrind = ChildProgram.find("valgrind") else {
+      return results
+    }
     let callgrind = try Callgrind(valgrind: valgrind)
     for (index, benchmark) in all.enumerated() where benchmark.isChecked {
       progress.report("\(benchmark.name): counts")
-      try callgrind.count(benchmark, into: &found[index])
+      try callgrind.count(benchmark, into: &results[index])
     }
-    return found
+    return results
   }
 
-  private static func outcome(_ found: [BenchFigures]) -> Outcome {
+  private static func outcome(_ results: [BenchFigures]) -> Outcome {
     let header = ["per operation", "instructions", "ns", "allocations", "bytes", "per second"]
-    let rows = found.map { figures in
+    let rows = results.map { figures in
       let numbers = [figures.instructions, figures.time, figures.allocations, figures.bytes]
       return [figures.name] + numbers.map(text)
         + [text(rate: figures.rate, of: figures.output.unit)]
@@ -95,10 +97,10 @@ enum Bench {
     outcome.lines = TextTable.lines([header] + rows)
     if !Evaluation.isOptimized {
       outcome.lines += ["", "instructions are not counted: this is a debug build"]
-    } else if found.contains(where: { $0.isChecked && $0.instructions == nil }) {
+    } else if results.contains(where: { $0.isChecked && $0.instructions == nil }) {
       outcome.lines += ["", "instructions are not counted: valgrind isn't in PATH"]
     }
-    outcome.figures = found.map { ($0.name, $0.json) }
+    outcome.figures = results.map { ($0.name, $0.json) }
     return outcome
   }
 

@@ -6,7 +6,7 @@ internal import GrapevineCore
 /// The measured cost of one operation of a benchmark.
 struct BenchFigures: Sendable {
   /// The names of the deterministic counts, where `bytes` are those requested from `malloc`.
-  static let counts = ["instructions", "allocations", "bytes"]
+  static let countNames = ["instructions", "allocations", "bytes"]
 
   let name: String
   /// Whether the counts are deterministic, and can therefore be checked against thresholds.
@@ -37,7 +37,7 @@ extension BenchFigures {
     let (work, count) = (try benchmark.prepare(), benchmark.operationCount)
     // Warm up, so that one-time setup isn't counted.
     try work(count)
-    note(try AllocationCount.made { try work(count) }, by: count)
+    recordAllocations(try AllocationCount.measure { try work(count) }, over: count)
     // Single-threaded benchmarks use processor time, which other load on the machine doesn't
     // inflate.
     let clock = isChecked ? { MachineClock.processorTime } : { MachineClock.now }
@@ -48,13 +48,14 @@ extension BenchFigures {
     }
     // Aim for 5 ms per sample: long compared with reading the clock, short compared with a time
     // slice.
-    let many = count * Int(max(1, min(5e6 / max(try nanoseconds(count), 1), 1_000_000)))
-    time = Percentiles(try (0..<11).map { _ in try nanoseconds(many) / Double(many) })?.p50
+    let batchSize = count * Int(max(1, min(5e6 / max(try nanoseconds(count), 1), 1_000_000)))
+    time =
+      Percentiles(try (0..<11).map { _ in try nanoseconds(batchSize) / Double(batchSize) })?.p50
   }
 
-  mutating func note(_ made: AllocationCount, by operationCount: Int) {
+  mutating func recordAllocations(_ total: AllocationCount, over operationCount: Int) {
     guard allocations_are_counted() else { return }
-    allocations = Double(made.count) / Double(operationCount)
-    bytes = Double(made.size) / Double(operationCount)
+    allocations = Double(total.count) / Double(operationCount)
+    bytes = Double(total.size) / Double(operationCount)
   }
 }

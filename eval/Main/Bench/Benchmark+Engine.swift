@@ -4,7 +4,7 @@ internal import GrapevineCore
 
 // Benchmarks of the engine: handling one packet, change or read, and exchanges between engines.
 extension Benchmark {
-  static let ofEngine: [Benchmark] = [
+  static let engineBenchmarks: [Benchmark] = [
     Benchmark("engine.heartbeat.receive", times: 8_192, each: (1, "heartbeats"), heartbeats),
     Benchmark("engine.delta.apply-100", times: 256, each: (100, "entries")) { try delta { _ in } },
     // Real nodes always emit per-key events. The difference from the benchmark above is their cost.
@@ -15,22 +15,24 @@ extension Benchmark {
     Benchmark("engine.delta.fill-10000", times: 8, each: (1, "answers")) {
       var digest = Sample.packet(.digest, from: 1)
       DigestRange(lower: .lowest, upper: .highest, body: .entries(count: 0)).write(to: &digest)
-      return answers(try Sample.engine(0, of: 10_000, version: 1), to: digest)
+      return answerRepeatedly(try Sample.engine(0, of: 10_000, version: 1), to: digest)
     },
-    Benchmark("engine.digest.compare-100000", times: 16, each: (1, "digests"), compare),
+    Benchmark("engine.digest.compare-100000", times: 16, each: (1, "digests"), compareDigest),
     Benchmark("engine.push.forward-64", times: 1_024, each: (1, "pushes")) { try push(64) },
     Benchmark("engine.push.forward-1000", times: 128, each: (1, "pushes")) { try push(1_000) },
     // A single node changes one of 64 keys.
     Benchmark("engine.set", times: 4_096, each: (1, "changes")) {
       var engine = try Sample.engine(0, of: 1)
       return { [changes] count in
-        for index in 0..<count { _ = try engine.update(changes[index % 128], now: Sample.begin) }
+        for index in 0..<count {
+          _ = try engine.update(changes[index % 128], now: Sample.startTime)
+        }
       }
     },
     // Lists 1,000 members with one entry each.
     Benchmark("engine.members-1000", times: 16, each: (1_000, "members")) {
       let engine = try Sample.engine(0, of: 1_000, version: 1)
-      return { count in loop(count) { _ in engine.members(now: Sample.begin).count } }
+      return { count in loop(count) { _ in engine.members(now: Sample.startTime).count } }
     },
     // One interval (500 ms) of two converged engines.
     Benchmark("engine.exchange.idle", times: 1_024, each: (1, "intervals")) {
@@ -84,7 +86,7 @@ extension Benchmark {
         engine.receive(packet.span, from: Sample.endpoint(member), now: now)
       }
       var bytes: [UInt8] = []
-      keep(engine.metrics.heartbeatsIn + Sample.drain(&engine, into: &bytes))
+      blackHole(engine.metrics.heartbeatsIn + Sample.drain(&engine, into: &bytes))
     }
   }
 
@@ -97,7 +99,7 @@ extension Benchmark {
       if packet.count > delta.count { delta = packet }
     }
     var informed = engine
-    informed.receive(delta.span, from: Sample.endpoint(0), now: Sample.begin)
+    informed.receive(delta.span, from: Sample.endpoint(0), now: Sample.startTime)
     guard informed.fingerprint == pair[0].fingerprint else {
       throw CommandError("100 entries did not come in one packet")
     }
@@ -106,7 +108,7 @@ extension Benchmark {
       loop(count) { _ in
         // Copying the engine is nearly free, and makes every entry new again.
         var engine = engine
-        engine.receive(delta.span, from: Sample.endpoint(0), now: Sample.begin)
+        engine.receive(delta.span, from: Sample.endpoint(0), now: Sample.startTime)
         while engine.nextEvent() != nil {}
         return engine.stateSize
       }
@@ -116,7 +118,7 @@ extension Benchmark {
   /// Runs intervals in each of which one of 100,000 members leaves, and expires a minute later.
   private static func departures() throws -> Work {
     var engine = try Sample.engine(0, of: 100_000)
-    var (now, leaver) = (Sample.begin, 1)
+    var (now, leaver) = (Sample.startTime, 1)
     var bytes: [UInt8] = []
     func runInterval() throws {
       let end = now + engine.configuration.interval
@@ -132,7 +134,7 @@ extension Benchmark {
     return { count in
       for _ in 0..<count {
         leaver += 1
-        let packet = Sample.introduction([leaver], status: MemberStatus(verdict: .left))
+        let packet = Sample.introduction([leaver], status: MemberStatus(state: .left))
         engine.receive(packet.span, from: Sample.endpoint(leaver), now: now)
         try runInterval()
       }
@@ -144,12 +146,12 @@ extension Benchmark {
 
   /// Handles a digest of 100,000 members in which one range sum differs, and replies with details
   /// of that range.
-  private static func compare() throws -> Work {
+  private static func compareDigest() throws -> Work {
     var engine = try Sample.engine(0, of: 100_000)
     // A heartbeat with a different fingerprint makes the engine send its range sums.
     var heartbeat = Sample.packet(.heartbeat, from: 1)
     Heartbeat(fingerprint: 1, memberCount: 100_000, isScheduled: true).write(to: &heartbeat)
-    engine.receive(heartbeat.span, from: Sample.endpoint(1), now: Sample.begin)
+    engine.receive(heartbeat.span, from: Sample.endpoint(1), now: Sample.startTime)
     var digest: [UInt8] = []
     guard engine.nextDatagram(into: &digest) != nil,
       digest[3] == PacketKind.digest.rawValue
@@ -157,16 +159,16 @@ extension Benchmark {
     digest.replaceSubrange(8..<16, with: heartbeat[8..<16])
     // Flip a bit in the first sum, which follows the range's kind and bounds.
     digest[PacketHeader.size + 17] ^= 1
-    return answers(engine, to: digest)
+    return answerRepeatedly(engine, to: digest)
   }
 
   /// Returns work in which the engine repeatedly answers a digest from member 1.
-  private static func answers(_ engine: Engine, to digest: [UInt8]) -> Work {
+  private static func answerRepeatedly(_ engine: Engine, to digest: [UInt8]) -> Work {
     var engine = engine
     var bytes: [UInt8] = []
     return { count in
       for _ in 0..<count {
-        engine.receive(digest.span, from: Sample.endpoint(1), now: Sample.begin)
+        engine.receive(digest.span, from: Sample.endpoint(1), now: Sample.startTime)
         let packetCount = Sample.drain(&engine, into: &bytes)
         guard packetCount > 0 else { throw CommandError("a digest was not answered") }
       }
@@ -180,7 +182,7 @@ extension Benchmark {
     var engine = try Sample.engine(0, of: memberCount, version: version)
     let origin = Sample.key(1)
     var packet = Sample.packet(.push, from: 1)
-    PushHead(hops: 1, arc: Arc(around: origin)).write(to: &packet)
+    PushHeader(hops: 1, arc: Arc(excluding: origin)).write(to: &packet)
     let headSize = packet.count
     var entry: [UInt8] = []
     Sample.entry(1).write(after: 0, to: &entry)
@@ -193,7 +195,7 @@ extension Benchmark {
         Sample.writeState(entry, base: version, end: version + 1, to: &packet)
         Section.end(head, in: &packet)
         version += 1
-        engine.receive(packet.span, from: Sample.endpoint(1), now: Sample.begin)
+        engine.receive(packet.span, from: Sample.endpoint(1), now: Sample.startTime)
         sum += Sample.drain(&engine, into: &bytes)
       }
       guard sum >= count else { throw CommandError("a push was not forwarded") }

@@ -5,23 +5,23 @@ internal import GrapevineCore
 
 // Benchmarks of a real node and real sockets, including their threads.
 extension Benchmark {
-  static let ofNode = [
+  static let nodeBenchmarks = [
     Benchmark("node.set.threads-1", times: 32_768, each: (1, "changes")) { try set(threads: 1) },
     Benchmark("node.set.threads-8", times: 32_768, each: (1, "changes")) { try set(threads: 8) },
-    Benchmark("node.members-1000", times: 16, each: (1_000, "members"), snapshot),
-    volley(packetSize: 27), volley(packetSize: 1_400),
+    Benchmark("node.members-1000", times: 16, each: (1_000, "members"), listMembers),
+    pingPong(packetSize: 27), pingPong(packetSize: 1_400),
   ].map(\.timedOnly)
 
   /// Sends and receives packets on a single thread, in batches of 64.
-  private static func volley(packetSize: Int) -> Benchmark {
+  private static func pingPong(packetSize: Int) -> Benchmark {
     Benchmark("sockets.volley-\(packetSize)", times: 16_384, each: (1, "packets")) {
-      try SocketVolley(packetSize: packetSize).play
+      try SocketPingPong(packetSize: packetSize).run
     }
   }
 
   /// Sets keys on a node without peers, with separate keys for each thread.
   private static func set(threads threadCount: Int) throws -> Work {
-    let node = try lonelyNode()
+    let node = try makeIdleNode()
     let keys = (0..<threadCount).map { thread in (0..<8).map { "key-\(thread)-\($0)" } }
     let values = (0..<16).map { Array("value-\($0)".utf8) }
     return { count in
@@ -32,13 +32,13 @@ extension Benchmark {
           _ = try? node.set(keys[thread][index % 8], values[index % 16])
         }
       }
-      keep(try node.set("count", "\(count)"))
+      blackHole(try node.set("count", "\(count)"))
     }
   }
 
   /// Lists 1,000 members with one entry each.
-  private static func snapshot() throws -> Work {
-    let node = try lonelyNode()
+  private static func listMembers() throws -> Work {
+    let node = try makeIdleNode()
     let packet = Sample.introduction(1..<1_000, version: 1)
     node.runtime.withEngine { engine, now in
       engine.receive(packet.span, from: Sample.endpoint(1), now: now)
@@ -50,7 +50,7 @@ extension Benchmark {
   }
 
   /// Creates a node whose gossip interval is so long that it does no background work.
-  private static func lonelyNode() throws -> Node {
+  private static func makeIdleNode() throws -> Node {
     var configuration = Node.Configuration()
     configuration.bind = "127.0.0.1:0"
     configuration.gossip.interval = .seconds(3_600)

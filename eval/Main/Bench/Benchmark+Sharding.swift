@@ -4,16 +4,20 @@ internal import GrapevineSharding
 
 // Benchmarks of key placement across 1,000 nodes.
 extension Benchmark {
-  static let ofSharding =
+  static let shardingBenchmarks =
     [shardKey]
-    + sharder("ring-256", keyCount: 65_536, replacements: 1) {
+    + sharderBenchmarks("ring-256", keyCount: 65_536, replacements: 1) {
       try HashRing<Shard.Peer>(tokensPerNode: 256)
     }
-    + sharder("ring-512", keyCount: 65_536, replacements: 1) {
+    + sharderBenchmarks("ring-512", keyCount: 65_536, replacements: 1) {
       try HashRing<Shard.Peer>(tokensPerNode: 512)
     }
-    + sharder("rendezvous", keyCount: 1_024, replacements: 32) { Rendezvous<Shard.Peer>() }
-    + sharder("multiprobe", keyCount: 8_192, replacements: 32) { Multiprobe<Shard.Peer>() }
+    + sharderBenchmarks("rendezvous", keyCount: 1_024, replacements: 32) {
+      Rendezvous<Shard.Peer>()
+    }
+    + sharderBenchmarks("multiprobe", keyCount: 8_192, replacements: 32) {
+      Multiprobe<Shard.Peer>()
+    }
 
   private static let nodeCount = 1_000
 
@@ -26,7 +30,7 @@ extension Benchmark {
   ///
   /// Lookups cycle through as many keys as time allows. With only a few keys, caches and branch
   /// prediction would make them unrealistically fast.
-  private static func sharder<Placed: Sharder<Shard.Peer>>(
+  private static func sharderBenchmarks<Placed: Sharder<Shard.Peer>>(
     _ name: String,
     keyCount: Int,
     replacements: Int,
@@ -46,7 +50,7 @@ extension Benchmark {
           for index in 0..<count {
             sum &+= try placed.owner(of: keys[index % keys.count], for: .readWrite).weight
           }
-          keep(sum)
+          blackHole(sum)
         }
       },
       Benchmark("shard.three-owners.\(name)", times: min(keyCount, 8_192)) {
@@ -66,7 +70,7 @@ extension Benchmark {
   }
 
   private static func peers() -> [Shard.Peer] {
-    (0..<nodeCount).map { Shard.Peer(name: Measurement.name($0, of: nodeCount), weight: 100) }
+    (0..<nodeCount).map { Shard.Peer(name: Measurement.nodeName($0, of: nodeCount), weight: 100) }
   }
 
   private static func keys(_ count: Int) -> [ShardKey] {

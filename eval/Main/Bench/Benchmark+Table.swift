@@ -4,7 +4,7 @@ internal import GrapevineCore
 
 // Benchmarks of the member table.
 extension Benchmark {
-  static let ofTable = [
+  static let tableBenchmarks = [
     // Advances a member's version, which also updates the fingerprint.
     Benchmark("table.update-10000", times: 10_000, each: (1, "updates")) {
       var table = Sample.table(memberCount: 10_000)
@@ -14,9 +14,9 @@ extension Benchmark {
           version += 1
           // Avoid sequential access, with a stride that is coprime to the number of members.
           let slot = index % 10_000 * 7_919 % 10_000
-          table.update(slot) { $0.state.move(to: version) }
+          table.update(slot) { $0.state.advance(to: version) }
         }
-        keep(table.fingerprint)
+        blackHole(table.fingerprint)
       }
     },
     // Builds the first digest of an exchange, which has sums over 16 ranges.
@@ -26,23 +26,23 @@ extension Benchmark {
       return { count in
         for _ in 0..<count {
           bytes.removeAll(keepingCapacity: true)
-          _ = table.appendAnswer(from: .lowest, through: .highest, to: &bytes, limit: 1_400)
+          _ = table.appendDigest(from: .lowest, through: .highest, to: &bytes, limit: 1_400)
         }
-        keep(bytes.count)
+        blackHole(bytes.count)
       }
     },
-    rings("live") { _ in false },
-    rings("accused") { $0 % 100 > 0 },
+    observerRings("live") { _ in false },
+    observerRings("accused") { $0 % 100 > 0 },
   ]
 
   /// Computes the observers and the observed members of one node among 10,000.
-  private static func rings(
+  private static func observerRings(
     _ name: String,
-    isAccused: @escaping @Sendable (Int) -> Bool
+    isSuspected: @escaping @Sendable (Int) -> Bool
   ) -> Benchmark {
     Benchmark("table.rings.\(name)-10000", times: 4, each: (1, "looks")) {
       var table = Sample.table(memberCount: 10_000)
-      for index in 1..<10_000 where isAccused(index) {
+      for index in 1..<10_000 where isSuspected(index) {
         guard let slot = table.slot(of: Sample.key(index)) else { continue }
         table.update(slot) { $0.status.suspect(by: Sample.key(0)) }
       }
@@ -50,8 +50,8 @@ extension Benchmark {
       let ringCount = GossipConfiguration().observerCount
       return { [table] count in
         for _ in 0..<count {
-          let rings = ObserverRings(table: table, ringCount: ringCount, own: own)
-          keep(rings.lookAround().observed.count)
+          let rings = ObserverRings(table: table, ringCount: ringCount, ownSlot: own)
+          blackHole(rings.neighborhood().observed.count)
         }
       }
     }

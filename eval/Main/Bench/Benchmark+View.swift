@@ -4,7 +4,7 @@ internal import GrapevineCore
 // Benchmarks of the index behind a live view, at two sizes. They are only timed, because
 // dictionaries are seeded randomly in each process and so the counts vary.
 extension Benchmark {
-  static let ofView =
+  static let viewBenchmarks =
     view("small", memberCount: 64, keyCount: 1_000)
     + view("large", memberCount: 640, keyCount: 100_000)
 
@@ -16,18 +16,18 @@ extension Benchmark {
       let entry = Entry(key: "user/\(number(step))", value: [], version: Version(step))
       index.apply(entry, of: members[number(step) % memberCount]) { _, _ in step }
     }
-    @Sendable func fill() -> ViewIndex<Int> {
+    @Sendable func makeIndex() -> ViewIndex<Int> {
       var index = ViewIndex<Int>(prefixSize: 5)
       for step in 0..<keyCount { set(step, in: &index) }
       return index
     }
     return [
       Benchmark("view.look-up.\(size)", times: 4_096) {
-        let snapshot = fill().snapshot
+        let snapshot = makeIndex().snapshot
         return { count in loop(count) { snapshot["\(number($0))"].count } }
       },
       Benchmark("view.update.\(size)", times: 4_096) {
-        var index = fill()
+        var index = makeIndex()
         return { count in
           loop(count) { step in
             // A reader keeps the snapshot from before the change.

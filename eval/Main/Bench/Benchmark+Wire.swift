@@ -3,7 +3,7 @@ internal import GrapevineCore
 
 // Benchmarks of encoding and decoding each kind of packet, including its header.
 extension Benchmark {
-  static let ofWire = Array(packets.joined())
+  static let wireBenchmarks = Array(packets.joined())
 
   private static let packets: [[Benchmark]] = [
     packet("heartbeat", .heartbeat, { try Heartbeat.read($0, &$1).fingerprint }) { bytes, index in
@@ -26,16 +26,16 @@ extension Benchmark {
     },
     // One changed key.
     packet("push", .push, readPush) { [record = Sample.record(1, entryCount: 1)] bytes, index in
-      PushHead(hops: 1, arc: Arc(around: MemberKey(rawValue: UInt64(index)))).write(to: &bytes)
+      PushHeader(hops: 1, arc: Arc(excluding: MemberKey(rawValue: UInt64(index)))).write(to: &bytes)
       write(record, to: &bytes)
     },
-    packet("ping", .ping, readPing) { ping($1).writeHead(to: &$0) },
+    packet("ping", .ping, readPing) { ping($1).writeHeader(to: &$0) },
     packet("ping-request", .pingRequest, { try UInt64(PingRequest.read($0, &$1).sequence) }) {
       PingRequest(sequence: UInt32($1), target: target).write(to: &$0)
     },
     // An ack from a member that refutes the status carried by the ping.
     packet("ack", .ack, readPing) { bytes, index in
-      ping(index).writeHead(to: &bytes)
+      ping(index).writeHeader(to: &bytes)
       let head = Section.begin(target, in: &bytes)
       Section.write(claim, to: &bytes)
       Section.end(head, in: &bytes)
@@ -114,8 +114,8 @@ extension Benchmark {
   private static func ping(_ index: Int) -> Ping { Ping(sequence: UInt32(index), target: target) }
 
   private static func write(_ record: MemberRecord, to bytes: inout [UInt8]) {
-    var all = Owed(key: record.key, replica: .none)
-    let now = Sample.begin
+    var all = PendingSection(key: record.key, replica: .none)
+    let now = Sample.startTime
     _ = record.write(&all, to: &bytes, limit: 1_400, share: 1_400, entryLimit: 1_400, now: now)
   }
 }
@@ -134,8 +134,8 @@ extension Benchmark {
   }
 
   private static let readPush: Decode = { bytes, reader in
-    let head = try PushHead.read(bytes, &reader)
-    try PushHead.validate(bytes, reader)
+    let head = try PushHeader.read(bytes, &reader)
+    try PushHeader.validate(bytes, reader)
     return UInt64(head.hops)
   }
 

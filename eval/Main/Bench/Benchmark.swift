@@ -36,7 +36,10 @@ struct Benchmark: Sendable {
 extension Benchmark {
   /// All benchmarks, in report order.
   static let all = Array(
-    [ofSharding, ofWire, ofFrames, ofTable, ofEngine, ofNode, ofView].joined()
+    [
+      shardingBenchmarks, wireBenchmarks, frameBenchmarks, tableBenchmarks, engineBenchmarks,
+      nodeBenchmarks, viewBenchmarks,
+    ].joined()
   )
 
   /// Returns the benchmark called `name`, or all benchmarks in the family `name`.
@@ -62,14 +65,14 @@ extension Benchmark {
   static func loop<Sum: FixedWidthInteger>(_ count: Int, _ body: (Int) throws -> Sum) rethrows {
     var sum = Sum.zero
     for index in 0..<count { sum &+= try body(index) }
-    keep(sum)
+    blackHole(sum)
   }
 
   /// Consumes a result, so that the compiler can't optimize away the operation that produced it.
-  static func keep(_ value: some FixedWidthInteger) {
-    sum.wrappingAdd(UInt64(truncatingIfNeeded: value), ordering: .relaxed)
+  static func blackHole(_ value: some FixedWidthInteger) {
+    sink.wrappingAdd(UInt64(truncatingIfNeeded: value), ordering: .relaxed)
   }
 
   /// The sum of all consumed results, which the compiler must assume is read elsewhere.
-  static let sum = Atomic<UInt64>(0)
+  static let sink = Atomic<UInt64>(0)
 }

@@ -38,36 +38,37 @@ struct Callgrind: ~Copyable {
   func count(_ benchmark: Benchmark, into figures: inout BenchFigures) throws {
     let count = benchmark.operationCount
     let (without, with) = (try start(benchmark, 0), try start(benchmark, count))
-    figures.instructions = Double(try total(with, count) - total(without, 0)) / Double(count)
-    guard let made = AllocationCount(in: with.output, of: benchmark.name) else {
+    figures.instructions =
+      Double(try instructionCount(with, count) - instructionCount(without, 0)) / Double(count)
+    guard let allocations = AllocationCount(in: with.output, of: benchmark.name) else {
       throw CommandError("the allocations of \(benchmark.name) are missing")
     }
-    figures.note(made, by: count)
+    figures.recordAllocations(allocations, over: count)
   }
 
   private func start(_ benchmark: Benchmark, _ operations: Int) throws -> ChildProgram {
-    let tool = [valgrind, "--tool=callgrind", "--callgrind-out-file=\(file(operations))"]
+    let tool = [valgrind, "--tool=callgrind", "--callgrind-out-file=\(outputPath(operations))"]
     let command = [program, "bench", "--only=\(benchmark.name)", "--operations=\(operations)"]
     // Use a minimal environment and a fixed hash seed, so that the counts are reproducible.
     let environment = ChildProgram.environment() + ["SWIFT_DETERMINISTIC_HASHING=1"]
     return try ChildProgram(tool + command, environment: environment)
   }
 
-  private func file(_ operations: Int) -> String { "\(folder.path)/\(operations).counts" }
+  private func outputPath(_ operations: Int) -> String { "\(folder.path)/\(operations).counts" }
 
   /// Waits for callgrind to exit, and returns its instruction count.
-  private func total(_ child: ChildProgram, _ operations: Int) throws -> Int {
+  private func instructionCount(_ child: ChildProgram, _ operations: Int) throws -> Int {
     let status = child.wait()
     guard status == 0 else {
       let last = child.lines.suffix(3).joined(separator: "; ")
       throw CommandError("callgrind ended with status \(status): \(last)")
     }
-    if let total = Callgrind.total(try readFile(file(operations))) { return total }
-    throw CommandError("callgrind left no totals in \(file(operations))")
+    if let total = Callgrind.parseTotal(try readFile(outputPath(operations))) { return total }
+    throw CommandError("callgrind left no totals in \(outputPath(operations))")
   }
 
   /// Parses the instruction count from the last `totals:` line of callgrind's output.
-  static func total(_ text: String) -> Int? {
+  static func parseTotal(_ text: String) -> Int? {
     text.utf8.split(separator: UInt8(ascii: "\n"))
       .last { $0.starts(with: "totals: ".utf8) }
       .flatMap { Int(String($0.dropFirst(8)) ?? "") }

@@ -5,14 +5,14 @@ internal import GrapevineCore
 /// A cluster of engines for benchmarks, with instant packet delivery and a manually advanced clock.
 struct EngineGroup {
   /// A callback that sees each packet before it is delivered.
-  typealias Look = (_ source: Int, _ target: Int, [UInt8]) -> Void
+  typealias PacketTap = (_ source: Int, _ target: Int, [UInt8]) -> Void
 
   let interval: Duration
-  private(set) var now = Sample.begin
+  private(set) var now = Sample.startTime
   private var engines: [Engine]
   private var deadlines: [Instant] = []
   /// The engines that may have output to send.
-  private var busy: [Int] = []
+  private var pendingEngines: [Int] = []
   /// A buffer that is reused to avoid allocations.
   private var packet: [UInt8] = []
   /// The other end of each open stream.
@@ -57,9 +57,9 @@ struct EngineGroup {
   }
 
   /// Advances the clock by `duration`, stopping at each engine's deadlines.
-  mutating func run(for duration: Duration, _ look: Look = { _, _, _ in }) {
+  mutating func run(for duration: Duration, _ tap: PacketTap = { _, _, _ in }) {
     let end = now + duration
-    while step(until: end, look) {}
+    while step(until: end, tap) {}
     now = end
   }
 
@@ -74,26 +74,26 @@ struct EngineGroup {
   }
 
   /// Advances the clock to the next deadline, or returns false if that is after `end`.
-  private mutating func step(until end: Instant, _ look: Look) -> Bool {
+  private mutating func step(until end: Instant, _ tap: PacketTap) -> Bool {
     var next = 0
     for index in deadlines.indices where deadlines[index] < deadlines[next] { next = index }
     guard deadlines[next] <= end else { return false }
     now = max(now, deadlines[next])
     engines[next].advance(to: now)
-    busy.append(next)
-    while let index = busy.popLast() { carry(from: index, look) }
+    pendingEngines.append(next)
+    while let index = pendingEngines.popLast() { deliver(from: index, tap) }
     return true
   }
 
   /// Delivers one engine's packets and stream actions to the other engines.
-  private mutating func carry(from index: Int, _ look: Look) {
+  private mutating func deliver(from index: Int, _ tap: PacketTap) {
     var packet: [UInt8] = []
     swap(&packet, &self.packet)
     while let endpoint = engines[index].nextDatagram(into: &packet) {
       let target = Sample.index(of: endpoint)
-      look(index, target, packet)
+      tap(index, target, packet)
       engines[target].receive(packet.span, from: Sample.endpoint(index), now: now)
-      busy.append(target)
+      pendingEngines.append(target)
       packet.removeAll(keepingCapacity: true)
     }
     swap(&packet, &self.packet)
@@ -113,15 +113,15 @@ struct EngineGroup {
       )
       (farEnds[near], farEnds[far]) = (far, near)
       engines[index].streamOpened(id, from: source.port, now: now)
-      busy.append(target)
+      pendingEngines.append(target)
     case .send(let id, let bytes):
       guard let far = farEnds[StreamEnd(engine: index, id: id)] else { return }
       engines[index].streamWrote(id, bytes.count, now: now)
       engines[far.engine].streamReceived(far.id, bytes.span, now: now)
-      busy.append(far.engine)
+      pendingEngines.append(far.engine)
     case .finish(let id): close(StreamEnd(engine: index, id: id), .ended)
     case .abort(let id): close(StreamEnd(engine: index, id: id), .reset)
-    case .keep: break
+    case .keepOpen: break
     }
   }
 
@@ -129,7 +129,7 @@ struct EngineGroup {
     guard let far = farEnds.removeValue(forKey: near) else { return }
     farEnds[far] = nil
     engines[far.engine].streamClosed(far.id, closure, now: now)
-    busy.append(far.engine)
+    pendingEngines.append(far.engine)
   }
 
   // These use `inout` to read the engine in place. Reading `engines[i].property` would copy it.

@@ -73,12 +73,12 @@ extension Sample {
       endpoint: endpoint(index),
       configuration: configuration,
       seed: UInt64(index + 1),
-      now: begin
+      now: startTime
     )
     let others = (0..<memberCount).lazy.filter { $0 != index }
     if memberCount > 1 {
       let packet = introduction(others, version: version)
-      engine.receive(packet.span, from: endpoint(index == 0 ? 1 : 0), now: begin)
+      engine.receive(packet.span, from: endpoint(index == 0 ? 1 : 0), now: startTime)
     }
     var bytes: [UInt8] = []
     _ = drain(&engine, into: &bytes)
@@ -95,7 +95,7 @@ extension Sample {
       guard bytes[3] == PacketKind.ping.rawValue else { continue }
       var reader = WireReader(PacketHeader.size..<bytes.count)
       var answer = packet(.ack, from: index(of: target))
-      try Ping.read(bytes.span, &reader).writeHead(to: &answer)
+      try Ping.read(bytes.span, &reader).writeHeader(to: &answer)
       engine.receive(answer.span, from: target, now: now)
     }
     while engine.nextEvent() != nil {}

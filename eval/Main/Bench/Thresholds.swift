@@ -14,7 +14,7 @@ struct Thresholds: Sendable {
   ///
   /// - Throws: ``CommandError``, which describes the problem.
   init(file: [UInt8]) throws {
-    let json = try JSON(text: SavedText.read(file))
+    let json = try JSON(text: TextEncoding.read(file))
     guard case .object = json else { throw CommandError("it isn't a JSON object") }
     guard case .string(let build) = json.member("build") else {
       throw CommandError("it has no “build”")
@@ -23,70 +23,75 @@ struct Thresholds: Sendable {
       throw CommandError("it is for “\(build)”, but this build is “\(Thresholds.build)”")
     }
     limits = .object(json.members.filter { $0.name != "build" })
-    if let flaw = limits.members.compactMap(Thresholds.flaw).first { throw CommandError(flaw) }
+    if let problem = limits.members.compactMap(Thresholds.validationError).first {
+      throw CommandError(problem)
+    }
   }
 
   /// Returns a message if one benchmark's recorded counts are invalid, or nil if they are valid.
-  private static func flaw(_ name: String, _ counts: JSON) -> String? {
+  private static func validationError(_ name: String, _ counts: JSON) -> String? {
     guard case .object(let members) = counts else { return "“\(name)” isn't an object" }
     for (count, value) in members {
       guard let number = value.asNumber else { return "“\(count)” of “\(name)” isn't a number" }
-      if !BenchFigures.counts.contains(count) { return "“\(name)” has an unknown count “\(count)”" }
+      if !BenchFigures.countNames.contains(count) {
+        return "“\(name)” has an unknown count “\(count)”"
+      }
       if number < 0 { return "“\(count)” of “\(name)” is negative" }
     }
-    return BenchFigures.counts.first { counts[$0] == nil }.map { "“\(name)” has no “\($0)”" }
+    return BenchFigures.countNames.first { counts[$0] == nil }.map { "“\(name)” has no “\($0)”" }
   }
 }
 
 extension Thresholds {
   /// The regressions and improvements that exceed the tolerance.
-  struct Verdict: Equatable {
+  struct CheckResult: Equatable {
     var failures: [String] = []
-    var notes: [String] = []
+    var improvements: [String] = []
   }
 
   /// Compares benchmark results with their thresholds.
   ///
   /// A missing count is a failure, and so is a threshold for a benchmark that no longer exists.
   /// Benchmarks that are only timed are skipped, but the check fails if all of them are.
-  func verdict(on found: [BenchFigures]) -> Verdict {
-    var verdict = Verdict()
-    for figures in found where figures.isChecked {
+  func check(_ results: [BenchFigures]) -> CheckResult {
+    var result = CheckResult()
+    for figures in results where figures.isChecked {
       guard limits.member(figures.name) != nil else {
-        verdict.failures.append("\(figures.name) has no threshold: --record writes it")
+        result.failures.append("\(figures.name) has no threshold: --record writes it")
         continue
       }
-      for count in BenchFigures.counts { compare(count, of: figures, &verdict) }
+      for count in BenchFigures.countNames { compare(count, of: figures, &result) }
     }
-    if !found.contains(where: \.isChecked) {
-      verdict.failures.append("nothing was checked: these benchmarks are only timed")
+    if !results.contains(where: \.isChecked) {
+      result.failures.append("nothing was checked: these benchmarks are only timed")
     }
     let checked = Benchmark.all.filter(\.isChecked)
     for limit in limits.members where !checked.contains(where: { $0.name == limit.name }) {
-      verdict.failures.append("\(limit.name) has a threshold, but isn't a checked benchmark")
+      result.failures.append("\(limit.name) has a threshold, but isn't a checked benchmark")
     }
-    return verdict
+    return result
   }
 
-  private func compare(_ count: String, of found: BenchFigures, _ verdict: inout Verdict) {
-    guard let measured = found.json[count], let allowed = limits.member(found.name)?[count] else {
-      return verdict.failures.append("\(found.name): \(count) could not be counted")
+  private func compare(_ count: String, of figures: BenchFigures, _ result: inout CheckResult) {
+    guard let measured = figures.json[count], let allowed = limits.member(figures.name)?[count]
+    else {
+      return result.failures.append("\(figures.name): \(count) could not be counted")
     }
     let isMore = measured * 100 > allowed * (100 + Self.tolerance)
-    let isLess = Self.recorded(measured) * 100 < allowed * (100 - Self.tolerance)
+    let isLess = Self.roundedUp(measured) * 100 < allowed * (100 - Self.tolerance)
     guard isMore || isLess else { return }
     let share = allowed == 0 ? "" : " (\(((measured / allowed - 1).magnitude * 100).fixed(1)) %)"
     let sentence =
-      "\(found.name): \(NumberText.trimmed(measured, 2)) \(count), "
+      "\(figures.name): \(NumberText.trimmed(measured, 2)) \(count), "
       + "\(isMore ? "more" : "less")\(share) than \(NumberText.trimmed(allowed, 2))"
-    if isMore { verdict.failures.append(sentence) } else { verdict.notes.append(sentence) }
+    if isMore { result.failures.append(sentence) } else { result.improvements.append(sentence) }
   }
 
   /// Returns the object that ``init(file:)`` reads.
-  static func json(_ found: [BenchFigures]) throws -> JSON {
-    try found.filter(\.isChecked).reduce(["build": build]) { all, figures in
-      let counts = try BenchFigures.counts.map { count in
-        if let value = figures.json[count] { return (count, recorded(value).json) }
+  static func json(_ results: [BenchFigures]) throws -> JSON {
+    try results.filter(\.isChecked).reduce(["build": build]) { all, figures in
+      let counts = try BenchFigures.countNames.map { count in
+        if let value = figures.json[count] { return (count, roundedUp(value).json) }
         throw CommandError("--record: some counts are missing")
       }
       return all.adding([figures.name: JSON.object(counts)])
@@ -97,7 +102,7 @@ extension Thresholds {
   /// process.
   ///
   /// Rounding up keeps a few allocations in many operations from being recorded as zero.
-  private static func recorded(_ value: Double) -> Double { (value * 100).rounded(.up) / 100 }
+  private static func roundedUp(_ value: Double) -> Double { (value * 100).rounded(.up) / 100 }
 
   /// The build properties that affect the counts, apart from the source and the compiler.
   ///

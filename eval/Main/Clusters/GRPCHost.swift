@@ -54,8 +54,8 @@ internal import GrapevineCommandLine
     private static func port(of transport: HTTP2ServerTransport.Posix) throws -> UInt16 {
       let port = Locked<Int??>(nil)
       Task {
-        let found = try? await transport.listeningAddress
-        port.withLockNotifying { $0 = .some(found?.ipv4?.port) }
+        let address = try? await transport.listeningAddress
+        port.withLockNotifying { $0 = .some(address?.ipv4?.port) }
       }
       guard let port = port.wait(until: { $0 }) else {
         throw CommandError("a gRPC server could not start: check the certificates of --grpc")

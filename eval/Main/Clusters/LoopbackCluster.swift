@@ -22,7 +22,7 @@ final class LoopbackCluster: Cluster {
   private var downLog: Locked<[DownReport]>?
   private var meter: PeakMeter?
   private var tree: PacketTree?
-  private(set) var latenesses: [Double] = []
+  private(set) var pollingErrors: [Double] = []
 
   /// The state of one node number across restarts.
   private struct Slot {
@@ -89,7 +89,7 @@ extension LoopbackCluster {
     configuration.gossip = GossipConfiguration(options)
     // Don't log: the faults here are deliberate, and the scenario measures their effects.
     configuration.logSink = nil
-    configuration.transport = options.hasStreamsOnly ? .streams : .datagramsAndStreams
+    configuration.transport = options.isTCPOnly ? .streams : .datagramsAndStreams
     configuration.loop = loops[index % loops.count]
     if options.loss > 0 {
       configuration.sendLoss = SendLoss(rate: options.loss, seed: seeds.next())
@@ -104,7 +104,7 @@ extension LoopbackCluster {
     return Slot(node: node, id: node.id, address: node.address, host: host)
   }
 
-  func kill(_ node: Int, _ kind: Kill) {
+  func kill(_ node: Int, _ kind: KillMode) {
     slots[node].id = id(of: node)
     if kind == .silence {
       running(node).fallSilent()
@@ -130,7 +130,7 @@ extension LoopbackCluster {
     }
   }
 
-  var complaints: [String] { failedJoins.withLock { $0 } }
+  var problems: [String] { failedJoins.withLock { $0 } }
 
   func leave(_ node: Int) {
     let node = running(node)
@@ -156,15 +156,15 @@ extension LoopbackCluster {
     running(node).runtime.inspectEngine(body)
   }
 
-  func exposition(of node: Int) -> String? { running(node).metrics.prometheusText() }
+  func prometheusText(of node: Int) -> String? { running(node).metrics.prometheusText() }
 
-  func bareTreeTime() throws -> Duration? {
+  func rawPacketTreeTime() throws -> Duration? {
     guard options.usesUDP else { return nil }
     tree = try tree ?? PacketTree(socketCount: options.nodes)
     return tree?.measure()
   }
 
-  func keepDownReports() { downLog = Locked([]) }
+  func recordDownReports() { downLog = Locked([]) }
 
   var downReports: [DownReport] { downLog?.withLock { $0 } ?? [] }
 }
@@ -191,12 +191,12 @@ extension LoopbackCluster {
 
   func resetPacketPeaks() {
     meter = PeakMeter()
-    meterPackets()
+    samplePacketCounts()
   }
 
   func packetPeak(of nodes: [Int]) -> Int? { meter?.peak(of: nodes) }
 
-  private func meterPackets() {
+  private func samplePacketCounts() {
     guard let meter, meter.isDue(now) else { return }
     let counts = runningNodes.map { ($0, metrics(of: $0).packetsOut) }
     self.meter?.add(Dictionary(uniqueKeysWithValues: counts), at: now)
@@ -205,16 +205,16 @@ extension LoopbackCluster {
 
 extension LoopbackCluster {
   /// Sleeps for at most 100 ms, and then samples the packet counters.
-  private func pause(_ nanoseconds: UInt64) {
+  private func sleepAndSample(_ nanoseconds: UInt64) {
     MachineClock.sleep(.nanoseconds(Int64(min(nanoseconds, 100_000_000))))
-    meterPackets()
+    samplePacketCounts()
   }
 
-  func sleep(_ duration: Duration, _ watch: () -> Void) {
+  func sleep(_ duration: Duration, _ onProgress: () -> Void) {
     let end = now + duration
     while case let left = end.since(now), left > 0 {
-      pause(left)
-      watch()
+      sleepAndSample(left)
+      onProgress()
     }
   }
 
@@ -222,35 +222,37 @@ extension LoopbackCluster {
     of nodes: [Int],
     since begin: Instant,
     limit: Duration,
-    _ watch: (_ reachedCount: Int) -> Void,
+    _ onProgress: (_ reachedCount: Int) -> Void,
     until isReached: (Int) -> Bool
   ) -> [Duration?] {
     var times = [Duration?](repeating: nil, count: nodes.count)
     var pending = Array(nodes.indices)
-    var lastLook = begin
+    var lastPollStart = begin
     while true {
-      let lookBegin = now
+      let pollStart = now
       pending.removeAll { index in
         guard isReached(nodes[index]) else { return false }
-        times[index] = now.passed(since: begin)
+        times[index] = now.duration(since: begin)
         return true
       }
-      let lookEnd = now
-      guard !pending.isEmpty, lookEnd < begin + limit else {
-        latenesses.append(lookEnd.passed(since: lastLook).milliseconds)
+      let pollEnd = now
+      guard !pending.isEmpty, pollEnd < begin + limit else {
+        pollingErrors.append(pollEnd.duration(since: lastPollStart).milliseconds)
         return times
       }
-      lastLook = lookBegin
-      watch(nodes.count - pending.count)
-      pause(LoopbackCluster.pause(after: lookEnd.since(lookBegin), lookEnd.since(begin)))
+      lastPollStart = pollStart
+      onProgress(nodes.count - pending.count)
+      sleepAndSample(
+        LoopbackCluster.pollDelay(after: pollEnd.since(pollStart), elapsed: pollEnd.since(begin))
+      )
     }
   }
 
-  func observe(until end: Instant, _ look: (_ node: Int) -> Bool) {
-    while case let lookBegin = now, lookBegin < end {
-      guard runningNodes.allSatisfy(look) else { return }
-      let duration = now.since(lookBegin)
-      pause(min(LoopbackCluster.pause(after: duration, .max), end.since(now)))
+  func observe(until end: Instant, _ visit: (_ node: Int) -> Bool) {
+    while case let pollStart = now, pollStart < end {
+      guard runningNodes.allSatisfy(visit) else { return }
+      let duration = now.since(pollStart)
+      sleepAndSample(min(LoopbackCluster.pollDelay(after: duration, elapsed: .max), end.since(now)))
     }
   }
 
@@ -258,10 +260,10 @@ extension LoopbackCluster {
   ///
   /// Polls are slow when there are many nodes or a node's lock is contended. They are more frequent
   /// at the start of a wait, because an update can reach nearly all nodes within a millisecond.
-  private static func pause(after look: UInt64, _ elapsed: UInt64) -> UInt64 {
+  private static func pollDelay(after pollTime: UInt64, elapsed: UInt64) -> UInt64 {
     let isBeginning = elapsed < 20_000_000
-    let pause = max(look * (isBeginning ? 3 : 20), isBeginning ? 50_000 : 150_000)
+    let delay = max(pollTime * (isBeginning ? 3 : 20), isBeginning ? 50_000 : 150_000)
     // In very large clusters, polling must not take much processor time away from the nodes.
-    return min(pause, max(1_000_000, look * 4))
+    return min(delay, max(1_000_000, pollTime * 4))
   }
 }

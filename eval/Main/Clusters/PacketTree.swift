@@ -27,7 +27,7 @@ final class PacketTree {
     sockets.progress.withLock { $0 = (sockets.all.count - 1, nil) }
     let begin = MachineClock.now
     sockets.forward(from: 0, through: outbox)
-    return sockets.progress.wait(atMost: .seconds(5)) { $0.doneAt }?.passed(since: begin)
+    return sockets.progress.wait(atMost: .seconds(5)) { $0.doneAt }?.duration(since: begin)
   }
 
   private final class Sockets: EventLoopClient {

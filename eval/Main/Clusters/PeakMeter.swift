@@ -8,12 +8,12 @@ struct PeakMeter {
   private var samples: [(time: Instant, counts: [Int: Int])] = []
   private var peaks: [Int: Int] = [:]
 
-  private static var spacing: Duration { .milliseconds(50) }
+  private static var sampleInterval: Duration { .milliseconds(50) }
   private static var window: UInt64 { 1_000_000_000 }
 
   /// Returns whether the next sample is due.
   func isDue(_ now: Instant) -> Bool {
-    samples.last.map { $0.time + PeakMeter.spacing <= now } ?? true
+    samples.last.map { $0.time + PeakMeter.sampleInterval <= now } ?? true
   }
 
   /// Adds a sample of each node's total packet count.

@@ -32,9 +32,9 @@ final class ChildProgram {
     posix_spawnattr_setsigmask(&attributes, &blocked)
     posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
     var arguments = words.map { strdup($0) } + [nil]
-    var settings = environment.map { strdup($0) } + [nil]
-    defer { for text in arguments + settings { free(text) } }
-    let code = posix_spawn(&process, words[0], &actions, &attributes, &arguments, &settings)
+    var variables = environment.map { strdup($0) } + [nil]
+    defer { for text in arguments + variables { free(text) } }
+    let code = posix_spawn(&process, words[0], &actions, &attributes, &arguments, &variables)
     guard code == 0 else {
       throw CommandError("can't start \(words[0]): \(String(cString: strerror(code)))")
     }
@@ -44,7 +44,7 @@ final class ChildProgram {
   deinit { kill() }
 
   /// The process ID.
-  var number: Int { Int(process) }
+  var pid: Int { Int(process) }
 
   /// The child's standard output and standard error so far.
   var output: String { (try? readFile("\(folder.path)/output")) ?? "" }
@@ -84,7 +84,7 @@ final class ChildProgram {
   static func environment() -> [String] {
     ["LD_LIBRARY_PATH", "VALGRIND_LIB"]
       .compactMap { (name: String) in getenv(name).map { "\(name)=\(String(cString: $0))" } }
-      + [ParentProcess.setting]
+      + [ParentProcess.environmentEntry]
   }
 
   /// Returns the path of the executable `name` in `PATH`, or nil if it isn't found.

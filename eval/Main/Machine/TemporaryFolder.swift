@@ -42,12 +42,12 @@ extension TemporaryFolder {
   ///
   /// Call this before starting any thread. A dedicated thread waits for the signals, because the
   /// cleanup isn't async-signal-safe.
-  static func removeAtSignals() throws {
+  static func removeAllOnSignal() throws {
     let signals = StopSignals()
     _ = try WorkerThread {
       let signal = signals.next()
       for path in paths.withLock({ $0 }) { remove(path) }
-      StopSignals.end(signal)
+      StopSignals.exitProcess(signal)
     }
   }
 }

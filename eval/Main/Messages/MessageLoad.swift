@@ -12,7 +12,7 @@ final class MessageLoad {
   private var outcome = Outcome()
   private var times: [(String, Percentiles?)] = []
   /// The largest send and receive buffer sizes sampled on any node.
-  private var peak = (send: 0, receive: 0)
+  private var bufferPeaks = (send: 0, receive: 0)
 
   init(_ measurement: Measurement) throws {
     options = measurement.options
@@ -24,22 +24,22 @@ final class MessageLoad {
   }
 
   func run() throws -> Outcome {
-    try experiment.startSteady(keepingDownReports: true)
+    try experiment.startAndSettle(recordingDownReports: true)
     defer { experiment.stopCluster() }
     do {
       try measureLoad()
       if options.hasProbes { try probeAll() }
     } catch {
-      outcome.failures.append("\(experiment.title): \(error)")
+      outcome.failures.append("\(experiment.phase): \(error)")
     }
     let limits = GossipConfiguration(options).messages
-    reportBuffer("send", peak.send, limit: limits.sendByteLimit)
-    reportBuffer("receive", peak.receive, limit: limits.receiveByteLimit)
+    reportBuffer("send", bufferPeaks.send, limit: limits.sendByteLimit)
+    reportBuffer("receive", bufferPeaks.receive, limit: limits.receiveByteLimit)
     let falseDown = experiment.falseDownCount
-    let verdict = "live members reported down: \(falseDown)"
-    if falseDown > 0 { outcome.failures.append(verdict) }
+    let falseDownLine = "live members reported down: \(falseDown)"
+    if falseDown > 0 { outcome.failures.append(falseDownLine) }
     outcome.add(["false_down": falseDown])
-    outcome.lines = TextTable.times(times) + [""] + outcome.lines + [verdict]
+    outcome.lines = TextTable.times(times) + [""] + outcome.lines + [falseDownLine]
     return outcome
   }
 
@@ -49,42 +49,43 @@ final class MessageLoad {
 
   /// Measures the broadcasts on an otherwise idle cluster.
   private func measureLoad() throws {
-    experiment.title = "broadcasting"
+    experiment.phase = "broadcasting"
     let count = options.burstCount ?? Int(options.duration.seconds * Double(options.rate))
     let load = try Broadcasts("load", size: options.valueSize, from: sender, to: nodes)
     let (memory, begin) = (ProcessMemory.resident, cluster.now)
     ProcessMemory.resetPeak()
-    let sending = try time("\(load.ledger.withLock { $0.sentCount }) of \(count) sent") {
+    let sendTime = try time("\(load.ledger.withLock { $0.sentCount }) of \(count) sent") {
       [rate] in try await load.send(count, rate: rate, timeout: $0)
     }
     let ledger = drain(load)
-    let seconds = cluster.now.passed(since: begin).seconds
-    let reached = Double(count) * 1_000 / sending
-    if let rate, reached < 0.9 * Double(rate) {
-      outcome.failures.append("only \(reached.fixed(0)) broadcasts/s, less than 90 % of \(rate)")
+    let seconds = cluster.now.duration(since: begin).seconds
+    let actualRate = Double(count) * 1_000 / sendTime
+    if let rate, actualRate < 0.9 * Double(rate) {
+      outcome.failures.append("only \(actualRate.fixed(0)) broadcasts/s, less than 90 % of \(rate)")
     }
     let metrics = nodes.map(\.messageMetrics)
     let packets = metrics.reduce(0) { $0 + $1.packetsOut }
     let resent = metrics.reduce(0) { $0 + $1.bytesResent }
-    let (each, most) = (Double(packets) / Double(count), ProcessMemory.peak)
-    note("broadcast", "until the last member has a broadcast", ledger.latencies)
+    let (packetsPerBroadcast, peakMemory) = (Double(packets) / Double(count), ProcessMemory.peak)
+    recordTimes("broadcast", "until the last member has a broadcast", ledger.latencies)
     outcome.lines += [
-      "broadcasts: \(count), \(reached.fixed(0)) per second, over after \(seconds.fixed(2)) s",
+      "broadcasts: \(count), \(actualRate.fixed(0)) per second, over after \(seconds.fixed(2)) s",
       "deliveries: \(ledger.deliveryCount) once and in order, \(ledger.missingCount) missing, "
-        + "\(ledger.wrongCount) wrong",
-      "packets: \(packets), \(each.fixed(1)) per broadcast; resent: \(NumberText.bytes(resent))",
+        + "\(ledger.invalidCount) wrong",
+      "packets: \(packets), \(packetsPerBroadcast.fixed(1)) per broadcast; "
+        + "resent: \(NumberText.bytes(resent))",
       "resident memory of all nodes: \(NumberText.bytes(memory)) before, "
-        + "at most \(NumberText.bytes(most))",
+        + "at most \(NumberText.bytes(peakMemory))",
     ]
     outcome.add([
-      "broadcasts": count, "size_bytes": options.valueSize, "broadcasts_per_s": reached,
+      "broadcasts": count, "size_bytes": options.valueSize, "broadcasts_per_s": actualRate,
       "total_s": seconds, "deliveries": ledger.deliveryCount, "missing": ledger.missingCount,
-      "wrong": ledger.wrongCount, "packets": packets, "resent_bytes": resent,
-      "resident_before_bytes": memory, "resident_peak_bytes": most,
+      "wrong": ledger.invalidCount, "packets": packets, "resent_bytes": resent,
+      "resident_before_bytes": memory, "resident_peak_bytes": peakMemory,
     ])
   }
 
-  private func note(_ name: String, _ title: String, _ milliseconds: [Double]) {
+  private func recordTimes(_ name: String, _ title: String, _ milliseconds: [Double]) {
     let percentiles = Percentiles(milliseconds)
     times.append((title, percentiles))
     outcome.add(["\(name)_ms": percentiles])
@@ -109,41 +110,48 @@ extension MessageLoad {
     let survivors = Array(nodes.dropLast(crashCount))
     let noise = try Broadcasts("noise", size: options.valueSize, from: sender, to: survivors)
     defer { noise.stop() }
-    let sending = Task { [rate, timeout = experiment.patience] in
+    let sending = Task { [rate, timeout = experiment.timeout] in
       try await noise.send(.max, rate: rate, timeout: timeout)
     }
     try probe("loaded")
     noise.stop()
     try time("ending the load") { _ in try await sending.value }
-    note("loaded_noise", "loaded: the noisy topic meanwhile", drain(noise).latencies)
+    recordTimes("loaded_noise", "loaded: the noisy topic meanwhile", drain(noise).latencies)
     try probe("quiet")
 
     let size = ClusterMessage.payloadSizeLimit
     let large = try Broadcasts("large", size: size, from: sender, to: nodes)
-    note("large_send", "quiet: send of 1 MiB", try (0..<3).map { _ in try send(size) })
-    note("large_broadcast", "quiet: broadcast of 1 MiB", try (0..<3).map { _ in try one(large) })
+    recordTimes("large_send", "quiet: send of 1 MiB", try (0..<3).map { _ in try timeSend(size) })
+    recordTimes(
+      "large_broadcast",
+      "quiet: broadcast of 1 MiB",
+      try (0..<3).map { _ in try timeBroadcast(large) }
+    )
   }
 
   /// Times another topic, a state update, `send`, `ask` and crash detection.
   ///
   /// All but the crashes start at the broadcasting node, where contention is highest.
   private func probe(_ phase: String) throws {
-    experiment.title = phase
+    experiment.phase = phase
     func sample(_ name: String, _ title: String, _ body: (Int) throws -> Double) throws {
       let milliseconds = try (0..<30).map { index in
         try experiment.sleep(options.interval / 10, title)
         return try body(index)
       }
-      note("\(phase)_\(name)", "\(phase): \(title)", milliseconds)
+      recordTimes("\(phase)_\(name)", "\(phase): \(title)", milliseconds)
     }
     let other = try Broadcasts(phase, size: 100, from: sender, to: nodes)
-    try sample("topic", "another topic") { _ in try one(other) }
+    try sample("topic", "another topic") { _ in try timeBroadcast(other) }
     try sample("update", "a state update") { index in
       let begin = cluster.now
       try sender.set("key", "\(phase) \(index)")
-      return try last(experiment.spread(from: 0, to: experiment.nodes, since: begin), "an update")
+      return try completionTime(
+        experiment.waitForWrites(from: 0, to: experiment.nodes, since: begin),
+        "an update"
+      )
     }
-    try sample("send", "send") { _ in try send(100) }
+    try sample("send", "send") { _ in try timeSend(100) }
     try sample("ask", "ask of all") { _ in
       try time("ask of all") { [sender] in
         let answers = try await sender.ask("ask", "question", timeout: $0)
@@ -153,34 +161,37 @@ extension MessageLoad {
     }
     let crashes = try experiment.nodes.suffix(crashCount).map { victim in
       try experiment.warmUp()
-      try experiment.pauseRandomly()
+      try experiment.sleepRandomly()
       defer { sampleBuffers() }
       let begin = cluster.now
       experiment.kill(victim)
-      return try last(experiment.detection(of: [cluster.name(of: victim)], since: begin), "a crash")
+      return try completionTime(
+        experiment.waitForDetection(of: [cluster.name(of: victim)], since: begin),
+        "a crash"
+      )
     }
-    note("\(phase)_detection", "\(phase): until all know of a crash", crashes)
+    recordTimes("\(phase)_detection", "\(phase): until all know of a crash", crashes)
   }
 
-  private func one(_ broadcasts: Broadcasts) throws -> Double {
+  private func timeBroadcast(_ broadcasts: Broadcasts) throws -> Double {
     try time("broadcast") { try await broadcasts.send(1, timeout: $0) }
     let ledger = drain(broadcasts)
-    guard ledger.missingCount + ledger.wrongCount == 0, let latency = ledger.latencies.last else {
+    guard ledger.missingCount + ledger.invalidCount == 0, let latency = ledger.latencies.last else {
       throw CommandError("the remaining probes were skipped")
     }
     return latency
   }
 
-  private func send(_ size: Int) throws -> Double {
+  private func timeSend(_ size: Int) throws -> Double {
     let (payload, member) = ([UInt8](repeating: 1, count: size), cluster.name(of: 1))
     return try time("send") { [sender] in
       try await sender.send("send", payload, to: member, timeout: $0)
     }
   }
 
-  private func last(_ reached: [Duration?], _ news: String) throws -> Double {
+  private func completionTime(_ reached: [Duration?], _ event: String) throws -> Double {
     if let time = reached.completion { return time }
-    throw CommandError("not all nodes learned of \(news) \(experiment.inTime)")
+    throw CommandError("not all nodes learned of \(event) \(experiment.timeoutSuffix)")
   }
 }
 
@@ -193,18 +204,18 @@ extension MessageLoad {
     _ body: @escaping @Sendable (_ timeout: Duration) async throws -> Void
   ) throws -> Double {
     let result = Locked<Result<Duration, any Error>?>(nil)
-    let task = Task { [timeout = experiment.patience] in
+    let task = Task { [timeout = experiment.timeout] in
       let begin = MachineClock.now
       try await body(timeout)
-      return MachineClock.now.passed(since: begin)
+      return MachineClock.now.duration(since: begin)
     }
     Task {
-      let ending = await task.result
-      result.withLock { $0 = ending }
+      let finished = await task.result
+      result.withLock { $0 = finished }
     }
     while true {
-      pause(text())
-      if let ending = result.withLock({ $0 }) { return try ending.get().milliseconds }
+      sleepAndSample(text())
+      if let finished = result.withLock({ $0 }) { return try finished.get().milliseconds }
     }
   }
 
@@ -214,30 +225,33 @@ extension MessageLoad {
   private func drain(_ broadcasts: Broadcasts) -> Broadcasts.Ledger {
     var last = (count: 0, time: cluster.now)
     while case let count = broadcasts.ledger.withLock({ $0.missingCount }), count > 0,
-      cluster.now < last.time + experiment.patience
+      cluster.now < last.time + experiment.timeout
     {
       if count != last.count { last = (count, cluster.now) }
-      pause("\(count) deliveries to come")
+      sleepAndSample("\(count) deliveries to come")
     }
     let ledger = broadcasts.ledger.withLock { $0 }
-    if ledger.missingCount + ledger.wrongCount > 0 {
+    if ledger.missingCount + ledger.invalidCount > 0 {
       outcome.failures.append(
         "topic “\(broadcasts.topic)”: \(ledger.missingCount) deliveries are missing, "
-          + "\(ledger.wrongCount) came twice, out of order or damaged"
+          + "\(ledger.invalidCount) came twice, out of order or damaged"
       )
     }
     return ledger
   }
 
-  private func pause(_ text: @autoclosure () -> String) {
+  private func sleepAndSample(_ text: @autoclosure () -> String) {
     MachineClock.sleep(.milliseconds(20))
-    experiment.say(text())
+    experiment.showProgress(text())
     sampleBuffers()
   }
 
   private func sampleBuffers() {
     for metrics in nodes.map(\.messageMetrics) {
-      peak = (max(peak.send, metrics.sendBufferSize), max(peak.receive, metrics.receiveBufferSize))
+      bufferPeaks = (
+        max(bufferPeaks.send, metrics.sendBufferSize),
+        max(bufferPeaks.receive, metrics.receiveBufferSize)
+      )
     }
   }
 }

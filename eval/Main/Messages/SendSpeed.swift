@@ -7,8 +7,8 @@ internal import GrapevineTransport
 enum SendSpeed {
   private static let sizes = [("1 KiB", 1_024), ("1 MiB", 1 << 20)]
   /// The two transports alternate in rounds, so that a load spike on the machine affects both.
-  private static let turnCount = 5
-  private static let turnTime = Duration.milliseconds(400)
+  private static let roundCount = 5
+  private static let roundTime = Duration.milliseconds(400)
 
   static func run(_ measurement: Measurement) throws -> Outcome {
     let node = try makeNode("sender")
@@ -25,12 +25,12 @@ enum SendSpeed {
       measurement.progress.report("messages of \(name)")
       let payload = [UInt8](repeating: 1, count: size)
       var (ours, plain) = (0.0, 0.0)
-      for _ in 0..<turnCount {
-        plain += try rate { try socket.send(payload) } / Double(turnCount)
+      for _ in 0..<roundCount {
+        plain += try rate { try socket.send(payload) } / Double(roundCount)
         ours +=
           try blocking {
             try await rate { try await node.send("speed", payload, to: "receiver") }
-          } / Double(turnCount)
+          } / Double(roundCount)
       }
       return (name, ["sends_per_s": ours, "tcp_per_s": plain, "ratio": ours / plain])
     }
@@ -70,7 +70,7 @@ enum SendSpeed {
   private static func rate(of send: () throws -> Void) rethrows -> Double {
     let begin = ContinuousClock.now
     var count = 0.0
-    while .now < begin + turnTime {
+    while .now < begin + roundTime {
       try send()
       count += 1
     }
@@ -80,7 +80,7 @@ enum SendSpeed {
   private static func rate(of send: () async throws -> Void) async rethrows -> Double {
     let begin = ContinuousClock.now
     var count = 0.0
-    while .now < begin + turnTime {
+    while .now < begin + roundTime {
       try await send()
       count += 1
     }
@@ -92,8 +92,8 @@ enum SendSpeed {
   ) throws -> Value {
     let result = Locked<Result<Value, any Error>?>(nil)
     Task {
-      let ending = await Task { try await body() }.result
-      result.withLockNotifying { $0 = ending }
+      let finished = await Task { try await body() }.result
+      result.withLockNotifying { $0 = finished }
     }
     return try result.wait { $0 }.get()
   }

@@ -4,23 +4,23 @@ internal import GrapevineCore
 
 // Defines the plots in each section of the HTML report.
 extension Findings {
-  var plotsOfSpreading: [Plot] {
-    let carried = trials(.losses) + trials(.push).dropFirst()
-    let completion = distribution(of: .propagate, carried) {
-      Findings.shares(of: $0.completions, among: $0.runCount)
+  var propagationPlots: [Plot] {
+    let compared = trials(.losses) + trials(.push).dropFirst()
+    let completion = distribution(of: .propagate, compared) {
+      Findings.cumulativePoints(of: $0.completions, among: $0.runCount)
     }
-    let figures: KeyValuePairs<String, Column> = ["p50": .update, "p99": .slowUpdate]
+    let figures: KeyValuePairs<String, Column> = ["p50": .update, "p99": .updateP99]
     return [
-      share(carried).captioned(
+      nodesReachedPlot(compared).captioned(
         "share",
         "Nodes that have an update, over time",
-        "The share of \(nodes) that have an update, by the time since it was made on one of "
+        "The share of \(nodesText) that have an update, by the time since it was made on one of "
           + "them, over all runs."
       ),
       completion.captioned(
         "completion",
         "Time until the last node has an update",
-        "The share of runs in which all \(nodes) have the update, by the time since then."
+        "The share of runs in which all \(nodesText) have the update, by the time since then."
       ),
       trend(of: .update, by: .sizes, curves(.sizes, figures)).captioned(
         "spread-by-size",
@@ -31,28 +31,28 @@ extension Findings {
       trend(of: .update, by: .losses, curves(.losses, figures)).captioned(
         "spread-by-loss",
         "Updates by packet loss",
-        "The same with \(nodes) (other systems: 64) and packet loss."
+        "The same with \(nodesText) (other systems: 64) and packet loss."
       ),
     ]
   }
 
-  var plotsOfCrashes: [Plot] {
+  var crashPlots: [Plot] {
     let detection = distribution(of: .detect, trials(.losses)) { reach in
-      Findings.shares(of: reach.completions.map { $0 / 1_000 }, among: reach.runCount)
+      Findings.cumulativePoints(of: reach.completions.map { $0 / 1_000 }, among: reach.runCount)
     }
-    let figures: KeyValuePairs<String, Column> = ["p50": .crash, "worst": .slowCrash]
-    let alone = Quantity(title: Quantity.crash.title, column: .crash, anchors: [])
+    let figures: KeyValuePairs<String, Column> = ["p50": .crash, "worst": .crashMax]
+    let withoutBaselines = Quantity(title: Quantity.crash.title, column: .crash, baselines: [])
     return [
       detection.captioned(
         "detection",
         "Time until the last node reports a crash",
-        "The share of runs in which all survivors of \(nodes) report a silent one as down, by "
+        "The share of runs in which all survivors of \(nodesText) report a silent one as down, by "
           + "the time since its crash."
       ),
-      trade.captioned(
+      tradeOffPlot.captioned(
         "trade",
         "Detection time and idle traffic",
-        "Idle traffic of each of \(nodes) (other systems: 64), and the time until all "
+        "Idle traffic of each of \(nodesText) (other systems: 64), and the time until all "
           + "survivors report a crash. Closer to the lower left corner is better."
       ),
       trend(of: .crash, by: .sizes, curves(.sizes, figures)).captioned(
@@ -61,23 +61,23 @@ extension Findings {
         "From a crash until all survivors report the node as down, with each system's default "
           + "settings; kite, whose time grows with its interval, at 100 ms."
       ),
-      trend(of: alone, by: .losses, curves(.losses, figures)).captioned(
+      trend(of: withoutBaselines, by: .losses, curves(.losses, figures)).captioned(
         "detection-by-loss",
         "Crash detection by packet loss",
-        "The same with \(nodes) and packet loss. There are no such figures for other systems."
+        "The same with \(nodesText) and packet loss. There are no such figures for other systems."
       ),
     ]
   }
 
-  var plotsOfCosts: [Plot] {
+  var costPlots: [Plot] {
     [
-      traffic.captioned(
+      trafficPlot.captioned(
         "traffic",
         "Idle traffic by number of nodes",
         "Bytes that a node sends per second while nothing changes, with 28 bytes of headers "
           + "per packet."
       ),
-      memory.captioned(
+      memoryPlot.captioned(
         "memory",
         "Memory by number of nodes",
         "Resident memory per node, sockets and threads included: the growth of the process "
@@ -86,39 +86,45 @@ extension Findings {
     ]
   }
 
-  private var nodes: String { "\(base.nodes) nodes" }
+  private var nodesText: String { "\(base.nodes) nodes" }
 
-  private func share(_ trials: [Trial]) -> Plot {
-    let ofNodes = { (reach: ReachTimes) in Findings.shares(of: reach.each, among: reach.total) }
-    var plot = distribution(of: .propagate, trials, ofNodes)
+  private func nodesReachedPlot(_ trials: [Trial]) -> Plot {
+    let nodeShares = { (reach: ReachTimes) in
+      Findings.cumulativePoints(of: reach.nodeTimes, among: reach.total)
+    }
+    var plot = distribution(of: .propagate, trials, nodeShares)
     // Scale the axis to the simulated series only, so that they are drawn identically every time.
-    plot.x = Plot.Axis(plot.x.title, .decades(of: [0.1] + plot.series.places))
+    plot.x = Plot.Axis(plot.x.title, .decades(of: [0.1] + plot.series.xValues))
     plot.y.title = "% of nodes"
-    guard let spread else { return plot }
+    guard let realPropagation else { return plot }
     let name = "no loss, real sockets on this machine"
-    let (style, points) = (Plot.Style(colour: 6, dash: "1 3"), ofNodes(spread.outcome.reach))
+    let (style, points) = (
+      Plot.Style(color: 6, dash: "1 3"), nodeShares(realPropagation.outcome.reachTimes)
+    )
     plot.series.append(Plot.Series(name: name, style: style, shape: .steps, points: points))
-    plot.commands.append(spread.options.arguments)
+    plot.commands.append(realPropagation.options.arguments)
     return plot
   }
 
-  private var trade: Plot {
+  private var tradeOffPlot: Plot {
     let points = trials(.intervals).compactMap { trial -> Plot.Point? in
       guard let bytes = Column.bytes.value(in: trial.json) else { return nil }
       let label = trial.options.interval.text
       return Column.crash.value(in: trial.json).map { Plot.Point(bytes, $0, label: label) }
     }
-    let usual = System.allCases.compactMap { own in Anchor.crashes.first { $0.system == own } }
-    let others = references(usual) { crash in
-      Anchor.traffic.first { $0.system == crash.system && $0.nodes == crash.nodes }?.value ?? 0
+    let defaultCrashes = System.allCases.compactMap { own in
+      Baseline.crashes.first { $0.system == own }
+    }
+    let others = baselineSeries(defaultCrashes) { crash in
+      Baseline.traffic.first { $0.system == crash.system && $0.nodes == crash.nodes }?.value ?? 0
     }
     let series = [Plot.Series(name: "Grapevine, by interval", points: points)] + others
-    let x = Plot.Axis(Quantity.traffic.title, .decades(of: series.places))
-    let y = Plot.Axis(Quantity.crash.title, .decades(of: series.heights))
+    let x = Plot.Axis(Quantity.traffic.title, .decades(of: series.xValues))
+    let y = Plot.Axis(Quantity.crash.title, .decades(of: series.yValues))
     return Plot(x: x, y: y, series: series, commands: [command(.intervals)])
   }
 
-  private var traffic: Plot {
+  private var trafficPlot: Plot {
     var ours = curves(.sizes, ["interval \(base.interval.text)": .bytes])
     if let slow = trials(.intervals).last, let bytes = Column.bytes.value(in: slow.json) {
       let (name, style) = ("Grapevine, \(slow.name)", Plot.Style(mark: .square))
@@ -130,12 +136,12 @@ extension Findings {
     return plot
   }
 
-  private var memory: Plot {
-    let points = rest.compactMap { options, outcome in
+  private var memoryPlot: Plot {
+    let points = realIdle.compactMap { options, outcome in
       Column.memory.value(in: outcome.json).map { Plot.Point(Double(options.nodes), $0) }
     }
     var plot = trend(of: .memory, by: .sizes, [Plot.Series(name: "Grapevine", points: points)])
-    plot.commands = rest.map(\.options.arguments)
+    plot.commands = realIdle.map(\.options.arguments)
     plot.isReal = true
     return plot
   }

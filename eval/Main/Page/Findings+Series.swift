@@ -16,22 +16,22 @@ extension Findings {
       var name =
         trial.options.loss > 0 ? "\((trial.options.loss * 100).fixed(0)) % loss" : "no loss"
       if trial.options.push == .off { name += ", push off" }
-      let points = points(trial[scenario].reach)
+      let points = points(trial[scenario].reachTimes)
       return Plot.Series(name: name, style: .ours(index), shape: .steps, points: points)
     }
     let x =
       scenario == .detect
-      ? Plot.Axis("s after the crash", .fromZero(series.places))
-      : Plot.Axis("ms after the update", .decades(of: series.places))
+      ? Plot.Axis("s after the crash", .fromZero(series.xValues))
+      : Plot.Axis("ms after the update", .decades(of: series.xValues))
     let y = Plot.Axis("% of runs", Scale(.linear, 0, 100), ticks: [0, 25, 50, 75, 100])
-    let commands = trials.map { $0.options.part(scenario).arguments }
+    let commands = trials.map { $0.options.forScenario(scenario).arguments }
     return Plot(x: x, y: y, series: series, commands: commands)
   }
 
   /// Returns the cumulative distribution of `values`, as a percentage of `total`.
   ///
   /// The result has at most 200 points, each at a measured value.
-  static func shares(of values: [Double], among total: Int) -> [Plot.Point] {
+  static func cumulativePoints(of values: [Double], among total: Int) -> [Plot.Point] {
     let sorted = values.sorted()
     guard total > 0, !sorted.isEmpty else { return [] }
     var points: [Plot.Point] = []
@@ -46,16 +46,17 @@ extension Findings {
 
   /// Plots a quantity by cluster size or by packet loss, for Grapevine and the other systems.
   func trend(of quantity: Quantity, by set: ComparisonSet, _ ours: [Plot.Series]) -> Plot {
-    let anchors = quantity.anchors.filter { set == .sizes ? $0.loss == 0 : $0.nodes == 64 }
-    let series = ours + references(anchors) { set == .sizes ? Double($0.nodes) : $0.loss * 100 }
-    let (low, high) = (series.places.reduce(16, min), series.places.reduce(256, max))
+    let baselines = quantity.baselines.filter { set == .sizes ? $0.loss == 0 : $0.nodes == 64 }
+    let series =
+      ours + baselineSeries(baselines) { set == .sizes ? Double($0.nodes) : $0.loss * 100 }
+    let (low, high) = (series.xValues.reduce(16, min), series.xValues.reduce(256, max))
     let sizes = ComparisonSet.sizesCompared.map(Double.init).filter { low...high ~= $0 }
     let x =
       set == .sizes
       ? Plot.Axis("nodes", Scale(.logarithmic, low / 1.15, high * 1.15), ticks: sizes)
       : Plot.Axis("% of packets lost", Scale(.linear, 0, 25), ticks: [0, 5, 10, 25])
     // A logarithmic scale is needed only for other systems, which differ by orders of magnitude.
-    let scale: Scale = anchors.isEmpty ? .fromZero(series.heights) : .decades(of: series.heights)
+    let scale: Scale = baselines.isEmpty ? .fromZero(series.yValues) : .decades(of: series.yValues)
     return Plot(x: x, y: Plot.Axis(quantity.title, scale), series: series, commands: [command(set)])
   }
 
@@ -63,26 +64,28 @@ extension Findings {
   func curves(_ set: ComparisonSet, _ figures: KeyValuePairs<String, Column>) -> [Plot.Series] {
     zip(figures, [Plot.Style(), Plot.Style(dash: "2 3", mark: .square)]).map { figure, style in
       let points = trials(set).compactMap { trial in
-        let place = set == .sizes ? Double(trial.options.nodes) : trial.options.loss * 100
-        return figure.value.value(in: trial.json).map { Plot.Point(place, $0) }
+        let x = set == .sizes ? Double(trial.options.nodes) : trial.options.loss * 100
+        return figure.value.value(in: trial.json).map { Plot.Point(x, $0) }
       }
       return Plot.Series(name: "Grapevine, \(figure.key)", style: style, points: points)
     }
   }
 
   /// Returns a series for each system that has a result in `baselines`.
-  func references(_ anchors: [Anchor], at place: (Anchor) -> Double) -> [Plot.Series] {
+  func baselineSeries(_ baselines: [Baseline], at xValue: (Baseline) -> Double) -> [Plot.Series] {
     // Offset the marks if they all have the same x value, so that they don't overlap.
-    let spacing = Set(anchors.map(place)).count == 1 ? 5 : 0
+    let spacing = Set(baselines.map(xValue)).count == 1 ? 5 : 0
     return System.allCases.enumerated().compactMap { index, system in
-      let own = anchors.filter { $0.system == system }
+      let own = baselines.filter { $0.system == system }
       guard let first = own.first else { return nil }
       return Plot.Series(
         name: first.name,
         style: .of(system),
         shape: own.count > 1 ? .line : .marks,
-        points: own.map { Plot.Point(place($0), $0.value, range: $0.range) }.sorted { $0.x < $1.x },
-        nudge: (2 * index + 1 - System.allCases.count) * spacing
+        points: own.map { Plot.Point(xValue($0), $0.value, range: $0.range) }.sorted {
+          $0.x < $1.x
+        },
+        xOffset: (2 * index + 1 - System.allCases.count) * spacing
       )
     }
   }

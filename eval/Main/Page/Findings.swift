@@ -6,12 +6,12 @@ struct Findings: Sendable {
   let base: Options
   var sets: [(set: ComparisonSet, trials: [Trial])] = []
   /// The `idle` results on real sockets, with each cluster size measured in its own process.
-  var rest: [Real] = []
+  var realIdle: [RealRun] = []
   /// The `propagate` result on real sockets.
-  var spread: Real?
+  var realPropagation: RealRun?
 
   /// A measurement on real sockets.
-  typealias Real = (options: Options, outcome: Outcome)
+  typealias RealRun = (options: Options, outcome: Outcome)
 
   func trials(_ set: ComparisonSet) -> [Trial] {
     sets.first { $0.set == set }?.trials ?? []
@@ -27,7 +27,7 @@ struct Findings: Sendable {
   }
 
   var failures: [String] {
-    let real = (rest + [spread].compactMap(\.self)).flatMap { real in
+    let real = (realIdle + [realPropagation].compactMap(\.self)).flatMap { real in
       real.outcome.failures.map { "\(PageText.command(real.options.arguments)): \($0)" }
     }
     // A configuration can belong to several sets, so remove duplicates.

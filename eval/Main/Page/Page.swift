@@ -6,7 +6,7 @@ struct Page: Sendable {
   let findings: Findings
   let options: Options
   /// Header rows that vary between runs, such as the date and the machine.
-  let about: [(String, String)]
+  let metadata: [(String, String)]
 
   var html: String {
     """
@@ -21,19 +21,19 @@ struct Page: Sendable {
     </style>
     </head>
     <body>
-    \(Page.marks)
-    \(head)
+    \(Page.markDefinitions)
+    \(header)
     <main>
-    \(failed)
+    \(failureList)
     <div class="tiles">
     \(tiles.joined(separator: "\n"))
     </div>
-    \(section("Updates", findings.plotsOfSpreading))
-    \(section("Crash detection", findings.plotsOfCrashes))
-    \(section("Idle cost", findings.plotsOfCosts))
+    \(section("Updates", findings.propagationPlots))
+    \(section("Crash detection", findings.crashPlots))
+    \(section("Idle cost", findings.costPlots))
     \(tables)
     </main>
-    \(Page.foot)
+    \(Page.footer)
     </body>
     </html>
 
@@ -51,9 +51,9 @@ struct Page: Sendable {
     """
   }
 
-  private var head: String {
-    let runs = "\(options.runs), fewer above \(Report.usualSize) nodes"
-    let rows = about + [("seed", "\(options.seed)"), ("runs", runs)]
+  private var header: String {
+    let runs = "\(options.runs), fewer above \(Report.defaultSize) nodes"
+    let rows = metadata + [("seed", "\(options.seed)"), ("runs", runs)]
     let items = rows.map { "<dt>\($0)</dt><dd>\(PageText.escaped($1))</dd>" }
     return """
       <header>
@@ -63,7 +63,7 @@ struct Page: Sendable {
       \(findings.base.interval.text) unless stated otherwise. The same seed gives the \
       same figures. Those marked <span class="real">real sockets</span> come from real nodes on \
       127.0.0.1, all in one process. Other systems have hollow marks and thin lines; they were \
-      \(Anchor.source), over real sockets without added latency.</p>
+      \(Baseline.source), over real sockets without added latency.</p>
       <dl class="about">
       \(items.joined(separator: "\n"))
       </dl>
@@ -72,7 +72,7 @@ struct Page: Sendable {
       """
   }
 
-  private var failed: String {
+  private var failureList: String {
     let items = findings.failures.map { "<li>\(PageText.escaped($0))</li>" }
     guard !items.isEmpty else { return "" }
     return "<div class=\"failed\"><p>Some measurements failed:</p><ul>\(items.joined())</ul></div>"
@@ -80,7 +80,7 @@ struct Page: Sendable {
 
   private var tables: String {
     let cards = findings.sets.map { set, trials in
-      card(set.varies.summary, Trial.table(set.rawValue, trials), [findings.command(set)])
+      card(set.variedOption.summary, Trial.table(set.rawValue, trials), [findings.command(set)])
     }
     return """
       <section>
@@ -99,15 +99,15 @@ struct Page: Sendable {
   }
 
   private var realCard: String {
-    guard !findings.rest.isEmpty else { return "" }
+    guard !findings.realIdle.isEmpty else { return "" }
     let load = Column("processor, µs/s", "cpu_s_per_node_per_s", unit: 1e-6, as: PageText.number)
-    let rows = findings.rest.map { ("\($0.options.nodes) nodes", $0.outcome.json) }
+    let rows = findings.realIdle.map { ("\($0.options.nodes) nodes", $0.outcome.json) }
     let cells = Column.cells("per node", [.bytes, .packets, load, .memory], rows)
     let title = "idle nodes on this machine <span class=\"real\">real sockets</span>"
-    return card(title, cells, findings.rest.map(\.options.arguments))
+    return card(title, cells, findings.realIdle.map(\.options.arguments))
   }
 
-  private static let foot = """
+  private static let footer = """
     <footer>
     <p>The other systems ran unchanged at their newest public versions, with all nodes in one \
     process over loopback sockets. kite is the gossip package of piko. Machines differ, so compare \
@@ -117,7 +117,7 @@ struct Page: Sendable {
     </footer>
     """
 
-  private static var marks: String {
+  private static var markDefinitions: String {
     let paths = Plot.Mark.allCases.map { "<path id=\"mark-\($0)\" d=\"\($0.rawValue)\"/>" }
     return "<svg class=\"defs\" aria-hidden=\"true\"><defs>\(paths.joined())</defs></svg>"
   }
@@ -126,16 +126,21 @@ struct Page: Sendable {
 // The headline results, each with the best result among the other systems.
 extension Page {
   private var tiles: [String] {
-    let (size, plain) = ("\(findings.base.nodes) nodes", findings.trials(.push).first.json)
-    let real = findings.rest.first { $0.options.nodes == findings.base.nodes }?.outcome.json
-    let p99 = PageText.number(Column.slowUpdate.value(in: plain) ?? 0)
-    let worst = PageText.number(Column.slowCrash.value(in: plain) ?? 0)
-    let pace = "interval \(findings.base.interval.text)"
+    let (size, defaultTrial) = ("\(findings.base.nodes) nodes", findings.trials(.push).first.json)
+    let real = findings.realIdle.first { $0.options.nodes == findings.base.nodes }?.outcome.json
+    let p99 = PageText.number(Column.updateP99.value(in: defaultTrial) ?? 0)
+    let worst = PageText.number(Column.crashMax.value(in: defaultTrial) ?? 0)
+    let intervalText = "interval \(findings.base.interval.text)"
     let crash = "all survivors of \(size) report a crash"
     return [
-      tile("an update reaches \(size)", .update, in: plain, "p50; p99 \(p99) ms; simulated"),
-      tile(crash, .crash, in: plain, "p50; worst \(worst) s; simulated", bound: " or more"),
-      tile("idle traffic per node, \(size)", .traffic, in: plain, "\(pace); simulated"),
+      tile("an update reaches \(size)", .update, in: defaultTrial, "p50; p99 \(p99) ms; simulated"),
+      tile(crash, .crash, in: defaultTrial, "p50; worst \(worst) s; simulated", bound: " or more"),
+      tile(
+        "idle traffic per node, \(size)",
+        .traffic,
+        in: defaultTrial,
+        "\(intervalText); simulated"
+      ),
       tile("memory per node, \(size)", .memory, in: real.json, "real sockets"),
     ].compactMap(\.self)
   }
@@ -148,9 +153,9 @@ extension Page {
     bound: String = ""
   ) -> String? {
     guard let value = quantity.column.value(in: figures) else { return nil }
-    let others = quantity.anchors.filter { $0.nodes == findings.base.nodes && $0.loss == 0 }
-    let best = others.min { $0.least < $1.least }.map {
-      "<span>best other system: \(PageText.number($0.least)) \(quantity.unit)\(bound), "
+    let others = quantity.baselines.filter { $0.nodes == findings.base.nodes && $0.loss == 0 }
+    let best = others.min { $0.lowest < $1.lowest }.map {
+      "<span>best other system: \(PageText.number($0.lowest)) \(quantity.unit)\(bound), "
         + "\($0.system.rawValue), \($0.settings)</span>"
     }
     return "<div class=\"tile\"><span class=\"what\">\(title)</span>"

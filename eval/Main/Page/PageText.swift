@@ -3,13 +3,13 @@ internal import GrapevineCommandLine
 
 /// Formats text, numbers, commands and tables for the HTML report.
 enum PageText {
-  private static let markup: [Unicode.Scalar: String] = [
+  private static let entities: [Unicode.Scalar: String] = [
     "&": "&amp;", "<": "&lt;", ">": "&gt;", "\"": "&quot;",
   ]
 
   /// Escapes HTML special characters.
   static func escaped(_ text: some StringProtocol) -> String {
-    text.unicodeScalars.map { markup[$0] ?? String($0) }.joined()
+    text.unicodeScalars.map { entities[$0] ?? String($0) }.joined()
   }
 
   /// Formats a number with about three significant digits, and commas as thousands separators.

@@ -12,12 +12,12 @@ extension Plot {
     """
     <figure id="\(name)">
     <h3>\(PageText.escaped(title))\(isReal ? " <span class=\"real\">real sockets</span>" : "")</h3>
-    <p class="note">\(PageText.escaped(note))</p>
+    <p class="note">\(PageText.escaped(caption))</p>
     <div class="frame">
     \(svg)
     </div>
     <ul class="legend">
-    \(series.map(\.key).joined(separator: "\n"))
+    \(series.map(\.legendItem).joined(separator: "\n"))
     </ul>
     <p class="by">Measured with</p>
     \(PageText.commands(commands))
@@ -30,28 +30,28 @@ extension Plot {
   var svg: String {
     // A text alternative for screen readers.
     let description =
-      "\(note) X axis: \(x.title). Y axis: \(y.title). Series: "
+      "\(caption) X axis: \(x.title). Y axis: \(y.title). Series: "
       + "\(series.map(\.name).joined(separator: "; ")). The table below has the figures."
     let parts =
       [
         #"<svg class="plot" role="img" aria-labelledby="\#(name)-title \#(name)-text">"#,
         "<title id=\"\(name)-title\">\(PageText.escaped(title))</title>",
         "<desc id=\"\(name)-text\">\(PageText.escaped(description))</desc>",
-      ] + grid + series.reversed().flatMap(drawn) + ["</svg>"]
+      ] + grid + series.reversed().flatMap(elements) + ["</svg>"]
     return parts.joined(separator: "\n")
   }
 
   private var grid: [String] {
     let rows = y.ticks.map { tick in
-      let place = height(tick)
-      return Plot.line("grid", x: ("0", "100%"), y: (place, place))
-        + #"<text class="tick" x="-8" y="\#(place)" dy="0.35em" text-anchor="end">"#
+      let position = height(tick)
+      return Plot.line("grid", x: ("0", "100%"), y: (position, position))
+        + #"<text class="tick" x="-8" y="\#(position)" dy="0.35em" text-anchor="end">"#
         + "\(PageText.number(tick))</text>"
     }
     let columns = x.ticks.map { tick in
-      let place = Plot.percent(x.scale.position(tick))
-      return Plot.line("grid", x: (place, place), y: ("0", "100%"))
-        + #"<text class="tick" x="\#(place)" y="100%" dy="1.5em" text-anchor="middle">"#
+      let position = Plot.percent(x.scale.position(tick))
+      return Plot.line("grid", x: (position, position), y: ("0", "100%"))
+        + #"<text class="tick" x="\#(position)" y="100%" dy="1.5em" text-anchor="middle">"#
         + "\(PageText.number(tick))</text>"
     }
     return rows + columns + [
@@ -63,16 +63,17 @@ extension Plot {
     ]
   }
 
-  private func drawn(_ series: Series) -> [String] {
-    let nudge = series.nudge == 0 ? "" : " transform=\"translate(\(series.nudge) 0)\""
-    let corners = corners(of: series).map { place in
-      "\(NumberText.trimmed(place.x, 1)),\(NumberText.trimmed(place.y, 1))"
+  private func elements(_ series: Series) -> [String] {
+    let transform = series.xOffset == 0 ? "" : " transform=\"translate(\(series.xOffset) 0)\""
+    let vertices = self.vertices(of: series).map { vertex in
+      "\(NumberText.trimmed(vertex.x, 1)),\(NumberText.trimmed(vertex.y, 1))"
     }
     let line =
       #"<svg viewBox="0 0 1000 1000" preserveAspectRatio="none" width="100%" height="100%">"#
-      + "<polyline class=\"line\"\(series.style.dashes) "
-      + "points=\"\(corners.joined(separator: " "))\"/></svg>"
-    return ["<g class=\"\(series.style.group)\"\(nudge)>"] + (corners.count > 1 ? [line] : [])
+      + "<polyline class=\"line\"\(series.style.dashAttribute) "
+      + "points=\"\(vertices.joined(separator: " "))\"/></svg>"
+    return ["<g class=\"\(series.style.cssClasses)\"\(transform)>"]
+      + (vertices.count > 1 ? [line] : [])
       + (series.shape == .steps ? [] : series.points.map { mark($0, series) }) + ["</g>"]
   }
 
@@ -80,42 +81,46 @@ extension Plot {
   /// plot.
   ///
   /// The y axis points down, as usual in SVG.
-  private func corners(of series: Series) -> [(x: Double, y: Double)] {
-    let places = series.points.map { point in
+  private func vertices(of series: Series) -> [(x: Double, y: Double)] {
+    let positions = series.points.map { point in
       (x: x.scale.position(point.x) * 1_000, y: (1 - y.scale.position(point.y)) * 1_000)
     }
-    guard series.shape == .steps, let first = places.first, let end = places.last else {
-      return series.shape == .line ? places : []
+    guard series.shape == .steps, let first = positions.first, let end = positions.last else {
+      return series.shape == .line ? positions : []
     }
-    var corners = [(x: first.x, y: 1_000.0)]
-    for place in places {
-      if let last = corners.last, last.x != place.x { corners.append((place.x, last.y)) }
-      corners.append(place)
+    var vertices = [(x: first.x, y: 1_000.0)]
+    for position in positions {
+      if let last = vertices.last, last.x != position.x { vertices.append((position.x, last.y)) }
+      vertices.append(position)
     }
-    return end.x < 1_000 ? corners + [(1_000, end.y)] : corners
+    return end.x < 1_000 ? vertices + [(1_000, end.y)] : vertices
   }
 
   private func mark(_ point: Point, _ series: Series) -> String {
-    let (across, up) = (Plot.percent(x.scale.position(point.x)), height(point.y))
+    let (xPosition, yPosition) = (Plot.percent(x.scale.position(point.x)), height(point.y))
     let range = point.range.map {
-      Plot.line("range", x: (across, across), y: (height($0.lowerBound), height($0.upperBound)))
+      Plot.line(
+        "range",
+        x: (xPosition, xPosition),
+        y: (height($0.lowerBound), height($0.upperBound))
+      )
     }
     let label = point.label.map {
-      #"<text class="label" x="\#(across)" y="\#(up)" dx="9" dy="-0.5em">"#
+      #"<text class="label" x="\#(xPosition)" y="\#(yPosition)" dx="9" dy="-0.5em">"#
         + "\(PageText.escaped($0))</text>"
     }
-    let told =
+    let tooltip =
       "\(series.name(of: point)) · \(x.title): \(PageText.number(point.x)) · "
-      + "\(y.title): \(point.value("to"))"
-    return (range ?? "") + "<use \(series.style.place(across, up))>"
-      + "<title>\(PageText.escaped(told))</title></use>" + (label ?? "")
+      + "\(y.title): \(point.valueText("to"))"
+    return (range ?? "") + "<use \(series.style.markAttributes(xPosition, yPosition))>"
+      + "<title>\(PageText.escaped(tooltip))</title></use>" + (label ?? "")
   }
 
   private func height(_ value: Double) -> String { Plot.percent(1 - y.scale.position(value)) }
 
   /// Formats a fraction as an SVG percentage.
-  private static func percent(_ share: Double) -> String {
-    NumberText.trimmed(share * 100, 2) + "%"
+  private static func percent(_ fraction: Double) -> String {
+    NumberText.trimmed(fraction * 100, 2) + "%"
   }
 
   private static func line(_ kind: String, x: (String, String), y: (String, String)) -> String {
@@ -125,11 +130,11 @@ extension Plot {
 
 // MARK: Legend and data table
 extension Plot.Series {
-  fileprivate var key: String {
-    let line = #"<line class="line" x1="0" x2="34" y1="7" y2="7"\#(style.dashes)/>"#
-    let mark = "<use \(style.place("17", "7"))/>"
+  fileprivate var legendItem: String {
+    let line = #"<line class="line" x1="0" x2="34" y1="7" y2="7"\#(style.dashAttribute)/>"#
+    let mark = "<use \(style.markAttributes("17", "7"))/>"
     return #"<li><svg class="key" width="34" height="14" aria-hidden="true">"#
-      + "<g class=\"\(style.group)\">\(shape == .marks ? "" : line)"
+      + "<g class=\"\(style.cssClasses)\">\(shape == .marks ? "" : line)"
       + "\(shape == .steps ? "" : mark)</g></svg>\(PageText.escaped(name))</li>"
   }
 
@@ -143,7 +148,7 @@ extension Plot.Series {
         if shown.last != point { shown.append(point) }
       }
     }
-    return shown.map { [name(of: $0), PageText.number($0.x), $0.value("–")] }
+    return shown.map { [name(of: $0), PageText.number($0.x), $0.valueText("–")] }
   }
 
   fileprivate func name(of point: Plot.Point) -> String {
@@ -153,19 +158,19 @@ extension Plot.Series {
 
 extension Plot.Point {
   /// Formats the y value, or the bounds of its range joined by `separator`.
-  fileprivate func value(_ word: String) -> String {
+  fileprivate func valueText(_ separator: String) -> String {
     guard let range else { return PageText.number(y) }
-    return "\(PageText.number(range.lowerBound)) \(word) \(PageText.number(range.upperBound))"
+    return "\(PageText.number(range.lowerBound)) \(separator) \(PageText.number(range.upperBound))"
   }
 }
 
 extension Plot.Style {
   /// The CSS classes for elements in this style.
-  fileprivate var group: String { "c\(colour)\(isOurs ? " ours" : "")" }
-  fileprivate var dashes: String { dash.isEmpty ? "" : " stroke-dasharray=\"\(dash)\"" }
+  fileprivate var cssClasses: String { "c\(color)\(isOurs ? " ours" : "")" }
+  fileprivate var dashAttribute: String { dash.isEmpty ? "" : " stroke-dasharray=\"\(dash)\"" }
 
   /// Returns the SVG attributes that draw this style's mark at a position.
-  fileprivate func place(_ x: String, _ y: String) -> String {
+  fileprivate func markAttributes(_ x: String, _ y: String) -> String {
     "href=\"#mark-\(mark)\" x=\"\(x)\" y=\"\(y)\""
   }
 }

@@ -4,7 +4,7 @@ struct Plot: Sendable {
   var name = ""
   var title = ""
   /// A description of the plot, in one or two sentences.
-  var note = ""
+  var caption = ""
   var x: Axis
   var y: Axis
   var series: [Series]
@@ -13,9 +13,9 @@ struct Plot: Sendable {
   /// Whether the results come from real sockets and processes, and therefore vary between runs.
   var isReal = false
 
-  func captioned(_ name: String, _ title: String, _ note: String) -> Plot {
+  func captioned(_ name: String, _ title: String, _ caption: String) -> Plot {
     var plot = self
-    (plot.name, plot.title, plot.note) = (name, title, note)
+    (plot.name, plot.title, plot.caption) = (name, title, caption)
     return plot
   }
 
@@ -50,7 +50,7 @@ struct Plot: Sendable {
     var shape = Shape.line
     let points: [Point]
     /// A horizontal offset in pixels that keeps marks from overlapping.
-    var nudge = 0
+    var xOffset = 0
   }
 
   enum Shape: Sendable {
@@ -65,7 +65,7 @@ struct Plot: Sendable {
   /// A color, dash pattern and mark, each of which distinguishes a series from the others.
   struct Style: Sendable, Equatable {
     /// The index of the color in the style sheet.
-    var colour = 0
+    var color = 0
     var dash = ""
     var mark = Mark.circle
     /// Whether this is a Grapevine series, which is drawn with a thicker line and filled marks.
@@ -87,21 +87,21 @@ struct Plot: Sendable {
 extension Plot.Style {
   /// Returns the style for one of up to five Grapevine lines.
   static func ours(_ index: Int = 0) -> Plot.Style {
-    Plot.Style(colour: index, dash: ["", "7 3", "2 3", "9 3 2 3", "4 2"][index])
+    Plot.Style(color: index, dash: ["", "7 3", "2 3", "9 3 2 3", "4 2"][index])
   }
 
   /// Returns the style for another system, which is the same in every plot.
   static func of(_ system: System) -> Plot.Style {
     let marks: [Plot.Mark] = [.square, .triangle, .wedge, .diamond, .cross, .plus]
     let index = System.allCases.firstIndex(of: system) ?? 0
-    return Plot.Style(colour: index + 1, dash: "6 4", mark: marks[index], isOurs: false)
+    return Plot.Style(color: index + 1, dash: "6 4", mark: marks[index], isOurs: false)
   }
 }
 
 // The values that the axes must cover.
 extension [Plot.Series] {
-  var places: [Double] { flatMap(\.points).map(\.x) }
-  var heights: [Double] {
+  var xValues: [Double] { flatMap(\.points).map(\.x) }
+  var yValues: [Double] {
     flatMap(\.points).flatMap {
       [$0.y, $0.range?.lowerBound ?? $0.y, $0.range?.upperBound ?? $0.y]
     }

@@ -6,14 +6,22 @@ struct Quantity: Sendable {
   let title: String
   /// The column with Grapevine's result.
   let column: Column
-  let anchors: [Anchor]
+  let baselines: [Baseline]
 
   var unit: Substring { title.prefix { $0 != " " } }
 
-  static let update = Self(title: "ms until all have it", column: .update, anchors: Anchor.updates)
-  static let crash = Self(title: "s until all report it", column: .crash, anchors: Anchor.crashes)
-  static let traffic = Self(title: "bytes/s per node", column: .bytes, anchors: Anchor.traffic)
-  static let memory = Self(title: "KiB per node", column: .memory, anchors: Anchor.memory)
+  static let update = Self(
+    title: "ms until all have it",
+    column: .update,
+    baselines: Baseline.updates
+  )
+  static let crash = Self(
+    title: "s until all report it",
+    column: .crash,
+    baselines: Baseline.crashes
+  )
+  static let traffic = Self(title: "bytes/s per node", column: .bytes, baselines: Baseline.traffic)
+  static let memory = Self(title: "KiB per node", column: .memory, baselines: Baseline.memory)
 }
 
 extension Column {

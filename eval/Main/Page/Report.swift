@@ -7,30 +7,32 @@ enum Report {
   /// The cluster sizes that are measured on real sockets.
   static let realSizes = [16, 64, 151, 256]
   /// The cluster size for comparisons that vary something other than size.
-  static let usualSize = 64
+  static let defaultSize = 64
 
   /// Runs a scenario on real sockets.
-  typealias Real = (Options, Progress) throws -> Outcome
+  typealias RealRunner = (Options, Progress) throws -> Outcome
 
-  static func run(_ measurement: Measurement, real: Real = onSockets) throws -> Outcome {
+  static func run(_ measurement: Measurement, real: RealRunner = runOnSockets) throws -> Outcome {
     let (options, progress) = (measurement.options, measurement.progress)
     let begin = MachineClock.now
     let file = try OutputFile(path: options.pagePath)
-    let base = options.with { ($0.givenNodes, $0.givenRuns) = (min(usualSize, $0.nodes), $0.runs) }
+    let base = options.with {
+      ($0.givenNodes, $0.givenRuns) = (min(defaultSize, $0.nodes), $0.runs)
+    }
     // If a measurement on real sockets fails, the page omits it and lists the failure.
-    func measure(_ scenario: Scenario, _ change: (inout Options) -> Void) -> Findings.Real {
-      let own = base.part(scenario).with { $0.network = .loopback }.with(change)
-      progress.prefix = "real sockets, \(own.nodes) nodes, \(scenario): "
+    func measure(_ scenario: Scenario, _ change: (inout Options) -> Void) -> Findings.RealRun {
+      let runOptions = base.forScenario(scenario).with { $0.network = .loopback }.with(change)
+      progress.prefix = "real sockets, \(runOptions.nodes) nodes, \(scenario): "
       var outcome = Outcome()
-      do { outcome = try real(own, progress) } catch { outcome.failures = ["\(error)"] }
-      return (own, outcome)
+      do { outcome = try real(runOptions, progress) } catch { outcome.failures = ["\(error)"] }
+      return (runOptions, outcome)
     }
     // Measure real sockets first, before the simulations increase this process's memory.
     var findings = Findings(base: base)
-    findings.rest = realSizes.filter { $0 <= options.nodes }.map { size in
+    findings.realIdle = realSizes.filter { $0 <= options.nodes }.map { size in
       measure(.idle) { ($0.givenNodes, $0.duration) = (size, .seconds(3)) }
     }
-    findings.spread = measure(.propagate) { $0.givenRuns = max(1, options.runs / 10) }
+    findings.realPropagation = measure(.propagate) { $0.givenRuns = max(1, options.runs / 10) }
     for set in [ComparisonSet.push, .losses, .intervals, .sizes] {
       var trials = set.trials(base).filter { $0.options.nodes <= options.nodes }
       for (index, trial) in trials.enumerated() {
@@ -40,16 +42,17 @@ enum Report {
       }
       findings.sets.append((set, trials))
     }
-    let duration = ("duration", "\(MachineClock.now.passed(since: begin).seconds.fixed(0)) s")
-    let page = Page(findings: findings, options: options, about: MachineText.rows + [duration]).html
+    let duration = ("duration", "\(MachineClock.now.duration(since: begin).seconds.fixed(0)) s")
+    let page = Page(findings: findings, options: options, metadata: MachineInfo.rows + [duration])
+      .html
     try file.write(page)
     return outcome(findings, page)
   }
 
   /// Runs a scenario on real sockets, using a fresh process for `idle` so that its memory is
   /// accurate.
-  private static func onSockets(_ options: Options, _ progress: Progress) throws -> Outcome {
-    guard options.scenario == .idle else { return try Program.measured(options, progress) }
+  private static func runOnSockets(_ options: Options, _ progress: Progress) throws -> Outcome {
+    guard options.scenario == .idle else { return try Program.measureNested(options, progress) }
     progress.report("measuring in a separate process")
     let folder = try TemporaryFolder()
     let figures = "\(folder.path)/figures"
@@ -75,7 +78,7 @@ enum Report {
     }
     let size = NumberText.bytes(page.utf8.count)
     outcome.lines.append("\(findings.base.pagePath): \(size), open it in a browser")
-    let real = findings.rest.map { options, idle in
+    let real = findings.realIdle.map { options, idle in
       let costs = idle.only("bytes_per_node_per_s", "cpu_s_per_node_per_s", "rss_bytes_per_node")
       return (["nodes": options.nodes] as JSON).adding(costs)
     }

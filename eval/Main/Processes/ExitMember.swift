@@ -19,13 +19,13 @@ enum ExitMember {
     var configuration = Node.Configuration()
     (configuration.name, configuration.bind) = ("process-\(getpid())", "127.0.0.1:0")
     let node = try Node(configuration)
-    node.watch(.joined) { say("joined \($0.name)") }
-    node.watch(.down) { say("down \($0.name)") }
+    node.watch(.joined) { printEvent("joined \($0.name)") }
+    node.watch(.down) { printEvent("down \($0.name)") }
     Task {
       if seed != "none" { try await node.join([seed]) }
-      say("ready \(node.id.name) \(node.address)")
+      printEvent("ready \(node.id.name) \(node.address)")
       try await node.lead("exits") { _ in
-        say("leads \(node.id.name)")
+        printEvent("leads \(node.id.name)")
         try await Task.sleep(for: .seconds(86_400))
       }
     }
@@ -35,9 +35,9 @@ enum ExitMember {
       sigwait(&signals, &signal)
       precondition(signal != trapSignal, "the measurement asked for a trap")
       ballast = [UInt8](repeating: 1, count: 1 << 30)
-      say("grown \(ballast.count)")
+      printEvent("grown \(ballast.count)")
     }
   }
 
-  private static func say(_ text: String) { StandardOutput.write("\(Mesh.now) \(text)\n") }
+  private static func printEvent(_ text: String) { StandardOutput.write("\(Mesh.now) \(text)\n") }
 }

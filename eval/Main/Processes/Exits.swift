@@ -18,8 +18,8 @@ enum Exits {
       let mesh = Mesh(launcher)
       for run in 1...measurement.options.runs {
         measurement.progress.report("Erlang, run \(run) of \(measurement.options.runs)")
-        try mesh.fill(to: measurement.options.nodes)
-        times["erlang_ms", default: []].append(try mesh.end(0, by: SIGKILL).known)
+        try mesh.grow(to: measurement.options.nodes)
+        times["erlang_ms", default: []].append(try mesh.kill(0, with: SIGKILL).known)
       }
     } else {
       outcome.lines.append("Erlang was not measured: erl is not installed (Debian: erlang-base).")
@@ -44,7 +44,7 @@ enum Exits {
     }
     /// Restores the cluster to full size, and returns the index of a member that isn't the leader.
     func follower() throws -> Int {
-      try mesh.fill(to: options.nodes)
+      try mesh.grow(to: options.nodes)
       return try mesh.leader().index == 0 ? 1 : 0
     }
     var descriptors: [Double] = []
@@ -52,17 +52,17 @@ enum Exits {
       measurement.progress.report("run \(run) of \(options.runs)")
       var victim = try follower()
       descriptors += mesh.members.map { Double($0.program.descriptorCount) }
-      times["kill_ms", default: []].append(try mesh.end(victim, by: SIGKILL).known)
-      try mesh.fill(to: options.nodes)
-      let killed = try mesh.end(try mesh.leader().index, by: SIGKILL).at
+      times["kill_ms", default: []].append(try mesh.kill(victim, with: SIGKILL).known)
+      try mesh.grow(to: options.nodes)
+      let killed = try mesh.kill(try mesh.leader().index, with: SIGKILL).at
       let gap = try mesh.leader(after: killed).since - killed
       times["leader_ms", default: []].append(Double(gap) / 1_000)
       victim = try follower()
       mesh.members[victim].program.send(ExitMember.growSignal)
       try mesh.wait(for: "grown", in: mesh.members[victim].program, after: 0)
-      times["large_ms", default: []].append(try mesh.end(victim, by: SIGKILL).known)
+      times["large_ms", default: []].append(try mesh.kill(victim, with: SIGKILL).known)
       victim = try follower()
-      times["trap_ms", default: []].append(try mesh.end(victim, by: ExitMember.trapSignal).known)
+      times["trap_ms", default: []].append(try mesh.kill(victim, with: ExitMember.trapSignal).known)
     }
     var outcome = Outcome()
     let (counts, falseDown) = (Percentiles(descriptors), mesh.falseDownCount)

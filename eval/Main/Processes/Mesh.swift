@@ -18,10 +18,10 @@ final class Mesh {
   typealias Launcher = (_ number: Int, _ seed: String?) throws -> ChildProgram
 
   private(set) var members: [Member] = []
-  private var ended: Set<String> = []
+  private var killedNames: Set<String> = []
   private let launch: Launcher
 
-  private static let patience = Duration.seconds(60)
+  private static let timeout = Duration.seconds(60)
 
   /// Microseconds since 1970, from the only clock that Erlang processes can share.
   static var now: Int {
@@ -35,9 +35,9 @@ final class Mesh {
   }
 
   /// Starts processes until there are `count`, and waits until the cluster is idle.
-  func fill(to count: Int) throws {
+  func grow(to count: Int) throws {
     while members.count < count {
-      let program = try launch(members.count + ended.count + 1, members.first?.address)
+      let program = try launch(members.count + killedNames.count + 1, members.first?.address)
       let words = try wait(for: "ready", in: program, after: 0).words
       let member = Member(name: words[1], address: words[2], program: program)
       for other in members { try wait(for: "joined \(member.name)", in: other.program, after: 0) }
@@ -50,9 +50,9 @@ final class Mesh {
   /// Sends a fatal signal to a member, and waits until all others report it as down.
   ///
   /// - Returns: The time of the signal, and the milliseconds until the last report.
-  func end(_ index: Int, by signal: CInt) throws -> (at: Int, known: Double) {
+  func kill(_ index: Int, with signal: CInt) throws -> (at: Int, known: Double) {
     let victim = members.remove(at: index)
-    ended.insert(victim.name)
+    killedNames.insert(victim.name)
     let begin = Self.now
     victim.program.send(signal)
     // Don't poll yet: reading the members' output would compete with them for processors.
@@ -78,7 +78,7 @@ final class Mesh {
   /// The number of times that a member has reported a running member as down.
   var falseDownCount: Int {
     members.flatMap { Self.lines(of: $0.program, "down", after: 0) }
-      .count { !ended.contains($0.words[1]) }
+      .count { !killedNames.contains($0.words[1]) }
   }
 
   @discardableResult
@@ -88,14 +88,15 @@ final class Mesh {
     }
   }
 
-  private func poll<Value>(_ what: @autoclosure () -> String, _ look: () -> Value?) throws -> Value
+  private func poll<Value>(_ description: @autoclosure () -> String, _ check: () -> Value?) throws
+    -> Value
   {
-    let deadline = MachineClock.now + Self.patience
+    let deadline = MachineClock.now + Self.timeout
     while MachineClock.now < deadline {
-      if let value = look() { return value }
+      if let value = check() { return value }
       MachineClock.sleep(.milliseconds(20))
     }
-    throw CommandError("waited \(Self.patience.text) in vain for \(what())")
+    throw CommandError("waited \(Self.timeout.text) in vain for \(description())")
   }
 
   typealias Line = (time: Int, words: [String])

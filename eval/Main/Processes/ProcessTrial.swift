@@ -6,8 +6,8 @@ internal import GrapevineCore
 
 /// One run of ``Processes``: a cluster of a few child processes and many in-process nodes.
 final class ProcessTrial {
-  private let others: Experiment
-  private var cluster: any Cluster { others.cluster }
+  private let experiment: Experiment
+  private var cluster: any Cluster { experiment.cluster }
   /// The child processes, which run `eval node`, with the victim first.
   private(set) var processes: [(name: String, program: ChildProgram)] = []
 
@@ -15,46 +15,52 @@ final class ProcessTrial {
   /// other.
   init(_ measurement: Measurement, program: String) throws {
     let options = measurement.options
-    others = Experiment(measurement)
-    try others.start(options.nodes - Options.processCount, keepingDownReports: true)
-    _ = try others.bootstrap()
-    let address = cluster.read(others.nodes[0]) { engine, _ in "\(engine.localEndpoint)" }
+    experiment = Experiment(measurement)
+    try experiment.start(options.nodes - Options.processCount, recordingDownReports: true)
+    _ = try experiment.bootstrap()
+    let address = cluster.read(experiment.nodes[0]) { engine, _ in "\(engine.localEndpoint)" }
     let words = [program, "node", "--bind", "127.0.0.1:0", "--join", address, "--json"]
     processes = try (1...Options.processCount).map { "process-\($0)" }.map { name in
       (name, try ChildProgram(words + ["--name", name, "--interval", options.interval.text]))
     }
-    others.title = "at \(options.interval.text)"
-    let known = try others.wait(for: others.nodes, since: cluster.now, "nodes know the processes") {
+    experiment.phase = "at \(options.interval.text)"
+    let known = try experiment.wait(
+      for: experiment.nodes,
+      since: cluster.now,
+      "nodes know the processes"
+    ) {
       cluster.liveMemberCount(at: $0) == options.nodes
     }
     guard !known.contains(nil) else {
-      throw CommandError("not all nodes knew all others \(others.inTime)\(complaints)")
+      throw CommandError("not all nodes knew all others \(experiment.timeoutSuffix)\(errorSuffix)")
     }
   }
 
   /// Measures the idle cluster, then suspends one process and measures the detection time.
   func measure() throws -> JSON {
-    let (options, victim) = (others.options, processes[0])
-    defer { others.stopCluster() }
-    try others.warmUp()
+    let (options, victim) = (experiment.options, processes[0])
+    defer { experiment.stopCluster() }
+    try experiment.warmUp()
     // Cover enough heartbeats that the edges of the window don't skew the rate.
-    let traffic = try others.idleRate(over: max(options.duration, options.interval * 6))
-    let memory = processes.map { ProcessMemory.resident(of: $0.program.number) }
-    try checkLife(of: victim.name, memory)
+    let traffic = try experiment.measureIdleRate(over: max(options.duration, options.interval * 6))
+    let memory = processes.map { ProcessMemory.resident(of: $0.program.pid) }
+    try checkLiveness(of: victim.name, memory)
     // The victim is still running, so any report about it so far is a false positive.
     var falseDown = reportedDown.joined().count { $0 == victim.name }
     let killed = cluster.now
     // ckit detects a crash by silence, so use SIGSTOP. A killed process would be detected
     // immediately.
     victim.program.send(SIGSTOP)
-    let times = try others.detection(of: [victim.name], since: killed)
+    let times = try experiment.waitForDetection(of: [victim.name], since: killed)
     var isKnown: Bool { reportedDown.dropFirst().allSatisfy { $0.contains(victim.name) } }
-    while !isKnown, cluster.now < killed + others.patience { MachineClock.sleep(.milliseconds(10)) }
-    let last = isKnown && !times.contains(nil) ? cluster.now.passed(since: killed).seconds : nil
+    while !isKnown, cluster.now < killed + experiment.timeout {
+      MachineClock.sleep(.milliseconds(10))
+    }
+    let last = isKnown && !times.contains(nil) ? cluster.now.duration(since: killed).seconds : nil
     falseDown += cluster.downReports.count { $0.time < killed || $0.member.name != victim.name }
     falseDown += reportedDown.joined().count { $0 != victim.name }
     let size: JSON = ["process_rss_bytes": memory.max()]
-    return size.adding((traffic * (1 / Double(others.nodes.count))).figures).adding([
+    return size.adding((traffic * (1 / Double(experiment.nodes.count))).figures).adding([
       "detection_first_s": times.earliest.map { $0 / 1_000 }, "detection_all_s": last,
       "false_down": falseDown,
     ])
@@ -64,14 +70,14 @@ final class ProcessTrial {
   /// live.
   ///
   /// Otherwise there would be nothing to detect.
-  private func checkLife(of victim: String, _ memory: [Int]) throws {
+  private func checkLiveness(of victim: String, _ memory: [Int]) throws {
     // A zombie process has no resident memory.
     for (process, size) in zip(processes, memory) where size <= 0 {
-      throw CommandError("\(process.name) ended before it was killed\(complaints)")
+      throw CommandError("\(process.name) ended before it was killed\(errorSuffix)")
     }
-    let unsure = others.nodes.count { cluster.member(victim, at: $0)?.isLive != true }
-    guard unsure == 0 else {
-      let nodes = "\(unsure) of \(others.nodes.count) nodes"
+    let notLiveCount = experiment.nodes.count { cluster.member(victim, at: $0)?.isLive != true }
+    guard notLiveCount == 0 else {
+      let nodes = "\(notLiveCount) of \(experiment.nodes.count) nodes"
       throw CommandError("\(nodes) don't list \(victim) as live before it is killed")
     }
   }
@@ -89,10 +95,10 @@ final class ProcessTrial {
   }
 
   /// The first error printed by each process, formatted as the end of a sentence.
-  private var complaints: String {
+  private var errorSuffix: String {
     let errors = processes.compactMap { name, program in
       program.lines.first { $0.contains("error") }.map { "\(name): \($0)" }
     }
-    return Measurement.list(errors)
+    return Measurement.listSuffix(errors)
   }
 }

@@ -12,10 +12,10 @@ enum Processes {
   /// time.
   private static let claimedMemory = 20e6
   private static let claimedBytes = 50.0
-  private static let rivalSeconds = 45.0...56.0
+  private static let ckitDetectionSeconds = 45.0...56.0
 
   /// The rows of the table, each with ckit's value.
-  private static let shown = [
+  private static let tableRows = [
     (Column("memory of a process, MB", "process_rss_bytes", unit: 1e6, digits: 1), "20"),
     (Column("bytes sent per node and second", "bytes_per_node_per_s", digits: 1), "50"),
     (Column("packets sent per node and second", "packets_per_node_per_s", digits: 2), ""),
@@ -26,20 +26,21 @@ enum Processes {
   ]
 
   /// Runs the scenario, starting the child nodes with `program node`.
-  static func run(_ whole: Measurement, program: String = "/proc/self/exe") throws -> Outcome {
-    let (usual, slow) = (whole.options.interval, whole.options.slowInterval)
+  static func run(_ measurement: Measurement, program: String = "/proc/self/exe") throws -> Outcome
+  {
+    let (normal, slow) = (measurement.options.interval, measurement.options.slowInterval)
     var outcome = Outcome()
-    let found = try [(usual, ""), (slow, "slow_")].map { interval, prefix in
-      let part = whole.part(whole.options.with { $0.interval = interval })
+    let results = try [(normal, ""), (slow, "slow_")].map { interval, prefix in
+      let part = measurement.subMeasurement(measurement.options.with { $0.interval = interval })
       let figures = try ProcessTrial(part, program: program).measure()
       outcome.figures += figures.members.map { (prefix + $0, $1) }
       outcome.failures += failures(figures).map { "at \(interval.text) \($0)" }
       return figures
     }
     outcome.add(["slow_interval_ms": slow.milliseconds])
-    outcome.failures += comparison(found[1], at: slow)
-    let rows = shown.map { [$0.title, $0.cell(in: found[0]), $0.cell(in: found[1]), $1] }
-    outcome.lines = TextTable.lines([["interval", usual.text, slow.text, "ckit"]] + rows) + [""]
+    outcome.failures += ckitFailures(results[1], at: slow)
+    let rows = tableRows.map { [$0.title, $0.cell(in: results[0]), $0.cell(in: results[1]), $1] }
+    outcome.lines = TextTable.lines([["interval", normal.text, slow.text, "ckit"]] + rows) + [""]
     outcome.lines += TextLayout.wrapped(
       "Memory is the largest resident set of the \(Options.processCount) processes. ckit's memory "
         + "and bytes are its own claims for 151 nodes; its times were measured with 64."
@@ -59,7 +60,7 @@ enum Processes {
     guard let last = figures["detection_all_s"] else {
       return failures + ["not all nodes reported the killed process"]
     }
-    guard last > rivalSeconds.upperBound else { return failures }
+    guard last > ckitDetectionSeconds.upperBound else { return failures }
     return failures + ["all nodes reported the killed process only after \(last.fixed(1)) s"]
   }
 
@@ -70,12 +71,12 @@ enum Processes {
 
   /// Returns failures if traffic exceeds ckit's claim, or if detection is too fast for a fair
   /// comparison.
-  static func comparison(_ figures: JSON, at interval: Duration) -> [String] {
+  static func ckitFailures(_ figures: JSON, at interval: Duration) -> [String] {
     guard isComparable(interval), let last = figures["detection_all_s"] else { return [] }
     var failures: [String] = []
     // Depending on when it falls between heartbeats, a kill is detected up to half an interval
     // early.
-    if last < rivalSeconds.lowerBound - interval.seconds / 2 {
+    if last < ckitDetectionSeconds.lowerBound - interval.seconds / 2 {
       failures.append(
         "the slow interval finds a crash in \(last.fixed(1)) s, too soon to compare bytes"
       )

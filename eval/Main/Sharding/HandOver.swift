@@ -11,28 +11,28 @@ enum HandOver {
   /// A pattern of nodes that join periodically and then stay, leave, crash or restart.
   ///
   /// Times are in seconds.
-  private struct Visitors {
+  private struct ChurnPattern {
     enum Fate: String {
       case stay, leave, crash, restart
     }
 
-    let every: Double
+    let period: Double
     let fate: Fate
-    var life = 0.0
+    var lifetime = 0.0
 
     var name: String {
-      "join every \(every) s, \(fate)" + (fate == .stay ? "" : " after \(life) s")
+      "join every \(period) s, \(fate)" + (fate == .stay ? "" : " after \(lifetime) s")
     }
   }
 
-  private static let visitors =
-    [0.5, 1.5, 3].map { Visitors(every: $0, fate: .stay) }
+  private static let patterns =
+    [0.5, 1.5, 3].map { ChurnPattern(period: $0, fate: .stay) }
     + [(0.5, 0), (0.5, 0.5), (0.5, 3), (1.5, 1.5), (3, 3)].map {
-      Visitors(every: $0, fate: .crash, life: $1)
+      ChurnPattern(period: $0, fate: .crash, lifetime: $1)
     }
     + [
-      Visitors(every: 1.5, fate: .leave, life: 0.5),
-      Visitors(every: 1.5, fate: .restart, life: 0.5),
+      ChurnPattern(period: 1.5, fate: .leave, lifetime: 0.5),
+      ChurnPattern(period: 1.5, fate: .restart, lifetime: 0.5),
     ]
 
   static func run(_ measurement: Measurement) throws -> Outcome {
@@ -46,18 +46,18 @@ enum HandOver {
   }
 
   private static func trials() async throws -> Outcome {
-    let waiting = visitors.map { visitors in Task { try await longestWait(among: visitors) } }
-    let moving =
+    let waitTasks = patterns.map { pattern in Task { try await longestWait(under: pattern) } }
+    let moveTasks =
       [Task { try await resize() }]
       + [false, true].map { crashes in
         Task { try await replaceAll(crashes: crashes) }
       }
     var waits: Column.Rows = []
     var moves: Column.Rows = []
-    for (visitors, task) in zip(visitors, waiting) {
-      waits.append((visitors.name, ["longest_wait_ms": try await task.value.milliseconds]))
+    for (pattern, task) in zip(patterns, waitTasks) {
+      waits.append((pattern.name, ["longest_wait_ms": try await task.value.milliseconds]))
     }
-    for task in moving { moves += try await task.value }
+    for task in moveTasks { moves += try await task.value }
 
     var outcome = Outcome()
     outcome.figures = [("waits", .object(waits)), ("moves", .object(moves))]
@@ -76,15 +76,15 @@ enum HandOver {
     return outcome
   }
 
-  private static func longestWait(among visitors: Visitors) async throws -> Duration {
-    let crew = Crew(label: visitors.name, keyCount: 0)
-    defer { crew.close() }
-    let node = try await crew.start("worker")
-    _ = try await crew.start("other")
+  private static func longestWait(under pattern: ChurnPattern) async throws -> Duration {
+    let group = WorkerGroup(label: pattern.name, keyCount: 0)
+    defer { group.close() }
+    let node = try await group.start("worker")
+    _ = try await group.start("other")
     try await Task.sleep(for: .seconds(3))
     let end = ContinuousClock.now + .seconds(15)
-    async let visits: Void = visit(crew, visitors, until: end)
-    let longest = try await crew.inRing(node) { ring in
+    async let churn: Void = runChurn(group, pattern, until: end)
+    let longest = try await group.withRing(node) { ring in
       var longest = Duration.zero
       for number in 0... {
         let begin = ContinuousClock.now
@@ -96,13 +96,13 @@ enum HandOver {
       }
       return longest
     }
-    try await visits
+    try await churn
     return longest
   }
 
-  private static func visit(
-    _ crew: Crew,
-    _ visitors: Visitors,
+  private static func runChurn(
+    _ group: WorkerGroup,
+    _ pattern: ChurnPattern,
     until end: ContinuousClock.Instant
   ) async throws {
     // Use a separate address, so that no other trial takes the port while the node restarts.
@@ -110,64 +110,65 @@ enum HandOver {
     for number in 0... {
       guard .now < end else { return }
       let node =
-        visitors.fate == .restart
-        ? try await crew.startWorker("pod", bind: address) : try await crew.start("pod-\(number)")
+        pattern.fate == .restart
+        ? try await group.startWorker("pod", bind: address) : try await group.start("pod-\(number)")
       address = node.address.description
-      if visitors.fate != .stay {
+      if pattern.fate != .stay {
         Task {
           defer { node.close() }
-          try await Task.sleep(for: .seconds(visitors.life))
-          if visitors.fate == .leave { try await node.leave() }
+          try await Task.sleep(for: .seconds(pattern.lifetime))
+          if pattern.fate == .leave { try await node.leave() }
         }
       }
-      try await Task.sleep(for: .seconds(visitors.every))
-      if visitors.fate == .restart { node.close() }
+      try await Task.sleep(for: .seconds(pattern.period))
+      if pattern.fate == .restart { node.close() }
     }
   }
 
   private static func resize() async throws -> Column.Rows {
-    let crew = Crew(label: "resize", keyCount: 12)
-    defer { crew.close() }
+    let group = WorkerGroup(label: "resize", keyCount: 12)
+    defer { group.close() }
     var workers: [Node] = []
-    for number in 1...5 { workers.append(try await crew.startWorker("worker-\(number)")) }
-    var rows = [("12 keys, 5 workers start", try await figures(crew, on: 5))]
-    let sixth = try await crew.startWorker("worker-6")
-    rows.append(("a sixth joins", try await figures(crew, on: 6)))
+    for number in 1...5 { workers.append(try await group.startWorker("worker-\(number)")) }
+    var rows = [("12 keys, 5 workers start", try await figures(group, on: 5))]
+    let sixth = try await group.startWorker("worker-6")
+    rows.append(("a sixth joins", try await figures(group, on: 6)))
     try sixth.announceLeaving()
-    rows.append(("it leaves", try await figures(crew, on: 5)))
+    rows.append(("it leaves", try await figures(group, on: 5)))
     try await Task.sleep(for: .seconds(8))
     workers.removeLast().close()
     let begin = ContinuousClock.now
     for await peers in workers[0].peerLists where peers.count <= workers.count { break }
-    return rows + [("one crashes", try await figures(crew, on: 4, detection: .now - begin))]
+    return rows + [("one crashes", try await figures(group, on: 4, detection: .now - begin))]
   }
 
   /// Replaces eight workers, one every 1.5 s.
   private static func replaceAll(crashes: Bool) async throws -> Column.Rows {
     let name = "16 keys, 8 \(crashes ? "crash" : "leave") in turn"
-    let crew = Crew(label: name, keyCount: 16)
-    defer { crew.close() }
-    _ = try await crew.start("seed")
+    let group = WorkerGroup(label: name, keyCount: 16)
+    defer { group.close() }
+    _ = try await group.start("seed")
     var workers: [Node] = []
-    for number in 1...8 { workers.append(try await crew.startWorker("old-\(number)")) }
-    try await crew.settle(on: 8)
+    for number in 1...8 { workers.append(try await group.startWorker("old-\(number)")) }
+    try await group.settle(on: 8)
     for (number, worker) in workers.enumerated() {
       if crashes { worker.close() } else { try worker.announceLeaving() }
-      _ = try await crew.startWorker("new-\(number)")
+      _ = try await group.startWorker("new-\(number)")
       try await Task.sleep(for: .seconds(1.5))
     }
-    return [(name, try await figures(crew, on: 8))]
+    return [(name, try await figures(group, on: 8))]
   }
 
-  private static func figures(_ crew: Crew, on count: Int, detection: Duration? = nil) async throws
+  private static func figures(_ group: WorkerGroup, on count: Int, detection: Duration? = nil)
+    async throws
     -> JSON
   {
-    let record = try await crew.settle(on: count)
+    let record = try await group.settle(on: count)
     return [
-      "share_min": record.shares.last ?? 0, "share_max": record.shares.first ?? 0,
+      "share_min": record.keysPerWorker.last ?? 0, "share_max": record.keysPerWorker.first ?? 0,
       "moves": record.moves, "longest_gap_ms": record.longestGap.milliseconds,
       "detection_ms": detection?.milliseconds, "held_twice": record.heldTwice,
-      "unheld": crew.keys.count - record.locks.count,
+      "unheld": group.keys.count - record.locks.count,
     ]
   }
 }

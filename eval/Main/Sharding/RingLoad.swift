@@ -22,7 +22,7 @@ final class RingLoad: Sendable {
   /// A ring has settled when no work has started for this long, which is longer than a grace
   /// period.
   private static let quietTime = Duration.seconds(3)
-  private static let patience = Duration.seconds(300)
+  private static let timeout = Duration.seconds(300)
 
   private init(keyCount: Int) {
     keys = (0..<keyCount).map { "key-\($0)" }
@@ -101,18 +101,18 @@ final class RingLoad: Sendable {
 
   /// Applies a change, waits until the ring has settled, and returns the cost.
   private func measure(_ change: () async throws -> Void) async throws -> JSON {
-    let (begin, processorTime, size) = (ContinuousClock.now, MachineClock.processorTime, sentSize)
+    let (begin, processorTime, size) = (ContinuousClock.now, MachineClock.processorTime, bytesSent)
     record.withLock { ($0.startCount, $0.longestGap) = (0, .zero) }
     try await change()
     while !record.withLock({ isSettled($0, since: begin) }) {
-      guard .now < begin + Self.patience else { throw CommandError("the ring doesn't settle") }
+      guard .now < begin + Self.timeout else { throw CommandError("the ring doesn't settle") }
       try await Task.sleep(for: .milliseconds(100))
     }
     let (starts, end, gap) = record.withLock { ($0.startCount, $0.lastStartAt, $0.longestGap) }
     return [
       "time_s": max(.zero, end - begin).seconds,
-      "processor_s": MachineClock.processorTime.passed(since: processorTime).seconds,
-      "traffic_mib": Double(sentSize - size) / 1_048_576, "starts": starts,
+      "processor_s": MachineClock.processorTime.duration(since: processorTime).seconds,
+      "traffic_mib": Double(bytesSent - size) / 1_048_576, "starts": starts,
       "longest_gap_ms": gap.milliseconds, "peak_mib": ProcessMemory.peak / 1_048_576,
     ]
   }
@@ -127,7 +127,7 @@ final class RingLoad: Sendable {
       && .now >= max(record.lastStartAt, begin) + Self.quietTime
   }
 
-  private var sentSize: Int {
+  private var bytesSent: Int {
     nodes.withLock { $0 }.map(\.counters).reduce(0) { $0 + $1.packetBytesOut + $1.streamBytesOut }
   }
 }

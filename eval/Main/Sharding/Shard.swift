@@ -18,15 +18,15 @@ enum Shard {
     // Sorted by name, as a node lists its members.
     let peers = (0..<options.nodes).map { index in
       Peer(
-        name: Measurement.name(index, of: options.nodes),
+        name: Measurement.nodeName(index, of: options.nodes),
         weight: options.weights[index % options.weights.count]
       )
     }
     var shuffled = peers
     measurement.random.shuffle(&shuffled)
     let added = Peer(name: "one-more", weight: options.weights[0])
-    let work = ShardWork(peers: peers, added: added, keys: keys, shuffled: shuffled)
-    var found: Column.Rows = []
+    let work = ShardWorkload(peers: peers, added: added, keys: keys, shuffled: shuffled)
+    var results: Column.Rows = []
     for algorithm in options.algorithms {
       measurement.progress.report("\(algorithm.rawValue) with \(options.nodes) nodes")
       switch algorithm {
@@ -34,20 +34,20 @@ enum Shard {
         for tokens in options.tokens {
           let ring = try HashRing<Peer>(tokensPerNode: tokens)
           let figures = try work.figures(ring) { $0.difference(to: $1, for: .readWrite) }
-          found.append(("ring \(tokens)", figures))
+          results.append(("ring \(tokens)", figures))
         }
-      case .rendezvous: found.append(("rendezvous", try work.figures(Rendezvous())))
-      case .multiprobe: found.append(("multiprobe", try work.figures(Multiprobe())))
+      case .rendezvous: results.append(("rendezvous", try work.figures(Rendezvous())))
+      case .multiprobe: results.append(("multiprobe", try work.figures(Multiprobe())))
       }
     }
-    return outcome(found)
+    return outcome(results)
   }
 
-  private static func outcome(_ found: Column.Rows) -> Outcome {
+  private static func outcome(_ results: Column.Rows) -> Outcome {
     var outcome = Outcome()
-    outcome.figures = found
+    outcome.figures = results
     var moves = [["", "one added", "× ideal", "one removed", "× ideal", "between others"]]
-    for (name, figures) in found {
+    for (name, figures) in results {
       func share(_ path: String) -> Double { figures[path] ?? 0 }
       let between = share("added.between") + share("removed.between")
       let moved = ["added", "removed"].flatMap { change -> [Double] in
@@ -65,11 +65,11 @@ enum Shard {
       Column("memory", "memory_bytes") { $0.asBytes },
     ]
     outcome.lines = ["a node's share of the keys, where 1 is what its weight calls for:", ""]
-    outcome.lines += TextTable.lines("", balance, found)
+    outcome.lines += TextTable.lines("", balance, results)
     outcome.lines += ["", "keys that change owner, in percent and relative to the ideal:", ""]
     outcome.lines += TextTable.lines(moves)
     outcome.lines += ["", "times, and memory without the nodes' names:", ""]
-    outcome.lines += TextTable.lines("", speed, found)
+    outcome.lines += TextTable.lines("", speed, results)
     return outcome
   }
 }

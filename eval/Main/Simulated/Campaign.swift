@@ -10,7 +10,7 @@ internal import Synchronization
 /// seeds nor on the number of threads.
 final class Campaign: Sendable {
   let options: Options
-  private let makeSwarm: SwarmMaker
+  private let makeSwarm: SwarmFactory
   private let onFailure: FailureHandler
   private let state = Mutex(State())
 
@@ -21,13 +21,13 @@ final class Campaign: Sendable {
   }
 
   /// Creates the simulation for a seed.
-  typealias SwarmMaker = @Sendable (_ seed: UInt64, _ options: Options) -> Swarm
+  typealias SwarmFactory = @Sendable (_ seed: UInt64, _ options: Options) -> Swarm
 
   typealias FailureHandler = @Sendable (_ seed: UInt64, Swarm.Failure) -> Void
 
   init(
     _ options: Options,
-    swarms makeSwarm: @escaping SwarmMaker = Campaign.swarm,
+    swarms makeSwarm: @escaping SwarmFactory = Campaign.swarm,
     onFailure: @escaping FailureHandler = { _, _ in }
   ) {
     self.options = options
@@ -38,7 +38,7 @@ final class Campaign: Sendable {
   /// Creates the simulation for a seed, which determines everything that the options leave open.
   @Sendable static func swarm(_ seed: UInt64, _ options: Options) -> Swarm {
     let (nodes, duration) = (options.givenNodes, options.givenDuration)
-    let chosen = Swarm.drawOptions(seed, nodeCount: nodes, safetyDuration: duration)
+    let chosen = Swarm.randomOptions(seed, nodeCount: nodes, safetyDuration: duration)
     var swarm = Swarm(seed: seed, options: chosen)
     // Write each line immediately, so that the trace survives a trap.
     if options.traces { swarm.trace = Trace { StandardOutput.write(lines: [$0]) } }
@@ -53,7 +53,7 @@ final class Campaign: Sendable {
       // The thread isn't joined. It decrements `workingCount` as its last step instead.
       _ = try WorkerThread { [self] in
         while let index = nextIndex() { run(index) }
-        TrapReport.prepare(nil)
+        TrapReport.setMessage(nil)
         state.withLock { $0.workingCount -= 1 }
       }
     }
@@ -69,8 +69,8 @@ final class Campaign: Sendable {
   private func nextIndex() -> Int? {
     state.withLock { state in
       let index = state.nextIndex
-      let goesOn = options.keepsGoing || state.tally.failures.isEmpty
-      guard index < options.seeds, goesOn else { return nil }
+      let shouldContinue = options.keepsGoing || state.tally.failures.isEmpty
+      guard index < options.seeds, shouldContinue else { return nil }
       state.nextIndex += 1
       return index
     }
@@ -78,7 +78,7 @@ final class Campaign: Sendable {
 
   private func run(_ index: Int) {
     let seed = options.seed &+ UInt64(index)
-    TrapReport.prepare(Simulate.trapLine(seed, options))
+    TrapReport.setMessage(Simulate.trapMessage(seed, options))
     do throws(Swarm.Failure) {
       let report = try makeSwarm(seed, options).run()
       state.withLock { $0.tally.add(report, seed: seed) }
@@ -100,19 +100,19 @@ struct Tally: Sendable {
   var packets = 0
   var streams = 0
   var writes = 0
-  var healing: [Double] = []
+  var convergenceTimes: [Double] = []
   /// For each rare path, how many times it was taken, and in how many runs.
-  var counts = [Int](repeating: 0, count: Sometimes.all.count)
-  var seedCounts = [Int](repeating: 0, count: Sometimes.all.count)
-  var failures: [Failed] = []
+  var counts = [Int](repeating: 0, count: CoverageCounter.all.count)
+  var seedCounts = [Int](repeating: 0, count: CoverageCounter.all.count)
+  var failures: [FailedRun] = []
 
-  typealias Failed = (index: Int, seed: UInt64, failure: Swarm.Failure)
+  typealias FailedRun = (index: Int, seed: UInt64, failure: Swarm.Failure)
 
   /// The failure with the earliest seed, regardless of which thread finished first.
-  var firstFailure: Failed? { failures.min { $0.index < $1.index } }
+  var firstFailure: FailedRun? { failures.min { $0.index < $1.index } }
 
   /// The rare paths that no run took.
-  var neverHit: [Sometimes] { zip(Sometimes.all, counts).filter { $0.1 == 0 }.map(\.0) }
+  var neverHit: [CoverageCounter] { zip(CoverageCounter.all, counts).filter { $0.1 == 0 }.map(\.0) }
 
   mutating func add(_ report: Swarm.Report, seed: UInt64) {
     seedCount += 1
@@ -124,7 +124,7 @@ struct Tally: Sendable {
     packets += report.packetCount
     streams += report.streamCount
     writes += report.writeCount
-    healing.append(report.healing.milliseconds)
+    convergenceTimes.append(report.convergenceTime.milliseconds)
     for (index, count) in report.counts.enumerated() {
       counts[index] += count
       seedCounts[index] += count > 0 ? 1 : 0

@@ -6,8 +6,8 @@ internal import GrapevineSimulation
 /// Runs simulated trials of messaging while senders and receivers crash, pause and are partitioned.
 enum MessageTrials {
   static func run(_ measurement: Measurement) throws -> Outcome {
-    let fault = measurement.options.plantedFault
-    try Simulate.injectFault(measurement.options)
+    let fault = measurement.options.mutation
+    try Simulate.enableMutation(measurement.options)
     var longestDelay = Duration.zero
     let runs = SeededRuns(measurement) {
       command(repeating: $0, fault: fault)
@@ -25,8 +25,8 @@ enum MessageTrials {
     return outcome
   }
 
-  static func command(repeating seed: UInt64, fault: PlantedFault? = nil) -> String {
-    let program = Simulate.command(ofBuildWithFaults: fault != nil)
+  static func command(repeating seed: UInt64, fault: Mutation? = nil) -> String {
+    let program = Simulate.command(withMutations: fault != nil)
     let option = fault.map { " --fault \($0.rawValue)" } ?? ""
     return "\(program) simulate-messages --runs 1 --seed \(seed)\(option)"
   }

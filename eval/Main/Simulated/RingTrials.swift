@@ -7,7 +7,7 @@ internal import GrapevineSimulation
 enum RingTrials {
   static func run(_ measurement: Measurement) throws -> Outcome {
     let options = measurement.options
-    try Simulate.injectFault(options)
+    try Simulate.enableMutation(options)
     let trace = options.traces ? Trace { StandardOutput.write(lines: [$0]) } : nil
     let runs = SeededRuns(measurement) {
       command(repeating: $0, options)
@@ -28,8 +28,8 @@ enum RingTrials {
   }
 
   static func command(repeating seed: UInt64, _ options: Options) -> String {
-    let program = Simulate.command(ofBuildWithFaults: options.plantedFault != nil)
-    let fault = options.plantedFault.map { " --fault \($0.rawValue)" } ?? ""
+    let program = Simulate.command(withMutations: options.mutation != nil)
+    let fault = options.mutation.map { " --fault \($0.rawValue)" } ?? ""
     return "\(program) simulate-locks --runs 1 --seed \(seed)\(fault)"
   }
 }

@@ -13,11 +13,11 @@ struct SeededRuns<Report> {
     trial: (_ seed: UInt64) throws -> Report
   ) {
     let options = measurement.options
-    defer { TrapReport.prepare(nil) }
+    defer { TrapReport.setMessage(nil) }
     for run in 0..<UInt64(options.runs) {
       measurement.progress.report("run \(run + 1) of \(options.runs), \(failures.count) failed")
       let seed = options.seed &+ run
-      TrapReport.prepare("eval: a trap; to repeat it: \(command(seed))\n")
+      TrapReport.setMessage("eval: a trap; to repeat it: \(command(seed))\n")
       do {
         reports.append(try trial(seed))
       } catch {

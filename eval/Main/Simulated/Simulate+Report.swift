@@ -4,7 +4,7 @@ internal import GrapevineCore
 internal import GrapevineSimulation
 
 /// The wall-clock and processor time of a campaign, in seconds.
-typealias TimeTaken = (wall: Double, processor: Double)
+typealias ElapsedTime = (wall: Double, processor: Double)
 
 // Formats the results of `simulate` as text and as JSON.
 extension Simulate {
@@ -16,14 +16,14 @@ extension Simulate {
       return ["simulate: seeds \(range); to run them again: --seed \(first) --seeds \(count)"]
     }
     let rows = Campaign.swarm(options.seed, options).options.lines.map { [$0.name, $0.value] }
-    return TextTable.lines([["chosen by seed", first]] + rows, areWords: true)
+    return TextTable.lines([["chosen by seed", first]] + rows, alignLeft: true)
   }
 
-  static func lines(_ tally: Tally, _ options: Options, _ time: TimeTaken) -> [String] {
+  static func lines(_ tally: Tally, _ options: Options, _ time: ElapsedTime) -> [String] {
     var lines: [String] = []
     if tally.seedCount > 0 {
       lines += summary(tally, time) + [""]
-      lines += sometimes(tally, isAlone: options.givenSeeds == nil) + [""]
+      lines += rarePathTable(tally, isSingleSeed: options.givenSeeds == nil) + [""]
     }
     let seeds = tally.seedCount == 1 ? "1 seed" : "\(tally.seedCount) seeds"
     lines.append("fingerprint \(hex(tally.fingerprint)) of \(seeds)")
@@ -37,17 +37,17 @@ extension Simulate {
     return lines
   }
 
-  private static func lines(_ failed: Tally.Failed, _ options: Options) -> [String] {
+  private static func lines(_ failed: Tally.FailedRun, _ options: Options) -> [String] {
     let isViolation = failed.failure.kind == .brokenInvariant
-    let what = isViolation ? "violated an invariant" : "did not converge"
-    var lines = ["failed: seed \(hex(failed.seed)) \(what):", "  \(failed.failure.violation)"]
+    let reason = isViolation ? "violated an invariant" : "did not converge"
+    var lines = ["failed: seed \(hex(failed.seed)) \(reason):", "  \(failed.failure.violation)"]
     if !failed.failure.pending.isEmpty {
       lines += ["still pending:"] + failed.failure.pending.map { "  \($0)" }
     }
-    return lines + ["to replay it:", "  \(replay(failed.seed, options))"]
+    return lines + ["to replay it:", "  \(replayCommand(failed.seed, options))"]
   }
 
-  private static func summary(_ tally: Tally, _ time: TimeTaken) -> [String] {
+  private static func summary(_ tally: Tally, _ time: ElapsedTime) -> [String] {
     let virtual = Double(tally.virtualMilliseconds) / 1e3
     var rows = [
       ["seeds", "\(tally.seedCount)"], ["virtual hours", (virtual / 3_600).fixed(2)],
@@ -55,7 +55,7 @@ extension Simulate {
       ["packets sent", "\(tally.packets)"], ["streams opened", "\(tally.streams)"],
       ["batches written", "\(tally.writes)"],
     ]
-    if let healing = Percentiles(tally.healing) {
+    if let healing = Percentiles(tally.convergenceTimes) {
       for (name, value) in [("p50", healing.p50), ("p99", healing.p99), ("max", healing.max)] {
         rows.append(["converged after, \(name) ms", NumberText.milliseconds(value)])
       }
@@ -68,14 +68,15 @@ extension Simulate {
     return TextTable.lines(rows)
   }
 
-  private static func sometimes(_ tally: Tally, isAlone: Bool) -> [String] {
+  private static func rarePathTable(_ tally: Tally, isSingleSeed: Bool) -> [String] {
     var rows = [["path", "times", "seeds"]]
-    for (index, path) in Sometimes.all.enumerated() where !isAlone || tally.counts[index] > 0 {
+    for (index, path) in CoverageCounter.all.enumerated()
+    where !isSingleSeed || tally.counts[index] > 0 {
       rows.append([path.name, "\(tally.counts[index])", "\(tally.seedCounts[index])"])
     }
-    let table = TextTable.lines(isAlone ? rows.map { $0.dropLast() } : rows)
+    let table = TextTable.lines(isSingleSeed ? rows.map { $0.dropLast() } : rows)
     let never = tally.neverHit.map(\.name)
-    guard !never.isEmpty, !isAlone else { return table }
+    guard !never.isEmpty, !isSingleSeed else { return table }
     return table + [""] + ["never taken:"] + TextLayout.listed(never, 78).map { "  \($0)" }
   }
 
@@ -86,10 +87,11 @@ extension Simulate {
         "seed": hex(failed.seed),
         "kind": failed.failure.kind == .brokenInvariant ? "invariant" : "convergence",
         "check": failed.failure.violation.check,
-        "detail": failed.failure.violation.description, "replay": replay(failed.seed, options),
+        "detail": failed.failure.violation.description,
+        "replay": replayCommand(failed.seed, options),
       ]
     }
-    let paths = Sometimes.all.enumerated().map { index, path in
+    let paths = CoverageCounter.all.enumerated().map { index, path in
       (path.name, ["times": tally.counts[index], "seeds": tally.seedCounts[index]] as JSON)
     }
     return [
@@ -99,7 +101,8 @@ extension Simulate {
       "duration_ms": options.duration.milliseconds, "passed": tally.seedCount,
       "fingerprint": hex(tally.fingerprint), "virtual_ms": tally.virtualMilliseconds,
       "processes": tally.processes, "steps": tally.steps, "packets": tally.packets,
-      "streams": tally.streams, "writes": tally.writes, "healing_ms": Percentiles(tally.healing),
+      "streams": tally.streams, "writes": tally.writes,
+      "healing_ms": Percentiles(tally.convergenceTimes),
       "sometimes": JSON.object(paths), "failure": failure,
     ]
   }

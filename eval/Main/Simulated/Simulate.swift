@@ -6,22 +6,22 @@ internal import GrapevineSimulation
 /// Runs `eval simulate`: randomized simulations in which a seed determines everything.
 enum Simulate {
   /// The number of seeds that is expected to cover every rare path, whichever seeds they are.
-  static let smokeCount = 200
+  static let coverageSeedCount = 200
 
   /// Runs the simulations that the options specify.
   ///
   /// - Returns: The exit status: 0 on success, 1 if a run did not converge, 3 if an invariant was
   ///   violated, and 4 if a rare path was never taken.
   static func run(_ options: Options) throws -> CInt {
-    try check(options)
+    try validate(options)
     let options = withFirstSeed(options)
     guard !options.listsFaults else {
-      StandardOutput.write(lines: faultLines)
+      StandardOutput.write(lines: mutationListLines)
       return 0
     }
-    try injectFault(options)
+    try enableMutation(options)
     TrapReport.install()
-    let file = try Evaluation.jsonFile(options)
+    let file = try Evaluation.openJSONFile(options)
     let begin = (MachineClock.now, MachineClock.processorTime)
     StandardOutput.write(lines: heading(options) + [""])
     let progress = Progress()
@@ -33,19 +33,19 @@ enum Simulate {
     let tally = try campaign.run(progress)
     progress.finish()
     if options.traces { StandardOutput.write("\n") }
-    let wall = MachineClock.now.passed(since: begin.0).seconds
-    let time = (wall, MachineClock.processorTime.passed(since: begin.1).seconds)
+    let wall = MachineClock.now.duration(since: begin.0).seconds
+    let time = (wall, MachineClock.processorTime.duration(since: begin.1).seconds)
     StandardOutput.write(lines: lines(tally, options, time))
     try file?.write(json(tally, options).text + "\n")
-    return status(tally, options)
+    return exitStatus(tally, options)
   }
 
   /// Rejects `--fault` in a build that doesn't support mutations.
-  static func check(_ options: Options) throws {
-    guard let fault = options.plantedFault, !canPlantFaults else { return }
+  static func validate(_ options: Options) throws {
+    guard let fault = options.mutation, !supportsMutations else { return }
     throw UsageError(
       "--fault \(fault.rawValue) needs a build in which faults can be injected: "
-        + command(ofBuildWithFaults: true)
+        + command(withMutations: true)
     )
   }
 
@@ -56,7 +56,7 @@ enum Simulate {
   }
 
   /// Returns the exit status for a finished campaign.
-  static func status(_ tally: Tally, _ options: Options) -> CInt {
+  static func exitStatus(_ tally: Tally, _ options: Options) -> CInt {
     switch tally.firstFailure?.failure.kind {
     case .brokenInvariant: 3
     case .noConvergence: 1
@@ -67,8 +67,8 @@ enum Simulate {
   /// Returns whether the campaign should have covered every rare path but didn't.
   static func missesPaths(_ tally: Tally, _ options: Options) -> Bool {
     let isNarrowed =
-      options.givenNodes != nil || options.givenDuration != nil || options.plantedFault != nil
-    return !isNarrowed && tally.seedCount >= smokeCount && !tally.neverHit.isEmpty
+      options.givenNodes != nil || options.givenDuration != nil || options.mutation != nil
+    return !isNarrowed && tally.seedCount >= coverageSeedCount && !tally.neverHit.isEmpty
   }
 }
 
@@ -77,56 +77,56 @@ extension Simulate {
   static func hex(_ seed: UInt64) -> String { "0x" + String(seed, radix: 16) }
 
   /// Returns the shell command that runs this program, with or without mutation support.
-  static func command(ofBuildWithFaults hasFaults: Bool) -> String {
-    hasFaults
+  static func command(withMutations: Bool) -> String {
+    withMutations
       ? "swift run -c release --traits PlantedFaults --scratch-path .build-faults eval"
       : "swift run -c release eval"
   }
 
   /// Returns the command that replays one seed with the same options.
-  static func replay(_ seed: UInt64, _ options: Options) -> String {
-    var words = [command(ofBuildWithFaults: options.plantedFault != nil), "simulate"]
+  static func replayCommand(_ seed: UInt64, _ options: Options) -> String {
+    var words = [command(withMutations: options.mutation != nil), "simulate"]
     words += ["--seed", hex(seed)]
     if let nodes = options.givenNodes { words += ["--nodes", "\(nodes)"] }
     if let duration = options.givenDuration { words += ["--duration", duration.text] }
-    if let fault = options.plantedFault { words += ["--fault", fault.rawValue] }
+    if let fault = options.mutation { words += ["--fault", fault.rawValue] }
     return words.joined(separator: " ")
   }
 
   /// Returns the message to print if a seed traps.
-  static func trapLine(_ seed: UInt64, _ options: Options) -> String {
-    "\nfailed: seed \(hex(seed)) trapped; to replay it:\n  \(replay(seed, options))\n"
+  static func trapMessage(_ seed: UInt64, _ options: Options) -> String {
+    "\nfailed: seed \(hex(seed)) trapped; to replay it:\n  \(replayCommand(seed, options))\n"
   }
 }
 
 // MARK: Mutations
 extension Simulate {
   #if PlantedFaults
-    static let canPlantFaults = true
+    static let supportsMutations = true
   #else
-    static let canPlantFaults = false
+    static let supportsMutations = false
   #endif
 
   /// Enables the mutation that `--fault` names, if any.
-  static func injectFault(_ options: Options) throws {
-    try check(options)
+  static func enableMutation(_ options: Options) throws {
+    try validate(options)
     #if PlantedFaults
-      PlantedFault.current = options.plantedFault
+      Mutation.current = options.mutation
     #endif
   }
 
-  private static var faultLines: [String] {
+  private static var mutationListLines: [String] {
     let rows =
-      [["fault", "what goes wrong"]] + PlantedFault.allCases.map { [$0.rawValue, $0.reason] }
-    let hint = canPlantFaults ? [] : ["", "to inject one, use a build with faults:"]
-    let program = command(ofBuildWithFaults: true)
+      [["fault", "what goes wrong"]] + Mutation.allCases.map { [$0.rawValue, $0.reason] }
+    let hint = supportsMutations ? [] : ["", "to inject one, use a build with faults:"]
+    let program = command(withMutations: true)
     let command =
-      canPlantFaults
+      supportsMutations
       ? []
       : [
         "  \(program) simulate --fault …", "  \(program) simulate-locks --fault lock-…",
         "  \(program) simulate-messages --fault message-…",
       ]
-    return TextTable.lines(rows, areWords: true) + hint + command
+    return TextTable.lines(rows, alignLeft: true) + hint + command
   }
 }

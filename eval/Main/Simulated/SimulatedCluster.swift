@@ -10,10 +10,10 @@ internal import GrapevineSimulation
 final class SimulatedCluster: Cluster {
   let simulation: Simulation
   private let configuration: GossipConfiguration
-  private var isKeepingDownReports = false
+  private var isRecordingDownReports = false
   private(set) var downReports: [DownReport] = []
-  private(set) var complaints: [String] = []
-  let latenesses: [Double] = []
+  private(set) var problems: [String] = []
+  let pollingErrors: [Double] = []
 
   init(_ options: Options, seed: UInt64) {
     var conditions = NetworkConditions()
@@ -26,20 +26,20 @@ final class SimulatedCluster: Cluster {
     )
     simulation.eventLogLimit = 0
     configuration = GossipConfiguration(options)
-    simulation.eventHandler = { [unowned self] in note($0) }
+    simulation.eventHandler = { [unowned self] in handleEvent($0) }
   }
 
-  private func note(_ observed: ObservedEvent) {
-    if case .member(.down(let member)) = observed.event, isKeepingDownReports {
+  private func handleEvent(_ observed: ObservedEvent) {
+    if case .member(.down(let member)) = observed.event, isRecordingDownReports {
       downReports.append(DownReport(time: observed.time, node: observed.node, member: member))
     }
     guard case .joinFinished(_, let outcome) = observed.event else { return }
     let name = name(of: observed.node)
     // A node that leaves right after it becomes known abandons the rest of its join.
     if case .failed(let reason) = outcome, reason != .closed {
-      complaints.append("\(name) could not join: \(reason)")
+      problems.append("\(name) could not join: \(reason)")
     } else if case .full(let limit) = outcome {
-      complaints.append("\(name) could not join: the member limit is \(limit)")
+      problems.append("\(name) could not join: the member limit is \(limit)")
     }
   }
 
@@ -65,14 +65,14 @@ final class SimulatedCluster: Cluster {
     simulation.read(node) { engine, now in body(engine, now) }
   }
 
-  func exposition(of node: Int) -> String? { nil }
+  func prometheusText(of node: Int) -> String? { nil }
 
-  func keepDownReports() { isKeepingDownReports = true }
+  func recordDownReports() { isRecordingDownReports = true }
 }
 
 // MARK: Faults
 extension SimulatedCluster {
-  func kill(_ node: Int, _ kind: Kill) {
+  func kill(_ node: Int, _ kind: KillMode) {
     guard simulation.state(of: node).isAlive else { return }
     simulation.crash(node, kind == .silence ? .host : .process)
   }
@@ -105,44 +105,44 @@ extension SimulatedCluster {
   /// Runs the simulation until `end` or until `visit` returns false.
   ///
   /// Calls `visit` after each step of a node, and `onProgress` periodically.
-  private func run(until end: Instant, watch: () -> Void = {}, _ look: (Int) -> Bool) throws {
+  private func run(until end: Instant, onProgress: () -> Void = {}, _ visit: (Int) -> Bool) throws {
     var steps = 0
     _ = try CommandError.explaining("the simulator found a violated invariant") {
       try simulation.run(deadline: end) { _, node in
         steps += 1
-        if steps % 1_024 == 0 { watch() }
-        return look(node)
+        if steps % 1_024 == 0 { onProgress() }
+        return visit(node)
       }
     }
   }
 
-  func sleep(_ duration: Duration, _ watch: () -> Void) throws {
-    try run(until: now + duration, watch: watch) { _ in true }
+  func sleep(_ duration: Duration, _ onProgress: () -> Void) throws {
+    try run(until: now + duration, onProgress: onProgress) { _ in true }
   }
 
   func times(
     of nodes: [Int],
     since begin: Instant,
     limit: Duration,
-    _ watch: (_ reachedCount: Int) -> Void,
+    _ onProgress: (_ reachedCount: Int) -> Void,
     until isReached: (Int) -> Bool
   ) throws -> [Duration?] {
     var reached = [Int: Duration](minimumCapacity: nodes.count)
     var pending = Set(nodes)
-    func look(_ node: Int) {
+    func checkNode(_ node: Int) {
       guard pending.contains(node), isReached(node) else { return }
       pending.remove(node)
-      reached[node] = now.passed(since: begin)
+      reached[node] = now.duration(since: begin)
     }
-    for node in nodes { look(node) }
-    try run(until: begin + limit, watch: { watch(reached.count) }) { node in
-      look(node)
+    for node in nodes { checkNode(node) }
+    try run(until: begin + limit, onProgress: { onProgress(reached.count) }) { node in
+      checkNode(node)
       return !pending.isEmpty
     }
     return nodes.map { reached[$0] }
   }
 
-  func observe(until end: Instant, _ look: (_ node: Int) -> Bool) throws {
-    try run(until: end) { simulation.state(of: $0) != .running || look($0) }
+  func observe(until end: Instant, _ visit: (_ node: Int) -> Bool) throws {
+    try run(until: end) { simulation.state(of: $0) != .running || visit($0) }
   }
 }

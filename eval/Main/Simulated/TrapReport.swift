@@ -16,12 +16,12 @@ enum TrapReport {
   }()
 
   /// The address of an array of the previous signal actions, indexed by signal number.
-  private static let formerActions: UInt = {
+  private static let previousActions: UInt = {
     let actions = UnsafeMutablePointer<sigaction>.allocate(capacity: 65)
     actions.initialize(repeating: sigaction(), count: 65)
     for signal in signals {
       var action = sigaction()
-      action.__sigaction_handler.sa_handler = { TrapReport.tell($0) }
+      action.__sigaction_handler.sa_handler = { TrapReport.handleSignal($0) }
       action.sa_flags = SA_ONSTACK
       sigaction(signal, &action, actions + Int(signal))
     }
@@ -31,20 +31,20 @@ enum TrapReport {
   /// Installs the signal handlers.
   static func install() {
     _ = key
-    _ = formerActions
+    _ = previousActions
   }
 
   /// Sets the message to print if the calling thread traps, or clears it if `line` is nil.
-  static func prepare(_ line: String?) {
-    let former = pthread_getspecific(key)
+  static func setMessage(_ line: String?) {
+    let previous = pthread_getspecific(key)
     pthread_setspecific(key, line.flatMap { strdup($0) })
-    free(former)
+    free(previous)
   }
 
   /// Handles a fatal signal without allocating or taking a lock.
-  private static func tell(_ signal: CInt) {
+  private static func handleSignal(_ signal: CInt) {
     if let line = pthread_getspecific(key) { _ = write(STDERR_FILENO, line, strlen(line)) }
-    guard let actions = UnsafeMutablePointer<sigaction>(bitPattern: formerActions) else { return }
+    guard let actions = UnsafeMutablePointer<sigaction>(bitPattern: previousActions) else { return }
     // Restore the previous action. The faulting instruction traps again when this handler returns.
     sigaction(signal, actions + Int(signal), nil)
   }

@@ -11,7 +11,7 @@ package protocol Cluster: AnyObject {
   /// Kills a node immediately.
   ///
   /// A node that was killed with `.silence` can still be killed with `.close` later.
-  func kill(_ node: Int, _ kind: Kill)
+  func kill(_ node: Int, _ kind: KillMode)
   /// Starts a new instance of a killed node, without joining it to the cluster.
   func restart(_ node: Int, atSameAddress: Bool) throws
   /// Starts a join through `member` on all of `nodes` simultaneously, and returns without waiting.
@@ -25,13 +25,13 @@ package protocol Cluster: AnyObject {
   /// Calls `body` with the node's engine and the current time on the node's clock.
   func read<Result>(_ node: Int, _ body: (borrowing Engine, Instant) -> Result) -> Result
   /// Returns the node's metrics in Prometheus text format, or nil if this cluster exports none.
-  func exposition(of node: Int) -> String?
+  func prometheusText(of node: Int) -> String?
   /// Measures how long it takes to forward one raw UDP packet to every node along a tree.
   ///
   /// Returns nil if the cluster has no UDP sockets.
-  func bareTreeTime() throws -> Duration?
+  func rawPacketTreeTime() throws -> Duration?
   /// Starts collecting ``downReports`` from the nodes that start after this call.
-  func keepDownReports()
+  func recordDownReports()
   /// Every `down` event that a node has emitted.
   var downReports: [DownReport] { get }
   /// Starts a new measurement period for ``packetPeak(of:)``.
@@ -45,16 +45,16 @@ package protocol Cluster: AnyObject {
   /// Removes all partitions and one-way cuts.
   func heal()
   /// Errors from background operations, such as failed joins.
-  var complaints: [String] { get }
+  var problems: [String] { get }
 
   /// The polling error of each call to ``times(of:since:limit:_:until:)``, in milliseconds.
   ///
   /// Each value is the most by which the call's last time can be too long. The array is empty if
   /// the cluster measures exact times.
-  var latenesses: [Double] { get }
+  var pollingErrors: [Double] { get }
 
   /// Waits for `duration`, and calls `onProgress` periodically.
-  func sleep(_ duration: Duration, _ watch: () -> Void) throws
+  func sleep(_ duration: Duration, _ onProgress: () -> Void) throws
 
   /// Waits until `isReached` is true for each of `nodes`, or until `limit` has passed since
   /// `begin`.
@@ -65,7 +65,7 @@ package protocol Cluster: AnyObject {
     of nodes: [Int],
     since begin: Instant,
     limit: Duration,
-    _ watch: (_ reachedCount: Int) -> Void,
+    _ onProgress: (_ reachedCount: Int) -> Void,
     until isReached: (Int) -> Bool
   ) throws -> [Duration?]
 
@@ -73,11 +73,11 @@ package protocol Cluster: AnyObject {
   ///
   /// A simulated cluster visits a node whenever its state may have changed. A real cluster polls at
   /// short intervals.
-  func observe(until end: Instant, _ look: (_ node: Int) -> Bool) throws
+  func observe(until end: Instant, _ visit: (_ node: Int) -> Bool) throws
 }
 
 /// How a node is killed.
-package enum Kill: String, Sendable, CaseIterable {
+package enum KillMode: String, Sendable, CaseIterable {
   /// Like a host failure: the node stops responding.
   case silence
   /// Like a process crash: the host refuses packets and connections.
@@ -85,17 +85,17 @@ package enum Kill: String, Sendable, CaseIterable {
 }
 
 /// The part of the cluster state that nodes must agree on.
-enum Agreement {
+enum AgreementScope {
   case everything
   /// Only live members, because a departed member may expire on one node earlier than on another.
-  case living
+  case liveMembers
 }
 
 /// A `down` event that `node` emitted for `member`.
 package typealias DownReport = (time: Instant, node: Int, member: MemberID)
 
 extension Cluster {
-  package func bareTreeTime() throws -> Duration? { nil }
+  package func rawPacketTreeTime() throws -> Duration? { nil }
 
   package func stop(_ node: Int) { kill(node, .close) }
 
@@ -107,7 +107,7 @@ extension Cluster {
   }
 
   /// Returns whether `node`'s replica of the member `name` is at `version` or later.
-  func holds(_ version: Version, of name: String, at node: Int) -> Bool {
+  func hasVersion(_ version: Version, of name: String, at node: Int) -> Bool {
     self.version(of: name, at: node).map { $0 >= version } ?? false
   }
 
@@ -129,18 +129,18 @@ extension Cluster {
   }
 
   /// Returns whether all `nodes` have the same state and each sees `nodes.count` live members.
-  func agree(_ nodes: [Int], on subject: Agreement) -> Bool {
+  func agree(_ nodes: [Int], on scope: AgreementScope) -> Bool {
     guard let first = nodes.first,
       nodes.allSatisfy({ liveMemberCount(at: $0) == nodes.count })
     else { return false }
-    guard subject == .living else {
+    guard scope == .liveMembers else {
       let fingerprint = read(first) { engine, _ in engine.fingerprint }
       return nodes.allSatisfy { read($0) { engine, _ in engine.fingerprint } == fingerprint }
     }
-    let living = members(at: first).filter(\.isLive)
+    let liveMembers = members(at: first).filter(\.isLive)
     return nodes.dropFirst().allSatisfy { node in
       let others = members(at: node).filter(\.isLive)
-      return zip(living, others).allSatisfy { $0.id == $1.id && $0.version == $1.version }
+      return zip(liveMembers, others).allSatisfy { $0.id == $1.id && $0.version == $1.version }
     }
   }
 }

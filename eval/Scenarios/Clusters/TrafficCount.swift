@@ -33,7 +33,7 @@ package struct TrafficCount: Equatable {
   /// Returns whether the packet and packet byte counts lie between those of `earlier` and `later`.
   ///
   /// Counters only grow, so this must be true of any sample taken between the other two.
-  func lies(between earlier: TrafficCount, and later: TrafficCount) -> Bool {
+  func isBetween(_ earlier: TrafficCount, and later: TrafficCount) -> Bool {
     earlier.packets <= packets && packets <= later.packets
       && earlier.packetBytes <= packetBytes && packetBytes <= later.packetBytes
   }
@@ -78,7 +78,7 @@ extension Cluster {
   func scrapedTraffic(of nodes: [Int]) -> TrafficCount? {
     var sum = TrafficCount()
     for node in nodes {
-      guard let lines = exposition(of: node)?.split(separator: "\n") else { return nil }
+      guard let lines = prometheusText(of: node)?.split(separator: "\n") else { return nil }
       func sent(_ name: String) -> Double {
         let series = "grapevine_\(name)_total{direction=\"out\"} "
         let line = lines.first { $0.hasPrefix(series) }

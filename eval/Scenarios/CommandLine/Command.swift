@@ -20,11 +20,11 @@ extension Command {
   ///
   /// - Throws: ``UsageError``, which names the invalid argument and the accepted values.
   package init(arguments: [Argument]) throws {
-    let rest = arguments.filter { !$0.isGeneral }
+    let rest = arguments.filter { !$0.isGlobalOption }
     if arguments.first == "help" {
       self = try Command.help(on: arguments.dropFirst().filter { !$0.isHelp })
     } else if rest.first != "node" {
-      self = try Command.ofScenario(arguments)
+      self = try Command.parseScenarioCommand(arguments)
     } else if arguments.contains(where: \.isHelp) {
       self = .nodeHelp
     } else {
@@ -40,19 +40,21 @@ extension Command {
     if let scenario = Scenario(name: "\(topic)") { return .help(scenario) }
     let names = Scenario.allNames + ["node", "all"]
     let advice = "eval help all lists the scenarios"
-    throw UsageError(no: "help on", "\(topic)", among: names, advice: advice)
+    throw UsageError(unknown: "help on", "\(topic)", among: names, advice: advice)
   }
 
-  private static func ofScenario(_ arguments: [Argument]) throws -> Command {
+  private static func parseScenarioCommand(_ arguments: [Argument]) throws -> Command {
     var general: [Argument] = []
     var scenario: Scenario?
     var operand: String?
-    let given = try Option.read(arguments, by: Options.table, of: ("eval", "eval help all")) {
-      guard !$0.isGeneral else { return general.append($0) }
+    let given = try Option.parse(arguments, using: Options.table, of: ("eval", "eval help all")) {
+      guard !$0.isGlobalOption else { return general.append($0) }
       guard let word = try? $0.text() else { throw UsageError("“\($0)” is not valid UTF-8") }
-      guard let name = scenario?.rawValue else { return scenario = try named(word) }
+      guard let name = scenario?.rawValue else { return scenario = try parseScenario(word) }
       guard let placeholder = scenario?.operand else {
-        throw UsageError("give one scenario, not both \(name) and \(try named(word).rawValue)")
+        throw UsageError(
+          "give one scenario, not both \(name) and \(try parseScenario(word).rawValue)"
+        )
       }
       if let operand {
         throw UsageError("\(name) takes one \(placeholder), not both “\(operand)” and “\(word)”")
@@ -63,35 +65,38 @@ extension Command {
     var options = Options(scenario: scenario ?? .propagate)
     for (option, value) in given {
       guard option.scenarios.contains(options.scenario) else {
-        throw option.refusal(options.scenario.rawValue, "only to \(option.scenarios.names)")
+        throw option.notApplicableError(
+          options.scenario.rawValue,
+          "only to \(option.scenarios.names)"
+        )
       }
       try option.apply(value, to: &options)
     }
-    if let operand { try options.take(operand: operand) }
-    try options.check(given.map(\.option))
+    if let operand { try options.apply(operand: operand) }
+    try options.validate(given.map(\.option))
     return .run(options)
   }
 
-  private static func named(_ word: String) throws -> Scenario {
+  private static func parseScenario(_ word: String) throws -> Scenario {
     if let scenario = Scenario(name: word) { return scenario }
     let commands = ["node", "help"]
     guard !commands.contains(word) else {
       throw UsageError("\(word) must be the first word, before all options")
     }
     let advice = "the scenarios are \(Scenario.allCases.names) and node"
-    throw UsageError(no: "scenario", word, among: Scenario.allNames + commands, advice: advice)
+    throw UsageError(unknown: "scenario", word, among: Scenario.allNames + commands, advice: advice)
   }
 }
 
 extension Option {
-  fileprivate func refusal(_ place: String, _ reason: String) -> UsageError {
-    UsageError("\(name) doesn't apply to \(place), \(reason)")
+  fileprivate func notApplicableError(_ context: String, _ reason: String) -> UsageError {
+    UsageError("\(name) doesn't apply to \(context), \(reason)")
   }
 }
 
 extension Options {
   /// Applies the positional argument that follows the scenario name.
-  fileprivate mutating func take(operand: String) throws {
+  fileprivate mutating func apply(operand: String) throws {
     if scenario == .report {
       guard let path = ValueText.path(operand) else {
         throw UsageError("the FILE.html of report is “\(operand)”: it must be the name of a file")
@@ -100,27 +105,33 @@ extension Options {
     } else if let set = ComparisonSet(rawValue: operand) {
       comparison = set
     } else {
-      throw UsageError(no: "set", operand, among: ComparisonSet.allCases.map(\.rawValue))
+      throw UsageError(unknown: "set", operand, among: ComparisonSet.allCases.map(\.rawValue))
     }
   }
 
   /// Validates the constraints that involve more than one option.
-  fileprivate func check(_ given: [Option<Options>]) throws {
+  fileprivate func validate(_ given: [Option<Options>]) throws {
     if scenario == .messages, network == .simulated {
       throw UsageError("messages runs on loopback only: simulate-messages uses the simulator")
     }
     for option in given {
       if burstCount != nil, ["--rate", "--duration"].contains(option.name) {
-        throw option.refusal("--count", "which sends as fast as it can: leave out one of them")
+        throw option.notApplicableError(
+          "--count",
+          "which sends as fast as it can: leave out one of them"
+        )
       }
       if let needed = option.network, needed != network {
-        throw option.refusal("the \(network) network", "only to --network \(needed)")
+        throw option.notApplicableError("the \(network) network", "only to --network \(needed)")
       }
-      if scenario == .compare, option.name == comparison.varies.option {
-        throw option.refusal("compare \(comparison)", "which measures \(comparison.varies.summary)")
+      if scenario == .compare, option.name == comparison.variedOption.option {
+        throw option.notApplicableError(
+          "compare \(comparison)",
+          "which measures \(comparison.variedOption.summary)"
+        )
       }
     }
-    if let rule = brokenNodesRule {
+    if let rule = violatedNodeLimit {
       throw UsageError("--nodes is “\(nodes)”: for \(scenario.rawValue) it must be \(rule)")
     }
     if traces, seeds > 1 {
@@ -144,7 +155,7 @@ extension Options {
   }
 
   /// The scenario's constraint on `--nodes` if it is violated, or nil otherwise.
-  private var brokenNodesRule: String? {
+  private var violatedNodeLimit: String? {
     switch scenario {
     // A run with 1,024 nodes takes about 20 s and 150 MB.
     case .compareDetection where nodes > 1_024: "at most 1024"

@@ -4,7 +4,7 @@ internal import GrapevineCommandLine
 extension Help {
   /// Returns the help for `scenario`, or the overview if it is nil.
   package static func text(_ scenario: Scenario?) -> String {
-    (scenario.map(lines) ?? firstScreen).joined(separator: "\n")
+    (scenario.map(lines) ?? overview).joined(separator: "\n")
   }
 
   private static let command = "swift run -c release eval"
@@ -21,7 +21,7 @@ extension Help {
     ("compare intervals", "compare gossip intervals in one table"),
   ]
 
-  private static var firstScreen: [String] {
+  private static var overview: [String] {
     let shown = examples.map { $0.0.prefix { $0 != " " } }
     let others = Scenario.allCases.map(\.rawValue).filter { !shown.contains($0[...]) }
     let listed = TextLayout.listed(others, columns - 2).map { "  \($0)" }
@@ -43,7 +43,10 @@ extension Help {
       ($0.rawValue, $0.outline.summary + ($0.alias.map { " (or \($0))" } ?? ""))
     }
     let options = Options.table.map {
-      ($0.usage, "\($0.explanation)\(only($0))\(note($0)) Default: \(standards(of: $0)).")
+      (
+        $0.usage,
+        "\($0.explanation)\(scenarioHint($0))\(networkHint($0)) Default: \(defaultsText(of: $0))."
+      )
     }
     let lines =
       [
@@ -53,12 +56,12 @@ extension Help {
       + section("a real node:", [("node", "\(nodeSummary) (options: eval node --help)")], 21)
       + section("scenarios (default: propagate):", scenarios, 21)
       + section("options (eval SCENARIO --help lists those of one scenario):", options, 22)
-      + section("exit status:", statuses, 21)
+      + section("exit status:", exitStatuses, 21)
     return lines.joined(separator: "\n")
   }
 
   /// The exit statuses of `eval`, apart from those that `eval node` documents separately.
-  private static let statuses = [
+  private static let exitStatuses = [
     ("0", "Success."),
     (
       "1",
@@ -77,39 +80,39 @@ extension Help {
     let name = scenario.rawValue
     let call = name + (scenario.alias.map { "|\($0)" } ?? "")
     let options = Options.table.filter { $0.scenarios.contains(scenario) }.map {
-      let standard = $0.standard(Options(scenario: scenario))
-      return ($0.usage, "\($0.explanation)\(note($0)) Default: \(standard).")
+      let defaultText = $0.defaultText(Options(scenario: scenario))
+      return ($0.usage, "\($0.explanation)\(networkHint($0)) Default: \(defaultText).")
     }
     let operand = scenario.operand.map { " [\($0)]" } ?? ""
-    return opening(name, scenario.outline.summary, call + operand)
+    return usageHeader(name, scenario.outline.summary, call + operand)
       + TextLayout.wrapped(Scenario.explanations[scenario] ?? "", columns)
       + section("options:", options, 22)
   }
 
   /// Returns the first lines of a command's help: its summary and usage.
-  private static func opening(_ name: String, _ summary: String, _ call: String) -> [String] {
+  private static func usageHeader(_ name: String, _ summary: String, _ call: String) -> [String] {
     ["eval \(name): \(summary)", "", "usage: \(command) \(call) [OPTIONS]", ""]
   }
 
   /// Lists the scenarios that an option applies to, or the exceptions if there are at most two.
-  private static func only(_ option: Option<Options>) -> String {
+  private static func scenarioHint(_ option: Option<Options>) -> String {
     let others = Scenario.allCases.filter { !option.scenarios.contains($0) }
     guard !others.isEmpty else { return "" }
     return others.count <= 2 ? " Not for \(others.names)." : " For \(option.scenarios.names)."
   }
 
-  private static func note(_ option: Option<Options>) -> String {
+  private static func networkHint(_ option: Option<Options>) -> String {
     option.network.map { " Only with --network \($0.rawValue)." } ?? ""
   }
 
   /// Formats an option's defaults, starting with that of its first scenario: `64; sync: 2`.
-  private static func standards(of option: Option<Options>) -> String {
-    let standards = option.scenarios.map { option.standard(Options(scenario: $0)) }
-    var text = standards[0]
-    for (index, standard) in standards.enumerated()
-    where standards.firstIndex(of: standard) == index && index > 0 {
-      let names = zip(option.scenarios, standards).filter { $0.1 == standard }.map(\.0.rawValue)
-      text += "; \(names.joined(separator: ", ")): \(standard)"
+  private static func defaultsText(of option: Option<Options>) -> String {
+    let defaults = option.scenarios.map { option.defaultText(Options(scenario: $0)) }
+    var text = defaults[0]
+    for (index, value) in defaults.enumerated()
+    where defaults.firstIndex(of: value) == index && index > 0 {
+      let names = zip(option.scenarios, defaults).filter { $0.1 == value }.map(\.0.rawValue)
+      text += "; \(names.joined(separator: ", ")): \(value)"
     }
     return text
   }

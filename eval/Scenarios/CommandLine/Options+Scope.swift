@@ -14,7 +14,7 @@ extension Option<Options> {
   var scenarios: [Scenario] { scope?.scenarios ?? Scenario.allCases }
   var network: Network? { scope?.network }
 
-  func of(_ scenarios: [Scenario], on network: Network? = nil) -> Option {
+  func only(for scenarios: [Scenario], on network: Network? = nil) -> Option {
     limited(to: Options.Scope(scenarios: scenarios, network: network))
   }
 }

@@ -7,26 +7,27 @@ extension Options {
 
   /// All options, in the order in which the help lists them.
   static let table: [Option<Options>] =
-    general + ofScenarios + ofFaults + ofMessages + ofSimulate + ofDebugging + ofShard + ofBench
-    + ofReport
+    generalOptions + workloadOptions + faultOptions + messageOptions + simulateOptions
+    + debuggingOptions + shardOptions + benchOptions
+    + outputOptions
 
-  private static let general = [
+  private static let generalOptions = [
     Row(
       "--network NAME",
       "simulated: a virtual clock and network; the same seed gives the same run. loopback: real "
         + "UDP and TCP sockets on 127.0.0.1, with all nodes in this process."
     )
     .choice(\.network, ["simulated": .simulated, "loopback": .loopback])
-    .of(Scenario.ofClusters),
+    .only(for: Scenario.withNetwork),
     Row(
       "--nodes N",
       "The number of nodes. sync counts the new node, too; for report it is the largest cluster."
     )
-    .takes("a whole number from 2 to 100000, for simulate 1 to 1000") { options, value in
+    .accepts("a whole number from 2 to 100000, for simulate 1 to 1000") { options, value in
       let range = options.scenario == .simulate ? 1...1_000 : 2...100_000
-      options.givenNodes = try ValueText.count(value.text()).taken(range.contains)
+      options.givenNodes = try ValueText.count(value.text()).validated(range.contains)
     }
-    .otherwise {
+    .describingDefault {
       switch $0.scenario {
       case .simulate: "random, 1 to 100"
       case .sync: "2, with --live 64"
@@ -34,140 +35,147 @@ extension Options {
       default: "\($0.nodes)"
       }
     }
-    .of(Scenario.allCases.filter { !(Scenario.fixed + Scenario.ofTrials).contains($0) }),
+    .only(for: Scenario.allCases.filter { !(Scenario.fixed + Scenario.seededTrials).contains($0) }),
     Row("--runs N", "How many times to repeat the measurement.")
-      .count(\.givenRuns, 1...100_000).otherwise { "\($0.runs)" }.of(Scenario.withRuns),
+      .count(\.givenRuns, 1...100_000).describingDefault { "\($0.runs)" }.only(
+        for: Scenario.withRuns
+      ),
     Row("--seed N", "The seed of all random choices, those of the simulated network included.")
-      .takes("a whole number from 0 to 18446744073709551615, also as 0x…, or a full commit hash") {
-        $0.givenSeed = try ValueText.seed($1.text()).taken()
-      }
-      .otherwise { $0.scenario == .simulate ? "0, or random with --seeds" : "\($0.seed)" }
-      .of(Scenario.allCases.filter { !(Scenario.fixed + [.ring, .exits]).contains($0) }),
+      .accepts("a whole number from 0 to 18446744073709551615, also as 0x…, or a full commit hash")
+    {
+      $0.givenSeed = try ValueText.seed($1.text()).validated()
+    }
+      .describingDefault { $0.scenario == .simulate ? "0, or random with --seeds" : "\($0.seed)" }
+      .only(for: Scenario.allCases.filter { !(Scenario.fixed + [.ring, .exits]).contains($0) }),
     Row("--interval TIME", "The gossip interval of all nodes.")
-      .duration(\.interval, "10ms..60min", "500ms or 2s").of(Scenario.ofOptions + [.processes]),
+      .duration(\.interval, "10ms..60min", "500ms or 2s").only(
+        for: Scenario.configurable + [.processes]
+      ),
     Row(
       "--loss SHARE",
       "The fraction of packets to drop at random. In the simulator, streams lose packets, too, and "
         + "take longer."
     )
-    .takes("a number from 0 to 0.9, such as 0.25", or: "0") {
-      $0.loss = try ValueText.decimal($1.text()).taken((0...0.9).contains)
+    .accepts("a number from 0 to 0.9, such as 0.25", default: "0") {
+      $0.loss = try ValueText.decimal($1.text()).validated((0...0.9).contains)
     }
-    .of(Scenario.ofClusters),
+    .only(for: Scenario.withNetwork),
     Row(
       "--latency TIME",
       "The one-way latency: 1ms for all packets, or a range such as 1ms..5ms to pick from evenly."
     )
-    .takes("a duration up to 10s, such as 1ms, or a range such as 1ms..5ms", or: "1ms") {
-      $0.latency = try ValueText.durations($1.text()).taken { $0.upperBound <= .seconds(10) }
+    .accepts("a duration up to 10s, such as 1ms, or a range such as 1ms..5ms", default: "1ms") {
+      $0.latency = try ValueText.durations($1.text()).validated { $0.upperBound <= .seconds(10) }
     }
-    .of(Scenario.ofClusters.filter { $0 != .messages } + [.scale], on: .simulated),
+    .only(for: Scenario.withNetwork.filter { $0 != .messages } + [.scale], on: .simulated),
     Row("--loops N", "The number of event loops that the nodes share; each has one thread.")
-      .count(\.loops, 1...1_024).of(Scenario.ofClusters, on: .loopback),
+      .count(\.loops, 1...1_024).only(for: Scenario.withNetwork, on: .loopback),
     Row(
       "--tcp-only",
       "Sends everything over TCP. The nodes still count packets with UDP headers; only the "
         + "kernel's figures are exact."
     )
-    .sets(\.hasStreamsOnly).of(Scenario.ofClusters, on: .loopback),
+    .flag(\.isTCPOnly).only(for: Scenario.withNetwork, on: .loopback),
     Row(
       "--grpc FOLDER",
       "Gives each node a gRPC server under mutual TLS. FOLDER has ca.pem, and node.pem with "
         + "node.key for 127.0.0.1. The nodes join one by one. Needs a build with the trait GRPC."
     )
-    .file(\.grpcFolder, "the name of a folder").of(Scenario.ofClusters, on: .loopback),
+    .file(\.grpcFolder, "the name of a folder").only(for: Scenario.withNetwork, on: .loopback),
     Row(
       "--push on|off",
       "on: sends each change along a tree of nodes at once. off: leaves it to heartbeats and pulls."
     )
     .choice(\.push, ["on": .tree, "off": .off])
-    .of(Scenario.ofClusters),
+    .only(for: Scenario.withNetwork),
   ]
 
-  private static let ofScenarios = [
+  private static let workloadOptions = [
     Row(
       "--duration TIME",
       "How long to watch the cluster or keep it busy; for simulate, how long faults occur."
     )
     .duration(\.duration, "1s..100h", "30s, 2min or 24h")
-    .otherwise { options in
+    .describingDefault { options in
       if options.scenario == .simulate { return "60s" }
-      let times = Network.allCases.map { options.standardDuration(on: $0).text }
+      let times = Network.allCases.map { options.defaultDuration(on: $0).text }
       return times[0] == times[1] ? times[0] : "\(times[0]) simulated, \(times[1]) loopback"
     }
-    .of([.idle, .churn, .throughput, .simulate, .processes, .compare, .messages]),
+    .only(for: [.idle, .churn, .throughput, .simulate, .processes, .compare, .messages]),
     Row("--slow-interval TIME", "The gossip interval of the second measurement.")
-      .duration(\.slowInterval, "10ms..60min", "10s").of([.processes]),
+      .duration(\.slowInterval, "10ms..60min", "10s").only(for: [.processes]),
     Row("--member-of ADDRESS", "Runs as one process of exits, which starts it.")
-      .takes("the address of another process", or: "none") { $0.exitSeed = try $1.text() }
-      .of([.exits]),
+      .accepts("the address of another process", default: "none") { $0.exitSeed = try $1.text() }
+      .only(for: [.exits]),
     Row("--keys N", "The number of keys.")
-      .count(\.keyCount, 1...1_000_000).of([.sync, .throughput, .shard, .ring]),
+      .count(\.keyCount, 1...1_000_000).only(for: [.sync, .throughput, .shard, .ring]),
     Row("--value-size BYTES", "The size of each value.")
-      .takes("a number of bytes up to 1MiB, such as 100 or 4KiB", or: "100") {
-        $0.valueSize = try ValueText.size($1.text()).taken((0...1_048_576).contains)
+      .accepts("a number of bytes up to 1MiB, such as 100 or 4KiB", default: "100") {
+        $0.valueSize = try ValueText.size($1.text()).validated((0...1_048_576).contains)
       }
-      .of([.sync, .throughput]),
+      .only(for: [.sync, .throughput]),
     Row("--big-value BYTES", "Makes one of the values this large.")
-      .takes("a number of bytes up to 1MiB, such as 64KiB") {
-        $0.bigValueSize = try ValueText.size($1.text()).taken((0...1_048_576).contains)
+      .accepts("a number of bytes up to 1MiB, such as 64KiB") {
+        $0.bigValueSize = try ValueText.size($1.text()).validated((0...1_048_576).contains)
       }
-      .of([.sync]),
+      .only(for: [.sync]),
     Row(
       "--live",
       "Sets the keys on one node of a running cluster and waits until all nodes have them."
     )
-    .sets(\.isLive).of([.sync]),
+    .flag(\.isLive).only(for: [.sync]),
   ]
 
-  private static let ofFaults = [
+  private static let faultOptions = [
     Row(
       "--kill KIND",
       "silence: the host dies and nothing answers. close: the process dies and its host refuses "
         + "packets and connections. both: alternates between the two."
     )
-    .choice(\.kills, ["silence": [.silence], "close": [.close], "both": Kill.allCases])
-    .of([.detect, .compare]),
+    .choice(\.kills, ["silence": [.silence], "close": [.close], "both": KillMode.allCases])
+    .only(for: [.detect, .compare]),
     Row(
       "--victims N",
       "How many nodes to kill at the same moment; for partition, silently and as the split begins."
     )
-    .takes("a whole number less than that of the nodes, for detect at least 1") { options, value in
+    .accepts("a whole number less than that of the nodes, for detect at least 1") {
+      options,
+      value in
       let range = Options(scenario: options.scenario).victims...99_999
-      options.victims = try ValueText.count(value.text()).taken(range.contains)
+      options.victims = try ValueText.count(value.text()).validated(range.contains)
     }
-    .otherwise { "\($0.victims)" }
-    .of([.detect, .partition]),
+    .describingDefault { "\($0.victims)" }
+    .only(for: [.detect, .partition]),
     Row(
       "--shape SIDES",
       "The number of nodes on each side, such as 32/32 or 20/20/24; or the fraction on the first "
         + "of two sides, such as 0.25."
     )
-    .takes("numbers of nodes such as 32/32, or a fraction above 0 and below 1", or: "0.5") {
-      $0.shape = try PartitionShape($1.text()).taken()
+    .accepts("numbers of nodes such as 32/32, or a fraction above 0 and below 1", default: "0.5") {
+      $0.shape = try PartitionShape($1.text()).validated()
     }
-    .of([.partition]),
+    .only(for: [.partition]),
     Row("--length TIME", "How long the network stays split.")
-      .duration(\.length, "1s..100h", "120s or 24h").of([.partition]),
+      .duration(\.length, "1s..100h", "120s or 24h").only(for: [.partition]),
     Row(
       "--one-way-cuts N",
       "Cuts this many links in one direction, each between two nodes. It picks other links every "
         + "minute."
     )
-    .count(\.oneWayCuts, 0...10_000).of([.idle], on: .simulated),
+    .count(\.oneWayCuts, 0...10_000).only(for: [.idle], on: .simulated),
     Row("--checks", "Checks all protocol invariants during the run, as simulate does.")
-      .sets(\.checks).of([.idle], on: .simulated),
+      .flag(\.checks).only(for: [.idle], on: .simulated),
     Row("--rate N", "The number of updates or broadcasts per second.")
-      .count(\.rate, 1...1_000_000).of([.throughput, .messages]),
+      .count(\.rate, 1...1_000_000).only(for: [.throughput, .messages]),
     Row("--expiry TIME", "How long nodes list a member that left or is down.")
-      .duration(\.expiry, "100ms..24h", "60s").otherwise { _ in "60s" }
-      .of([.detect, .partition, .churn]),
+      .duration(\.expiry, "100ms..24h", "60s").describingDefault { _ in "60s" }
+      .only(for: [.detect, .partition, .churn]),
   ]
 
-  private static let ofMessages = [
+  private static let messageOptions = [
     Row("--size BYTES", "The size of each broadcast; 8 of its bytes are its number.")
-      .takes("a number of bytes from 8 to 1MiB, such as 100 or 4KiB", or: "100") {
-        $0.valueSize = try ValueText.size($1.text()).taken((8...1_048_576).contains)
+      .accepts("a number of bytes from 8 to 1MiB, such as 100 or 4KiB", default: "100") {
+        $0.valueSize = try ValueText.size($1.text()).validated((8...1_048_576).contains)
       },
     Row(
       "--count N",
@@ -180,71 +188,76 @@ extension Options {
       "Afterwards times another topic, a state update, send and ask, 30 times each, and up to 3 "
         + "crashes: first under the same load, then without it. Last come messages of 1 MiB."
     )
-    .sets(\.hasProbes),
+    .flag(\.hasProbes),
     Row(
       "--speed",
       "In place of broadcasts, times one send after the other between two processes, of 1 KiB and "
         + "of 1 MiB, beside a plain TCP socket."
     )
-    .sets(\.comparesWithTCP),
+    .flag(\.comparesWithTCP),
     Row("--speed-peer ADDRESS", "Runs as the second process of --speed, which starts it.")
-      .takes("the address of the first process", or: "none") { $0.speedSender = try $1.text() },
-  ].map { $0.of([.messages]) }
+      .accepts("the address of the first process", default: "none") {
+        $0.speedSender = try $1.text()
+      },
+  ].map { $0.only(for: [.messages]) }
 
-  private static let ofSimulate = [
+  private static let simulateOptions = [
     Row(
       "--seeds N",
       "Runs this many seeds, starting at --seed or at a random one, and prints a summary."
     )
-    .count(\.givenSeeds, 1...1_000_000_000, or: "1"),
+    .count(\.givenSeeds, 1...1_000_000_000, default: "1"),
     Row("--jobs N", "The number of threads. It doesn't change the results.")
-      .count(\.givenJobs, 1...1_024, or: "one per processor"),
-    Row("--keep-going", "Continues with the other seeds after a failure.").sets(\.keepsGoing),
-  ].map { $0.of([.simulate]) }
+      .count(\.givenJobs, 1...1_024, default: "one per processor"),
+    Row("--keep-going", "Continues with the other seeds after a failure.").flag(\.keepsGoing),
+  ].map { $0.only(for: [.simulate]) }
 
-  private static let ofDebugging = [
+  private static let debuggingOptions = [
     Row(
       "--fault NAME",
       "Injects a fault into the engine, which the run should find. Needs a build with faults."
     )
-    .takes("a name from --list-faults") {
-      $0.plantedFault = try PlantedFault(rawValue: $1.text()).taken()
+    .accepts("a name from --list-faults") {
+      $0.mutation = try Mutation(rawValue: $1.text()).validated()
     }
-    .of([.simulate, .simulateLocks, .simulateMessages]),
+    .only(for: [.simulate, .simulateLocks, .simulateMessages]),
     Row("--list-faults", "Lists the faults that can be injected, and runs nothing.")
-      .sets(\.listsFaults).of([.simulate]),
-    Row("--trace", "Prints each event on its own line, for one seed.").sets(\.traces)
-      .of([.simulate, .simulateLocks]),
+      .flag(\.listsFaults).only(for: [.simulate]),
+    Row("--trace", "Prints each event on its own line, for one seed.").flag(\.traces)
+      .only(for: [.simulate, .simulateLocks]),
   ]
 
-  private static let ofShard = [
+  private static let shardOptions = [
     Row(
       "--algorithm NAME",
       "The algorithm to measure; ring is measured once for each value of --tokens."
     )
-    .takes("ring, rendezvous, multiprobe or all", or: "all") { options, value in
+    .accepts("ring, rendezvous, multiprobe or all", default: "all") { options, value in
       let name = try value.text()
       options.algorithms =
-        try name == "all" ? ShardAlgorithm.allCases : [ShardAlgorithm(rawValue: name).taken()]
+        try name == "all" ? ShardAlgorithm.allCases : [ShardAlgorithm(rawValue: name).validated()]
     },
     Row(
       "--tokens N,…",
       "How many tokens a node of weight 100 has on the ring; several values give several rings."
     )
-    .takes("whole numbers from 1 to 4096 such as 256 or 128,256", or: "256,512") {
-      $0.tokens = try ValueText.counts($1.text(), in: 1...4_096).taken()
+    .accepts("whole numbers from 1 to 4096 such as 256 or 128,256", default: "256,512") {
+      $0.tokens = try ValueText.counts($1.text(), in: 1...4_096).validated()
     },
     Row("--weights N,…", "The weights of the nodes, assigned in turn; 100 is the normal weight.")
-      .takes("whole numbers from 1 to 10000 such as 100 or 100,100,300", or: "100") {
-        $0.weights = try ValueText.counts($1.text(), in: 1...10_000).taken()
+      .accepts("whole numbers from 1 to 10000 such as 100 or 100,100,300", default: "100") {
+        $0.weights = try ValueText.counts($1.text(), in: 1...10_000).validated()
       },
-  ].map { $0.of([.shard]) }
+  ].map { $0.only(for: [.shard]) }
 
-  private static let ofBench = [
+  private static let benchOptions = [
     Row("--only NAME", "Runs one benchmark, or a family such as shard.owner.")
-      .takes("a name such as shard.owner.ring-256, or a family such as shard.owner", or: "all") {
+      .accepts(
+        "a name such as shard.owner.ring-256, or a family such as shard.owner",
+        default: "all"
+      ) {
         let name = try $1.text()
-        $0.only = name == "all" ? nil : name
+        $0.benchmarkFilter = name == "all" ? nil : name
       },
     Row(
       "--check FILE",
@@ -258,9 +271,9 @@ extension Options {
       "Only repeats each operation N times, for a profiler, and prints what it allocated."
     )
     .count(\.operations, 0...1_000_000_000),
-  ].map { $0.of([.bench]) }
+  ].map { $0.only(for: [.bench]) }
 
-  private static let ofReport = [
+  private static let outputOptions = [
     Row(
       "--json FILE",
       "Also writes the results and failures to FILE as one JSON object. A run that doesn't finish "

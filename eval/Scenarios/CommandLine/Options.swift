@@ -15,14 +15,14 @@ package struct Options: Sendable, Equatable {
   package var latency: ClosedRange<Duration> = .milliseconds(1) ... .milliseconds(1)
   package var loops = 1
   package var push = PushMode.tree
-  package var hasStreamsOnly = false
+  package var isTCPOnly = false
   /// The folder with the certificates, if the nodes gossip over gRPC.
   package var grpcFolder: String?
   package var keyCount: Int
   package var valueSize = 100
   package var bigValueSize: Int?
   package var isLive = false
-  package var kills = [Kill.silence]
+  package var kills = [KillMode.silence]
   package var victims: Int
   package var shape = PartitionShape.halves
   package var length: Duration = .seconds(30)
@@ -41,12 +41,12 @@ package struct Options: Sendable, Equatable {
   package var givenJobs: Int?
   package var traces = false
   package var keepsGoing = false
-  package var plantedFault: PlantedFault?
+  package var mutation: Mutation?
   package var listsFaults = false
   package var tokens = [256, 512]
   package var weights = [100]
   package var algorithms = ShardAlgorithm.allCases
-  package var only: String?
+  package var benchmarkFilter: String?
   package var operations: Int?
   package var checkPath: String?
   package var recordPath: String?
@@ -65,7 +65,7 @@ package struct Options: Sendable, Equatable {
   }
 
   package var seed: UInt64 { givenSeed ?? (scenario == .simulate ? 0 : 1) }
-  package var usesUDP: Bool { !hasStreamsOnly && grpcFolder == nil }
+  package var usesUDP: Bool { !isTCPOnly && grpcFolder == nil }
   package var seeds: Int { givenSeeds ?? 1 }
   /// The number of nodes.
   ///
@@ -73,7 +73,7 @@ package struct Options: Sendable, Equatable {
   package var nodes: Int { givenNodes ?? (isLive ? 64 : scenario.outline.nodes) }
   package var runs: Int { givenRuns ?? scenario.outline.runs ?? 1 }
   package var duration: Duration {
-    get { givenDuration ?? standardDuration(on: network) }
+    get { givenDuration ?? defaultDuration(on: network) }
     set { givenDuration = newValue }
   }
 
@@ -92,7 +92,7 @@ package struct Options: Sendable, Equatable {
   /// The number of nodes that the `processes` scenario runs in separate processes.
   package static let processCount = 3
 
-  func standardDuration(on network: Network) -> Duration {
+  func defaultDuration(on network: Network) -> Duration {
     switch (scenario, network) {
     case (.processes, _), (.messages, _): .seconds(10)
     case (.throughput, _): .seconds(20)
@@ -107,20 +107,20 @@ package struct Options: Sendable, Equatable {
   ///
   /// Only the options that the HTML report uses are included.
   package var arguments: [String] {
-    let plain = Options(scenario: scenario)
+    let defaults = Options(scenario: scenario)
     var words = [scenario.rawValue]
     if scenario == .compare { words.append(comparison.rawValue) }
-    func say(_ name: String, _ value: String, unless isPlain: Bool) {
-      if !isPlain { words += [name, value] }
+    func add(_ name: String, _ value: String, unless isDefault: Bool) {
+      if !isDefault { words += [name, value] }
     }
-    say("--network", network.rawValue, unless: network == plain.network)
-    say("--nodes", "\(nodes)", unless: nodes == plain.nodes)
-    say("--interval", interval.text, unless: interval == plain.interval)
-    say("--loss", NumberText.trimmed(loss, 6), unless: loss == plain.loss)
-    say("--push", push == .tree ? "on" : "off", unless: push == plain.push)
-    say("--duration", duration.text, unless: givenDuration == nil)
-    say("--runs", "\(runs)", unless: givenRuns == nil || runs == plain.runs)
-    say("--seed", "\(seed)", unless: seed == plain.seed)
+    add("--network", network.rawValue, unless: network == defaults.network)
+    add("--nodes", "\(nodes)", unless: nodes == defaults.nodes)
+    add("--interval", interval.text, unless: interval == defaults.interval)
+    add("--loss", NumberText.trimmed(loss, 6), unless: loss == defaults.loss)
+    add("--push", push == .tree ? "on" : "off", unless: push == defaults.push)
+    add("--duration", duration.text, unless: givenDuration == nil)
+    add("--runs", "\(runs)", unless: givenRuns == nil || runs == defaults.runs)
+    add("--seed", "\(seed)", unless: seed == defaults.seed)
     return words
   }
 }

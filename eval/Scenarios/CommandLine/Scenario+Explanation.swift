@@ -1,7 +1,9 @@
 /// Contains the long help text of each scenario.
 extension Scenario {
   private static let sets =
-    ComparisonSet.allCases.map { "\($0.rawValue) (\($0.varies.summary))" }.joined(separator: "; ")
+    ComparisonSet.allCases.map { "\($0.rawValue) (\($0.variedOption.summary))" }.joined(
+      separator: "; "
+    )
 
   /// The description of what each scenario measures, and how.
   static let explanations: [Scenario: String] = [

@@ -56,18 +56,18 @@ package enum Scenario: String, Sendable, CaseIterable {
   static let fixed = [Scenario.bench, .handover]
 
   /// The scenarios whose seeds determine the number of nodes.
-  static let ofTrials = [Scenario.locks, .simulateMessages, .simulateLocks]
+  static let seededTrials = [Scenario.locks, .simulateMessages, .simulateLocks]
 
   /// The scenarios that accept `--runs`.
   static let withRuns = allCases.filter { $0.outline.runs != nil }
 
   /// The scenarios that run one cluster on the network selected by `--network`.
-  static let ofClusters = ofOptions.filter { $0 != .compareDetection && $0 != .scale }
+  static let withNetwork = configurable.filter { $0 != .compareDetection && $0 != .scale }
 
   /// The scenarios whose cluster is configured by the options, rather than fixed or generated from
   /// a seed.
-  static let ofOptions = allCases.filter {
-    !(fixed + ofTrials + [.simulate, .shard, .ring, .processes, .exits, .report]).contains($0)
+  static let configurable = allCases.filter {
+    !(fixed + seededTrials + [.simulate, .shard, .ring, .processes, .exits, .report]).contains($0)
   }
 }
 

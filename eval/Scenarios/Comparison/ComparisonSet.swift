@@ -9,7 +9,7 @@ package enum ComparisonSet: String, Sendable, CaseIterable {
 
   /// The option that the set varies, which the user therefore can't pass, and a summary of its
   /// values.
-  package var varies: (option: String, summary: String) {
+  package var variedOption: (option: String, summary: String) {
     switch self {
     case .push: ("--push", "push on and off")
     case .intervals: ("--interval", "intervals of 100ms, 250ms, 500ms and 1s")

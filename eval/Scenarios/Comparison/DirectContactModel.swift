@@ -32,7 +32,7 @@ struct DirectContactModel: Sendable {
   /// The most recent gaps, as one ring buffer of `window` elements per pair.
   private var gaps: [Int32]
   /// For each node, a round before which none of its peers can be down, so the scan can be skipped.
-  private var quietUntil: [Int]
+  private var allLiveUntil: [Int]
 
   /// The contact history of two nodes.
   private struct Pair {
@@ -54,9 +54,9 @@ struct DirectContactModel: Sendable {
     let pairCount = nodes * (nodes - 1) / 2
     pairs = Array(repeating: Pair(), count: pairCount)
     gaps = Array(repeating: 0, count: pairCount * window)
-    quietUntil = Array(repeating: .max, count: nodes)
+    allLiveUntil = Array(repeating: .max, count: nodes)
     for second in 1..<nodes {
-      for first in 0..<second { add(DirectContactModel.firstGap, first, second) }
+      for first in 0..<second { recordGap(DirectContactModel.firstGap, first, second) }
     }
   }
 
@@ -71,13 +71,13 @@ extension DirectContactModel {
       // Every node chooses peers from its view at the end of the previous round.
       for node in 0..<nodes { choosePeers(of: node, &exchanges) }
       round += 1
-      for (node, peer) in exchanges { contact(node, peer) }
+      for (node, peer) in exchanges { recordContact(node, peer) }
       exchanges.removeAll(keepingCapacity: true)
     }
   }
 
   private mutating func choosePeers(of node: Int, _ exchanges: inout [(Int, Int)]) {
-    guard round >= quietUntil[node] else {
+    guard round >= allLiveUntil[node] else {
       let peer = random.index(nodes - 1)
       exchanges.append((node, peer < node ? peer : peer + 1))
       return
@@ -90,33 +90,33 @@ extension DirectContactModel {
       next = min(next, downAt)
       if downAt > round { live.append(peer) } else { down.append(peer) }
     }
-    quietUntil[node] = next
+    allLiveUntil[node] = next
     for peers in [live, down] where !peers.isEmpty {
       exchanges.append((node, peers[random.index(peers.count)]))
     }
   }
 
-  private mutating func contact(_ first: Int, _ second: Int) {
+  private mutating func recordContact(_ first: Int, _ second: Int) {
     let pair = pairs[index(first, second)]
     if pair.downAt < round { pairs[index(first, second)].recoveries += 1 }
     pairs[index(first, second)].lastContact = round
-    add(round - pair.lastContact, first, second)
+    recordGap(round - pair.lastContact, first, second)
   }
 
   /// Replaces the pair's oldest gap, and recomputes when the two nodes will consider each other
   /// down.
-  private mutating func add(_ gap: Int, _ first: Int, _ second: Int) {
+  private mutating func recordGap(_ gap: Int, _ first: Int, _ second: Int) {
     let index = index(first, second)
-    let place = index * window + pairs[index].gapCount % window
-    pairs[index].gapSum += gap - Int(gaps[place])
+    let slot = index * window + pairs[index].gapCount % window
+    pairs[index].gapSum += gap - Int(gaps[slot])
     pairs[index].gapCount += 1
-    gaps[place] = Int32(gap)
+    gaps[slot] = Int32(gap)
     let count = min(pairs[index].gapCount, window)
     // A peer is down once elapsed / (sum / count) > threshold. Find the first such whole round.
     let downAt = pairs[index].lastContact + threshold * pairs[index].gapSum / count + 1
     pairs[index].downAt = downAt
-    quietUntil[first] = min(quietUntil[first], downAt)
-    quietUntil[second] = min(quietUntil[second], downAt)
+    allLiveUntil[first] = min(allLiveUntil[first], downAt)
+    allLiveUntil[second] = min(allLiveUntil[second], downAt)
   }
 
   private func index(_ first: Int, _ second: Int) -> Int {

@@ -14,13 +14,13 @@ enum KernelCounters {
 
   /// Parses `OutDatagrams` from `/proc/net/snmp`, where a line of names precedes a line of values.
   static func udpPacketsOut(_ text: String) -> Double? {
-    let lines = systemWords("Udp", in: text)
+    let lines = procFields("Udp", in: text)
     guard lines.count == 2 else { return nil }
     return zip(lines[0], lines[1]).first { $0.0 == "OutDatagrams" }.flatMap { Double($0.1) }
   }
 
   /// Parses the bytes sent from `/proc/net/dev`, where they are the ninth number on the `lo:` line.
   static func loopbackBytesOut(_ text: String) -> Double? {
-    systemWords("lo", in: text).first?.dropFirst(8).first.flatMap { Double($0) }
+    procFields("lo", in: text).first?.dropFirst(8).first.flatMap { Double($0) }
   }
 }

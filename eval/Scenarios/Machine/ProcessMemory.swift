@@ -2,15 +2,15 @@ internal import GrapevineCommandLine
 
 /// Reads the resident memory of processes, in bytes.
 package enum ProcessMemory {
-  package static var resident: Int { systemSize("VmRSS", in: "/proc/self/status") }
+  package static var resident: Int { procSize("VmRSS", in: "/proc/self/status") }
 
   /// Returns the resident memory of another process, or zero if it has exited.
-  package static func resident(of number: Int) -> Int {
-    systemSize("VmRSS", in: "/proc/\(number)/status")
+  package static func resident(of pid: Int) -> Int {
+    procSize("VmRSS", in: "/proc/\(pid)/status")
   }
 
   /// The peak resident memory of this process since the last ``resetPeak()``.
-  package static var peak: Int { systemSize("VmHWM", in: "/proc/self/status") }
+  package static var peak: Int { procSize("VmHWM", in: "/proc/self/status") }
 
   /// Resets ``peak``; see proc_pid_clear_refs(5).
   package static func resetPeak() { try? OutputFile(path: "/proc/self/clear_refs").write("5") }

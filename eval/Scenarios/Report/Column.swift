@@ -27,8 +27,9 @@ package struct Column: Sendable {
   package func cell(in object: JSON) -> String { value(in: object).map(format) ?? "-" }
 
   /// Returns the cells of a table, header row first.
-  package static func cells(_ corner: String, _ columns: [Column], _ rows: Rows) -> [[String]] {
-    let header = [corner] + columns.map(\.title)
+  package static func cells(_ cornerTitle: String, _ columns: [Column], _ rows: Rows) -> [[String]]
+  {
+    let header = [cornerTitle] + columns.map(\.title)
     return [header] + rows.map { name, object in [name] + columns.map { $0.cell(in: object) } }
   }
 }

@@ -12,7 +12,7 @@ extension Evaluation {
   /// Returns a warning if a debug build would distort the measured times.
   ///
   /// Virtual times are the same in every build.
-  static func caveat(_ options: Options, isOptimized: Bool) -> [String] {
+  static func debugBuildWarning(_ options: Options, isOptimized: Bool) -> [String] {
     guard !isOptimized, !options.isSimulated else { return [] }
     return ["a debug build is slow: for times that count, use swift run -c release eval"]
   }
@@ -44,16 +44,17 @@ extension Evaluation {
       let weights = options.weights.count == 1 ? "weight \(list)" : "weights \(list) in turn"
       return [nodes, "\(options.keyCount) keys", weights, seed]
     case .processes:
-      let apart = "\(Options.processCount) of them in separate processes"
+      let separate = "\(Options.processCount) of them in separate processes"
       let intervals = "\(interval) and \(options.slowInterval.text)"
-      return [nodes, apart, "loopback", intervals, extent, seed]
+      return [nodes, separate, "loopback", intervals, extent, seed]
     default:
       let loops = options.loops == 1 ? "1 loop" : "\(options.loops) loops"
-      let way = options.network == .loopback ? loops : "latency \(ValueText.text(options.latency))"
+      let networkDetail =
+        options.network == .loopback ? loops : "latency \(ValueText.text(options.latency))"
       let loss = "loss \(NumberText.trimmed(options.loss, 6))"
       let push = options.push == .tree ? [] : ["push off"]
       let network = options.grpcFolder == nil ? options.network.rawValue : "gRPC on loopback"
-      return [nodes, network, way, loss] + push + [interval, extent, seed]
+      return [nodes, network, networkDetail, loss] + push + [interval, extent, seed]
     }
   }
 
@@ -61,7 +62,7 @@ extension Evaluation {
   private static func details(_ options: Options) -> String? {
     let size = NumberText.bytes(options.valueSize)
     switch options.scenario {
-    case .compare: return "compared: \(options.comparison.varies.summary)"
+    case .compare: return "compared: \(options.comparison.variedOption.summary)"
     case .detect:
       let kinds = options.kills.map { $0 == .silence ? "silently" : "with its sockets closed" }
       let victims = options.victims == 1 ? "1 victim" : "\(options.victims) victims at once"

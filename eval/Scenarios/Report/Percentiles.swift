@@ -5,7 +5,7 @@ package import GrapevineCommandLine
 /// The p-th percentile is the smallest sample value that is greater than or equal to p % of the
 /// values. It is always a measured value, never an interpolated one. With fewer than 100 values,
 /// p99 is the maximum.
-package struct Percentiles: Sendable, Equatable, Figure {
+package struct Percentiles: Sendable, Equatable, JSONConvertible {
   package let p50: Double
   package let p95: Double
   package let p99: Double

@@ -9,7 +9,7 @@ package final class Progress {
   private let isTerminal: Bool
   private let clock: () -> Instant
   private let write: (String) -> Void
-  private var due: Instant
+  private var nextReportAt: Instant
   private var isLineOpen = false
   /// Text printed before each message, to name the current part of a larger measurement.
   package var prefix = ""
@@ -23,14 +23,14 @@ package final class Progress {
     self.isTerminal = isTerminal
     self.clock = clock
     self.write = write
-    due = clock() + .seconds(2)
+    nextReportAt = clock() + .seconds(2)
   }
 
   /// Prints `text` if the next report is due.
   package func report(_ text: @autoclosure () -> String) {
     let now = clock()
-    guard now >= due else { return }
-    due = now + (isTerminal ? .milliseconds(100) : .seconds(10))
+    guard now >= nextReportAt else { return }
+    nextReportAt = now + (isTerminal ? .milliseconds(100) : .seconds(10))
     isLineOpen = isTerminal
     write(isTerminal ? "\r\u{1B}[K\(prefix)\(text())" : "\(prefix)\(text())\n")
   }

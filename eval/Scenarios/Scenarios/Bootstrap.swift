@@ -4,14 +4,14 @@ internal import GrapevineCommandLine
 final class Bootstrap: Experiment {
   override func measure() throws {
     var streams: [Double] = []
-    try eachRun { _ in
+    try forEachRun { _ in
       try start(options.nodes)
-      note(try bootstrap(), "know all others", Measurement.list(cluster.complaints))
+      recordRun(try bootstrap(), "know all others", Measurement.listSuffix(cluster.problems))
       streams.append(cluster.traffic(of: nodes).streams)
       stopCluster()
     }
     outcome.lines = times.lines(until: "know all others")
-    show("streams opened per run: median \(Percentiles(streams)?.p50.fixed(0) ?? "-")")
+    addLine("streams opened per run: median \(Percentiles(streams)?.p50.fixed(0) ?? "-")")
     outcome.add(["bootstrap_ms": Percentiles(times.completions)])
   }
 }

@@ -10,14 +10,16 @@ final class Churn: Experiment {
   /// Nodes that have left, with the time at which to stop them.
   private var leaving: [(node: Int, until: Instant)] = []
   /// Stopped nodes, which can be restarted.
-  private var gone: [Int] = []
+  private var stopped: [Int] = []
   private var lag = WriteLag()
-  private lazy var hunt = GhostHunt(patience: options.expiry + options.interval * 10)
-  private var counts: [Deed: Int] = [:]
-  private var lastAgreement: Duration?
+  private lazy var ghostDetector = GhostDetector(
+    gracePeriod: options.expiry + options.interval * 10
+  )
+  private var actionCounts: [Action: Int] = [:]
+  private var finalAgreementTime: Duration?
 
   /// A change to the cluster's membership.
-  private enum Deed: String, CaseIterable {
+  private enum Action: String, CaseIterable {
     case start = "started"
     case restart = "restarted"
     case silence = "died silently"
@@ -26,56 +28,56 @@ final class Churn: Experiment {
   }
 
   override func measure() throws {
-    try startSteady(keepingDownReports: true)
+    try startAndSettle(recordingDownReports: true)
     try warmUp()
-    try idleRate()
+    try measureIdleRate()
     cluster.resetPacketPeaks()
-    try disturb()
+    try runChurn()
     // Wait for pending joins, leaves and writes to finish.
-    let end = cluster.now + patience
+    let end = cluster.now + timeout
     while cluster.now < end, !joining.isEmpty || !leaving.isEmpty || lag.pendingCount > 0 {
       try observe(until: cluster.now + options.interval / 2)
-      try proceed()
+      try advanceJoinsAndLeaves()
       progress.report("waiting for the last nodes and writes")
     }
     let isComplete = joining.isEmpty && leaving.isEmpty
-    title = "at the end"
-    lastAgreement = try agreement(on: .living)
-    peak.note(cluster.packetPeak(of: nodes))
-    try sleep(hunt.patience, "waiting until all former members have expired")
-    hunt.found.formUnion(ghosts)
+    phase = "at the end"
+    finalAgreementTime = try waitForAgreement(on: .liveMembers)
+    peak.record(cluster.packetPeak(of: nodes))
+    try sleep(ghostDetector.gracePeriod, "waiting until all former members have expired")
+    ghostDetector.found.formUnion(ghosts)
     reportCounts()
-    if !isComplete || lastAgreement == nil {
-      fail("the \(nodes.count) remaining nodes did not agree \(inTime)")
+    if !isComplete || finalAgreementTime == nil {
+      fail("the \(nodes.count) remaining nodes did not agree \(timeoutSuffix)")
     }
   }
 
   /// Performs writes and membership changes for `--duration`.
-  private func disturb() throws {
+  private func runChurn() throws {
     let begin = cluster.now
     let end = begin + options.duration
-    var nextDeed = begin + options.interval
+    var nextAction = begin + options.interval
     var nextWrite = begin + options.interval / 2
     while cluster.now < end {
-      try observe(until: min(end, nextDeed, nextWrite))
+      try observe(until: min(end, nextAction, nextWrite))
       if cluster.now >= nextWrite {
         // Scan before the write, so that the scan doesn't add to the measured lag.
-        hunt.look(at: nodes, of: cluster, deaths)
+        ghostDetector.scan(nodes, of: cluster, stopTimes)
         try write()
         nextWrite = nextWrite + options.interval
       }
-      if cluster.now >= nextDeed {
-        try act()
-        nextDeed = nextDeed + options.interval * 4
+      if cluster.now >= nextAction {
+        try performRandomAction()
+        nextAction = nextAction + options.interval * 4
       }
-      try proceed()
+      try advanceJoinsAndLeaves()
       progress.report("\(elapsed(since: begin, of: options.duration)), \(nodes.count) members")
     }
   }
 
   private func observe(until end: Instant) throws {
     try cluster.observe(until: end) { node in
-      lag.look(at: node, of: cluster)
+      lag.poll(node, of: cluster)
       return true
     }
   }
@@ -91,41 +93,42 @@ final class Churn: Experiment {
 
 // MARK: Membership changes
 extension Churn {
-  private func act() throws {
-    let deed = chooseDeed()
-    counts[deed, default: 0] += 1
-    switch deed {
-    case .start: join(try cluster.start("newcomer-\(counts[.start] ?? 0)"))
+  private func performRandomAction() throws {
+    let action = chooseAction()
+    actionCounts[action, default: 0] += 1
+    switch action {
+    case .start: join(try cluster.start("newcomer-\(actionCounts[.start] ?? 0)"))
     case .restart:
-      let node = gone.remove(at: measurement.random.index(gone.count))
-      let isSame = measurement.random.chance(1, outOf: 2)
+      let node = stopped.remove(at: measurement.random.index(stopped.count))
+      let keepsAddress = measurement.random.chance(1, outOf: 2)
       // Every node should drop the previous instance as soon as it learns of the new one.
-      hunt.noteEnd(cluster.id(of: node), at: cluster.now)
-      try cluster.restart(node, atSameAddress: isSame)
+      ghostDetector.recordGone(cluster.id(of: node), at: cluster.now)
+      try cluster.restart(node, atSameAddress: keepsAddress)
       join(node)
     case .silence, .close:
       let node = pick(nodes)
       lag.remove(node)
-      kill(node, deed == .silence ? .silence : .close)
-      gone.append(node)
+      kill(node, action == .silence ? .silence : .close)
+      stopped.append(node)
     case .leave:
       let node = nodes.remove(at: measurement.random.index(nodes.count))
       lag.remove(node)
-      hunt.noteEnd(cluster.id(of: node), at: cluster.now)
-      deaths.note(node, of: cluster)
+      ghostDetector.recordGone(cluster.id(of: node), at: cluster.now)
+      stopTimes.record(node, of: cluster)
       cluster.leave(node)
       leaving.append((node, cluster.now + options.interval * 4))
     }
   }
 
   /// Picks a random action that keeps the cluster near its initial size.
-  private func chooseDeed() -> Deed {
+  private func chooseAction() -> Action {
     let count = nodes.count + joining.count
-    let comes: [Deed] = gone.isEmpty ? [.start] : [.start, .restart]
-    let goes: [Deed] = [.silence, .close, .leave]
-    let isFew = count <= max(2, options.nodes * 3 / 4) || nodes.count <= 2
-    let deeds = isFew ? comes : count >= options.nodes * 5 / 4 ? goes : comes + goes
-    return deeds[measurement.random.index(deeds.count)]
+    let additions: [Action] = stopped.isEmpty ? [.start] : [.start, .restart]
+    let removals: [Action] = [.silence, .close, .leave]
+    let isTooSmall = count <= max(2, options.nodes * 3 / 4) || nodes.count <= 2
+    let actions =
+      isTooSmall ? additions : count >= options.nodes * 5 / 4 ? removals : additions + removals
+    return actions[measurement.random.index(actions.count)]
   }
 
   private func join(_ node: Int) {
@@ -136,7 +139,7 @@ extension Churn {
   /// Promotes nodes that have joined, retries stalled joins, and stops nodes that have left.
   ///
   /// A join stalls if the member that it contacted has died.
-  private func proceed() throws {
+  private func advanceJoinsAndLeaves() throws {
     let waiting = joining
     joining = []
     for (node, since) in waiting {
@@ -151,7 +154,7 @@ extension Churn {
     let now = cluster.now
     for (node, until) in leaving where until <= now {
       cluster.stop(node)
-      gone.append(node)
+      stopped.append(node)
     }
     leaving.removeAll { $0.until <= now }
   }
@@ -160,28 +163,28 @@ extension Churn {
 extension Churn {
   private func reportCounts() {
     let lags = Percentiles(lag.lags)
-    let falseDown = deaths.wrong(cluster.downReports).count
-    let deeds = Deed.allCases.map { "\(counts[$0] ?? 0) \($0.rawValue)" }
-    let agreement = lastAgreement.map { "\(NumberText.milliseconds($0.milliseconds)) ms" }
-    let void = "\(lag.voidCount) whose writer left or died before all had them"
+    let falseDown = stopTimes.falsePositives(in: cluster.downReports).count
+    let actions = Action.allCases.map { "\(actionCounts[$0] ?? 0) \($0.rawValue)" }
+    let agreement = finalAgreementTime.map { "\(NumberText.milliseconds($0.milliseconds)) ms" }
+    let abandoned = "\(lag.abandonedCount) whose writer left or died before all had them"
     outcome.lines = TextTable.times([("until all live members have a write", lags)]) + [""]
-    outcome.lines += TextLayout.wrapped("nodes: " + deeds.joined(separator: ", "))
-    outcome.lines += TextLayout.wrapped("writes: \(lag.writeCount), not counting \(void)")
-    show("live members reported down: \(falseDown)")
-    show("ghosts: \(hunt.found.count)")
-    show("until all nodes agreed at the end: \(agreement ?? "never")")
-    outcome.lines += [peak.line] + notes
+    outcome.lines += TextLayout.wrapped("nodes: " + actions.joined(separator: ", "))
+    outcome.lines += TextLayout.wrapped("writes: \(lag.writeCount), not counting \(abandoned)")
+    addLine("live members reported down: \(falseDown)")
+    addLine("ghosts: \(ghostDetector.found.count)")
+    addLine("until all nodes agreed at the end: \(agreement ?? "never")")
+    outcome.lines += [peak.line] + problemLines
     outcome.add([
-      "false_down": falseDown, "lag_ms": lags, "ghosts": hunt.found.count,
+      "false_down": falseDown, "lag_ms": lags, "ghosts": ghostDetector.found.count,
       "writes": lag.writeCount, "writes_not_held": lag.pendingCount,
-      "agreement_ms": lastAgreement?.milliseconds,
+      "agreement_ms": finalAgreementTime?.milliseconds,
     ])
-    for deed in Deed.allCases { outcome.add(["nodes_\(deed)": counts[deed] ?? 0]) }
+    for action in Action.allCases { outcome.add(["nodes_\(action)": actionCounts[action] ?? 0]) }
     outcome.add(peak.figures)
     checkFalseDown(falseDown)
     if lag.pendingCount > 0 { fail("\(lag.pendingCount) writes did not reach all live members") }
-    if !hunt.found.isEmpty {
-      fail("ghosts" + Measurement.list(hunt.found.sorted().map(\.description)))
+    if !ghostDetector.found.isEmpty {
+      fail("ghosts" + Measurement.listSuffix(ghostDetector.found.sorted().map(\.description)))
     }
   }
 }

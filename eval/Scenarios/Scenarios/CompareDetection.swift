@@ -17,17 +17,19 @@ final class CompareDetection: Experiment {
   /// The number of rounds in 300 s at the documented interval.
   ///
   /// The crash time is not documented, so crashes are assumed to occur after this many rounds.
-  private static let startRounds = 600
+  private static let initialRounds = 600
 
   override func measure() {
-    reproduce()
-    drawCurve()
+    reproduceDocumented()
+    measureCurve()
   }
 
-  private func reproduce() {
+  private func reproduceDocumented() {
     let rows: Column.Rows = Self.documented.map { nodes, detection, falseDowns in
-      let (times, falseDown, _) = sample(nodes, interval: 0.5, crashRound: Self.startRounds)
-      if let times, let text = Self.complaint(times.p50, detection, nodes: nodes) { fail(text) }
+      let (times, falseDown, _) = sample(nodes, interval: 0.5, crashRound: Self.initialRounds)
+      if let times, let text = Self.deviationFailure(times.p50, detection, nodes: nodes) {
+        fail(text)
+      }
       let row: JSON = [
         "documented_s": detection, "reproduced_s": times, "false_down": falseDown,
         "difference": times.map { $0.p50 / detection - 1 }, "documented_false": falseDowns,
@@ -51,14 +53,14 @@ final class CompareDetection: Experiment {
   }
 
   /// Returns a failure message if `median` differs from the documented value by more than 20 %.
-  static func complaint(_ median: Double, _ documented: Double, nodes: Int) -> String? {
+  static func deviationFailure(_ median: Double, _ documented: Double, nodes: Int) -> String? {
     let difference = median / documented - 1
     guard difference.magnitude > 0.2 else { return nil }
     return "with \(nodes) nodes the model's median of \(median.fixed(1)) s is "
       + "\((difference * 100).fixed(1)) % off the documented \(documented.fixed(1)) s"
   }
 
-  private func drawCurve() {
+  private func measureCurve() {
     let sizes = options.givenNodes.map { [$0] } ?? [8, 16, 32, 64, 128, 256]
     let rows: Column.Rows = sizes.map { nodes in
       // On average, two nodes make contact twice in `nodes - 1` rounds. Run for 100 contacts, so
@@ -74,8 +76,8 @@ final class CompareDetection: Experiment {
     columns.append(Column("false pairs", "false") { "\(($0 * 100).fixed(1)) %" })
     outcome.lines += ["idle clusters, interval \(options.interval.text):", ""]
     outcome.lines += TextTable.lines("nodes", columns, rows) + [""]
-    show("false pairs: the share of ordered pairs of live nodes in which one considered")
-    show("the other down within the first \(Self.startRounds) rounds")
+    addLine("false pairs: the share of ordered pairs of live nodes in which one considered")
+    addLine("the other down within the first \(Self.initialRounds) rounds")
     add("detection_s", of: rows)
   }
 
@@ -91,11 +93,11 @@ final class CompareDetection: Experiment {
     let runs = options.runs * max(1, 64 / nodes)
     for run in 1...runs {
       var model = DirectContactModel(nodes: nodes, seed: measurement.random.next())
-      model.run(rounds: Self.startRounds)
+      model.run(rounds: Self.initialRounds)
       falseDowns += Double(model.falseDowns) / Double(runs)
       falseShare += Double(model.falseDownPairs) / Double(model.orderedPairs * runs)
       while model.round < crashRound {
-        model.run(rounds: min(Self.startRounds, crashRound - model.round))
+        model.run(rounds: min(Self.initialRounds, crashRound - model.round))
         progress.report("\(nodes) nodes: run \(run) of \(runs)")
       }
       times += model.detectionRounds.map { Double($0) * interval }

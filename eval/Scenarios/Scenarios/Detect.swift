@@ -4,18 +4,18 @@ internal import GrapevineCore
 /// Kills nodes and measures how long the survivors take to report them as down.
 final class Detect: Experiment {
   /// Milliseconds until the first survivor reported each crash.
-  private var firsts: [Double] = []
+  private var firstReports: [Double] = []
   /// Milliseconds until all survivors reported each crash, by kill mode.
-  private var completions: [Kill: [Double]] = [:]
-  private var pushes: [Double] = []
+  private var completions: [KillMode: [Double]] = [:]
+  private var pushPacketsPerNode: [Double] = []
   private var falseDown = 0
 
   override func measure() throws {
-    try eachRun { run in
-      if run == 1 || options.victims > 1 { try startSteady(keepingDownReports: true) }
+    try forEachRun { run in
+      if run == 1 || options.victims > 1 { try startAndSettle(recordingDownReports: true) }
       try warmUp()
-      if run == 1 { try idleRate() }
-      try pauseRandomly()
+      if run == 1 { try measureIdleRate() }
+      try sleepRandomly()
       let victims = choose(options.victims, of: nodes)
       try crash(victims, options.kills[(run - 1) % options.kills.count])
       if options.victims == 1, run < options.runs { return try replace(victims[0], run) }
@@ -25,18 +25,20 @@ final class Detect: Experiment {
     report()
   }
 
-  private func crash(_ victims: [Int], _ kind: Kill) throws {
+  private func crash(_ victims: [Int], _ kind: KillMode) throws {
     let names = victims.map { cluster.name(of: $0) }
     cluster.resetPacketPeaks()
     let before = cluster.traffic(of: nodes.filter { !victims.contains($0) }).pushPackets
     let begin = cluster.now
     for victim in victims { kill(victim, kind) }
-    let reached = try detection(of: names, since: begin)
-    note(reached, "report the crash", of: "survivors")
+    let reached = try waitForDetection(of: names, since: begin)
+    recordRun(reached, "report the crash", of: "survivors")
     try sleep(.seconds(1))
-    peak.note(cluster.packetPeak(of: nodes))
-    pushes.append((cluster.traffic(of: nodes).pushPackets - before) / Double(options.nodes))
-    if let first = reached.earliest { firsts.append(first) }
+    peak.record(cluster.packetPeak(of: nodes))
+    pushPacketsPerNode.append(
+      (cluster.traffic(of: nodes).pushPackets - before) / Double(options.nodes)
+    )
+    if let first = reached.earliest { firstReports.append(first) }
     if let last = reached.completion { completions[kind, default: []].append(last) }
   }
 
@@ -45,33 +47,33 @@ final class Detect: Experiment {
     let fresh = try cluster.start("fresh-\(run)-0")
     cluster.join([fresh], through: pick(nodes))
     nodes.append(fresh)
-    guard try agreement(on: .living) != nil else {
-      throw CommandError("\(title): the nodes did not agree again \(inTime)")
+    guard try waitForAgreement(on: .liveMembers) != nil else {
+      throw CommandError("\(phase): the nodes did not agree again \(timeoutSuffix)")
     }
     cluster.stop(victim)
     try settle()
   }
 
   private func report() {
-    let first = Percentiles(firsts)
+    let first = Percentiles(firstReports)
     let all = Percentiles(times.completions)
-    let pushed = Percentiles(pushes)
+    let pushed = Percentiles(pushPacketsPerNode)
     var rows = [("until one survivor reports the crash", first), ("until all survivors do", all)]
     outcome.add([
       "detection_first_ms": first, "detection_all_ms": all, "false_down": falseDown,
       "converged": times.convergedShare, "victims": options.victims,
       "push_packets_per_node": pushed,
     ])
-    for kill in Kill.allCases {
-      let those = Percentiles(completions[kill] ?? [])
-      if options.kills.count > 1 { rows.append(("  of nodes killed by \(kill)", those)) }
-      outcome.add(["\(kill)_detection_all_ms": those])
+    for kill in KillMode.allCases {
+      let percentiles = Percentiles(completions[kill] ?? [])
+      if options.kills.count > 1 { rows.append(("  of nodes killed by \(kill)", percentiles)) }
+      outcome.add(["\(kill)_detection_all_ms": percentiles])
     }
     outcome.add(peak.figures)
     outcome.lines = times.lines(rows, shareOf: "survivors that report the crash")
-    show("live members reported down: \(falseDown)")
-    if let pushed { show("push packets per node and run: \(pushed.text(digits: 1))") }
-    outcome.lines += [peak.line] + notes
+    addLine("live members reported down: \(falseDown)")
+    if let pushed { addLine("push packets per node and run: \(pushed.text(digits: 1))") }
+    outcome.lines += [peak.line] + problemLines
     checkFalseDown(falseDown)
   }
 }

@@ -4,21 +4,21 @@ internal import GrapevineCore
 /// Measures how long a cluster takes to learn of a new member.
 final class Discover: Experiment {
   override func measure() throws {
-    try startSteady()
-    try eachRun { run in
-      try pauseRandomly()
+    try startAndSettle()
+    try forEachRun { run in
+      try sleepRandomly()
       let name = "newcomer-\(run)"
-      let newcomer = try cluster.start(name)
+      let newNode = try cluster.start(name)
       let begin = cluster.now
-      cluster.join([newcomer], through: pick(nodes))
+      cluster.join([newNode], through: pick(nodes))
       let reached = try wait(for: nodes, since: begin, "nodes know \(name)") {
         cluster.version(of: name, at: $0) != nil
       }
-      note(reached, "know \(name)")
+      recordRun(reached, "know \(name)")
       // Keep the cluster the same size for every run.
-      try dismiss(newcomer)
+      try leaveAndStop(newNode)
     }
-    outcome.lines = times.lines(until: "know the new one") + notes
+    outcome.lines = times.lines(until: "know the new one") + problemLines
     outcome.add(["discovery_ms": Percentiles(times.completions)])
   }
 }

@@ -12,14 +12,14 @@ package class Experiment {
   package let options: Options
   package let progress: Progress
   /// The current step, shown in progress and error messages.
-  package var title = "starting"
-  private var number = 0
-  private var current: (any Cluster)?
+  package var phase = "starting"
+  private var runNumber = 0
+  private var activeCluster: (any Cluster)?
   /// The nodes under measurement.
   package var nodes: [Int] = []
   var times = ReachTimes()
   var peak = PacketPeak()
-  var deaths = Deaths()
+  var stopTimes = StopTimes()
   var outcome = Outcome()
 
   package init(_ measurement: Measurement) {
@@ -33,14 +33,14 @@ package class Experiment {
 
   final func run() throws -> Outcome {
     try measure()
-    outcome.reach = times
+    outcome.reachTimes = times
     return outcome
   }
 
   /// Calls `body` once for each of the `--runs` runs, which are numbered from 1.
-  final func eachRun(_ body: (_ run: Int) throws -> Void) throws {
+  final func forEachRun(_ body: (_ run: Int) throws -> Void) throws {
     for run in 1...options.runs {
-      (number, title) = (run, "run \(run) of \(options.runs)")
+      (runNumber, phase) = (run, "run \(run) of \(options.runs)")
       try body(run)
     }
   }
@@ -48,15 +48,17 @@ package class Experiment {
 
 // MARK: Reporting
 extension Experiment {
-  package func say(_ text: @autoclosure () -> String) { progress.report("\(title): \(text())") }
+  package func showProgress(_ text: @autoclosure () -> String) {
+    progress.report("\(phase): \(text())")
+  }
 
   /// Adds a line to the report.
-  func show(_ line: String) { outcome.lines.append(line) }
+  func addLine(_ line: String) { outcome.lines.append(line) }
 
   func fail(_ text: String) { outcome.failures.append(text) }
 
   /// Records a failure of the current run.
-  func failRun(_ text: String) { fail("run \(number): \(text)") }
+  func failRun(_ text: String) { fail("run \(runNumber): \(text)") }
 
   /// Records a failure if any live member was reported as down.
   func checkFalseDown(_ count: Int) {
@@ -64,41 +66,43 @@ extension Experiment {
   }
 
   /// The end of a timeout message: "within 30s", followed by any background errors.
-  package var inTime: String { "within \(patience.text)" + Measurement.list(cluster.complaints) }
+  package var timeoutSuffix: String {
+    "within \(timeout.text)" + Measurement.listSuffix(cluster.problems)
+  }
 
   /// Report lines that list the cluster's background errors.
-  var notes: [String] { Measurement.notes(cluster.complaints) }
+  var problemLines: [String] { Measurement.problemLines(cluster.problems) }
 }
 
 // MARK: Cluster setup
 extension Experiment {
   package var cluster: any Cluster {
-    guard let current else { preconditionFailure("no cluster was started") }
-    return current
+    guard let activeCluster else { preconditionFailure("no cluster was started") }
+    return activeCluster
   }
 
   /// The time within which a run must converge: 60 gossip intervals, but at least 30 s.
-  package var patience: Duration { max(.seconds(30), options.interval * 60) }
+  package var timeout: Duration { max(.seconds(30), options.interval * 60) }
 
   /// Creates a cluster and starts `count` nodes, without joining them.
-  package func start(_ count: Int, keepingDownReports: Bool = false) throws {
+  package func start(_ count: Int, recordingDownReports: Bool = false) throws {
     let cluster = try measurement.makeCluster()
-    current = cluster
-    if keepingDownReports { cluster.keepDownReports() }
-    deaths = Deaths()
+    activeCluster = cluster
+    if recordingDownReports { cluster.recordDownReports() }
+    stopTimes = StopTimes()
     nodes = []
     for index in 0..<count {
-      nodes.append(try cluster.start(Measurement.name(index, of: count)))
+      nodes.append(try cluster.start(Measurement.nodeName(index, of: count)))
       progress.report("starting: \(index + 1) of \(count) nodes")
     }
   }
 
   /// Starts a cluster, joins its nodes, and waits until it is idle.
-  package func startSteady(_ count: Int? = nil, keepingDownReports: Bool = false) throws {
-    let outerTitle = title
-    title = "starting"
-    defer { title = outerTitle }
-    try start(count ?? options.nodes, keepingDownReports: keepingDownReports)
+  package func startAndSettle(_ count: Int? = nil, recordingDownReports: Bool = false) throws {
+    let outerPhase = phase
+    phase = "starting"
+    defer { phase = outerPhase }
+    try start(count ?? options.nodes, recordingDownReports: recordingDownReports)
     if options.grpcFolder == nil { try requireBootstrap() } else { try joinOneByOne() }
     try settle()
   }
@@ -107,11 +111,11 @@ extension Experiment {
   private func joinOneByOne() throws {
     for (index, node) in nodes.enumerated().dropFirst() {
       cluster.join([node], through: nodes[index - 1])
-      title = "starting node \(index + 1) of \(nodes.count)"
+      phase = "starting node \(index + 1) of \(nodes.count)"
       try settle()
     }
-    guard try agreement(on: .living) != nil else {
-      throw CommandError("the cluster did not start: the nodes did not agree \(inTime)")
+    guard try waitForAgreement(on: .liveMembers) != nil else {
+      throw CommandError("the cluster did not start: the nodes did not agree \(timeoutSuffix)")
     }
   }
 
@@ -122,14 +126,16 @@ extension Experiment {
     let reached = try bootstrap()
     if let time = reached.completion { return time }
     let missing = "\(reached.missingCount) of \(nodes.count) nodes"
-    throw CommandError("the cluster did not start: \(missing) did not know all others \(inTime)")
+    throw CommandError(
+      "the cluster did not start: \(missing) did not know all others \(timeoutSuffix)"
+    )
   }
 
   /// Stops all nodes and frees their memory.
   package func stopCluster() {
     // Simulated nodes are freed with their cluster.
     if options.network == .loopback { for node in nodes { cluster.stop(node) } }
-    current = nil
+    activeCluster = nil
   }
 
   /// Joins all nodes through the first one simultaneously, and returns how long each took to learn
@@ -155,14 +161,14 @@ extension Experiment {
   }
 
   /// Kills a node and removes it from ``nodes``.
-  package func kill(_ node: Int, _ kind: Kill = .silence) {
+  package func kill(_ node: Int, _ kind: KillMode = .silence) {
     nodes.removeAll { $0 == node }
-    deaths.note(node, of: cluster)
+    stopTimes.record(node, of: cluster)
     cluster.kill(node, kind)
   }
 
   /// The number of times that a live member was reported as down.
-  package var falseDownCount: Int { deaths.wrong(cluster.downReports).count }
+  package var falseDownCount: Int { stopTimes.falsePositives(in: cluster.downReports).count }
 
   /// The members that some node still lists although they are no longer running.
   var ghosts: Set<MemberID> {
@@ -182,49 +188,55 @@ extension Experiment {
     _ goal: @autoclosure () -> String,
     until isReached: (Int) -> Bool
   ) throws -> [Duration?] {
-    func watch(_ count: Int) { say("\(count) of \(nodes.count) \(goal())") }
-    return try cluster.times(of: nodes, since: begin, limit: patience, watch, until: isReached)
+    func onProgress(_ count: Int) { showProgress("\(count) of \(nodes.count) \(goal())") }
+    return try cluster.times(of: nodes, since: begin, limit: timeout, onProgress, until: isReached)
   }
 
   /// Waits until each node has all of `writer`'s writes, and returns each node's time.
-  package func spread(from writer: Int, to nodes: [Int], since begin: Instant) throws -> [Duration?]
+  package func waitForWrites(from writer: Int, to nodes: [Int], since begin: Instant) throws
+    -> [Duration?]
   {
     let name = cluster.name(of: writer)
     let version = cluster.version(of: name, at: writer) ?? 0
     return try wait(for: nodes, since: begin, "nodes are up to date") {
-      cluster.holds(version, of: name, at: $0)
+      cluster.hasVersion(version, of: name, at: $0)
     }
   }
 
   /// Waits until each node reports all of `names` as down, and returns each node's time.
-  package func detection(of names: [String], since begin: Instant) throws -> [Duration?] {
+  package func waitForDetection(of names: [String], since begin: Instant) throws -> [Duration?] {
     try wait(for: nodes, since: begin, "survivors report the crash") { node in
       names.allSatisfy { cluster.member($0, at: node)?.isDown ?? false }
     }
   }
 
   /// Records the times of a run, and a failure if any node timed out.
-  func note(_ reached: [Duration?], _ goal: String, of whom: String = "nodes", _ why: String = "") {
+  func recordRun(
+    _ reached: [Duration?],
+    _ goal: String,
+    of subject: String = "nodes",
+    _ details: String = ""
+  ) {
     times.add(reached)
     guard reached.missingCount > 0 else { return }
-    let missing = "\(reached.missingCount) of \(reached.count) \(whom)"
-    failRun("\(missing) did not \(goal) within \(patience.text)\(why)")
+    let missing = "\(reached.missingCount) of \(reached.count) \(subject)"
+    failRun("\(missing) did not \(goal) within \(timeout.text)\(details)")
   }
 
   /// Formats the elapsed part of `duration`, for example `12 s of 2min`.
   func elapsed(since begin: Instant, of duration: Duration) -> String {
-    "\(cluster.now.passed(since: begin).seconds.fixed(0)) s of \(duration.text)"
+    "\(cluster.now.duration(since: begin).seconds.fixed(0)) s of \(duration.text)"
   }
 
   /// Waits for `duration` while showing `text` as progress.
   package func sleep(_ duration: Duration, _ text: String? = nil) throws {
-    try cluster.sleep(duration) { progress.report(text.map { "\(title): \($0)" } ?? title) }
+    try cluster.sleep(duration) { progress.report(text.map { "\(phase): \($0)" } ?? phase) }
   }
 
   /// Waits for a random part of an interval, so that runs don't synchronize with the heartbeats.
-  package func pauseRandomly() throws {
-    let pause = measurement.random.below(UInt64(options.interval.nanoseconds))
-    try sleep(.nanoseconds(Int64(pause)))
+  package func sleepRandomly() throws {
+    let delay = measurement.random.below(UInt64(options.interval.nanoseconds))
+    try sleep(.nanoseconds(Int64(delay)))
   }
 
   /// Waits long enough for observers to collect heartbeat statistics.
@@ -236,44 +248,45 @@ extension Experiment {
   func settle() throws {
     var exchanges = -1
     for _ in 0..<60 {
-      let current = nodes.reduce(0) { sum, node in
+      let total = nodes.reduce(0) { sum, node in
         let metrics = cluster.metrics(of: node)
         return sum + metrics.digestsOut + metrics.deltasOut
       }
-      if current == exchanges { return }
-      exchanges = current
+      if total == exchanges { return }
+      exchanges = total
       try sleep(options.interval * 2, "waiting until the cluster is idle")
     }
-    throw CommandError("\(title): the cluster did not become idle within 120 intervals")
+    throw CommandError("\(phase): the cluster did not become idle within 120 intervals")
   }
 
   /// Measures the idle traffic of the whole cluster per second, and records it as the baseline of
   /// ``peak``.
   @discardableResult
-  package func idleRate(over window: Duration? = nil) throws -> TrafficCount {
+  package func measureIdleRate(over window: Duration? = nil) throws -> TrafficCount {
     // Virtual time is cheap, and a longer window gives a more accurate mean.
     let intervals = options.network == .simulated ? 40 : 10
     let before = cluster.traffic(of: nodes)
     let begin = cluster.now
     try sleep(window ?? options.interval * intervals, "measuring the idle rate")
-    let seconds = cluster.now.passed(since: begin).seconds
+    let seconds = cluster.now.duration(since: begin).seconds
     let rate = (cluster.traffic(of: nodes) - before) * (1 / seconds)
-    peak.idle.append(rate.packets / Double(nodes.count))
+    peak.idleRates.append(rate.packets / Double(nodes.count))
     return rate
   }
 
   /// Waits until all nodes have the same state and consider each other live.
   ///
   /// - Returns: The time that this took, or nil on timeout.
-  func agreement(on subject: Agreement, within limit: Duration? = nil) throws -> Duration? {
+  func waitForAgreement(on scope: AgreementScope, within limit: Duration? = nil) throws -> Duration?
+  {
     let begin = cluster.now
-    var looks = 0
+    var visitCount = 0
     var time: Duration?
-    try cluster.observe(until: begin + (limit ?? patience)) { _ in
-      looks += 1
-      if looks % 1_024 == 0 { say("waiting until all nodes agree") }
-      guard cluster.agree(nodes, on: subject) else { return true }
-      time = cluster.now.passed(since: begin)
+    try cluster.observe(until: begin + (limit ?? timeout)) { _ in
+      visitCount += 1
+      if visitCount % 1_024 == 0 { showProgress("waiting until all nodes agree") }
+      guard cluster.agree(nodes, on: scope) else { return true }
+      time = cluster.now.duration(since: begin)
       return false
     }
     return time
@@ -281,30 +294,34 @@ extension Experiment {
 
   /// Makes a node leave, stops it once all others have noticed, and waits until the cluster is
   /// idle.
-  func dismiss(_ node: Int) throws {
+  func leaveAndStop(_ node: Int) throws {
     cluster.leave(node)
-    let gone = try wait(for: nodes, since: cluster.now, "nodes know that the new node left") {
+    let noticed = try wait(for: nodes, since: cluster.now, "nodes know that the new node left") {
       cluster.liveMemberCount(at: $0) == nodes.count
     }
     cluster.stop(node)
-    guard !gone.contains(nil) else {
-      throw CommandError("\(title): not all nodes learned that \(cluster.name(of: node)) left")
+    guard !noticed.contains(nil) else {
+      throw CommandError("\(phase): not all nodes learned that \(cluster.name(of: node)) left")
     }
     try settle()
   }
 
   /// Verifies that each node that is up to date with the first node has the values that it wrote.
-  func check(_ keys: Range<Int>, at nodes: [Int], _ written: (Int) -> (String, [UInt8])) {
+  func verifyValues(
+    _ keys: Range<Int>,
+    at nodes: [Int],
+    _ expectedEntry: (Int) -> (String, [UInt8])
+  ) {
     let owner = cluster.name(of: self.nodes[0])
     let version = cluster.version(of: owner, at: self.nodes[0])
     for node in nodes where cluster.version(of: owner, at: node) == version {
       let wrong = keys.first { index in
-        let (key, value) = written(index)
+        let (key, value) = expectedEntry(index)
         return cluster.read(node) { engine, _ in engine.entry(key, of: owner)?.value } != value
       }
       guard let wrong else { continue }
       let name = cluster.name(of: node)
-      failRun("\(name) has the last version, but a wrong value of \(written(wrong).0)")
+      failRun("\(name) has the last version, but a wrong value of \(expectedEntry(wrong).0)")
     }
   }
 }

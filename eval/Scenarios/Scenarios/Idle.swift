@@ -4,8 +4,8 @@ internal import GrapevineCore
 /// Measures the traffic, processor time and memory of an idle cluster.
 final class Idle: Experiment {
   override func measure() throws {
-    let emptyProcess = ProcessMemory.resident
-    try startSteady(keepingDownReports: true)
+    let baselineMemory = ProcessMemory.resident
+    try startAndSettle(recordingDownReports: true)
     // Observers open their liveness connections up to three rounds after the last membership
     // change.
     try sleep(options.interval * 3, "waiting for the liveness connections")
@@ -14,45 +14,49 @@ final class Idle: Experiment {
     let before = cluster.traffic(of: nodes)
     let processorBefore = MachineClock.processorTime
     let begin = cluster.now
-    try watch(since: begin)
-    let processor = MachineClock.processorTime.passed(since: processorBefore).seconds
+    try runIdle(since: begin)
+    let processor = MachineClock.processorTime.duration(since: processorBefore).seconds
     let traffic = cluster.traffic(of: nodes) - before
     let kernel = KernelCounters.current.map { $0 - (kernelBefore ?? $0) }
-    let seconds = cluster.now.passed(since: begin).seconds
-    let memory = Double(ProcessMemory.resident - emptyProcess) / Double(nodes.count)
+    let seconds = cluster.now.duration(since: begin).seconds
+    let memory = Double(ProcessMemory.resident - baselineMemory) / Double(nodes.count)
     // Scrape last, because rendering the metrics uses memory and processor time.
     let scraped = cluster.scrapedTraffic(of: nodes).map { $0 - before }
-    if let scraped, !scraped.lies(between: traffic, and: cluster.traffic(of: nodes) - before) {
+    if let scraped, !scraped.isBetween(traffic, and: cluster.traffic(of: nodes) - before) {
       fail("the nodes' Prometheus metrics differ from the counted traffic")
     }
-    let share = 1 / Double(nodes.count) / seconds
+    let scale = 1 / Double(nodes.count) / seconds
     checkFalseDown(cluster.downReports.count)
-    outcome.failures += Idle.streamFailures(traffic * share, options)
+    outcome.failures += Idle.streamFailures(traffic * scale, options)
 
     // In a simulation, processor time and memory would measure the simulator instead of the nodes.
     let isReal = options.network == .loopback
-    let own = isReal ? (load: processor * share, memory: memory, kernel: kernel) : nil
-    outcome.add((traffic * share).figures)
+    let usage = isReal ? (load: processor * scale, memory: memory, kernel: kernel) : nil
+    outcome.add((traffic * scale).figures)
     outcome.add([
-      "cpu_s_per_node_per_s": own?.load, "rss_bytes_per_node": own?.memory,
+      "cpu_s_per_node_per_s": usage?.load, "rss_bytes_per_node": usage?.memory,
       "false_down": cluster.downReports.count,
-      "scraped_bytes_per_node_per_s": scraped.map { $0.wireBytes * share },
+      "scraped_bytes_per_node_per_s": scraped.map { $0.wireBytes * scale },
       "peak_packets_per_s": cluster.packetPeak(of: nodes),
     ])
-    let counts = [own?.kernel, scraped].map { count in count.map { ($0 * share).figures } }
+    let counts = [usage?.kernel, scraped].map { count in count.map { ($0 * scale).figures } }
     let all = outcome.json.adding(["kernel": counts[0], "scraped": counts[1]])
-    let rows = Idle.shown.filter { $0.value(in: all) != nil }.map { [$0.title, $0.cell(in: all)] }
+    let rows = Idle.columns.filter { $0.value(in: all) != nil }.map {
+      [$0.title, $0.cell(in: all)]
+    }
     outcome.lines = TextTable.lines([["per node", ""]] + rows) + [""]
     if isReal {
-      show("The kernel counts its whole network namespace. To compare, use a new one:")
-      show("unshare --net --map-root-user sh -c 'ip link set lo up; …'")
+      addLine("The kernel counts its whole network namespace. To compare, use a new one:")
+      addLine("unshare --net --map-root-user sh -c 'ip link set lo up; …'")
     } else {
       let checks = options.checks ? "all invariants checked" : "only limits checked"
-      show("\((seconds / max(processor, 1e-9)).fixed(0)) × real time on one processor, \(checks)")
+      addLine(
+        "\((seconds / max(processor, 1e-9)).fixed(0)) × real time on one processor, \(checks)"
+      )
     }
   }
 
-  private static let shown = [
+  private static let columns = [
     Column("bytes sent per second, with headers", "bytes_per_node_per_s", digits: 1),
     Column("packets sent per second", "packets_per_node_per_s", digits: 2),
     Column("bytes sent over streams per second", "stream_bytes_per_node_per_s", digits: 1),
@@ -77,12 +81,12 @@ final class Idle: Experiment {
   }
 
   /// Waits for `--duration`, and cuts a new set of links every minute if `--one-way-cuts` is set.
-  private func watch(since begin: Instant) throws {
+  private func runIdle(since begin: Instant) throws {
     let end = begin + options.duration
     while cluster.now < end {
       cluster.heal()
       cluster.cutOneWay(chooseLinks(options.oneWayCuts))
-      let left = end.passed(since: cluster.now)
+      let left = end.duration(since: cluster.now)
       try cluster.sleep(options.oneWayCuts > 0 ? min(left, .seconds(60)) : left) {
         let time = elapsed(since: begin, of: options.duration)
         progress.report("watching: \(time), \(cluster.downReports.count) members reported down")

@@ -5,7 +5,7 @@ package struct Outcome: Sendable {
   /// The scenario-specific fields of the JSON output.
   package var figures: [(name: String, value: JSON)] = []
   /// The time until each node was reached, if the scenario measures it.
-  package var reach = ReachTimes()
+  package var reachTimes = ReachTimes()
   /// The human-readable report.
   package var lines: [String] = []
   /// One message per failure, or none if the scenario passed.

@@ -3,15 +3,15 @@ internal import GrapevineCommandLine
 /// Tracks the highest per-second packet count of any node, and compares it with the idle rate.
 struct PacketPeak {
   /// The idle packet rate per node and second, for each cluster measured.
-  var idle: [Double] = []
+  var idleRates: [Double] = []
   private var peak: Int?
 
-  mutating func note(_ packets: Int?) {
+  mutating func record(_ packets: Int?) {
     guard let packets else { return }
     peak = max(peak ?? 0, packets)
   }
 
-  private var meanIdle: Double { idle.reduce(0, +) / Double(max(1, idle.count)) }
+  private var meanIdle: Double { idleRates.reduce(0, +) / Double(max(1, idleRates.count)) }
   private var factor: Double? { peak.flatMap { meanIdle > 0 ? Double($0) / meanIdle : nil } }
 
   var figures: JSON {
@@ -19,8 +19,8 @@ struct PacketPeak {
   }
 
   var line: String {
-    let usual = "packets of one node per second: \(meanIdle.fixed(1)) when idle"
-    return usual + (peak.map { ", peak \($0)" } ?? "")
+    let idleText = "packets of one node per second: \(meanIdle.fixed(1)) when idle"
+    return idleText + (peak.map { ", peak \($0)" } ?? "")
       + (factor.map { " (\($0.fixed(1)) ×)" } ?? "")
   }
 }

@@ -5,27 +5,27 @@ internal import GrapevineCore
 final class Propagate: Experiment {
   private var idle = TrafficCount()
   /// The traffic above the idle rate for each update that reached all nodes.
-  private var spent: [TrafficCount] = []
+  private var updateTraffic: [TrafficCount] = []
   /// The highest hop count of each run in which a push delivered the update.
   private var hops: [Double] = []
   /// The number of nodes that received an update by some means other than a push.
   private var pulledCount = 0
   /// Milliseconds that raw packets took along a tree, measured after each run as a lower bound.
-  private var floors: [Double] = []
+  private var rawTreeTimes: [Double] = []
 
   override func measure() throws {
-    try startSteady()
-    idle = try idleRate()
+    try startAndSettle()
+    idle = try measureIdleRate()
     // Attribute all pushes and pulls to the update, not to idle traffic.
     idle.pushPackets = 0
     idle.pulls = 0
-    let startCalls = cluster.latenesses.count
-    try eachRun(update)
-    report(lateness: Percentiles(Array(cluster.latenesses.dropFirst(startCalls))))
+    let setupCallCount = cluster.pollingErrors.count
+    try forEachRun(update)
+    report(pollingError: Percentiles(Array(cluster.pollingErrors.dropFirst(setupCallCount))))
   }
 
   private func update(_ run: Int) throws {
-    try pauseRandomly()
+    try sleepRandomly()
     let writer = pick(nodes)
     let others = nodes.filter { $0 != writer }
     let newBefore = others.map { cluster.metrics(of: $0).pushesNew }
@@ -33,26 +33,27 @@ final class Propagate: Experiment {
     cluster.resetPacketPeaks()
     let begin = cluster.now
     try cluster.update(writer, [.set("key", to: "value of run \(run)")])
-    let reached = try spread(from: writer, to: nodes, since: begin)
-    note(reached, "get the update of \(cluster.name(of: writer))")
+    let reached = try waitForWrites(from: writer, to: nodes, since: begin)
+    recordRun(reached, "get the update of \(cluster.name(of: writer))")
     let pushed = zip(others, newBefore).filter { cluster.metrics(of: $0).pushesNew > $1 }
     pulledCount += others.count - pushed.count
     let most = pushed.map { cluster.metrics(of: $0.0).pushHopsLast }.max()
     if let most { hops.append(Double(most)) }
     try sleep(.seconds(1))
-    peak.note(cluster.packetPeak(of: nodes))
-    if let floor = try cluster.bareTreeTime() { floors.append(floor.milliseconds) }
+    peak.record(cluster.packetPeak(of: nodes))
+    if let floor = try cluster.rawPacketTreeTime() { rawTreeTimes.append(floor.milliseconds) }
     guard !reached.contains(nil) else { return }
-    let seconds = cluster.now.passed(since: begin).seconds
-    spent.append(cluster.traffic(of: nodes) - before - idle * seconds)
+    let seconds = cluster.now.duration(since: begin).seconds
+    updateTraffic.append(cluster.traffic(of: nodes) - before - idle * seconds)
   }
 
   /// Returns the mean over the runs that converged, or nil if none did.
   private func mean(_ value: (TrafficCount) -> Double) -> Double? {
-    spent.isEmpty ? nil : spent.reduce(0) { $0 + value($1) } / Double(spent.count)
+    updateTraffic.isEmpty
+      ? nil : updateTraffic.reduce(0) { $0 + value($1) } / Double(updateTraffic.count)
   }
 
-  private func report(lateness late: Percentiles?) {
+  private func report(pollingError: Percentiles?) {
     let pushed = mean(\.pushPackets)
     let repairs = mean { $0.packets - $0.pushPackets }
     let bytes = mean(\.allBytes)
@@ -62,33 +63,35 @@ final class Propagate: Experiment {
     let pulledShare = Double(pulledCount) / Double((nodes.count - 1) * options.runs)
 
     outcome.lines = times.lines(until: "have the update")
-    if let floor = Percentiles(floors), let median = Percentiles(times.completions)?.p50 {
+    if let floor = Percentiles(rawTreeTimes), let median = Percentiles(times.completions)?.p50 {
       let (tree, factor) = ("\(nodes.count - 1) bare packets along a tree", median / floor.p50)
-      show("\(tree): \(floor.p50.fixed(2)) ms; an update takes \(factor.fixed(1)) times that")
+      addLine("\(tree): \(floor.p50.fixed(2)) ms; an update takes \(factor.fixed(1)) times that")
       outcome.add(["floor_ms": floor])
     }
     if let pushed, let repairs, let bytes, let pulls {
       func text(_ packets: Double) -> String {
         "\(packets.fixed(1)), \((packets / Double(nodes.count)).fixed(2)) per node"
       }
-      show("hops of a push to the last node: \(mostHops?.text(digits: 0) ?? "none")")
-      show("nodes that got the update without a push: \((pulledShare * 100).fixed(2)) %")
-      show("push packets per update: \(text(pushed))")
-      show("other packets per update, above the idle rate: \(text(repairs))")
-      show("pulls per update: \(pulls.fixed(1))")
-      show("bytes per update, with headers: \(bytes.asBytes)")
+      addLine("hops of a push to the last node: \(mostHops?.text(digits: 0) ?? "none")")
+      addLine("nodes that got the update without a push: \((pulledShare * 100).fixed(2)) %")
+      addLine("push packets per update: \(text(pushed))")
+      addLine("other packets per update, above the idle rate: \(text(repairs))")
+      addLine("pulls per update: \(pulls.fixed(1))")
+      addLine("bytes per update, with headers: \(bytes.asBytes)")
     }
     let rate = "\(idle.packets.fixed(1)) packets/s, \(idle.wireBytes.asBytes)/s"
     outcome.lines += ["traffic of the idle cluster: \(rate) with headers", peak.line]
-    if let late { show("measured times can be too long, in ms: \(late.text(digits: 3))") }
+    if let pollingError {
+      addLine("measured times can be too long, in ms: \(pollingError.text(digits: 3))")
+    }
     outcome.add([
       "propagation_ms": Percentiles(times.completions),
-      "first_half_ms": Percentiles(times.halves)?.p50, "hops": mostHops,
+      "first_half_ms": Percentiles(times.halfwayTimes)?.p50, "hops": mostHops,
       "packets_per_update": pushed, "repair_packets_per_update": repairs,
       "bytes_per_update": bytes, "converged": times.convergedShare,
       "packets_per_update_per_node": pushed.map { $0 * perNode },
       "repair_packets_per_update_per_node": repairs.map { $0 * perNode },
-      "pulls_per_update": pulls, "share_without_push": pulledShare, "lateness_ms": late,
+      "pulls_per_update": pulls, "share_without_push": pulledShare, "lateness_ms": pollingError,
     ])
     outcome.add(peak.figures)
   }

@@ -3,7 +3,7 @@ internal import GrapevineHashing
 
 /// Builds synthetic members for benchmarks and memory measurements.
 package enum Sample {
-  package static let begin = Instant(nanoseconds: 1_000_000_000)
+  package static let startTime = Instant(nanoseconds: 1_000_000_000)
 
   package static func id(_ index: Int) -> MemberID {
     MemberID(name: "node-\(100_000 + index)", generation: 1)
@@ -35,7 +35,7 @@ package enum Sample {
       id: id(index),
       endpoint: endpoint(index),
       status: MemberStatus(),
-      verdictSince: PastInstant(begin),
+      departedAt: PastInstant(startTime),
       state: empty
     )
     for version in 0..<entryCount { record.state.put(entry(Version(version + 1))) }

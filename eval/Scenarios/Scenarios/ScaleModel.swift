@@ -26,8 +26,8 @@ struct ScaleModel: Sendable {
     func median(_ value: Double) -> JSON { ["p50": value] }
     return TrafficCount(packets: heartbeats + pings, packetBytes: bytes).figures.adding([
       "hops": median(Double(hops)), "propagation_ms": median(Double(hops) * latency),
-      "detection_all_ms": median(crash(hops)),
-      "bytes_per_member": ScaleModel.member + ScaleModel.node / Double(size),
+      "detection_all_ms": median(detectionTime(hops)),
+      "bytes_per_member": ScaleModel.memoryPerMember + ScaleModel.memoryPerNode / Double(size),
     ])
   }
 
@@ -51,18 +51,18 @@ struct ScaleModel: Sendable {
   /// refutation, and the propagation of the suspicion and of the down declaration. Half an interval
   /// is subtracted, because on average that much of the silence has passed at the time of the
   /// crash.
-  private func crash(_ hops: Int) -> Double {
-    var rhythm = Rhythm(configuration)
+  private func detectionTime(_ hops: Int) -> Double {
+    var statistics = HeartbeatSchedule(configuration)
     let (length, count) = (configuration.interval, configuration.observerCount)
-    rhythm.restart(observerCount: count)
+    statistics.restart(observerCount: count)
     var now = Instant.zero
     for _ in 0..<configuration.arrivalWindow {
       now = now + length * count
-      rhythm.noteArrival(at: now)
+      statistics.recordArrival(at: now)
     }
     // The last heartbeat went to the observer that precedes this one in the rotation.
-    let probeAt = rhythm.deadlines(heardAt: now, phi: configuration.suspicionThreshold).probe
-    let silence = probeAt.passed(since: now) / length - Double(count - 1)
+    let probeAt = statistics.deadlines(heardAt: now, phi: configuration.suspicionThreshold).probe
+    let silence = probeAt.duration(since: now) / length - Double(count - 1)
     let intervals = silence - 0.5 + 1 + Double(configuration.suspicionGrace)
     return intervals * interval * 1_000 + 2 * Double(hops) * latency
   }
@@ -74,7 +74,7 @@ struct ScaleModel: Sendable {
   ///
   /// This covers its packed name and address, its position in the sort order, its cell in the name
   /// index, and spare array capacity.
-  static let member = 52.0
+  static let memoryPerMember = 52.0
   /// The bytes of memory for a simulated node, excluding its members.
-  static let node = 20_000.0
+  static let memoryPerNode = 20_000.0
 }

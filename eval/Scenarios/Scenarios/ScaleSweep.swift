@@ -26,13 +26,13 @@ final class ScaleSweep: Experiment {
   override func measure() throws {
     // Allocate large arrays with `mmap`, so that their old buffers go back to the system as they
     // grow.
-    allocations_map_from(131_072)
+    allocations_set_mmap_threshold(131_072)
     let sizes = Self.sizes(upTo: options.nodes)
-    let found = try sizes.map(figures)
-    let rows: Column.Rows = zip(sizes, found).flatMap { size, figures -> Column.Rows in
+    let results = try sizes.map(figures)
+    let rows: Column.Rows = zip(sizes, results).flatMap { size, figures -> Column.Rows in
       [("\(size)", figures), ("  predicted", ScaleModel(options).figures(of: size))]
     }
-    outcome.add(["sizes": found])
+    outcome.add(["sizes": results])
     outcome.lines = TextTable.lines("nodes", Self.columns, rows) + [""]
     outcome.lines += TextLayout.wrapped(
       "ms: virtual time until all nodes know all others (join), have an update, or report a "
@@ -41,61 +41,61 @@ final class ScaleSweep: Experiment {
         + "peak: the most memory that this process has had so far. start, total: seconds on this "
         + "machine. predicted: computed from the configuration."
     )
-    show("")
+    addLine("")
     progress.report("measuring the memory of members")
     MemberCost.report([0, 1, 4, 16, 64, 1_000], to: &outcome, MemberCost.measure)
   }
 
   /// Measures bootstrap, propagation, crash detection, traffic and memory for one cluster size.
   private func figures(of size: Int) throws -> JSON {
-    title = "\(size) nodes"
-    allocations_give_back()
+    phase = "\(size) nodes"
+    allocations_trim()
     let memoryBefore = ProcessMemory.resident
     let begin = MachineClock.now
-    try start(size, keepingDownReports: true)
+    try start(size, recordingDownReports: true)
     defer { stopCluster() }
-    let joining = try requireBootstrap()
-    let startSeconds = MachineClock.now.passed(since: begin).seconds
+    let bootstrapTime = try requireBootstrap()
+    let startSeconds = MachineClock.now.duration(since: begin).seconds
     try settle()
     try warmUp()
     let bootstrapBytes = cluster.traffic(of: nodes).allBytes / Double(size)
     let memory = Double(ProcessMemory.resident - memoryBefore) / Double(size * size)
-    let idle = try idleRate() * (1 / Double(size))
+    let idle = try measureIdleRate() * (1 / Double(size))
     var (updates, hops, crashes) = ([Double](), [Double](), [Double]())
     for run in 1...options.runs {
-      title = "\(size) nodes, update \(run)"
-      try pauseRandomly()
+      phase = "\(size) nodes, update \(run)"
+      try sleepRandomly()
       let writer = choose(1, of: nodes)[0]
       try cluster.update(writer, [.set("key", to: "value of run \(run)")])
-      add(try spread(from: writer, to: nodes, since: cluster.now), to: &updates)
+      add(try waitForWrites(from: writer, to: nodes, since: cluster.now), to: &updates)
       let most = nodes.map { $0 == writer ? 0 : cluster.metrics(of: $0).pushHopsLast }.max()
       hops.append(Double(most ?? 0))
       try settle()
     }
     for (index, victim) in choose(Self.crashCount, of: nodes).enumerated() {
-      title = "\(size) nodes, crash \(index + 1)"
-      try pauseRandomly()
+      phase = "\(size) nodes, crash \(index + 1)"
+      try sleepRandomly()
       kill(victim)
-      add(try detection(of: [cluster.name(of: victim)], since: cluster.now), to: &crashes)
+      add(try waitForDetection(of: [cluster.name(of: victim)], since: cluster.now), to: &crashes)
       // The victim's observers now observe other members, and need heartbeat statistics for them.
       try warmUp()
     }
-    let falseDown = deaths.wrong(cluster.downReports).count
+    let falseDown = stopTimes.falsePositives(in: cluster.downReports).count
     checkFalseDown(falseDown)
     let simulated: JSON = [
-      "nodes": size, "bootstrap_ms": joining, "bootstrap_bytes_per_node": bootstrapBytes,
+      "nodes": size, "bootstrap_ms": bootstrapTime, "bootstrap_bytes_per_node": bootstrapBytes,
       "propagation_ms": Percentiles(updates), "hops": Percentiles(hops),
       "detection_all_ms": Percentiles(crashes), "false_down": falseDown,
     ]
     return simulated.adding(idle.figures).adding([
       "bytes_per_member": memory, "peak_rss_bytes": ProcessMemory.peak,
-      "start_wall_s": startSeconds, "wall_s": MachineClock.now.passed(since: begin).seconds,
+      "start_wall_s": startSeconds, "wall_s": MachineClock.now.duration(since: begin).seconds,
     ])
   }
 
   /// Appends the time until all nodes were reached, or records a failure.
   private func add(_ reached: [Duration?], to times: inout [Double]) {
     if let time = reached.completion { return times.append(time) }
-    fail("\(title): \(reached.missingCount) nodes were not reached")
+    fail("\(phase): \(reached.missingCount) nodes were not reached")
   }
 }

@@ -4,23 +4,23 @@ internal import GrapevineCore
 /// Measures how long a new node, or a whole cluster, takes to receive many keys from the first
 /// node.
 final class Sync: Experiment {
-  private let emptyProcess = ProcessMemory.resident
+  private let baselineMemory = ProcessMemory.resident
   private var bytes: [Double] = []
   private var memoryPeak = 0
   private var queuePeak = 0
 
   override func measure() throws {
-    try startSteady(options.isLive ? options.nodes : options.nodes - 1)
-    if !options.isLive { try fillCluster() }
-    try eachRun(transfer)
+    try startAndSettle(options.isLive ? options.nodes : options.nodes - 1)
+    if !options.isLive { try populateCluster() }
+    try forEachRun(transfer)
     report()
   }
 
-  private func fillCluster() throws {
-    title = "preparing"
+  private func populateCluster() throws {
+    phase = "preparing"
     let begin = cluster.now
     try SyncPayload(options, run: 0).write(to: nodes[0], of: cluster)
-    guard try !spread(from: nodes[0], to: nodes, since: begin).contains(nil) else {
+    guard try !waitForWrites(from: nodes[0], to: nodes, since: begin).contains(nil) else {
       throw CommandError("the cluster that the new node joins did not get all keys")
     }
     try settle()
@@ -38,15 +38,15 @@ final class Sync: Experiment {
       cluster.join(fresh, through: nodes[0])
     }
     let receivers = options.isLive ? nodes : fresh
-    let reached = try spread(from: nodes[0], to: receivers, since: begin)
+    let reached = try waitForWrites(from: nodes[0], to: receivers, since: begin)
     bytes.append((cluster.traffic(of: nodes + fresh) - before).allBytes)
-    memoryPeak = max(memoryPeak, ProcessMemory.peak - emptyProcess)
+    memoryPeak = max(memoryPeak, ProcessMemory.peak - baselineMemory)
     queuePeak = (nodes + fresh).reduce(queuePeak) {
       max($0, cluster.metrics(of: $1).streamQueuePeak)
     }
-    note(reached, "get all keys")
-    check(0..<options.keyCount, at: receivers, payload.entry)
-    for node in fresh { try dismiss(node) }
+    recordRun(reached, "get all keys")
+    verifyValues(0..<options.keyCount, at: receivers, payload.entry)
+    for node in fresh { try leaveAndStop(node) }
     if options.isLive { try settle() }
   }
 
@@ -59,16 +59,18 @@ final class Sync: Experiment {
       outcome.lines = times.lines(until: "have all keys")
     } else {
       outcome.lines = TextTable.times([("until the new node has all keys", all)])
-      outcome.lines += ["", times.verdict]
+      outcome.lines += ["", times.convergenceLine]
     }
     let total = size * Double(options.nodes)
-    show("keys and values: \(size.asBytes), or \(total.asBytes) on \(options.nodes) nodes")
-    show("sent by all nodes per run: \(mean.asBytes)")
-    show("longest send queue of a stream: \(NumberText.bytes(queuePeak))")
+    addLine("keys and values: \(size.asBytes), or \(total.asBytes) on \(options.nodes) nodes")
+    addLine("sent by all nodes per run: \(mean.asBytes)")
+    addLine("longest send queue of a stream: \(NumberText.bytes(queuePeak))")
     if isReal {
-      show("peak memory of this process, above that at its start: \(NumberText.bytes(memoryPeak))")
+      addLine(
+        "peak memory of this process, above that at its start: \(NumberText.bytes(memoryPeak))"
+      )
     }
-    outcome.lines += notes
+    outcome.lines += problemLines
     // In a simulation, this would measure the simulator's memory instead of the nodes'.
     let ownMemory: Int? = isReal ? memoryPeak : nil
     outcome.add(["sync_ms": all, "bytes": mean, "rss_peak_bytes": ownMemory])

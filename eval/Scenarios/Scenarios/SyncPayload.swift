@@ -4,13 +4,13 @@ internal import GrapevineCore
 ///
 /// Nothing is cached, so that the measured memory belongs to the cluster alone.
 struct SyncPayload {
-  private let base: UInt64
+  private let baseSeed: UInt64
   private let options: Options
   private var keyCount: Int { options.keyCount }
 
   init(_ options: Options, run: Int) {
     var random = Xoshiro256(seed: options.seed &+ UInt64(run))
-    base = random.next()
+    baseSeed = random.next()
     self.options = options
   }
 
@@ -26,7 +26,7 @@ struct SyncPayload {
 
   func value(_ index: Int) -> [UInt8] {
     let size = valueSize(index)
-    var random = Xoshiro256(seed: base &+ UInt64(index))
+    var random = Xoshiro256(seed: baseSeed &+ UInt64(index))
     var bytes: [UInt8] = []
     bytes.reserveCapacity(size)
     while bytes.count < size {

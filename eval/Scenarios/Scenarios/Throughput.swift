@@ -6,27 +6,28 @@ final class Throughput: Experiment {
   private var updates = 0
   private var seconds = 0.0
   /// The traffic sent by the writer, and by all nodes together.
-  private var byWriter = TrafficCount()
-  private var byAll = TrafficCount()
+  private var writerTraffic = TrafficCount()
+  private var totalTraffic = TrafficCount()
 
   override func measure() throws {
-    try startSteady()
-    try eachRun(write)
-    let equal = Percentiles(times.completions)
+    try startAndSettle()
+    try forEachRun(write)
+    let catchUpTimes = Percentiles(times.completions)
     let rate = Double(updates) / seconds
     let perNode = 1 / Double(nodes.count) / Double(options.runs)
-    let bytes = byAll.allBytes / seconds / Double(nodes.count)
-    outcome.lines = TextTable.times([("from the last update until all nodes have it", equal)])
-    let (writer, each) = (byWriter * (1 / seconds), byAll * perNode)
-    outcome.lines += ["", times.verdict]
-    show("updates per second: \(rate.fixed(0)) of \(options.rate) requested")
+    let bytes = totalTraffic.allBytes / seconds / Double(nodes.count)
+    outcome.lines = TextTable.times([("from the last update until all nodes have it", catchUpTimes)]
+    )
+    let (writer, each) = (writerTraffic * (1 / seconds), totalTraffic * perNode)
+    outcome.lines += ["", times.convergenceLine]
+    addLine("updates per second: \(rate.fixed(0)) of \(options.rate) requested")
     let packets = writer.pushPackets.fixed(1)
-    show("pushes per second by the writer: \(writer.pushes.fixed(1)), in \(packets) packets")
+    addLine("pushes per second by the writer: \(writer.pushes.fixed(1)), in \(packets) packets")
     let repairs = "\(each.pulls.fixed(1)) pulls, \(each.streams.fixed(1)) streams opened"
-    show("per node and run: \(repairs), \(each.pushPackets.fixed(1)) push packets")
-    show("bytes sent per node and second: \(bytes.asBytes)")
+    addLine("per node and run: \(repairs), \(each.pushPackets.fixed(1)) push packets")
+    addLine("bytes sent per node and second: \(bytes.asBytes)")
     outcome.add([
-      "equal_ms": equal, "updates_per_s": rate, "writer_pushes_per_s": writer.pushes,
+      "equal_ms": catchUpTimes, "updates_per_s": rate, "writer_pushes_per_s": writer.pushes,
       "writer_push_packets_per_s": writer.pushPackets, "pulls_per_node": each.pulls,
       "streams_per_node": each.streams, "push_packets_per_node": each.pushPackets,
       "bytes_per_node_per_s": bytes, "converged": times.convergedShare,
@@ -41,35 +42,35 @@ final class Throughput: Experiment {
     let total = Int(options.duration.seconds * Double(options.rate))
     var count = 0
     while count < total {
-      let passed = cluster.now.passed(since: begin).seconds
+      let passed = cluster.now.duration(since: begin).seconds
       let due = min(total, Int(passed * Double(options.rate)) + 1)
       while count < due {
         let (key, value) = entry(count, run)
         try cluster.update(writer, [.set(key: key, value: value)])
         count += 1
       }
-      say("\(count) of \(total) updates")
+      showProgress("\(count) of \(total) updates")
       try cluster.sleep(.milliseconds(1)) {}
     }
     let end = cluster.now
     // Every update, including the last, accounts for one full period at the requested rate.
-    let time = max(end.passed(since: begin).seconds, Double(total) / Double(options.rate))
+    let time = max(end.duration(since: begin).seconds, Double(total) / Double(options.rate))
     if let shortfall = Throughput.shortfall(run, total, in: time, of: options.rate) {
       fail(shortfall)
     }
-    note(try spread(from: writer, to: others, since: end), "get the last update")
+    recordRun(try waitForWrites(from: writer, to: others, since: end), "get the last update")
     updates += total
     seconds += time
-    byWriter = byWriter + cluster.traffic(of: [writer]) - before.writer
-    byAll = byAll + cluster.traffic(of: nodes) - before.all
-    check(max(0, total - options.keyCount)..<total, at: nodes) { entry($0, run) }
+    writerTraffic = writerTraffic + cluster.traffic(of: [writer]) - before.writer
+    totalTraffic = totalTraffic + cluster.traffic(of: nodes) - before.all
+    verifyValues(max(0, total - options.keyCount)..<total, at: nodes) { entry($0, run) }
   }
 
   /// Returns a failure message if `count` updates in `seconds` are less than 90 % of `rate`.
   static func shortfall(_ run: Int, _ count: Int, in seconds: Double, of rate: Int) -> String? {
-    let found = Double(count) / seconds
-    guard found < 0.9 * Double(rate) else { return nil }
-    return "run \(run): only \(found.fixed(0)) updates/s, less than 90 % of \(rate)"
+    let actual = Double(count) / seconds
+    guard actual < 0.9 * Double(rate) else { return nil }
+    return "run \(run): only \(actual.fixed(0)) updates/s, less than 90 % of \(rate)"
   }
 
   /// Returns the entry for an update, whose value repeats the run number and the update number.

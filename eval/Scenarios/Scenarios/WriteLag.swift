@@ -15,7 +15,7 @@ struct WriteLag {
   private var pending: [Write] = []
   private(set) var writeCount = 0
   /// The number of writes whose writer left or died before they reached all nodes.
-  private(set) var voidCount = 0
+  private(set) var abandonedCount = 0
   /// The lag of each completed write, in milliseconds.
   private(set) var lags: [Double] = []
 
@@ -34,14 +34,14 @@ struct WriteLag {
   }
 
   /// Records which pending writes have reached `node`.
-  mutating func look(at node: Int, of cluster: any Cluster) {
+  mutating func poll(_ node: Int, of cluster: any Cluster) {
     for index in pending.indices.reversed() where pending[index].missing.contains(node) {
       let write = pending[index]
-      guard cluster.holds(write.version, of: write.name, at: node) else { continue }
+      guard cluster.hasVersion(write.version, of: write.name, at: node) else { continue }
       pending[index].missing.remove(node)
       guard pending[index].missing.isEmpty else { continue }
       pending.remove(at: index)
-      lags.append(cluster.now.passed(since: write.begin).milliseconds)
+      lags.append(cluster.now.duration(since: write.begin).milliseconds)
     }
   }
 
@@ -49,7 +49,7 @@ struct WriteLag {
   mutating func remove(_ node: Int) {
     for index in pending.indices { pending[index].missing.remove(node) }
     pending.removeAll(where: \.missing.isEmpty)
-    voidCount += pending.count { $0.writer == node }
+    abandonedCount += pending.count { $0.writer == node }
     pending.removeAll { $0.writer == node }
   }
 }

@@ -7,14 +7,14 @@ final class OutboundTunnel {
   let number: UInt64
   let connection: StreamConnection
   let registration: RegistrationID
-  let began: Instant
+  let createdAt: Instant
   var interest = Interest.writable
   var stage = Stage.connecting
   /// Packets queued until the peer accepts the tunnel.
   var waiting: [[UInt8]] = []
   private(set) var waitingByteCount = 0
   /// The bytes of the peer's acceptance received so far.
-  var answer: [UInt8] = []
+  var replyBytes: [UInt8] = []
   /// When the last packet was submitted to the tunnel.
   var lastUse: Instant
   /// When a write last made progress, or the queue was last empty.
@@ -27,7 +27,7 @@ final class OutboundTunnel {
   enum Stage: Hashable {
     case connecting
     /// The preamble is being sent, or the peer's acceptance is pending.
-    case greeting
+    case handshaking
     case open(since: Instant)
   }
 
@@ -42,7 +42,7 @@ final class OutboundTunnel {
     self.number = number
     self.connection = connection
     self.registration = registration
-    began = now
+    createdAt = now
     lastUse = now
     lastProgress = now
   }
@@ -52,7 +52,7 @@ extension OutboundTunnel {
   var isOpen: Bool {
     switch stage {
     case .open: true
-    case .connecting, .greeting: false
+    case .connecting, .handshaking: false
     }
   }
 
@@ -70,7 +70,7 @@ extension OutboundTunnel {
   }
 
   /// Enqueues a keep-alive check if one is due, to detect a proxy that reads but doesn't forward.
-  func checkIfDue(_ limits: TunnelLimits, at now: Instant) {
+  func sendCheckIfDue(_ limits: TunnelLimits, at now: Instant) {
     guard isOpen, checks.count == checks.confirmedCount,
       checks.count == 0 || now >= checks.sentAt + limits.checkInterval
     else { return }
@@ -103,7 +103,7 @@ extension OutboundTunnel {
 
   /// Returns when the tunnel times out unless there is further activity.
   func expiry(_ limits: TunnelLimits) -> Instant {
-    guard isOpen else { return began + limits.openTimeout }
+    guard isOpen else { return createdAt + limits.openTimeout }
     let end = queuedByteCount > 0 ? lastProgress + limits.stallLimit : lastUse + limits.idleTime
     return min(end, checkDeadline(limits))
   }
@@ -116,10 +116,10 @@ final class InboundTunnel {
   let registration: RegistrationID
   /// The connection's remote address.
   let source: Endpoint
-  let began: Instant
+  let createdAt: Instant
   var reader = TunnelReader()
   /// Whether the first byte identified the connection as a tunnel.
-  var hasBegun = false
+  var isIdentified = false
   /// When the last packet arrived.
   var lastUse: Instant
 
@@ -134,7 +134,7 @@ final class InboundTunnel {
     self.connection = connection
     self.registration = registration
     self.source = source
-    began = now
+    createdAt = now
     lastUse = now
   }
 }
@@ -152,6 +152,6 @@ extension InboundTunnel {
   }
 
   func expiry(_ limits: TunnelLimits) -> Instant {
-    isOpen ? lastUse + limits.inboundIdleTime : began + limits.preambleTimeout
+    isOpen ? lastUse + limits.inboundIdleTime : createdAt + limits.preambleTimeout
   }
 }

@@ -7,7 +7,7 @@ package struct TunnelLimits: Sendable {
   /// The maximum number of inbound tunnels.
   package var inboundLimit = 256
   /// The maximum number of inbound connections that have not identified themselves yet.
-  package var arrivalLimit = 128
+  package var unidentifiedLimit = 128
   /// The time without a packet after which the sender closes a tunnel.
   package var idleTime = Duration.seconds(30)
   /// The time without a packet after which the receiver closes a tunnel.
@@ -29,13 +29,13 @@ package struct TunnelLimits: Sendable {
   /// The maximum number of bytes queued for the loop; further packets are dropped.
   package var mailboxLimit = 1 << 20
   /// The maximum total size of partially received packets across all tunnels.
-  package var heldLimit = 4 << 20
+  package var partialByteLimit = 4 << 20
   /// The initial back-off after a tunnel fails; it doubles with each failure up to
   /// `maximumBackoff`.
-  package var shortestPause = Duration.milliseconds(200)
-  package var longestPause = Duration.seconds(5)
+  package var initialBackoff = Duration.milliseconds(200)
+  package var maximumBackoff = Duration.seconds(5)
   /// The maximum number of endpoints whose back-off is tracked.
-  package var pauseLimit = 1_024
+  package var backoffEntryLimit = 1_024
 
   package init() {}
 }

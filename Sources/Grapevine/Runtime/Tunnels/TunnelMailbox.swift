@@ -51,7 +51,7 @@ extension TunnelMailbox {
   }
 
   /// Removes and returns all packets.
-  func takeAll() -> [Packet] {
+  func drain() -> [Packet] {
     state.withLock { state in
       var packets: [Packet] = []
       swap(&packets, &state.packets)

@@ -8,8 +8,8 @@ package struct TunnelReader {
   /// The sender's advertised address; nil until the preamble is complete.
   package private(set) var sender: Endpoint?
   /// Whether a check has arrived and still needs a confirmation.
-  package var hasCheck = false
-  private var held: [UInt8] = []
+  package var hasPendingCheck = false
+  private var partial: [UInt8] = []
 
   package init() {}
 }
@@ -19,7 +19,7 @@ package struct MalformedTunnel: Error {}
 
 extension TunnelReader {
   /// The number of buffered bytes of a partial preamble or packet.
-  package var heldByteCount: Int { held.count }
+  package var partialByteCount: Int { partial.count }
 
   /// Parses `bytes` from `offset` on, and appends packets to the inbox until it is full.
   ///
@@ -34,27 +34,36 @@ extension TunnelReader {
         try readPreamble(bytes, &offset)
         continue
       }
-      if held.isEmpty, let size = try packetSize(bytes.extracting(offset...)),
+      if partial.isEmpty, let size = try packetSize(bytes.extracting(offset...)),
         bytes.count - offset >= TunnelFormat.lengthSize + size
       {
         let start = offset + TunnelFormat.lengthSize
-        hasCheck =
-          Self.take(bytes.extracting(start..<(start + size)), from: sender, inbox) || hasCheck
+        hasPendingCheck =
+          Self.handlePacket(bytes.extracting(start..<(start + size)), from: sender, inbox)
+          || hasPendingCheck
         offset = start + size
         continue
       }
-      guard held.fill(to: TunnelFormat.lengthSize, bytes, &offset),
-        let size = try packetSize(held.span),
-        held.fill(to: TunnelFormat.lengthSize + size, bytes, &offset)
+      guard partial.fill(to: TunnelFormat.lengthSize, bytes, &offset),
+        let size = try packetSize(partial.span),
+        partial.fill(to: TunnelFormat.lengthSize + size, bytes, &offset)
       else { return }
-      let isCheck = Self.take(held.span.extracting(TunnelFormat.lengthSize...), from: sender, inbox)
-      hasCheck = hasCheck || isCheck
-      held = []
+      let isCheck = Self.handlePacket(
+        partial.span.extracting(TunnelFormat.lengthSize...),
+        from: sender,
+        inbox
+      )
+      hasPendingCheck = hasPendingCheck || isCheck
+      partial = []
     }
   }
 
   /// Appends a packet to the inbox unless it is a check; returns whether it is a check.
-  private static func take(_ packet: Span<UInt8>, from sender: Endpoint, _ inbox: DatagramInbox)
+  private static func handlePacket(
+    _ packet: Span<UInt8>,
+    from sender: Endpoint,
+    _ inbox: DatagramInbox
+  )
     -> Bool
   {
     guard packet.count > 1 || packet[0] != TunnelFormat.check else { return true }
@@ -75,31 +84,31 @@ extension TunnelReader {
     _ offset: inout Int
   ) throws(MalformedTunnel) {
     // The magic, the version and the address family.
-    let headSize = 3
-    guard held.fill(to: headSize, bytes, &offset) else {
-      try checkHead()
+    let headerSize = 3
+    guard partial.fill(to: headerSize, bytes, &offset) else {
+      try validateHeader()
       return
     }
-    try checkHead()
-    let size = headSize + (held[2] == 4 ? 4 : 16) + 2
-    guard held.fill(to: size, bytes, &offset) else { return }
+    try validateHeader()
+    let size = headerSize + (partial[2] == 4 ? 4 : 16) + 2
+    guard partial.fill(to: size, bytes, &offset) else { return }
     var reader = WireReader(2..<size)
     do throws(MalformedDatagram) {
-      let endpoint = try Section.readEndpoint(held.span, &reader)
+      let endpoint = try Section.readEndpoint(partial.span, &reader)
       guard endpoint.port != 0, !endpoint.isUnspecified else { throw .malformed }
       sender = endpoint
     } catch {
       throw MalformedTunnel()
     }
-    held = []
+    partial = []
   }
 
-  private func checkHead() throws(MalformedTunnel) {
-    guard held.first != nil else { return }
-    let isRight =
-      held[0] == TunnelFormat.magic
-      && (held.count < 2 || held[1] == TunnelFormat.version)
-      && (held.count < 3 || held[2] == 4 || held[2] == 6)
-    guard isRight else { throw MalformedTunnel() }
+  private func validateHeader() throws(MalformedTunnel) {
+    guard partial.first != nil else { return }
+    let isValid =
+      partial[0] == TunnelFormat.magic
+      && (partial.count < 2 || partial[1] == TunnelFormat.version)
+      && (partial.count < 3 || partial[2] == 4 || partial[2] == 6)
+    guard isValid else { throw MalformedTunnel() }
   }
 }

@@ -9,17 +9,17 @@ struct TunnelTable {
   private(set) var outbound: [Endpoint: OutboundTunnel] = [:]
   private(set) var inbound: [UInt64: InboundTunnel] = [:]
   private var endpoints: [UInt64: Endpoint] = [:]
-  private var pauses: [Endpoint: Pause] = [:]
+  private var backoffs: [Endpoint: Backoff] = [:]
   private var lastNumber: UInt64 = 0
   /// The tunnels that need a flush, without duplicates.
   var unflushed: [OutboundTunnel] = []
   /// The total size of partially received packets.
-  var heldByteCount = 0
+  var partialByteCount = 0
   /// When to scan for expired tunnels next; no tunnel expires earlier.
   private(set) var nextSweep = Instant.never
 
   /// A period after a tunnel failure during which packets to the endpoint are dropped.
-  private struct Pause {
+  private struct Backoff {
     let end: Instant
     let length: Duration
   }
@@ -47,12 +47,12 @@ extension TunnelTable {
   mutating func add(_ tunnel: OutboundTunnel) {
     outbound[tunnel.endpoint] = tunnel
     endpoints[tunnel.number] = tunnel.endpoint
-    look(at: tunnel.expiry(limits))
+    scheduleSweep(by: tunnel.expiry(limits))
   }
 
   mutating func add(_ tunnel: InboundTunnel) {
     inbound[tunnel.number] = tunnel
-    look(at: tunnel.expiry(limits))
+    scheduleSweep(by: tunnel.expiry(limits))
   }
 
   mutating func remove(_ tunnel: OutboundTunnel) {
@@ -62,7 +62,7 @@ extension TunnelTable {
 
   mutating func remove(_ tunnel: InboundTunnel) {
     inbound[tunnel.number] = nil
-    heldByteCount -= tunnel.reader.heldByteCount
+    partialByteCount -= tunnel.reader.partialByteCount
   }
 
   /// Closes all tunnels, which must already be deregistered from the loop.
@@ -71,35 +71,35 @@ extension TunnelTable {
     inbound = [:]
     endpoints = [:]
     unflushed = []
-    heldByteCount = 0
+    partialByteCount = 0
     nextSweep = .never
   }
 
-  mutating func noteUnflushed(_ tunnel: OutboundTunnel) {
+  mutating func markUnflushed(_ tunnel: OutboundTunnel) {
     guard !tunnel.isUnflushed else { return }
     tunnel.isUnflushed = true
     unflushed.append(tunnel)
   }
 
   /// Schedules a scan for expired tunnels no later than `time`.
-  mutating func look(at time: Instant) {
+  mutating func scheduleSweep(by time: Instant) {
     nextSweep = min(nextSweep, time)
   }
 
   /// Returns the expired tunnels for the caller to close, and schedules the next scan.
-  mutating func takeExpired(at now: Instant) -> ([OutboundTunnel], [InboundTunnel]) {
+  mutating func sweep(at now: Instant) -> ([OutboundTunnel], [InboundTunnel]) {
     guard nextSweep <= now else { return ([], []) }
     nextSweep = .never
-    var (outboundOver, inboundOver): ([OutboundTunnel], [InboundTunnel]) = ([], [])
+    var (expiredOutbound, expiredInbound): ([OutboundTunnel], [InboundTunnel]) = ([], [])
     for tunnel in outbound.values {
       let expiry = tunnel.expiry(limits)
-      if expiry <= now { outboundOver.append(tunnel) } else { look(at: expiry) }
+      if expiry <= now { expiredOutbound.append(tunnel) } else { scheduleSweep(by: expiry) }
     }
     for tunnel in inbound.values {
       let expiry = tunnel.expiry(limits)
-      if expiry <= now { inboundOver.append(tunnel) } else { look(at: expiry) }
+      if expiry <= now { expiredInbound.append(tunnel) } else { scheduleSweep(by: expiry) }
     }
-    return (outboundOver, inboundOver)
+    return (expiredOutbound, expiredInbound)
   }
 }
 
@@ -109,9 +109,9 @@ extension TunnelTable {
   ///
   /// Tunnels that are still opening have a separate limit. A peer that makes the node reply to dead
   /// addresses therefore can't evict the tunnels in use.
-  var outboundInExcess: OutboundTunnel? {
+  var outboundToEvict: OutboundTunnel? {
     let opening = outbound.values.lazy.filter { !$0.isOpen }
-    if opening.count >= limits.openingLimit { return opening.min { $0.began < $1.began } }
+    if opening.count >= limits.openingLimit { return opening.min { $0.createdAt < $1.createdAt } }
     guard outbound.count >= limits.outboundLimit else { return nil }
     return outbound.values.min { $0.lastUse < $1.lastUse }
   }
@@ -120,43 +120,47 @@ extension TunnelTable {
   ///
   /// `isOpen` selects between open tunnels and unidentified connections. The victim belongs to the
   /// host with the most connections, so that no host can crowd out the others.
-  func inboundInExcess(isOpen: Bool, besides newcomer: InboundTunnel?) -> InboundTunnel? {
-    let alike = inbound.values.filter { $0.isOpen == isOpen && $0 !== newcomer }
-    guard alike.count >= (isOpen ? limits.inboundLimit : limits.arrivalLimit) else { return nil }
+  func inboundToEvict(isOpen: Bool, besides newTunnel: InboundTunnel?) -> InboundTunnel? {
+    let candidates = inbound.values.filter { $0.isOpen == isOpen && $0 !== newTunnel }
+    guard candidates.count >= (isOpen ? limits.inboundLimit : limits.unidentifiedLimit) else {
+      return nil
+    }
     var counts: [Endpoint: Int] = [:]
-    for tunnel in alike { counts[tunnel.host, default: 0] += 1 }
-    let most = counts.values.max() ?? 0
-    return alike.lazy.filter { counts[$0.host] == most }.min { $0.lastUse < $1.lastUse }
+    for tunnel in candidates { counts[tunnel.host, default: 0] += 1 }
+    let highestCount = counts.values.max() ?? 0
+    return candidates.lazy.filter { counts[$0.host] == highestCount }.min {
+      $0.lastUse < $1.lastUse
+    }
   }
 
   /// The tunnel with the largest partial packet, if the total is over the limit; otherwise nil.
-  var holderInExcess: InboundTunnel? {
-    guard heldByteCount > limits.heldLimit else { return nil }
-    return inbound.values.max { $0.reader.heldByteCount < $1.reader.heldByteCount }
+  var inboundToEvictForMemory: InboundTunnel? {
+    guard partialByteCount > limits.partialByteLimit else { return nil }
+    return inbound.values.max { $0.reader.partialByteCount < $1.reader.partialByteCount }
   }
 }
 
 // MARK: Back-off
 extension TunnelTable {
-  func isPaused(_ endpoint: Endpoint, at now: Instant) -> Bool {
-    pauses[endpoint].map { now < $0.end } ?? false
+  func isBackingOff(_ endpoint: Endpoint, at now: Instant) -> Bool {
+    backoffs[endpoint].map { now < $0.end } ?? false
   }
 
   /// Starts a back-off for the endpoint, twice as long as the last one if that was recent.
-  mutating func pause(_ endpoint: Endpoint, at now: Instant) {
-    var length = limits.shortestPause
-    if let last = pauses[endpoint], now < last.end + limits.longestPause {
-      length = min(last.length * 2, limits.longestPause)
+  mutating func backOff(_ endpoint: Endpoint, at now: Instant) {
+    var length = limits.initialBackoff
+    if let last = backoffs[endpoint], now < last.end + limits.maximumBackoff {
+      length = min(last.length * 2, limits.maximumBackoff)
     }
-    if pauses[endpoint] == nil, pauses.count >= limits.pauseLimit {
-      let longest = limits.longestPause
-      pauses = pauses.filter { now < $0.value.end + longest }
-      if pauses.count >= limits.pauseLimit { pauses = [:] }
+    if backoffs[endpoint] == nil, backoffs.count >= limits.backoffEntryLimit {
+      let longest = limits.maximumBackoff
+      backoffs = backoffs.filter { now < $0.value.end + longest }
+      if backoffs.count >= limits.backoffEntryLimit { backoffs = [:] }
     }
-    pauses[endpoint] = Pause(end: now + length, length: length)
+    backoffs[endpoint] = Backoff(end: now + length, length: length)
   }
 
-  mutating func endPause(_ endpoint: Endpoint) {
-    pauses[endpoint] = nil
+  mutating func clearBackoff(_ endpoint: Endpoint) {
+    backoffs[endpoint] = nil
   }
 }

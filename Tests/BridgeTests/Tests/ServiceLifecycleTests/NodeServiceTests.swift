@@ -70,7 +70,7 @@
       return told
     }
 
-    @Test func `a viewer leaves at once when the group shuts down`() async throws {
+    @Test func `a viewer leaves without a drain period when the group shuts down`() async throws {
       let witness = try Node(quickConfiguration("witness"))
       defer { witness.close() }
       let events = witness.events()
@@ -86,7 +86,7 @@
       #expect(await end(of: "node", in: events) == [.left(node.id)])
     }
 
-    @Test func `a participant says first that it will leave`() async throws {
+    @Test func `a participant announces that it is leaving before it leaves`() async throws {
       let witness = try Node(quickConfiguration("witness"))
       defer { witness.close() }
       let events = witness.events()
@@ -102,7 +102,7 @@
       #expect(await end(of: "node", in: events) == [.leaving(node.id), .left(node.id)])
     }
 
-    @Test func `the time to hand over ends when the group is cancelled`() async throws {
+    @Test func `canceling the group ends the drain period`() async throws {
       let witness = try Node(quickConfiguration("witness"))
       defer { witness.close() }
       let node = try Node(quickConfiguration("node"))
@@ -120,7 +120,7 @@
       #expect(isClosed(node))
     }
 
-    @Test func `a shutdown that is cut short is no error, and others hear that the node left`()
+    @Test func `a shutdown that times out doesn't throw, and peers see the node leave`()
       async throws
     {
       let witness = try Node(quickConfiguration("witness"))
@@ -145,7 +145,7 @@
       #expect(record?.fields.first?.value == "cancelled")
     }
 
-    @Test func `it is no error either if the shutdown ends before the node's turn`() async throws {
+    @Test func `a shutdown that times out before it reaches the node doesn't throw`() async throws {
       let node = try Node(quickConfiguration("node"))
       let group = makeGroup(NodeService(node), SlowServer(), limit: .milliseconds(50))
       let running = Task { try await group.run() }
@@ -155,7 +155,7 @@
       #expect(isClosed(node))
     }
 
-    @Test func `cancellation closes the node, and nobody hears that it left`() async throws {
+    @Test func `cancellation closes the node, and peers see it go down, not leave`() async throws {
       let witness = try Node(quickConfiguration("witness"))
       defer { witness.close() }
       let events = witness.events()
@@ -169,7 +169,7 @@
       #expect(await end(of: "node", in: events) == [.down(node.id)])
     }
 
-    @Test func `the error of a join that fails comes out of the group`() async throws {
+    @Test func `the group throws the error of a failed join`() async throws {
       let nobody = try SilentListener(accepts: false)
       let node = try Node(quickConfiguration("node"))
       let group = makeGroup(NodeService(node, joining: [nobody.address]))
@@ -178,7 +178,7 @@
       #expect(isClosed(node))
     }
 
-    @Test func `a shutdown ends a join that waits`() async throws {
+    @Test func `a shutdown interrupts a pending join`() async throws {
       let silent = try SilentListener(accepts: true)
       var configuration = quickConfiguration("node")
       configuration.gossip.streamTimeout = .seconds(60)
@@ -192,7 +192,7 @@
     }
 
     @Test(arguments: [nil, true, false])
-    func `the server in front finishes though nobody takes note that the node leaves`(
+    func `the preceding service drains even if no member acknowledges the leave`(
       accepts: Bool?
     ) async throws {
       // The long interval keeps the node from declaring the witness down before the shutdown.
@@ -230,7 +230,7 @@
     }
 
     @Test(arguments: [false, true])
-    func `the group ends when the node has lost its name to another process`(
+    func `the group throws when the node loses its name to another process`(
       isRunning: Bool
     ) async throws {
       let witness = try Node(quickConfiguration("witness"))
@@ -261,7 +261,7 @@
       #expect(first.liveMemberCount == 2 && !isClosed(first))
     }
 
-    @Test func `who keeps the name goes on`() async throws {
+    @Test func `the node that wins a name conflict keeps running`() async throws {
       let witness = try Node(quickConfiguration("witness"))
       defer { witness.close() }
       let node = try Node(quickConfiguration("node"))
@@ -282,7 +282,7 @@
       #expect(try await holds { witness.member(named: "node")?.hasLeft == true })
     }
 
-    @Test func `a shutdown does not fail for want of a name`() async throws {
+    @Test func `a shutdown doesn't throw after the node has lost its name`() async throws {
       let witness = try Node(quickConfiguration("witness"))
       defer { witness.close() }
       let first = try Node(quickConfiguration("node"))
@@ -306,7 +306,9 @@
       #expect(record?.fields.first?.value == "nameTaken")
     }
 
-    @Test func `it starts a node itself, and prepares it before others see it`() async throws {
+    @Test func `the service creates a node from a configuration and prepares it before joining`()
+      async throws
+    {
       let witness = try Node(quickConfiguration("witness"))
       defer { witness.close() }
       var configuration = quickConfiguration("node")
@@ -329,7 +331,7 @@
       #expect(try await holds { witness.member(named: "node")?.hasLeft == true })
     }
 
-    @Test func `what keeps a node from starting comes out of the group`() async throws {
+    @Test func `the group throws if the node can't be created or prepared`() async throws {
       let witness = try Node(quickConfiguration("witness"))
       defer { witness.close() }
       var configuration = quickConfiguration("node")

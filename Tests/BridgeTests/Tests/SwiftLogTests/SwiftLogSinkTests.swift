@@ -16,7 +16,7 @@
       return SwiftLogSink(logger)
     }
 
-    @Test func `a node says what it does, what differs as metadata`() async throws {
+    @Test func `a node's records reach the logger with their fields as metadata`() async throws {
       var configuration = quickConfiguration("a")
       configuration.logSink = makeSink(.debug)
       let a = try Node(configuration)
@@ -35,7 +35,8 @@
     }
 
     @Test(arguments: zip(LogLevel.allCases, [Logger.Level.debug, .info, .warning, .error]))
-    func `each level has its own`(level: LogLevel, expected: Logger.Level) {
+    func `each level maps to the matching swift-log level`(level: LogLevel, expected: Logger.Level)
+    {
       let field = LogRecord.Field(name: "count", value: "7")
       makeSink(.trace).log(LogRecord(level: level, node: "a", message: "it", fields: [field]))
       let metadata: Logger.Metadata = ["node": "a", "count": "7"]
@@ -43,7 +44,7 @@
     }
 
     @Test(arguments: Logger.Level.allCases)
-    func `a logger that is silent spares the node the work`(level: Logger.Level) {
+    func `the sink's minimum level follows the logger's level`(level: Logger.Level) {
       let sink = makeSink(level)
       // The logger would have discarded everything below the sink's minimum level.
       for lower in LogLevel.allCases where lower < sink.minimumLevel {

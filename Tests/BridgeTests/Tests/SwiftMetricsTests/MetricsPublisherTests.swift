@@ -61,7 +61,7 @@
       return (a, b)
     }
 
-    @Test func `however often it is published, the sums are what the node has counted`()
+    @Test func `counter totals match the node's counters after repeated publishing`()
       async throws
     {
       let (a, b) = try await makePair()
@@ -84,7 +84,9 @@
       #expect(packets.values.count == 4)
     }
 
-    @Test func `gauges are what they are now, and go with the member they are of`() async throws {
+    @Test func `gauges have current values, and a member's gauges disappear when it leaves`()
+      async throws
+    {
       let (a, b) = try await makePair()
       let publisher = MetricsPublisher(a, labels: ["cluster": "eu"], factory: system)
       await publisher.publish()
@@ -112,7 +114,9 @@
       #expect(told == series(.gauge, of: a, with: [cluster]))
     }
 
-    @Test func `the metrics of a closed node are destroyed, those of others stay`() async throws {
+    @Test func `a closed node's metrics are destroyed, and other nodes' metrics remain`()
+      async throws
+    {
       let (a, b) = try await makePair()
       defer { b.close() }
       let closed = MetricsPublisher(a, labels: ["of": "a"], factory: system)
@@ -128,7 +132,7 @@
       }
     }
 
-    @Test func `a task that publishes destroys them, too, and goes on until it is cancelled`()
+    @Test func `the publishing task destroys a closed node's metrics and runs until canceled`()
       async throws
     {
       let node = try Node(quickConfiguration("a"))
@@ -145,7 +149,7 @@
       #expect(await ends.first { _ in true } == true)
     }
 
-    @Test func `no series has two labels of one name`() async throws {
+    @Test func `no series has duplicate label names`() async throws {
       let (a, b) = try await makePair()
       defer { a.close() }
       defer { b.close() }
@@ -164,7 +168,7 @@
       #expect(info.dimensions.contains { $0 == ("node", "a") })
     }
 
-    @Test func `a member's name can't end the label that it is in`() async throws {
+    @Test func `quotes and control characters in label values are percent-encoded`() async throws {
       let a = try Node(quickConfiguration("a"))
       defer { a.close() }
       let names = ["b\"", "b%22", "\\b\n\u{7F}", "bé"]
@@ -182,7 +186,7 @@
       for other in others { other.close() }
     }
 
-    @Test func `what is not wanted is not published`() async throws {
+    @Test func `metrics that the filter rejects are not published`() async throws {
       let (a, b) = try await makePair()
       defer { a.close() }
       defer { b.close() }
@@ -193,7 +197,9 @@
       #expect(!system.meters.contains { $0.label.hasPrefix("grapevine_peer_version") })
     }
 
-    @Test func `it is published at once, again and again, and once more at the end`() async throws {
+    @Test func `run publishes immediately, then periodically, and once more when canceled`()
+      async throws
+    {
       let (a, b) = try await makePair()
       defer { a.close() }
       defer { b.close() }

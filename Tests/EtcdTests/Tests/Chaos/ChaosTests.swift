@@ -36,7 +36,9 @@ import Testing
     print("\(count) runs from seed \(first): \(lockCount) locks, \(stepCount) steps of work")
   }
 
-  @Test func `The check finds two holders when the built-in store is split`() async throws {
+  @Test func `The history check finds two holders when the built-in store is partitioned`()
+    async throws
+  {
     let deployment = try await Deployment(memberCount: 0)
     let earlier = try deployment.readHistory().violations.count
     try await deployment.network.cut(
@@ -48,7 +50,7 @@ import Testing
     }
   }
 
-  @Test func `Others stand in for a worker that is cut from etcd, or paused`() async throws {
+  @Test func `Other workers take over from one that is cut off from etcd or paused`() async throws {
     let deployment = try await Deployment(memberCount: 1)
     let (victim, others) = (deployment.hosts[0], Array(deployment.hosts[1...]))
     for fault in [Fault.cutFromEtcd, .pause] {

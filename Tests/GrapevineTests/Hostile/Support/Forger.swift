@@ -37,7 +37,7 @@ struct Forger: Sendable {
 
   func push(hops: UInt8 = 1, arc: Arc? = nil, _ sections: [UInt8]...) -> [UInt8] {
     var body: [UInt8] = []
-    PushHead(hops: hops, arc: arc ?? Arc(lower: key, upper: key)).write(to: &body)
+    PushHeader(hops: hops, arc: arc ?? Arc(lower: key, upper: key)).write(to: &body)
     return packet(.push, body + sections.flatMap { $0 })
   }
 
@@ -47,7 +47,7 @@ struct Forger: Sendable {
 
   static func pingBody(_ target: MemberKey, _ sequence: SequenceNumber) -> [UInt8] {
     var body: [UInt8] = []
-    Ping(sequence: sequence, target: target).writeHead(to: &body)
+    Ping(sequence: sequence, target: target).writeHeader(to: &body)
     return body
   }
 

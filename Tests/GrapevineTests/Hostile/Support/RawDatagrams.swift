@@ -109,7 +109,7 @@ enum Flood {
       outbox.send(through: socket, counting: &metrics)
       total += DatagramOutbox.batchSize
     }
-    return total - metrics.sendsWithoutRoom
+    return total - metrics.sendsBufferFull
   }
 }
 

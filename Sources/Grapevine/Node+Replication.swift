@@ -1,0 +1,77 @@
+public import GrapevineCore
+
+/// Waits until a change has replicated to all live members.
+extension Node {
+  /// Waits until every live member holds this node's state up to `version`.
+  ///
+  /// Use it for a change that others must have before the next step, not after every change: the
+  /// node asks each member for its version. The call returns immediately if no other member is
+  /// live. It doesn't wait for members that leave or go down meanwhile; it does wait for members
+  /// that join or come up again.
+  ///
+  /// ```swift
+  /// let version = try node.set("shard-7", "closed")
+  /// try await node.waitForReplication(of: version)
+  /// ```
+  ///
+  /// - Parameters:
+  ///   - version: The version that a change returned; nil for all changes so far.
+  ///   - timeout: The longest time to wait.
+  /// - Returns: The version that all live members hold.
+  /// - Throws: ``NodeError`` with the code `replicationIncomplete` if the timeout expired, with the
+  ///   ``NodeError/members`` that didn't confirm the version; `busy` if the number of waiting calls
+  ///   has reached ``/GrapevineCore/GossipConfiguration/replicationWaitLimit``; `invalidChange` for
+  ///   a version that the state hasn't reached; or `left`, `nameTaken`, `closed` or `cancelled`.
+  @discardableResult
+  public func waitForReplication(
+    of version: Version? = nil,
+    timeout: Duration = .seconds(10)
+  ) async throws(NodeError) -> Version {
+    try hub.checkActive(name)
+    var wanted: Version = 0
+    let event = try await hub.requests.firstEvent(from: runtime) {
+      (engine, now) throws(NodeError) in
+      let own = engine.version(of: name) ?? 0
+      wanted = version ?? own
+      guard wanted <= own else { throw .versionNotReached(wanted, own) }
+      guard !engine.isAtReplicationWaitLimit else { throw .tooManyWaits(own) }
+      return .replication(
+        engine.beginReplicationWait(upTo: wanted, deadline: now + timeout, now: now)
+      )
+    }
+    guard case .replicationFinished(_, let missing)? = event else { throw .closed(name) }
+    guard missing.isEmpty else { throw .replicationIncomplete(wanted, missing) }
+    return wanted
+  }
+}
+
+extension NodeError {
+  fileprivate static func versionNotReached(_ version: Version, _ own: Version) -> NodeError {
+    NodeError(
+      .invalidChange,
+      value: "\(version)",
+      reason: "this node's state has only reached version \(own)"
+    )
+  }
+
+  fileprivate static func tooManyWaits(_ version: Version) -> NodeError {
+    NodeError(
+      .busy,
+      value: "\(version)",
+      reason: "as many calls as gossip.replicationWaitLimit allows already wait for replication"
+    )
+  }
+
+  fileprivate static func replicationIncomplete(
+    _ version: Version,
+    _ missing: [MemberID]
+  ) -> NodeError {
+    NodeError(
+      .replicationIncomplete,
+      value: "\(version)",
+      reason: "these live members did not confirm this version in time: "
+        + missing.map(\.description).joined(separator: ", "),
+      members: missing
+    )
+  }
+}

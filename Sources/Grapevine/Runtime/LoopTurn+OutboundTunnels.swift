@@ -1,0 +1,174 @@
+internal import GrapevineCore
+internal import GrapevineTransport
+
+// Opens tunnels and sends packets through them, on the loop's thread, for a node without UDP.
+extension LoopTurn {
+  /// How long a tunnel must have been open before a close by the peer no longer counts as a
+  /// failure.
+  private static let minimumLifetime = Duration.seconds(1)
+
+  /// Moves the mailbox's packets to their tunnels, and flushes the tunnels.
+  mutating func sendTunnelPackets() {
+    guard let mailbox = driver.mailbox else { return }
+    let packets = mailbox.drain()
+    if !packets.isEmpty {
+      let now = MonotonicClock.now()
+      for packet in packets { enqueuePacket(packet, at: now) }
+    }
+    flushTunnels()
+  }
+
+  private mutating func enqueuePacket(_ packet: TunnelMailbox.Packet, at now: Instant) {
+    let existing = table.tunnels.outbound[packet.destination]
+    guard let tunnel = existing ?? openTunnel(to: packet.destination, at: now) else {
+      driver.metrics.withLock { $0.sendsWithoutTunnel += 1 }
+      return
+    }
+    tunnel.lastUse = now
+    guard tunnel.queuedByteCount + packet.frame.count <= table.tunnels.limits.queueLimit else {
+      driver.metrics.withLock { $0.sendsBufferFull += 1 }
+      return
+    }
+    tunnel.enqueue(packet.frame, at: now)
+    if tunnel.isOpen { table.tunnels.markUnflushed(tunnel) }
+  }
+
+  private mutating func openTunnel(to endpoint: Endpoint, at now: Instant) -> OutboundTunnel? {
+    guard let sockets = table.sockets, let client = table.registrations?.client,
+      !table.tunnels.isBackingOff(endpoint, at: now)
+    else { return nil }
+    if let victim = table.tunnels.outboundToEvict {
+      driver.metrics.withLock { $0.tunnelsEvicted += 1 }
+      close(victim)
+    }
+    let limits = table.tunnels.limits
+    let number = table.tunnels.makeNumber()
+    let source = EventSource.outboundTunnel(number).rawValue
+    do {
+      let connection = try sockets.connect(to: endpoint)
+      connection.limitSending(bufferSize: limits.kernelBufferSize, stallLimit: limits.stallLimit)
+      let registration = try context.register(connection, .writable, as: source, for: client)
+      let tunnel = OutboundTunnel(to: endpoint, number, connection, registration, at: now)
+      table.tunnels.add(tunnel)
+      return tunnel
+    } catch {
+      driver.metrics.withLock { $0.tunnelsFailed += 1 }
+      table.tunnels.backOff(endpoint, at: now)
+      return nil
+    }
+  }
+
+  mutating func handleOutboundTunnel(_ number: UInt64, _ readiness: Readiness) {
+    guard let tunnel = table.tunnels.outbound(number) else { return }
+    guard tunnel.stage != .connecting else {
+      do {
+        try tunnel.connection.checkConnected()
+      } catch {
+        fail(tunnel)
+        return
+      }
+      tunnel.stage = .handshaking
+      tunnel.connection.enqueue(table.tunnels.preamble)
+      table.tunnels.markUnflushed(tunnel)
+      return
+    }
+    if readiness.contains(.writable) { table.tunnels.markUnflushed(tunnel) }
+    guard readiness.contains(.readable) || readiness.contains(.failed) else { return }
+    readReply(tunnel)
+  }
+
+  /// Reads the peer's acceptance, and after that its confirmations of checks.
+  private mutating func readReply(_ tunnel: OutboundTunnel) {
+    let acceptance = TunnelFormat.acceptance
+    let buffer = UnsafeMutableBufferPointer(rebasing: context.streamBuffer[..<16])
+    do {
+      switch try tunnel.connection.read(into: buffer) {
+      case .wouldBlock: break
+      case .ended: handlePeerClose(tunnel)
+      case .bytes(let count) where tunnel.isOpen:
+        if !buffer[..<count].allSatisfy(tunnel.confirm(by:)) { fail(tunnel) }
+      case .bytes(let count):
+        tunnel.replyBytes += buffer[..<count]
+        guard acceptance.starts(with: tunnel.replyBytes) else {
+          fail(tunnel)
+          return
+        }
+        guard tunnel.replyBytes.count == acceptance.count else { return }
+        tunnel.open(at: MonotonicClock.now())
+        table.tunnels.markUnflushed(tunnel)
+        driver.metrics.withLock { $0.tunnelsOpened += 1 }
+      }
+    } catch {
+      handleError(tunnel, error)
+    }
+  }
+
+  private mutating func flushTunnels() {
+    var waiting: [OutboundTunnel] = []
+    swap(&waiting, &table.tunnels.unflushed)
+    for tunnel in waiting {
+      tunnel.isUnflushed = false
+      guard table.tunnels.outbound(tunnel.number) != nil else { continue }
+      tunnel.sendCheckIfDue(table.tunnels.limits, at: MonotonicClock.now())
+      do {
+        if try tunnel.connection.flush() > 0 { tunnel.lastProgress = MonotonicClock.now() }
+      } catch {
+        handleError(tunnel, error)
+        continue
+      }
+      table.tunnels.scheduleSweep(by: tunnel.expiry(table.tunnels.limits))
+      updateInterest(tunnel.connection, tunnel.registration, &tunnel.interest)
+    }
+  }
+
+  /// Closes inbound and outbound tunnels that have timed out or are idle.
+  mutating func expireTunnels(at now: Instant) {
+    let (outbound, inbound) = table.tunnels.sweep(at: now)
+    for tunnel in outbound {
+      if tunnel.isOpen, tunnel.queuedByteCount == 0,
+        now < tunnel.checkDeadline(table.tunnels.limits)
+      {
+        close(tunnel)
+      } else {
+        fail(tunnel)
+      }
+    }
+    for tunnel in inbound {
+      if !tunnel.isOpen { driver.metrics.withLock { $0.tunnelsTimedOut += 1 } }
+      close(tunnel)
+    }
+  }
+
+  /// Handles a tunnel that the peer closed or reset.
+  ///
+  /// If the tunnel was open long enough, the peer evicted it or exited. That is not a failure, so
+  /// the next packet opens a new tunnel without back-off.
+  private mutating func handlePeerClose(_ tunnel: OutboundTunnel) {
+    if case .open(let since) = tunnel.stage, since + Self.minimumLifetime <= MonotonicClock.now() {
+      close(tunnel)
+    } else {
+      fail(tunnel)
+    }
+  }
+
+  /// Handles a socket error; a timeout is a failure, since the kernel enforces the stall limit too.
+  private mutating func handleError(_ tunnel: OutboundTunnel, _ error: SystemError) {
+    if StreamClosure(error) == .timedOut { fail(tunnel) } else { handlePeerClose(tunnel) }
+  }
+
+  private mutating func fail(_ tunnel: OutboundTunnel) {
+    driver.metrics.withLock { $0.tunnelsFailed += 1 }
+    table.tunnels.backOff(tunnel.endpoint, at: MonotonicClock.now())
+    tunnel.connection.resetOnClose()
+    close(tunnel)
+  }
+
+  mutating func close(_ tunnel: OutboundTunnel) {
+    // Until the tunnel is open, the connection's queue contains only the preamble, not packets.
+    let unsent = tunnel.isOpen ? tunnel.connection.queuedChunkCount : 0
+    let lostCount = tunnel.waiting.count + unsent
+    if lostCount > 0 { driver.metrics.withLock { $0.sendsWithoutTunnel += lostCount } }
+    context.deregister(tunnel.connection, tunnel.registration)
+    table.tunnels.remove(tunnel)
+  }
+}

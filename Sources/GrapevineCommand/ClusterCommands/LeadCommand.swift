@@ -1,0 +1,111 @@
+internal import Glibc
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+internal import GrapevineTransport
+
+/// `grapevine lead`: runs a command whenever this node leads an election.
+struct LeadCommand: Sendable {
+  private let options: CommandOptions
+  private let election: String
+  private let command: ChildCommand
+
+  /// Extra time that the next leader waits beyond `--stop-timeout`, so that SIGKILL can take
+  /// effect.
+  private static let killGrace = Duration.seconds(2)
+
+  init(_ options: CommandOptions) throws {
+    guard options.operands.count == 1, !options.trailing.isEmpty, options.operands[0] != "" else {
+      throw Subcommand.lead.usageError
+    }
+    var options = options
+    options.node.statusPage = .local
+    self.options = options
+    election = try options.operands[0].operandText()
+    command = ChildCommand(commandLine: options.trailing, stopTimeout: options.stopTimeout)
+  }
+
+  func run() throws -> CInt {
+    guard command.isExecutable else {
+      StandardError.write("grapevine: “\(command.commandLine[0])” is no program that can be run\n")
+      return 127
+    }
+    // Ctrl-Z would stop only this process, and the command would keep running without the lock.
+    signal(SIGTSTP, SIG_IGN)
+    return try CommandSession.run(options, campaign)
+  }
+
+  private func campaign(_ session: CommandSession) async throws -> CInt {
+    let (node, count) = (session.node, options.minimumMemberCount)
+    if node.liveMemberCount < count {
+      report("waiting", "waiting for \(count) members", ["count": count], session)
+      for await peers in node.peerLists where peers.count >= count { break }
+    }
+    let currentLock = Locked<OwnershipLock?>(nil)
+    let announcer = Task {
+      await announceLeaders(session) { currentLock.withLock { $0 }?.isHeld == true }
+    }
+    defer { announcer.cancel() }
+    let status = Locked<CInt?>(nil)
+    do {
+      try await node.lead(election, drain: options.stopTimeout + Self.killGrace) { lock in
+        currentLock.withLock { $0 = lock }
+        status.withLock { $0 = nil }
+        let code = try await runCommand(under: lock, session)
+        // Discard the status if the lock was lost, because the command will run again.
+        if !Task.isCancelled || lock.isHeld { status.withLock { $0 = code } }
+      }
+    } catch {
+      try session.checkNameConflict()
+      guard error is CancellationError else { throw error }
+    }
+    guard let code = status.withLock({ $0 }) else { throw CancellationError() }
+    return code
+  }
+
+  private func runCommand(under lock: OwnershipLock, _ session: CommandSession) async throws -> CInt
+  {
+    var command = command
+    command.variables = [
+      "GRAPEVINE_EPOCH": "\(lock.epoch)", "GRAPEVINE_ELECTION": election,
+      "GRAPEVINE_NODE": session.node.name,
+    ]
+    // Encode the epoch as a string, because JavaScript and jq round numbers this large.
+    let fields = session.node.id.fields.adding(["epoch": "\(lock.epoch)"])
+    report("leading", "leading with epoch \(lock.epoch)", fields, session)
+    try lock.check()
+    let status = try await withTaskCancellationHandler { [command] in
+      try await command.run()
+    } onCancel: {
+      // Report from a task, so that a full pipe can't block the canceling thread.
+      Task { report("stopping", "stopping the command", fields, session) }
+    }
+    let isLost = Task.isCancelled && !lock.isHeld
+    let cause = isLost ? "the lock was lost; " : ""
+    let text = "\(cause)the command ended with status \(status)"
+    report(isLost ? "lost" : "ended", text, fields.adding(["status": Int(status)]), session)
+    return status
+  }
+
+  private func announceLeaders(_ session: CommandSession, isLeading: () -> Bool) async {
+    report(
+      "standing",
+      "standing as \(ByteText.word(session.node.name))",
+      session.node.id.fields,
+      session
+    )
+    for await case let leader? in session.node.leaders(of: election) where !leader.isSelf {
+      // A previous leader that reappears briefly still advertises the lock.
+      guard !isLeading() else { continue }
+      report("following", "\(ByteText.word(leader.name)) leads", leader.id.fields, session)
+    }
+  }
+
+  /// Writes an event to standard error, because standard output belongs to the child command.
+  private func report(_ event: String, _ text: String, _ fields: JSON, _ session: CommandSession) {
+    let text = "grapevine lead \(ByteText.word(election)): \(text)"
+    StandardError.write(
+      session.rendered(SessionLine(event, text, fields.adding(["election": election])))
+    )
+  }
+}

@@ -1,0 +1,83 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+/// Retries all join addresses concurrently until they answer or the timeout expires.
+struct Joiner: Sendable {
+  let node: Node
+  let addresses: [String]
+  let timeout: Duration
+  let report: @Sendable (NodeMessage) async -> Void
+
+  enum Outcome: Sendable {
+    /// The node has a live peer, because it joined one of the addresses or another node joined it.
+    case connected
+    /// One address is the node's own and no other node answered, so this is the first node.
+    case alone([AddressFailure])
+    case failed([AddressFailure])
+    /// The node left, was closed or lost its name while joining.
+    case ended
+  }
+
+  private static let retryDelay: Duration = .milliseconds(500)
+}
+
+extension Joiner {
+  /// Tries all addresses; with `untilFirstAnswer`, the first success cancels the other attempts.
+  func run(untilFirstAnswer: Bool = false) async -> Outcome {
+    let deadline = MachineClock.now + timeout
+    let results = await withTaskGroup(of: JoinAttempt?.self) { group in
+      for address in addresses { group.addTask { await join(address, until: deadline) } }
+      var results: [JoinAttempt?] = []
+      for await result in group {
+        results.append(result)
+        if untilFirstAnswer, result?.joined.isEmpty == false { break }
+      }
+      group.cancelAll()
+      return results
+    }
+    let attempts = results.compactMap(\.self)
+    guard attempts.count == results.count else { return .ended }
+    let failures = attempts.filter(\.joined.isEmpty).flatMap(\.failures)
+    if hasLivePeer || !attempts.allSatisfy(\.joined.isEmpty) {
+      if !failures.isEmpty { await report(.line(SessionLine("unreached", failures))) }
+      return .connected
+    }
+    return attempts.indicateFirstNode ? .alone(failures) : .failed(failures)
+  }
+
+  private var hasLivePeer: Bool { node.liveMemberCount > 1 }
+
+  /// Retries one address until the join succeeds, the deadline passes, or retrying is pointless.
+  ///
+  /// - Returns: The last complete attempt; nil if the node is no longer active or the task is
+  ///   cancelled.
+  private func join(_ address: String, until deadline: Instant) async -> JoinAttempt? {
+    var previous: JoinAttempt?
+    while true {
+      let remaining = deadline.duration(since: MachineClock.now)
+      guard let attempts = try? await node.tryToJoin([address], timeout: remaining),
+        let attempt = attempts.first, !hasEnded
+      else { return nil }
+      guard attempt.joined.isEmpty else {
+        await report(.connected(attempts.joinedNames))
+        return attempt
+      }
+      // An attempt that the deadline interrupted may have missed that the address is the node's
+      // own.
+      if let previous, MachineClock.now >= deadline { return previous }
+      // Retry only after a failure. A host name can resolve both to this node and to nodes that
+      // haven't started yet.
+      guard !attempt.failures.isEmpty else { return attempt }
+      // A connected node learns about all other members through gossip.
+      if hasLivePeer || MachineClock.now + Self.retryDelay >= deadline { return attempt }
+      if previous == nil { await report(.waiting(attempt.failures)) }
+      previous = attempt
+      try? await Task.sleep(for: Self.retryDelay)
+    }
+  }
+
+  private var hasEnded: Bool {
+    Task.isCancelled || node.status != .active
+  }
+}

@@ -1,0 +1,112 @@
+/// Predicts when a member's next heartbeat reaches this observer, and decides when it is overdue.
+///
+/// In each round a member sends either to one observer, round robin, or to all of them. Packets
+/// don't say which mode is in use, so the observer infers it from the gaps.
+package struct HeartbeatSchedule: Sendable {
+  /// The recent gaps, each divided by the period at that time.
+  package private(set) var window: ArrivalWindow
+  /// The number of rounds between heartbeats: one, or the member's number of observers.
+  package private(set) var period: UInt64 = 1
+  private var observerCount: UInt64 = 1
+  private let interval: UInt64
+  /// When the last heartbeat arrived; nil if the time until the next one should not count as a gap.
+  private var arrivedAt: Instant?
+  /// Whether the last gap was too short for a full round-robin cycle.
+  private var wasLastGapShort = false
+  /// The last gap, if it could mean either loss or a change of period; the next gap decides which.
+  private var ambiguousGap: UInt64?
+
+  package init(_ configuration: GossipConfiguration) {
+    window = ArrivalWindow(limit: configuration.arrivalWindow, gapLimit: configuration.silenceLimit)
+    interval = configuration.interval.wholeNanoseconds
+  }
+
+  /// Whether the member sends its heartbeats to one observer per round.
+  package var isRoundRobin: Bool { period > 1 }
+}
+
+// MARK: Arrivals
+
+extension HeartbeatSchedule {
+  /// Resets the prediction after the member's observers changed, which may shift the round-robin
+  /// order.
+  package mutating func restart(observerCount: Int) {
+    if self.observerCount != observerCount { period = 1 }
+    self.observerCount = UInt64(observerCount)
+    (wasLastGapShort, ambiguousGap) = (false, nil)
+    skipGap()
+  }
+
+  /// Excludes the time until the next heartbeat from the statistics.
+  package mutating func skipGap() { arrivedAt = nil }
+
+  /// Records the arrival of a scheduled heartbeat.
+  package mutating func recordArrival(at now: Instant) {
+    if let arrivedAt {
+      // Ignore a heartbeat that follows this closely: it is a duplicate or was delayed.
+      guard now.since(arrivedAt) >= interval / 4 else { return }
+      add(now.since(arrivedAt))
+    }
+    arrivedAt = now
+  }
+
+  private mutating func add(_ gap: UInt64) {
+    let isShort = observerCount > 1 && gap < observerCount * interval - interval / 2
+    let previous = ambiguousGap.take()
+    if let previous, isShort { window.add(previous, interval: interval) }
+    if gap < interval + interval / 2 {
+      window.add(gap, interval: interval)
+    } else if !isShort, !wasLastGapShort {
+      window.add(gap, interval: observerCount * interval)
+    } else if wasLastGapShort || previous != nil {
+      ambiguousGap = gap
+    }
+    wasLastGapShort = isShort
+    period = isShort ? 1 : observerCount
+  }
+}
+
+// MARK: Silence
+
+extension HeartbeatSchedule {
+  /// Returns when to ping and when to probe a member that has been silent since `heardAt`.
+  ///
+  /// The pings replace the heartbeats that go to other observers in the meantime. In round-robin
+  /// mode the probe starts slightly earlier, because it first has to alert those observers.
+  package func deadlines(heardAt: Instant, phi: Int) -> (ping: Instant, probe: Instant) {
+    let silence = window.gap(phi: phi, interval: interval, period: period)
+    let tenth = interval / 10
+    func silenceMinus(_ tenths: UInt64) -> UInt64 { silence - min(silence, tenths * tenth) }
+    let expectedAt = expectedArrival(after: heardAt)
+    return (
+      expectedAt.advanced(by: max(margin, isRoundRobin ? 0 : silenceMinus(15))),
+      expectedAt.advanced(by: max(7 * tenth, silenceMinus(isRoundRobin ? 12 : 10)))
+    )
+  }
+
+  /// Returns the time at which a member that has been silent since `heardAt` has missed a
+  /// heartbeat.
+  func overdueAt(heardAt: Instant) -> Instant {
+    expectedArrival(after: heardAt).advanced(by: margin)
+  }
+
+  /// How late a heartbeat may be.
+  private var margin: UInt64 { interval / 10 * 4 }
+
+  /// Returns phi for the current silence, excluding the rounds in which heartbeats go to other
+  /// observers.
+  package func phi(heardAt: Instant, now: Instant) -> Double {
+    let silence = now.advanced(by: interval).since(expectedArrival(after: heardAt))
+    return window.phi(of: silence, interval: interval, period: period)
+  }
+
+  /// Returns when the next heartbeat is expected: at this observer's next turn, but at least one
+  /// interval after `heardAt`.
+  ///
+  /// After two missed turns the round-robin position is unknown, and only the interval applies.
+  private func expectedArrival(after heardAt: Instant) -> Instant {
+    let earliest = heardAt.advanced(by: interval)
+    guard let turn = arrivedAt?.advanced(by: period * interval) else { return earliest }
+    return max(earliest, turn > heardAt ? turn : turn.advanced(by: period * interval))
+  }
+}

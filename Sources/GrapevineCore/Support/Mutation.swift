@@ -1,0 +1,88 @@
+/// A deliberate bug for mutation testing, used to show that the tests would catch it.
+///
+/// Mutations are compiled only with the `PlantedFaults` trait.
+package enum Mutation: String, CaseIterable, Sendable {
+  case skipCompactionCheck = "skip-compaction-check"
+  case skipSnapshotCheck = "skip-snapshot-check"
+  case forgetBase = "forget-base"
+  case forgetSectionEnd = "forget-section-end"
+  case offerPartialSnapshots = "offer-partial-snapshots"
+  case keepDeletedKey = "keep-deleted-key"
+  case acceptOlderIncarnation = "accept-older-incarnation"
+  case dropSuspectingObservers = "drop-accusers"
+  case trustSingleSuspicion = "believe-one-accuser"
+  case suspectWithoutProbe = "accuse-unasked"
+  case trustReset = "trust-reset"
+  case trustProxy = "trust-proxy"
+  case neverRefute = "never-refute"
+  case neverDeclareDown = "never-judge"
+  case ignoreMemberTombstones = "forget-graves"
+  case acceptOlderGeneration = "accept-older-generation"
+  case neverExpire = "never-expire"
+  case neverCloseStream = "never-close-stream"
+  case keepRelays = "keep-relays"
+  case overfillPackets = "overfill-packets"
+  case countUnconfirmedReplica = "spread-unasked"
+  case ignoreDetectorDeadlines = "sleep-late"
+  case keepOldTimeToLive = "keep-old-time-to-live"
+  case lockOutlastsPause = "lock-outlasts-pause"
+  case lockForgetsGrants = "lock-forgets-grants"
+  case lockDropsOnReport = "lock-drops-on-report"
+  case lockIgnoresGrace = "lock-ignores-grace"
+  case lockWaitsForOwner = "lock-waits-for-owner"
+  case lockStandsInImmediately = "lock-stands-in-at-once"
+  case messageWaitsForSlowest = "message-waits-for-slowest"
+  case messageIgnoresCongestion = "message-ignores-congestion"
+
+  /// A description of the bug.
+  package var reason: String {
+    switch self {
+    case .skipCompactionCheck: "a section is applied although it lacks deletions the replica needs"
+    case .skipSnapshotCheck: "a snapshot is applied although the replica is newer"
+    case .forgetBase: "a section is applied although the replica has not reached its base version"
+    case .forgetSectionEnd: "a complete section does not advance the replica to its last version"
+    case .offerPartialSnapshots: "an incomplete replica offers snapshots"
+    case .keepDeletedKey: "a tombstone does not delete the key on a replica"
+    case .acceptOlderIncarnation: "a member status of an earlier incarnation replaces a later one"
+    case .dropSuspectingObservers: "merging member statuses loses suspecting observers"
+    case .trustSingleSuspicion: "one suspecting observer is enough to declare a member down"
+    case .suspectWithoutProbe: "a silent member is suspected before it is probed"
+    case .trustReset: "a liveness connection that is reset counts as the end of a process"
+    case .trustProxy: "a liveness connection through a proxy is kept"
+    case .neverRefute: "a node does not refute suspicions about itself"
+    case .neverDeclareDown: "suspected members are never declared down"
+    case .ignoreMemberTombstones: "a member joins again although its tombstone forbids it"
+    case .acceptOlderGeneration: "a previous instance replaces a later one"
+    case .neverExpire: "dead members never expire"
+    case .neverCloseStream: "streams have no deadline"
+    case .keepRelays: "indirect probes and questions for others are never dropped"
+    case .overfillPackets: "delta packets exceed their size limit"
+    case .countUnconfirmedReplica: "a wait for replication counts a member that was only asked"
+    case .ignoreDetectorDeadlines: "the next deadline ignores what is due for members"
+    case .keepOldTimeToLive: "a key set without a time to live keeps its old one"
+    case .lockOutlastsPause: "a node keeps its locks through a pause of any length"
+    case .lockForgetsGrants: "a node doesn't tell a holder that it held the lock later"
+    case .lockDropsOnReport: "a node drops its locks at any report that it is down"
+    case .lockIgnoresGrace: "a longer suspicionGrace doesn't protect locks through pauses"
+    case .lockWaitsForOwner: "nobody stands in for a ready owner that doesn't take its key"
+    case .lockStandsInImmediately: "stand-ins take held keys while their owner is starting"
+    case .messageWaitsForSlowest: "broadcasts keep to the pace of the slowest member"
+    case .messageIgnoresCongestion: "a sender has no congestion window"
+    }
+  }
+
+  #if PlantedFaults
+    /// The mutation enabled in this process, which must be set before anything else runs.
+    nonisolated(unsafe) package static var current: Mutation?
+  #endif
+
+  /// Whether this mutation is enabled in this process.
+  @inline(__always)
+  package var isEnabled: Bool {
+    #if PlantedFaults
+      unsafe Self.current == self
+    #else
+      false
+    #endif
+  }
+}

@@ -1,0 +1,124 @@
+import GrapevineCore
+
+/// Checks that no live member is reported as down unless a recent fault explains it.
+///
+/// Only these faults explain such a report, and only for ``window``:
+///
+/// - network-wide conditions that are worse than members must tolerate;
+/// - a pause of the member;
+/// - a partition that cuts off the member, or the reporting node, from a quarter of the nodes;
+/// - a second process with the member's name, or an earlier one with its identity.
+///
+/// Faults of the suspecting observers explain nothing, because each node must probe the member
+/// itself. A new member may adopt a status from the member that it joins, whose own report was
+/// already checked. In the fault-free phase, only a latency above the limit explains a report.
+package final class FalsePositiveCheck: Check {
+  package override class var name: String { "verdicts" }
+  package override class var reason: String {
+    "no live member is reported as down unless recent faults explain it"
+  }
+  package override class var isAlwaysEnabled: Bool { true }
+
+  /// How long after a fault it can still explain a report that a member is down.
+  ///
+  /// This covers twice the slowest detection path, plus the time to disseminate and refute the
+  /// report. That path takes up to 20 intervals of silence, and 20 more until a single suspicion is
+  /// enough.
+  package static let window = Duration.seconds(30)
+  /// The minimum length of the window, in the member's intervals.
+  static let windowIntervals: UInt64 = 60
+  /// The longest pause that explains nothing, in intervals.
+  ///
+  /// A member is suspected after 2.4 intervals of silence, and declared down three intervals later.
+  static let pauseIntervals: UInt64 = 2
+  /// The number of intervals within which a resumed node reads its backlog.
+  static let backlogIntervals: UInt64 = 2
+  /// The packet loss rate that members must tolerate.
+  static let lossLimit = 0.25
+  /// Members must tolerate a latency of up to one interval divided by this number.
+  static let latencyDivisor: UInt64 = 4
+  /// Paths with a lower size limit can't reliably carry down reports and refutations.
+  static let datagramSizeMinimum = 512
+  /// Below this bandwidth, in bytes per second, stream data can delay a heartbeat for too long.
+  static let bandwidthMinimum: UInt64 = 2_000_000
+  /// The clock drift that members must tolerate, in parts per million, equal to the interval
+  /// jitter.
+  static let driftLimit: Int64 = 100_000
+  /// The maximum ratio between the intervals of any two nodes.
+  static let intervalRatioLimit: UInt64 = 2
+  /// A member may be declared down if it is cut off from at least one in this many other nodes.
+  ///
+  /// If it is cut off from fewer, indirect probes must keep it alive.
+  static let cutOffDivisor = 4
+
+  override func didEmit(_ event: EngineEvent, by observer: Int) {
+    guard case .member(.down(let id)) = event, simulation.checksFalsePositives,
+      let instance = simulation.faults.instance(of: id), instance.endedAt == nil,
+      simulation.nodes[instance.node].state == .running
+    else { return }
+    let faultWindow = windowLength(of: instance.node)
+    let isDegraded = simulation.faults.lastDegraded(at: simulation.time) == simulation.time
+    if simulation.faultFreeNodes.isSuperset(of: [observer, instance.node]), !isDegraded,
+      !simulation.hasNameConflict(instance.node)
+    {
+      fail(observer, "reports \(id) as down, but it runs and there are no faults")
+      return
+    }
+    guard !isExplained(instance, observer, id, faultWindow) else { return }
+    fail(
+      observer,
+      "reports \(id) as down, but it runs, and no fault of the last \(faultWindow / 1_000_000) ms "
+        + "explains it"
+    )
+  }
+
+  private func isExplained(
+    _ instance: FaultLog.Instance,
+    _ observer: Int,
+    _ id: MemberID,
+    _ faultWindow: UInt64
+  ) -> Bool {
+    let (faults, time) = (simulation.faults, simulation.time)
+    // A resumed node first reads packets that were sent before or during its pause.
+    let interval = simulation.nodes[observer].configuration.interval.wholeNanoseconds
+    let backlogStart = time - min(time, Self.backlogIntervals * interval)
+    let faultWindow = faultWindow + faults.lengthOfPause(observer, endedSince: backlogStart)
+    func isRecent(_ moment: UInt64?) -> Bool {
+      moment.map { time - $0 <= faultWindow } ?? false
+    }
+    return isRecent(faults.lastDegraded(at: time)) || isRecent(faults.lastPause(instance.node))
+      || isRecent(faults.lastCutOff(instance.node, at: time))
+      || isRecent(faults.lastCutOff(observer, at: time))
+      || (instance.isReused && isRecent(instance.startedAt))
+      || isRecent(faults.lastNameConflict(id.name)) || simulation.hasNameConflict(instance.node)
+      || isAdoptedOnJoin(id, observer, isRecent)
+  }
+
+  /// Returns whether a new member reports a member as down at the moment it first learns of it.
+  ///
+  /// A new member adopts the statuses of the node that it joined through. That node may reach
+  /// others only by stream, or be cut off from all but new members. Its own report was already
+  /// checked.
+  private func isAdoptedOnJoin(_ id: MemberID, _ observer: Int, _ isRecent: (UInt64?) -> Bool)
+    -> Bool
+  {
+    let faults = simulation.faults
+    guard isRecent(faults.instance(of: faults.identity(of: observer))?.startedAt) else {
+      return false
+    }
+    return simulation.nodes[observer].events.all.contains { observed in
+      observed.time == simulation.now && observed.event == .member(.joined(id))
+    }
+  }
+
+  /// Returns how long after a fault its effects on the node may show, in nanoseconds.
+  private func windowLength(of node: Int) -> UInt64 {
+    let interval = simulation.nodes[node].configuration.interval.wholeNanoseconds
+    return max(Self.window.wholeNanoseconds, Self.windowIntervals * interval)
+  }
+
+  /// Returns the longest pause that doesn't explain a report that the node is down.
+  static func pauseLimit(interval: Duration) -> UInt64 {
+    pauseIntervals * interval.wholeNanoseconds
+  }
+}

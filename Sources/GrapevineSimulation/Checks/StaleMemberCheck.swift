@@ -1,0 +1,64 @@
+import GrapevineCore
+
+/// Checks that dead members are reported as down and then forgotten in time.
+///
+/// Scenarios run it through ``Simulation/requireNoStaleMembers(detection:removal:)``.
+package final class StaleMemberCheck: Check {
+  package override class var name: String { "ghosts" }
+  package override class var reason: String {
+    "a dead member is reported as down in time, and forgotten in time"
+  }
+  package override class var isAlwaysEnabled: Bool { true }
+
+  /// The time within which every node must detect that a member is dead.
+  package static let detectionLimit = FalsePositiveCheck.window
+  /// The time, in addition to `memberExpiry`, within which every node must forget a dead member.
+  package static let removalLimit = Duration.seconds(65)
+}
+
+extension Simulation {
+  /// Requires that no live node lists a dead member as live, or lists it at all, for too long.
+  ///
+  /// A member is dead once its process has died, left, given up its name or changed its identity.
+  /// The time counts from then or from the end of the last fault that affected the listing node,
+  /// whichever is later.
+  ///
+  /// - Parameters:
+  ///   - detection: The time after which no node may list a dead member as live.
+  ///   - removal: The time, in addition to a node's `memberExpiry`, after which it may not list it.
+  /// - Throws: A ``Violation`` of ``StaleMemberCheck`` for the first stale member.
+  package func requireNoStaleMembers(
+    detection: Duration = StaleMemberCheck.detectionLimit,
+    removal: Duration = StaleMemberCheck.removalLimit
+  ) throws(Violation) {
+    for node in liveNodes where isMember(node) {
+      let lastFaultTime = max(
+        faults.lastDegraded(at: time) ?? 0,
+        faults.lastCutOff(node, at: time) ?? 0,
+        faults.lastPause(node) ?? 0
+      )
+      let maxAge = (removal + nodes[node].configuration.memberExpiry).wholeNanoseconds
+      for member in nodes[node].engine.memberSummaries(now: clockReading(of: node)) {
+        guard let instance = faults.instance(of: member.id) else {
+          throw staleMemberViolation(member, node, "which never existed")
+        }
+        guard let endTime = instance.endedAt else { continue }
+        let age = time - max(endTime, lastFaultTime)
+        if member.isLive, age >= detection.wholeNanoseconds {
+          throw staleMemberViolation(
+            member,
+            node,
+            "which stopped \((time - endTime) / 1_000_000) ms ago"
+          )
+        }
+        if age >= maxAge {
+          throw staleMemberViolation(member, node, "which should have been forgotten")
+        }
+      }
+    }
+  }
+
+  private func staleMemberViolation(_ member: Member, _ node: Int, _ reason: String) -> Violation {
+    makeViolation(StaleMemberCheck.self, node, "lists \(member), \(reason)")
+  }
+}

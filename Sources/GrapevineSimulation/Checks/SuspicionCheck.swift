@@ -1,0 +1,87 @@
+import GrapevineCore
+
+/// Checks that a node pings a member often and long enough before it suspects that member.
+///
+/// A ping sent as a relay for an indirect probe counts too, because it looks the same.
+///
+/// It trusts the engine's list of suspected members and the time it last heard from each member.
+package final class SuspicionCheck: Check {
+  package override class var name: String { "accusations" }
+  package override class var reason: String {
+    "a node suspects only members that it has pinged twice since it last heard from them, the "
+      + "first time at least an interval ago, or whose process has ended"
+  }
+
+  private struct Probe {
+    /// The local time of the first ping since the node last heard from the member.
+    var firstAt: Instant
+    var count: Int
+  }
+
+  private struct State {
+    var probes: [MemberKey: Probe] = [:]
+    var suspicionCount = 0
+    /// The members that the node already suspects, with their incarnations.
+    var suspected: [MemberKey: UInt64] = [:]
+  }
+
+  /// The members pinged since the last input; shared by all nodes, which are drained one at a time.
+  private var pinged: [MemberKey] = []
+  private var states = PerNode<State>()
+
+  override func didStart(_ node: Int) {
+    states.reset(node, State())
+  }
+
+  override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+    guard packet.kind == .ping, packet.count == PacketHeader.size + Ping.headerSize else { return }
+    var reader = WireReader(PacketHeader.size..<packet.count)
+    if let ping = try? Ping.read(packet.span, &reader) { pinged.append(ping.target) }
+  }
+
+  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+    if engine.node.outbox.metrics.accusationsOut != states[node].suspicionCount {
+      states[node].suspicionCount = engine.node.outbox.metrics.accusationsOut
+      verify(engine, after: input, at: node)
+    }
+    guard !pinged.isEmpty else { return }
+    let reading = simulation.clockReading(of: node)
+    for key in pinged {
+      let known = states[node].probes[key]
+      if let known, known.firstAt >= engine.heardAt(key) {
+        states[node].probes[key]?.count = known.count + 1
+      } else {
+        states[node].probes[key] = Probe(firstAt: reading, count: 1)
+      }
+    }
+    pinged.removeAll(keepingCapacity: true)
+  }
+
+  private func verify(_ engine: Engine, after input: Input, at node: Int) {
+    let reading = simulation.clockReading(of: node)
+    let interval = simulation.nodes[node].configuration.interval.wholeNanoseconds
+    for suspicion in engine.openSuspicions {
+      let key = suspicion.key
+      guard states[node].suspected[key] != suspicion.incarnation,
+        // A duplicate process with the same identity may have raised this suspicion.
+        engine.suspects(key)
+      else { continue }
+      states[node].suspected[key] = suspicion.incarnation
+      // This injected fault makes engines suspect members without cause.
+      guard !simulation.injectedFaultSites.contains(.spuriousSuspicion) else { continue }
+      let member = simulation.ledger.history.id(of: key)
+      if case .stream = input, member.map(simulation.faults.hasEnded) == true { continue }
+      let probe = states[node].probes[key]
+      if let probe, probe.count > 1, probe.firstAt >= engine.heardAt(key),
+        reading.since(probe.firstAt) >= interval
+      {
+        continue
+      }
+      let id = member.map { "\($0)" } ?? "\(key.rawValue)"
+      fail(
+        node,
+        "suspects \(id), but has pinged it \(probe?.count ?? 0) times since it heard from it"
+      )
+    }
+  }
+}
