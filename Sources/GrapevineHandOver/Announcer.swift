@@ -23,9 +23,9 @@ struct Announcer: Sendable {
   /// The size up to which an announcement is always sent in full.
   private static let alwaysFullSize = 512
   /// The minimum time between two announcements.
-  private static let minimumInterval: UInt64 = 25_000_000
-  /// The extra delay in nanoseconds per byte and recipient, which limits announcements to 2 MB/s.
-  private static let delayPerCopiedByte = 500
+  private static let minimumInterval = TimeAmount.milliseconds(25)
+  /// The extra delay per byte and recipient, which limits announcements to 2 MB/s.
+  private static let delayPerCopiedByte = TimeAmount.nanoseconds(500)
   /// The maximum number of recipients counted, since other members forward to the rest.
   private static let copyLimit = 40
 
@@ -64,7 +64,7 @@ struct Announcer: Sendable {
     let bytes = sendsChanges ? encodeChanges() : encodeFull()
     let copies = min(clusterSize, Self.copyLimit)
     nextAllowedAt = now.advanced(
-      by: Self.minimumInterval + UInt64(bytes.count * copies * Self.delayPerCopiedByte)
+      by: Self.minimumInterval + bytes.count * copies * Self.delayPerCopiedByte
     )
     return sendsChanges ? .changes(bytes) : .announcement(bytes)
   }

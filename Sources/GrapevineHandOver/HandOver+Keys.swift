@@ -126,12 +126,12 @@ extension HandOver {
     guard hasWaited(timing.takeoverTimeout, &entry, &alarm) else { return false }
     let rank = view.rank(for: entry.key, limit: Self.staggeredMemberLimit)
     let delay =
-      rank < Self.staggeredMemberLimit
-      ? UInt64(rank) * timing.gossipInterval : 5 * timing.takeoverTimeout
+      rank < Self.staggeredMemberLimit ? rank * timing.gossipInterval : 5 * timing.takeoverTimeout
     return hasWaited(timing.takeoverTimeout + delay, &entry, &alarm)
   }
 
-  private func hasWaited(_ time: UInt64, _ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
+  private func hasWaited(_ time: TimeAmount, _ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool
+  {
     let since = entry.waitingSince ?? now
     entry.waitingSince = since
     return alarm.hasPassed(since.advanced(by: time))
@@ -157,10 +157,10 @@ extension HandOver {
 // MARK: Draining and releasing
 
 extension HandOver {
-  /// Cancels the work under a held lock, and keeps the lock for at most `limit` more nanoseconds.
-  mutating func drain(_ entry: inout KeyEntry, atMost limit: UInt64) {
+  /// Cancels the work under a held lock, and keeps the lock for at most `limit` longer.
+  mutating func drain(_ entry: inout KeyEntry, atMost limit: TimeAmount) {
     guard case .held(let ticket, let epoch) = entry.stage else { return }
-    guard limit > 0, entry.workCount ?? 0 > 0 else { return release(&entry) }
+    guard limit > .zero, entry.workCount ?? 0 > 0 else { return release(&entry) }
     entry.stage = .draining(ticket, epoch: epoch, since: now, deadline: now.advanced(by: limit))
     actions.append(.drain(ticket))
   }

@@ -24,34 +24,34 @@ package enum HandOverAction: Sendable {
   case announce(RingValue)
 }
 
-/// The timeouts of a ring member, for its own work and for other members, in nanoseconds.
+/// The timeouts of a ring member, for its own work and for other members.
 package struct HandOverTiming: Sendable {
   /// How long cancelled work keeps its lock while another member waits for it.
-  let drain: UInt64
+  let drain: TimeAmount
   /// How long cancelled work keeps its lock when this node stops serving.
   ///
   /// There is no limit if the ring has no drain period.
-  let stopDrain: UInt64
+  let stopDrain: TimeAmount
   /// How long cancelled work may run before it counts as stuck and other members stand in.
-  let stuckThreshold: UInt64
+  let stuckThreshold: TimeAmount
   /// How long to wait for another member to acquire a key, since it may be new or have crashed.
-  let takeoverTimeout: UInt64
+  let takeoverTimeout: TimeAmount
   /// How much later than this node the members that started along with it may become ready.
-  let startupGrace: UInt64
+  let startupGrace: TimeAmount
   /// The gossip interval, which also staggers the members that try to acquire an abandoned key.
-  let gossipInterval: UInt64
+  let gossipInterval: TimeAmount
 
   /// Derives the timeouts from a node's settings; `drain` is nil for a ring without a drain period.
   package init(drain: Duration?, _ configuration: GossipConfiguration) {
     let interval = configuration.interval
-    self.drain = drain?.wholeNanoseconds ?? 0
-    stopDrain = drain?.wholeNanoseconds ?? .max
-    stuckThreshold = (interval * 2).wholeNanoseconds
-    takeoverTimeout = (configuration.lockGrace + interval * 6).wholeNanoseconds
-    startupGrace = configuration.lockGrace.wholeNanoseconds
-    gossipInterval = interval.wholeNanoseconds
+    self.drain = drain.map(TimeAmount.init) ?? .zero
+    stopDrain = drain.map(TimeAmount.init) ?? .max
+    stuckThreshold = TimeAmount(interval * 2)
+    takeoverTimeout = TimeAmount(configuration.lockGrace + interval * 6)
+    startupGrace = TimeAmount(configuration.lockGrace)
+    gossipInterval = TimeAmount(interval)
   }
 
   /// How long cancelled work may run before it is reported, once its lock has ended.
-  var overrunThreshold: UInt64 { drain > 0 ? drain : stuckThreshold }
+  var overrunThreshold: TimeAmount { drain > .zero ? drain : stuckThreshold }
 }

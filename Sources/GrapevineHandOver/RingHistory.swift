@@ -25,8 +25,8 @@ package struct RingHistory: Sendable {
   /// The ring's name, if a member has announced it.
   package private(set) var name: String?
 
-  /// How long a lock that no member lists is still reported, in nanoseconds.
-  private static let vacancyLifetime: UInt64 = 60_000_000_000
+  /// How long a lock that no member lists is still reported.
+  private static let vacancyLifetime = TimeAmount.seconds(60)
   /// The number of vacant locks above which all of them are forgotten early.
   private static let vacancyLimit = 16_384
 

@@ -187,7 +187,7 @@ extension VirtualCluster {
         "after \(duration) the condition does not hold\(divergenceSuffix)"
       )
     }
-    return .nanoseconds(Int64(clamping: simulation.now.since(start)))
+    return Duration(simulation.now.since(start))
   }
 
   /// Runs the cluster until all running nodes know each other and have the same state.

@@ -33,7 +33,7 @@ import Testing
     #expect(ProcessMemory.peak >= ProcessMemory.resident / 2)
     let begin = MachineClock.now
     MachineClock.sleep(.milliseconds(2))
-    #expect(MachineClock.now.since(begin) >= 2_000_000)
+    #expect(MachineClock.now.since(begin) >= .milliseconds(2))
     #expect(MachineClock.processorTime > .zero)
   }
 

@@ -170,7 +170,7 @@ import Testing
         try simulation.run(for: .milliseconds(100))
         try #require(simulation.now < begin + .seconds(60))
       }
-      return .nanoseconds(Int64(simulation.now.since(begin)))
+      return Duration(simulation.now.since(begin))
     }
     let names = simulation.nodeIndices.filter { $0 != 3 && $0 != joiner }
       .map { simulation.engine(at: $0).localID.name }

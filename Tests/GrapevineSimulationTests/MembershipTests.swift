@@ -216,7 +216,7 @@ import Testing
     }
     #expect(finished.map(\.1) == [[simulation.engine(at: 0).localID]])
     let time = try #require(finished.first).0.since(begin)
-    #expect(time <= GossipConfiguration().streamTimeout.wholeNanoseconds)
+    #expect(Duration(time) <= GossipConfiguration().streamTimeout)
   }
 
   @Test func `a member that left during a partition does not reappear after it heals`() throws {

@@ -90,13 +90,13 @@ import Testing
     )
     let begin = simulation.now
     let end = try simulation.requireConvergence(within: .seconds(60))
-    #expect(end.since(begin) >= 5_000_000_000)
+    #expect(end.since(begin) >= .seconds(5))
     let after = simulation.traffic(of: 2)
     let bytes =
       after.packetBytesIn + after.streamBytesIn - before.packetBytesIn
       - before.streamBytesIn
     #expect(bytes >= 100_000)
-    #expect(Double(bytes) <= 20_000 * Double(end.since(begin)) / 1e9 + 1_500)
+    #expect(Double(bytes) <= 20_000 * Double(end.since(begin).nanoseconds) / 1e9 + 1_500)
   }
 
   @Test func `a stream survives a short partition, and breaks in a long one`() throws {

@@ -51,7 +51,7 @@ import Testing
     func seconds(until isDone: (Int) -> Bool) throws -> Double {
       let start = simulation.now
       try cluster.run(atMost: .seconds(60)) { simulation.liveNodes.allSatisfy(isDone) }
-      return Double(simulation.now.since(start)) / 1e9
+      return Double(simulation.now.since(start).nanoseconds) / 1e9
     }
     var bytes: Int { simulation.sum { $0.packetBytesOut + Traffic.headerSize * $0.packetsOut } }
     var figures = Figures()

@@ -56,7 +56,7 @@ import Testing
     struct State {
       var id = ClientID(rawValue: 0)
       var due: [Instant] = []
-      var lateness: [UInt64] = []
+      var lateness: [TimeAmount] = []
     }
     let loop = try EventLoop()
     let client = TestClient(
@@ -64,7 +64,7 @@ import Testing
       onAttach: { state, context, id in
         let now = MonotonicClock.now()
         state.id = id
-        state.due = (1...40).map { now.advanced(by: $0 * 300_000) }
+        state.due = (1...40).map { now.advanced(by: $0 * .microseconds(300)) }
         context.setDeadline(state.due[0], for: id)
       },
       onDeadline: { state, context in
@@ -80,7 +80,7 @@ import Testing
     loop.remove(id)
     // A millisecond timer would be 0.7 ms late on average. Use the best of 40 samples, because a
     // busy machine delays some of them.
-    #expect((lateness.min() ?? .max) < 400_000)
+    #expect((lateness.min() ?? .max) < .microseconds(400))
   }
 
   @Test func `A deadline can be rescheduled, and the replaced deadline does not fire`() throws {

@@ -28,7 +28,7 @@ import Testing
     let start = MonotonicClock.now()
     let result: Int? = Locked(0).wait(atMost: .milliseconds(20)) { _ in nil }
     #expect(result == nil)
-    #expect(MonotonicClock.now().since(start) >= 19_000_000)
+    #expect(MonotonicClock.now().since(start) >= .milliseconds(19))
   }
 
   #if DEBUG

@@ -85,14 +85,14 @@ enum Sealing {
         }
         let start = MachineClock.processorTime
         sender.seal(outbox)
-        times.sealing += MachineClock.processorTime.since(start)
+        times.sealing += MachineClock.processorTime.since(start).nanoseconds
         if kind != .whole, batch > 0 { corrupt(outbox, kind, &random) }
         var metrics = TransportMetrics()
         outbox.send(through: sockets.0, counting: &metrics)
         try inbox.receive(from: sockets.1)
         let openStart = MachineClock.processorTime
         opener.open(inbox, receiver)
-        times.opening += MachineClock.processorTime.since(openStart)
+        times.opening += MachineClock.processorTime.since(openStart).nanoseconds
         guard kind == .whole || batch == 0 || opener.packets.isEmpty else {
           throw CommandError("a forged packet was opened")
         }

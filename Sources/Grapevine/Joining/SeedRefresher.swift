@@ -209,7 +209,7 @@ extension SeedRefresher {
   }
 
   private func waitUntil(_ due: Instant) -> WakeReason {
-    let limit = Duration.nanoseconds(due.since(MonotonicClock.now()))
+    let limit = Duration(due.since(MonotonicClock.now()))
     return state.wait(atMost: limit) { state in
       if state.isStopped { return .stopped }
       guard state.peerWasLost else { return nil }

@@ -88,7 +88,7 @@ extension RingDriver {
         deadline = state.handOver.nextDeadline
         state.wakesAt = deadline
       }
-      let delay = Duration.nanoseconds(Int64(clamping: deadline.since(MonotonicClock.now())))
+      let delay = Duration(deadline.since(MonotonicClock.now()))
       await loop.run(atMost: delay) { [self, deadline] in
         await timer.wait { state.withLock { $0.wakesAt < deadline } }
       }

@@ -63,8 +63,8 @@ struct MessageSender: Sendable {
     by handler: @escaping @Sendable (ClusterMessage) async throws -> [UInt8]
   ) async {
     let timeLeft = call.deadline.since(MonotonicClock.now())
-    guard timeLeft > 0, !hub.isClosed else { return }
-    let response: CallResponse = await loop.run(atMost: .nanoseconds(timeLeft)) {
+    guard timeLeft > .zero, !hub.isClosed else { return }
+    let response: CallResponse = await loop.run(atMost: Duration(timeLeft)) {
       do {
         return .answer(try await handler(call.message))
       } catch {

@@ -86,7 +86,7 @@ extension EngineDriver {
   }
 
   /// Ten milliseconds in nanoseconds, shorter than any timeout that treats silence as a failure.
-  private static let latenessThreshold: UInt64 = 10_000_000
+  private static let latenessThreshold = TimeAmount.milliseconds(10)
 
   private func runTurn(in context: EventLoop.Context, _ body: (inout LoopTurn) -> Void) {
     let delegate = table.withLock { table in

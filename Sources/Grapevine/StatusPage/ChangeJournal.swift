@@ -75,7 +75,7 @@ final class ChangeJournal: Sendable {
     json.add("missed", max(0, last - number) - changes.count)
     json.add("changes", each: changes.sorted { $0.number < $1.number }) { json, change in
       json.add("number", change.number)
-      json.add("time", date - min(date, now.since(change.time) / 1_000_000))
+      json.add("time", date - min(date, now.since(change.time).wholeMilliseconds))
       json.add("kind", change.kind)
       json.add("member", change.member.name)
       json.add("generation", change.member.generation)

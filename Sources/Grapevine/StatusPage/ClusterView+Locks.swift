@@ -55,7 +55,7 @@ extension ClusterView {
       json.add("state", lock.holders.isEmpty ? "unheld" : next == nil ? "held" : "moving")
       json.add("holder", lock.holders.first.map { members[$0].id.name })
       json.add("next", next.map { members[$0].id.name })
-      json.add("since", lock.since.map { date - min(date, now.since($0) / 1_000_000) })
+      json.add("since", lock.since.map { date - min(date, now.since($0).wholeMilliseconds) })
     }
   }
 }

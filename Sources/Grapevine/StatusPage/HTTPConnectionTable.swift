@@ -55,7 +55,7 @@ struct HTTPConnectionTable {
   /// The delay after each response, as a multiple of the time it took to produce.
   ///
   /// This limits the server to a quarter of one core.
-  private static var throttleFactor: UInt64 { 3 }
+  private static var throttleFactor: Int { 3 }
 
   init(_ page: Node.StatusPage, isEncrypted: Bool, node: Node) {
     self.page = page
@@ -121,7 +121,7 @@ extension HTTPConnectionTable {
     lastHost = exchange.host
     let end = MonotonicClock.now()
     // Cap the delay, since the measured time is inflated if the process was paused meanwhile.
-    nextResponseAt = end.advanced(by: min(Self.throttleFactor * end.since(start), 1_000_000_000))
+    nextResponseAt = end.advanced(by: min(Self.throttleFactor * end.since(start), .seconds(1)))
   }
 
   mutating func closeAll(in context: EventLoop.Context) {

@@ -66,7 +66,7 @@ struct StatusRoutes: Sendable {
       json.add("ready", notReadyReason(node) == nil)
       json.add("encrypted", node.sealing != nil)
       json.add("tcpOnly", node.runtime.driver.mailbox != nil)
-      json.add("uptimeSeconds", MonotonicClock.now().since(startedAt) / 1_000_000_000)
+      json.add("uptimeSeconds", MonotonicClock.now().since(startedAt) / .seconds(1))
     }
   }
 

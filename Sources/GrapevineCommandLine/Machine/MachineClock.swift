@@ -24,5 +24,5 @@ package enum MachineClock {
 }
 
 extension Instant {
-  package func duration(since earlier: Instant) -> Duration { .nanoseconds(Int64(since(earlier))) }
+  package func duration(since earlier: Instant) -> Duration { Duration(since(earlier)) }
 }

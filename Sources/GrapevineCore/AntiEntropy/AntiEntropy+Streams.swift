@@ -33,12 +33,12 @@ extension AntiEntropy {
     with peer: MemberKey,
     at source: Endpoint,
     isFallback: Bool,
-    maxBackoff: UInt64 = Exchange.streamBackoffLimit,
+    maxBackoff: TimeAmount = Exchange.streamBackoffLimit,
     _ node: inout LocalNode
   ) {
     guard node.phase == .active, node.streams.outboundCount < node.configuration.outboundStreamLimit
     else { return }
-    let stallTimeout: UInt64 = 1_000_000_000
+    let stallTimeout = TimeAmount.seconds(1)
     for session in node.streams where !session.isInbound && session.purpose == .sync {
       guard session.peer != peer, node.clock.since(session.progressAt) >= stallTimeout else {
         return
@@ -52,7 +52,10 @@ extension AntiEntropy {
       exchange.noProgressCount = 0
       exchange.unansweredCount = 0
       exchange.introductionCount = 0
-      exchange.streamBackoff = min(max(exchange.streamBackoff * 2, stallTimeout / 4), maxBackoff)
+      exchange.streamBackoff = min(
+        max(exchange.streamBackoff * 2, stallTimeout.quarter),
+        maxBackoff
+      )
       exchange.streamAllowedAt = now.advanced(by: exchange.streamBackoff)
       return exchange.usesSourceAddress ? source : advertised
     }
@@ -65,9 +68,9 @@ extension AntiEntropy {
   ///
   /// A busy peer may have capacity again soon, whereas other failures are likely to repeat.
   mutating func recordBusy(_ peer: MemberKey, _ node: inout LocalNode) {
-    let soon = node.clock.advanced(by: node.random.number(in: 250_000_000...1_000_000_000))
+    let soon = node.clock.advanced(by: node.random.time(in: .milliseconds(250) ... .seconds(1)))
     exchanges.update(peer) { exchange in
-      exchange.streamBackoff /= 2
+      exchange.streamBackoff = exchange.streamBackoff.half
       exchange.streamAllowedAt = min(exchange.streamAllowedAt, soon)
     }
   }
@@ -79,6 +82,6 @@ extension AntiEntropy {
 
   /// Resets the back-off after a stream to a peer delivered an update.
   mutating func recordSync(with peer: MemberKey) {
-    exchanges.update(peer) { $0.streamBackoff = 0 }
+    exchanges.update(peer) { $0.streamBackoff = .zero }
   }
 }

@@ -27,9 +27,9 @@ struct CatchUp: Sendable {
   /// The peer with the most members among those that sent a heartbeat since the last attempt.
   private var best: Peer?
 
-  /// The delay between two streams, in nanoseconds per known member, because a stream lists them
+  /// The delay between two streams per known member, because a stream lists them
   /// all.
-  private static let delayPerMember: UInt64 = 150_000
+  private static let delayPerMember = TimeAmount.microseconds(150)
 
   mutating func nextStep(after peer: Peer, _ node: inout LocalNode) -> Step {
     let count = node.members.count
@@ -45,7 +45,7 @@ struct CatchUp: Sendable {
     if let lastAttempt {
       let elapsed = node.clock.since(lastAttempt.at)
       guard count > lastAttempt.memberCount + limit else {
-        return elapsed < node.interval / 2 ? .wait : .compare
+        return elapsed < node.interval.half ? .wait : .compare
       }
       guard elapsed >= Self.fetchDelay(node) else { return .wait }
     }
@@ -58,8 +58,8 @@ struct CatchUp: Sendable {
     lastAttempt.map { node.clock.since($0.at) < Self.fetchDelay(node) + node.interval } ?? false
   }
 
-  private static func fetchDelay(_ node: LocalNode) -> UInt64 {
-    UInt64(node.members.count) * delayPerMember
+  private static func fetchDelay(_ node: LocalNode) -> TimeAmount {
+    node.members.count * delayPerMember
   }
 }
 

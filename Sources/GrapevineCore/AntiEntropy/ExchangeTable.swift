@@ -22,24 +22,24 @@ package struct Exchange: Sendable {
   private static let introductionLimit = 8
   /// The earliest time at which another sync stream to the peer may be opened.
   package var streamAllowedAt = Instant.zero
-  /// The current back-off between streams that deliver nothing new, in nanoseconds.
-  package var streamBackoff: UInt64 = 0
+  /// The current back-off between streams that deliver nothing new.
+  package var streamBackoff = TimeAmount.zero
   /// Whether the next stream goes to the source address of the peer's packet.
   package var usesSourceAddress = false
 
   package static let behindLimit = 64
 
-  /// The maximum back-off between streams that deliver nothing new, in nanoseconds.
-  static let streamBackoffLimit: UInt64 = 30_000_000_000
+  /// The maximum back-off between streams that deliver nothing new.
+  static let streamBackoffLimit = TimeAmount.seconds(30)
 
-  /// The extra delay before the next stream, in nanoseconds per refused byte.
-  private static let delayPerByte: UInt64 = 300_000
+  /// The extra delay before the next stream per refused byte.
+  private static let delayPerByte = TimeAmount.microseconds(300)
 
   /// Delays the next stream after a limit made this node refuse a message of `size` bytes.
   ///
   /// The next stream would deliver the same data again.
   mutating func recordOverLimit(_ size: Int, now: Instant) {
-    let delay = min(UInt64(size), Self.streamBackoffLimit / Self.delayPerByte) * Self.delayPerByte
+    let delay = min(size * Self.delayPerByte, Self.streamBackoffLimit)
     let next = max(streamAllowedAt, now).advanced(by: delay)
     streamAllowedAt = max(streamAllowedAt, min(next, now.advanced(by: Self.streamBackoffLimit)))
   }
@@ -51,7 +51,7 @@ package struct Exchange: Sendable {
     noProgressCount = 0
     unansweredCount = 0
     introductionCount = 0
-    streamBackoff = 0
+    streamBackoff = .zero
     usesSourceAddress = false
   }
 }

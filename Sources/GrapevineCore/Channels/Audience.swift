@@ -17,7 +17,7 @@ struct Audience {
     of recipients: inout [Recipient],
     sent: UInt64,
     window: UInt64,
-    pollInterval: UInt64,
+    pollInterval: TimeAmount,
     isLinkFull: Bool,
     at now: Instant
   ) {

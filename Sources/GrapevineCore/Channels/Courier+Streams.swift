@@ -41,7 +41,7 @@ extension Courier {
   }
 
   /// Closes the streams that have been idle for `time`, and those whose handshake has timed out.
-  mutating func closeStreams(idleFor time: UInt64, _ node: inout LocalNode) {
+  mutating func closeStreams(idleFor time: TimeAmount, _ node: inout LocalNode) {
     for session in node.streams where session.owner == .courier {
       let idleTime = (node.clock + node.configuration.streamTimeout).since(session.deadline)
       let isEstablished = session.phase == .messaging

@@ -26,10 +26,10 @@ struct Courier: Sendable {
   /// idle.
   var streamOpenedAt: [MemberKey: Instant] = [:]
 
-  /// How far the sender may run ahead of the rate limit, in nanoseconds.
-  static var rateLimitSlack: UInt64 { 1_000_000 }
+  /// How far the sender may run ahead of the rate limit.
+  static var rateLimitSlack: TimeAmount { .milliseconds(1) }
   /// How long a stream must be idle before it is closed in favor of a stream to another member.
-  static var streamLinger: UInt64 { 50_000_000 }
+  static var streamLinger: TimeAmount { .milliseconds(50) }
 
   func peer(_ key: MemberKey) -> Peer { Peer(key: key, route: indirectRoutes[key] ?? .direct) }
 
@@ -66,7 +66,8 @@ struct Courier: Sendable {
   /// round trip is under a millisecond.
   func recordSize(to peer: Peer, packetSize: Int) -> Int {
     guard peer.route == .stream else { return packetSize - ChannelSection.overhead }
-    return paths[peer.key].delay.average ?? .max < 1_000_000 ? FrameKind.payloadLimit : 16_384
+    return paths[peer.key].delay.average ?? .max < .milliseconds(1)
+      ? FrameKind.payloadLimit : 16_384
   }
 }
 
@@ -197,7 +198,7 @@ extension Courier {
   }
 
   private mutating func chargeRateLimit(_ size: Int, _ node: inout LocalNode) {
-    let time = size * 1_000_000_000 / node.configuration.messages.rateLimit
-    busyUntil = max(busyUntil, node.clock).advanced(by: UInt64(time))
+    let time = size * .seconds(1) / node.configuration.messages.rateLimit
+    busyUntil = max(busyUntil, node.clock).advanced(by: time)
   }
 }

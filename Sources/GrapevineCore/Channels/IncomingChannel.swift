@@ -21,14 +21,14 @@ struct IncomingChannel: Sendable, ScheduledChannel {
   /// The number of immediate successors that this node serves as a stand-in.
   private var successorCount = 0
   /// The node's running time since the channel last made progress.
-  private var idleTime: UInt64 = 0
+  private var idleTime = TimeAmount.zero
 
   /// The number of bytes between two unsolicited receipts.
   private static var receiptSpacing: UInt64 { 16_384 }
   /// How long an idle channel is remembered.
   ///
   /// This is twice the maximum retention, so no duplicate of a message can arrive later.
-  private static var idleLifetime: UInt64 { 600_000_000_000 }
+  private static var idleLifetime: TimeAmount { .seconds(600) }
 
   init(_ header: ChannelHeader) {
     channel = Channel(header: header)
@@ -68,7 +68,7 @@ extension IncomingChannel {
       // Convert the join time to the sender's clock. The poll's latency and a clock drift of up to
       // 0.1% can only make the result earlier.
       let age = node.clock.since(joinedAt)
-      let since = Instant(nanoseconds: clock.since(Instant(nanoseconds: age + age / 1_000)))
+      let since = clock - (age + age / 1_000)
       courier.send(.startRequest(id, since: since), to: peer, &node)
       return output
     case .poll(_, let clock, let first, _):
@@ -90,7 +90,7 @@ extension IncomingChannel {
     }
     assemble(into: &output, &node)
     if !hasCapacity { shrink(to: sizeBefore) }
-    if reassembly.offset > previousOffset { idleTime = 0 }
+    if reassembly.offset > previousOffset { idleTime = .zero }
     acknowledge(record, from: peer, since: previousOffset, &courier, &node)
     return output
   }
@@ -104,7 +104,7 @@ extension IncomingChannel {
     guard let slot = node.members.slot(of: sender) else {
       // Without a tombstone, this node may not have heard of the sender yet.
       return node.tombstones.find(sender) != nil
-        || idleTime >= node.configuration.messages.retention.wholeNanoseconds
+        || idleTime >= TimeAmount(node.configuration.messages.retention)
     }
     guard node.members.isDown(slot) else { return !node.members.isLive(slot) }
     return node.members[slot].departedAt <= PastInstant(node.retentionStart)
@@ -183,11 +183,11 @@ extension IncomingChannel {
   /// A broadcast channel is kept unless the table is crowded, because its position shows how many
   /// messages were missed when the sender becomes reachable again.
   mutating func expire(isCrowded: Bool, _ node: inout LocalNode) -> Bool {
-    idleTime += min(node.interval, 1_000_000_000)
+    idleTime += min(node.interval, .seconds(1))
     channel.log.drop(until: node.retentionStart)
     // The rest of an incomplete message may be stuck in a stalled stream.
     let limit = max(node.configuration.messages.retention, node.configuration.streamTimeout)
-    if size > 0, idleTime > limit.wholeNanoseconds { shrink(to: 0) }
+    if size > 0, idleTime > TimeAmount(limit) { shrink(to: 0) }
     guard idleTime >= Self.idleLifetime else { return true }
     guard channel.header.isBroadcast, !isCrowded else { return false }
     return node.members.contains(sender) || node.tombstones.find(sender) != nil

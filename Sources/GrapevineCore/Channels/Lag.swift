@@ -12,13 +12,13 @@ struct Lag: Sendable {
   private var isOverrun = false
 
   /// How long a detached recipient must keep up before it rejoins the push trees.
-  private static var probation: UInt64 { 2_000_000_000 }
+  private static var probation: TimeAmount { .seconds(2) }
 
   func isDetached(at now: Instant) -> Bool {
     now < detachedUntil && !Mutation.messageWaitsForSlowest.isEnabled
   }
 
-  mutating func update(isBehind: Bool, sent: UInt64, grace: UInt64, at now: Instant) {
+  mutating func update(isBehind: Bool, sent: UInt64, grace: TimeAmount, at now: Instant) {
     guard isBehind else { return (behindSince, isOverrun) = (nil, false) }
     let since = behindSince ?? (now, sent)
     behindSince = since

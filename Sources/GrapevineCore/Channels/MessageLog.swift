@@ -92,7 +92,7 @@ struct MessageLog: Sendable {
 
   /// Records a drop, keeping about one sample per second and thinning out older samples.
   private mutating func recordDrop(_ time: Instant) {
-    if dropSamples.count > 1, time.since(dropSamples[dropSamples.count - 2].time) < 1_000_000_000 {
+    if dropSamples.count > 1, time.since(dropSamples[dropSamples.count - 2].time) < .seconds(1) {
       dropSamples.removeLast()
     } else if dropSamples.count == Self.dropSampleLimit {
       dropSamples = stride(from: 1, to: dropSamples.count, by: 2).map { dropSamples[$0] }

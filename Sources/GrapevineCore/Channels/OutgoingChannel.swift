@@ -15,11 +15,11 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
   /// When a message was last added to the empty channel, or its target last made progress.
   private(set) var lastActiveAt = Instant.zero
 
-  private static var coalescingDelay: UInt64 { 5_000_000 }
+  private static var coalescingDelay: TimeAmount { .milliseconds(5) }
   /// How long an empty unicast channel is kept.
   ///
   /// Reusing it is cheaper for the receiver, which has to remember every new channel.
-  private static var idleLimit: UInt64 { 300_000_000_000 }
+  private static var idleLimit: TimeAmount { .seconds(300) }
 
   init(_ header: ChannelHeader, to target: MemberKey?, _ courier: borrowing Courier) {
     transmitter = Transmitter(courier)
@@ -213,8 +213,8 @@ extension OutgoingChannel {
   /// A recipient that has never acknowledged a broadcast gets less time, since it may run a release
   /// without messages.
   private func isAwaited(_ recipient: Recipient, _ node: inout LocalNode) -> Bool {
-    let retention = node.configuration.messages.retention.wholeNanoseconds
-    let limit = recipient.offset == nil ? min(retention, 5_000_000_000) : retention
+    let retention = TimeAmount(node.configuration.messages.retention)
+    let limit = recipient.offset == nil ? min(retention, .seconds(5)) : retention
     return target != nil || recipient.stallDuration(at: node.clock) < limit
   }
 }
@@ -222,6 +222,6 @@ extension OutgoingChannel {
 extension LocalNode {
   /// The start of the retention period, before which messages may be dropped.
   var retentionStart: Instant {
-    Instant(nanoseconds: clock.since(Instant.zero + configuration.messages.retention))
+    clock - TimeAmount(configuration.messages.retention)
   }
 }

@@ -27,7 +27,7 @@ struct Recipient: Sendable {
   /// The number of repairs since the member last made progress.
   private var repairCount = 0
 
-  private static var maximumBackOff: UInt64 { 16_000_000_000 }
+  private static var maximumBackOff: TimeAmount { .seconds(16) }
 
   init(key: MemberKey, addedAt: Instant, firstOffset: UInt64) {
     self.key = key
@@ -41,8 +41,8 @@ struct Recipient: Sendable {
   func lacks(_ end: UInt64) -> Bool { isLive && offset ?? 0 < end }
 
   /// Returns how long the member has been polled without making progress.
-  func stallDuration(at now: Instant) -> UInt64 { now.since(stalledAt) }
-  func isStalled(pollInterval: UInt64, at now: Instant) -> Bool {
+  func stallDuration(at now: Instant) -> TimeAmount { now.since(stalledAt) }
+  func isStalled(pollInterval: TimeAmount, at now: Instant) -> Bool {
     stallDuration(at: now) >= 10 * pollInterval
   }
 
@@ -73,7 +73,7 @@ extension Recipient {
     hasQueuedPoll = true
     // Waiting for a busy path doesn't count as a stall, unless the member has stopped replying.
     if courier.paths.isSilent(key, at: now) { stalledAt = min(stalledAt, now) }
-    nextPollAt = now.advanced(by: max(node.responseTimeout, stallDuration(at: now) / 16))
+    nextPollAt = now.advanced(by: max(node.responseTimeout, stallDuration(at: now).sixteenth))
   }
 
   /// Asks the member which bytes it lacks.
@@ -99,7 +99,7 @@ extension Recipient {
       nextPollAt = now.advanced(by: 4 * pollInterval)
       return courier.send(record, to: Courier.Peer(key: key, route: .stream), &node)
     }
-    let (stall, roundTrip) = (stallDuration(at: now), courier.paths[key].delay.average ?? 0)
+    let (stall, roundTrip) = (stallDuration(at: now), courier.paths[key].delay.average ?? .zero)
     // A member that still hasn't replied at all probably runs a release without messages.
     let isUnsupported = offset == nil && stalledAt < node.retentionStart
     let backOff = isUnsupported ? stall / 2 : min(stall / 16, Self.maximumBackOff)

@@ -14,7 +14,7 @@ struct Transmitter: Sendable {
   /// The value that `expected` will have at `dueAt`.
   private var nextExpected: UInt64 = 0
   /// The poll interval that ``Paths`` reported at the last round of polls.
-  private var pollInterval: UInt64
+  private var pollInterval: TimeAmount
   private var isLinkFull = false
   /// The index of the next recipient to poll, when there are too many for one round.
   private var cursor = 0
@@ -105,7 +105,7 @@ struct Transmitter: Sendable {
       next = min(next, recipients[index].nextPollAt)
     }
     // On a full link, polls use at most an eighth of the time.
-    let time = isLinkFull ? courier.paths[nil].sendTime(forPackets: count) : 0
+    let time = isLinkFull ? courier.paths[nil].sendTime(forPackets: count) : .zero
     earliestRoundAt = node.clock.advanced(by: max(pollInterval, 8 * time))
     dueAt = max(next, earliestRoundAt, count > 0 ? courier.busyUntil : .zero)
   }

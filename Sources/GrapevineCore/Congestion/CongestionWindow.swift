@@ -35,24 +35,24 @@ struct CongestionWindow: Sendable {
   private static var pollLimit: Int { 64 }
   private static var sampleCount: Int { 3 }
   /// The delay below which scheduling jitter can't be distinguished from queueing.
-  private static var jitter: UInt64 { 1_000_000 }
+  private static var jitter: TimeAmount { .milliseconds(1) }
   /// The queueing delay at or above which loss is treated as a queue overflow.
-  private static var queueingThreshold: UInt64 { 5_000_000 }
+  private static var queueingThreshold: TimeAmount { .milliseconds(5) }
   /// The queueing delay at which the window shrinks even without loss, to keep heartbeats on time.
-  private static var delayLimit: UInt64 { 100_000_000 }
+  private static var delayLimit: TimeAmount { .milliseconds(100) }
 
   var hasCapacity: Bool { sent - drained < size || Mutation.messageIgnoresCongestion.isEnabled }
   var oldestPoll: Instant? { polls.first?.clock }
   var isQueueing: Bool { bestSample.queueing >= Self.queueingThreshold }
-  var isLastSampleDelayed: Bool { samples.last?.queueing ?? 0 >= 2 * Self.queueingThreshold }
+  var isLastSampleDelayed: Bool { samples.last?.queueing ?? .zero >= 2 * Self.queueingThreshold }
   /// Whether a poll should be sent now to keep the window advancing.
   var needsPoll: Bool { !hasCapacity || sent - (polls.last?.sent ?? drained) >= size / 2 }
 
   private var bestSample: PathDelay.Sample { samples.min() ?? PathDelay.Sample() }
 
   /// Returns how long `count` small packets take to send on a full link.
-  func sendTime(forPackets count: Int, roundTrip: UInt64) -> UInt64 {
-    UInt64(count * Self.minimumCharge) * roundTrip / size
+  func sendTime(forPackets count: Int, roundTrip: TimeAmount) -> TimeAmount {
+    count * Self.minimumCharge * roundTrip / Int(size)
   }
 
   mutating func recordPackets(_ count: Int, ofSize packetSize: Int) {
@@ -77,7 +77,8 @@ struct CongestionWindow: Sendable {
     if samples.count > Self.sampleCount { samples.removeFirst() }
     guard now >= recoveryEnd else { return true }
     let (delay, share) = (bestSample.queueing, min(count, size))
-    let backlog = delay < Self.jitter ? 0 : size * (delay / 1_000) / (bestSample.total / 1_000)
+    let backlog =
+      delay < Self.jitter ? 0 : size * delay.wholeMicroseconds / bestSample.total.wholeMicroseconds
     if backlog > Self.backlogLimit || delay >= Self.delayLimit {
       (size, isInSlowStart) = (max(size - share / 8, Self.packetSize), false)
     } else if wasLimited {
@@ -90,7 +91,7 @@ struct CongestionWindow: Sendable {
   ///
   /// Loss without queueing delay may be random, so it normally doesn't shrink the window below its
   /// initial size.
-  mutating func handleLoss(at now: Instant, recoveryTime: UInt64) {
+  mutating func handleLoss(at now: Instant, recoveryTime: TimeAmount) {
     guard now >= recoveryEnd else { return }
     let isLong = { (sample: PathDelay.Sample) in sample.total >= Self.queueingThreshold }
     (isInSlowStart, recoveryEnd) = (false, now.advanced(by: recoveryTime))

@@ -19,18 +19,18 @@ struct Path: Sendable {
   private var waiters = Queue<Waiter>()
   private var waiting: Set<Waiter> = []
 
-  private static var retryDelayRange: ClosedRange<UInt64> { 5_000_000...1_000_000_000 }
+  private static var retryDelayRange: ClosedRange<TimeAmount> { .milliseconds(5) ... .seconds(1) }
   /// The round-trip time assumed for a member that hasn't replied yet.
-  private static var assumedRoundTrip: UInt64 { 25_000_000 }
+  private static var assumedRoundTrip: TimeAmount { .milliseconds(25) }
 
   var hasWaiters: Bool { !waiters.isEmpty }
 
   func isOpen(at now: Instant) -> Bool { window.hasCapacity || now >= retryAt }
-  func silenceDuration(at now: Instant) -> UInt64 { now.since(silentSince) }
+  func silenceDuration(at now: Instant) -> TimeAmount { now.since(silentSince) }
 
   /// Returns how long `count` small packets take to send on a full link.
-  func sendTime(forPackets count: Int) -> UInt64 {
-    window.sendTime(forPackets: count, roundTrip: delay.average ?? 0)
+  func sendTime(forPackets count: Int) -> TimeAmount {
+    window.sendTime(forPackets: count, roundTrip: delay.average ?? .zero)
   }
 
   mutating func enqueue(_ waiter: Waiter) {
@@ -51,7 +51,7 @@ struct Path: Sendable {
 
   /// Records a poll, and returns the number of unanswered rounds if the poll starts a new round.
   @discardableResult
-  mutating func recordPoll(_ clock: Instant, roundTime: UInt64) -> Int? {
+  mutating func recordPoll(_ clock: Instant, roundTime: TimeAmount) -> Int? {
     window.recordPoll(clock)
     silentSince = min(silentSince, clock)
     guard clock >= roundEnd else { return nil }

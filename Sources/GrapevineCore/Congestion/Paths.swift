@@ -23,7 +23,7 @@ struct Paths: Sendable {
   private var activeSharedWaiter: Path.Waiter?
   private var timers = Heap<Timer>()
   /// The average round-trip time of all members that aren't detached.
-  private var roundTrip: UInt64 = 0
+  private var roundTrip = TimeAmount.zero
   /// The time until which the link counts as full.
   ///
   /// The state is sticky because the link's queue drains briefly after each loss.
@@ -32,7 +32,7 @@ struct Paths: Sendable {
 
   var nextDue: Instant { timers.min?.dueAt ?? .never }
   /// The time between two polls, which is long enough for a push to traverse a tree.
-  var pollInterval: UInt64 { max(25_000_000, 2 * roundTrip) }
+  var pollInterval: TimeAmount { max(.milliseconds(25), 2 * roundTrip) }
 
   subscript(key: Key) -> Path {
     _read { yield paths[key, default: Path()] }
@@ -43,7 +43,7 @@ struct Paths: Sendable {
 
   /// Returns a unique timestamp for a poll, so that a reply identifies the poll that it answers.
   mutating func nextPollTimestamp(at now: Instant) -> Instant {
-    lastPoll = max(now, lastPoll.advanced(by: 1))
+    lastPoll = max(now, lastPoll.advanced(by: .nanoseconds(1)))
     return lastPoll
   }
 
@@ -60,7 +60,7 @@ struct Paths: Sendable {
   /// On a full link every round trip is long, so the member's must exceed twice the average.
   func hasOwnQueue(_ member: MemberKey, at now: Instant) -> Bool {
     self[member].window.isLastSampleDelayed && !self[nil].window.isQueueing
-      && (!isLinkFull(at: now) || self[member].delay.average ?? 0 > 2 * roundTrip)
+      && (!isLinkFull(at: now) || self[member].delay.average ?? .zero > 2 * roundTrip)
   }
 
   func needsPoll(to member: MemberKey) -> Bool {
@@ -119,7 +119,7 @@ struct Paths: Sendable {
 
   /// Records a poll, and returns the member's unanswered rounds if the poll starts a new round.
   mutating func recordPoll(_ clock: Instant, to member: MemberKey) -> Int? {
-    let roundTime = max(pollInterval, 2 * (self[member].delay.average ?? 0))
+    let roundTime = max(pollInterval, 2 * (self[member].delay.average ?? .zero))
     if !isSilent(member, at: clock) { self[nil].recordPoll(clock, roundTime: roundTime) }
     return self[member].recordPoll(clock, roundTime: roundTime)
   }
@@ -161,7 +161,7 @@ struct Paths: Sendable {
 
   mutating func handleLoss(on key: Key, at now: Instant) {
     // A poll asks about bytes that were sent up to two poll intervals earlier.
-    let time = 2 * pollInterval + (self[key].delay.average ?? 0)
+    let time = 2 * pollInterval + (self[key].delay.average ?? .zero)
     self[key].window.handleLoss(at: now, recoveryTime: time)
     schedule(key, at: now)
   }

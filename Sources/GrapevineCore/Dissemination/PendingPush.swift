@@ -56,8 +56,8 @@ package struct PendingPush: Sendable {
 package struct RecentPulls: Sendable {
   private var pulls: [(key: MemberKey, end: Version, at: Instant)] = []
   package static let limit = 32
-  /// The time after which a pull is considered lost, in nanoseconds.
-  package static let timeout: UInt64 = 20_000_000
+  /// The time after which a pull is considered lost.
+  package static let timeout = TimeAmount.milliseconds(20)
 
   package init() {}
 

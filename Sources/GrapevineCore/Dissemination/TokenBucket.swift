@@ -1,15 +1,15 @@
 /// A token bucket rate limiter, which allows bursts up to its capacity and refills at a fixed rate.
 package struct TokenBucket: Sendable {
   package let capacity: Int
-  /// The time to refill one token, in nanoseconds.
-  private let refillInterval: UInt64
+  /// The time to refill one token.
+  private let refillInterval: TimeAmount
   private var count: Int
   /// The time up to which refills are included in `count`.
   private var refilledAt: Instant
 
-  package init(capacity: Int, refillInterval: UInt64, now: Instant) {
+  package init(capacity: Int, refillInterval: TimeAmount, now: Instant) {
     self.capacity = capacity
-    self.refillInterval = max(1, refillInterval)
+    self.refillInterval = max(.nanoseconds(1), refillInterval)
     count = capacity
     refilledAt = now
   }
@@ -23,8 +23,7 @@ package struct TokenBucket: Sendable {
   package mutating func consume(_ tokens: Int, now: Instant) -> Bool {
     let level = available(now: now)
     guard level >= tokens else { return false }
-    refilledAt =
-      level == capacity ? now : refilledAt.advanced(by: UInt64(level - count) * refillInterval)
+    refilledAt = level == capacity ? now : refilledAt.advanced(by: (level - count) * refillInterval)
     count = level - tokens
     return true
   }

@@ -15,7 +15,7 @@ package struct TreePush: Sendable {
     let limit = node.configuration.membershipPushLimit
     membershipBudget = TokenBucket(
       capacity: limit,
-      refillInterval: node.interval * 4 / UInt64(limit),
+      refillInterval: 4 * node.interval / limit,
       now: node.clock
     )
   }
@@ -124,7 +124,7 @@ extension TreePush {
     }
     nextPushAt = node.clock + node.configuration.pushPause
     if updates.statuses.contains(where: { $0 != node.key }) {
-      nextStatusPushAt = node.clock.advanced(by: node.interval / 4)
+      nextStatusPushAt = node.clock.advanced(by: node.interval.quarter)
     }
     let isComplete = send(updates, outlook, &node) && !updates.isIncomplete
     return isComplete ? .pushed : .leftToHeartbeats

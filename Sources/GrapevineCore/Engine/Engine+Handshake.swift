@@ -132,7 +132,7 @@ extension Engine {
           of: competitor,
           at: claim.endpoint,
           isKnownToPeers: false,
-          after: 1_000_000_000
+          after: .seconds(1)
         )
       }
     } else {
@@ -286,7 +286,7 @@ extension Engine {
         node.open(.ping, to: claim.endpoint, peer: MemberKey(holder), for: .announcement)
       }
       if let join {
-        let delay = node.random.number(in: 200_000_000...1_000_000_000)
+        let delay = node.random.time(in: .milliseconds(200) ... .seconds(1))
         joins.retry(join, at: node.clock.advanced(by: delay), wasAnswered: false)
       }
       return

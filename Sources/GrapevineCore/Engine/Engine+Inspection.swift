@@ -56,7 +56,7 @@ extension Engine {
       earliest = min(earliest, detector.suspicions[index].dueAt)
       // Suspects beyond the batch limit wait for the next batch.
       let pingAt = detector.suspicions[index].nextPingAt
-      let nextBatchAt = node.clock.advanced(by: max(node.interval / 16, 1))
+      let nextBatchAt = node.clock.advanced(by: max(node.interval.sixteenth, .nanoseconds(1)))
       earliest = min(earliest, pingAt > node.clock ? pingAt : nextBatchAt)
     }
     earliest = min(earliest, detector.exits.nextDue)

@@ -99,7 +99,7 @@ extension Engine {
         return nil
       }
     }
-    var expiryMilliseconds: UInt64 { node.configuration.memberExpiry.wholeNanoseconds / 1_000_000 }
+    var expiryMilliseconds: UInt64 { TimeAmount(node.configuration.memberExpiry).wholeMilliseconds }
     guard claim.status.state == .alive || claim.age < expiryMilliseconds else {
       node.metrics.drops[.stale] += 1
       return nil

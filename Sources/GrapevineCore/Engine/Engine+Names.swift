@@ -38,7 +38,7 @@ extension Engine {
     at endpoint: Endpoint,
     isKnownToPeers: Bool = true,
     hasAnswered: Bool = false,
-    after delay: UInt64 = 0
+    after delay: TimeAmount = .zero
   ) {
     let check = NameCheck(
       competitor: competitor,

@@ -158,8 +158,8 @@ extension Engine {
 
   func makeMember(_ slot: Int, now: Instant, withEntries: Bool) -> Member {
     let record = node.members[slot]
-    let elapsed = Int64(clamping: max(now, node.clock).since(record.departedAt))
-    let remaining = node.configuration.memberExpiry - .nanoseconds(elapsed)
+    let elapsed = max(now, node.clock).since(record.departedAt)
+    let remaining = node.configuration.memberExpiry - Duration(elapsed)
     return Member(
       id: record.id,
       address: record.endpoint,

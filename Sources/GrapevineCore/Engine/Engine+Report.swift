@@ -57,7 +57,7 @@ extension Engine {
         schedule?.phi(heardAt: detector.observations[index].heardAt, now: now)
       },
       missedHeartbeats: schedule?.window.missedCount,
-      silence: silence.map { .nanoseconds(Int64(clamping: $0)) },
+      silence: silence.map { Duration($0) },
       roundTrip: record.roundTrip == 0 ? nil : .microseconds(Int64(record.roundTrip)),
       version: record.state.version,
       versionLag: record.isLive ? lag : 0,

@@ -4,10 +4,10 @@ extension Engine {
   var isFlooded: Bool { push.isFlooded(networkHealth, node) }
 
   /// Schedules early heartbeats, so that peers learn of an update soon.
-  mutating func announceUpdate(within milliseconds: UInt64? = nil) {
+  mutating func announceUpdate(within limit: TimeAmount? = nil) {
     let network = networkHealth
     heartbeats.announceUpdate(
-      within: milliseconds,
+      within: limit,
       isLossy: network.isLossy,
       isFlooded: push.isFlooded(network, node),
       &node
@@ -19,7 +19,7 @@ extension Engine {
     switch outcome {
     case .deferred: break
     case .pushed: announceUpdate()
-    case .leftToHeartbeats: announceUpdate(within: 10)
+    case .leftToHeartbeats: announceUpdate(within: .milliseconds(10))
     }
   }
 

@@ -56,7 +56,7 @@ package struct Engine: Sendable {
     let before = node.clock
     node.clock = max(node.clock, now)
     let lateness = node.clock.since(heartbeats.nextRoundAt)
-    guard !node.isSuperseded, lateness > node.interval / 2 else { return }
+    guard !node.isSuperseded, lateness > node.interval.half else { return }
     heartbeats.rescheduleRound(at: node.clock)
     detector.handlePause(lateness: lateness, since: before, &node)
     locks.handlePause(lateness: lateness, &node)
@@ -125,7 +125,7 @@ extension Engine {
     inquiries.expireRelays(&node)
     node.acks.expire(interval: node.interval, now: node.clock)
     if node.phase == .left {
-      let lifetime = node.configuration.memberExpiry.wholeNanoseconds
+      let lifetime = TimeAmount(node.configuration.memberExpiry)
       if node.clock.since(node.members[node.slot].departedAt) >= lifetime {
         stopAfterLeaving(successor: node.id)
       }

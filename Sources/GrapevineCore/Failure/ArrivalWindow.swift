@@ -27,9 +27,9 @@ package struct ArrivalWindow: Sendable {
   package var count: Int { gaps.count }
 
   /// Adds a gap, replacing the oldest one if the window is full.
-  package mutating func add(_ nanoseconds: UInt64, interval: UInt64) {
-    let (product, overflow) = nanoseconds.multipliedReportingOverflow(by: Self.unit)
-    let gap = overflow ? gapLimit : min(product / max(1, interval), gapLimit)
+  package mutating func add(_ time: TimeAmount, interval: TimeAmount) {
+    let (product, overflow) = time.nanoseconds.multipliedReportingOverflow(by: Self.unit)
+    let gap = overflow ? gapLimit : min(product / max(1, interval.nanoseconds), gapLimit)
     if gaps.count < limit {
       gaps.append(UInt32(gap))
     } else {
@@ -45,28 +45,29 @@ package struct ArrivalWindow: Sendable {
     missedCount += Self.missedHeartbeats(in: gap)
   }
 
-  /// Returns the gap, in nanoseconds, at which the suspicion level reaches `phi`.
+  /// Returns the gap at which the suspicion level reaches `phi`.
   ///
   /// The mean is at least one interval. The deviation is at least a quarter of an interval, or half
   /// an interval during warm-up. Each stored gap counts as `period` rounds of warm-up.
-  package func gap(phi: Int, interval: UInt64, period: UInt64 = 1) -> UInt64 {
+  package func gap(phi: Int, interval: TimeAmount, period: Int = 1) -> TimeAmount {
     let (mean, deviation) = distribution(period: period)
     let units = mean + deviation * PhiAccrual.deviations(phi: phi) / 1_000
     let bounded = min(units, gapLimit)
-    let (product, overflow) = bounded.multipliedReportingOverflow(by: interval)
-    return overflow ? .max : product / Self.unit
+    let (product, overflow) = bounded.multipliedReportingOverflow(by: interval.nanoseconds)
+    return overflow ? .max : .nanoseconds(product / Self.unit)
   }
 
   /// Returns phi for a silence of the given length.
-  package func phi(of nanoseconds: UInt64, interval: UInt64, period: UInt64 = 1) -> Double {
+  package func phi(of silence: TimeAmount, interval: TimeAmount, period: Int = 1) -> Double {
     let (mean, deviation) = distribution(period: period)
-    let units = Double(nanoseconds) * Double(Self.unit) / Double(max(1, interval))
+    let units =
+      Double(silence.nanoseconds) * Double(Self.unit) / Double(max(1, interval.nanoseconds))
     return PhiAccrual.phi(deviations: (units - Double(mean)) / Double(deviation))
   }
 
-  private func distribution(period: UInt64) -> (mean: UInt64, deviation: UInt64) {
+  private func distribution(period: Int) -> (mean: UInt64, deviation: UInt64) {
     var mean = Self.unit
-    let isWarmingUp = count < max(2, Self.warmUpCount / Int(period))
+    let isWarmingUp = count < max(2, Self.warmUpCount / period)
     var deviation = isWarmingUp ? Self.unit / 2 : Self.unit / 4
     if count > 0 {
       let samples = UInt64(count)

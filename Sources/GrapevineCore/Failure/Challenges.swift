@@ -25,7 +25,7 @@ struct Challenges: Sendable {
   mutating func begin(
     _ claim: Section.Claim,
     _ slot: Int,
-    grace: UInt64,
+    grace: TimeAmount,
     _ node: inout LocalNode
   ) -> Bool {
     let key = node.members.key(inSlot: slot)
@@ -69,7 +69,7 @@ struct Challenges: Sendable {
   }
 
   /// Postpones all challenges by the length of a process pause.
-  mutating func shift(by length: UInt64) {
+  mutating func shift(by length: TimeAmount) {
     for index in pending.indices {
       pending[index].startedAt = pending[index].startedAt.advanced(by: length)
       pending[index].endsAt = pending[index].endsAt.advanced(by: length)
@@ -99,6 +99,9 @@ struct Challenges: Sendable {
 
   /// Returns when to ping again, in case the ping or its ack was lost.
   private static func nextRetry(before end: Instant, _ node: LocalNode) -> Instant {
-    min(end, node.clock.advanced(by: max(node.interval / 4, min(node.roundTrip, node.interval))))
+    min(
+      end,
+      node.clock.advanced(by: max(node.interval.quarter, min(node.roundTrip, node.interval)))
+    )
   }
 }

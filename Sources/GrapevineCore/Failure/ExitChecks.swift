@@ -23,8 +23,8 @@ struct ExitChecks: Sendable {
   static let limit = 64
   /// The maximum number of connection attempts per member.
   static let attemptLimit = 4
-  /// The minimum time to wait for an ack, in nanoseconds.
-  static let minimumAckTimeout: UInt64 = 5_000_000
+  /// The minimum time to wait for an ack.
+  static let minimumAckTimeout = TimeAmount.milliseconds(5)
 
   var count: Int { checks.count }
 
@@ -79,7 +79,8 @@ struct ExitChecks: Sendable {
       checks[index].dueAt = check.pingedAt.advanced(by: max(2 * roundTrip, Self.minimumAckTimeout))
     case .failure(.interrupted):
       // A dying process may close its listener last, which resets the connections in its backlog.
-      checks[index].dueAt = node.clock.advanced(by: 500_000 << UInt64(2 * check.attemptCount - 2))
+      let delay = TimeAmount.microseconds(500) * (1 << (2 * check.attemptCount - 2))
+      checks[index].dueAt = node.clock.advanced(by: delay)
     case .failure: break
     }
   }

@@ -51,7 +51,7 @@ extension FailureDetector {
     guard !Mutation.trustSingleSuspicion.isEnabled else { return true }
     let grace = Self.grace(node)
     let isConfirmed = suspicion.secondSuspectedAt.map { node.clock.since($0) >= grace } ?? false
-    let singleGrace = node.interval.multipliedClamping(node.configuration.singleSuspicionGrace)
+    let singleGrace = node.interval * node.configuration.singleSuspicionGrace
     let hasTimedOut = node.clock.since(suspicion.firstSuspectedAt) >= max(singleGrace, grace)
     suspicions[index].dueAt = Self.evaluationTime(node.clock.advanced(by: node.interval), node)
     // A node that has left receives no pushes, so it would miss a refutation.
@@ -64,7 +64,7 @@ extension FailureDetector {
       return false
     }
     guard !Mutation.neverDeclareDown.isEnabled else { return false }
-    guard suspicions.unansweredTime(index, now: node.clock) >= grace / 4 else {
+    guard suspicions.unansweredTime(index, now: node.clock) >= grace.quarter else {
       // The suspect hasn't had time to answer: this node ran late, or had many suspects to ping.
       suspicions[index].dueAt = Self.nextPingTime(node)
       return false
@@ -73,9 +73,7 @@ extension FailureDetector {
     if isConfirmed || hasTimedOut { return true }
     // If no healthy peer has been heard since just before the suspicion, none is left to confirm
     // it.
-    let cutoff = Instant(
-      nanoseconds: suspicion.firstSuspectedAt.since(Instant(nanoseconds: 2 * node.interval))
-    )
+    let cutoff = suspicion.firstSuspectedAt - 2 * node.interval
     guard node.clock.since(suspicion.firstSuspectedAt) >= grace else { return false }
     let peerHeardAt = cachedPeerHeardAt ?? Self.lastHeardFromHealthyPeer(node)
     cachedPeerHeardAt = .some(peerHeardAt)
@@ -87,8 +85,8 @@ extension FailureDetector {
   /// All suspicions share 16 such points per interval. This bounds the number of passes over
   /// suspicions and members, however many suspicions arrive.
   static func evaluationTime(_ time: Instant, _ node: LocalNode) -> Instant {
-    let step = max(node.interval / 16, 1)
-    return time.advanced(by: (step - time.nanoseconds % step) % step)
+    let step = max(node.interval.sixteenth, .nanoseconds(1)).nanoseconds
+    return time.advanced(by: .nanoseconds((step - time.nanoseconds % step) % step))
   }
 
   mutating func declareDown(_ slot: Int, by detection: Detection, _ node: inout LocalNode) {
@@ -148,7 +146,7 @@ extension FailureDetector {
     else { return true }
     // A member that was pinged only recently may be about to refute the suspicion.
     return node.members.heardAt(slot) > suspicions[index].firstSuspectedAt
-      || suspicions.unansweredTime(index, now: node.clock) < Self.grace(node) / 2
+      || suspicions.unansweredTime(index, now: node.clock) < Self.grace(node).half
   }
 
   /// Returns whether fault injection forces an unnecessary challenge; see ``InjectedFaults``.

@@ -81,7 +81,7 @@ extension FailureDetector {
       // A random sample that has answered has no timer, so start one now that it is observed.
       if observation.dueAt == .never, !observation.isSuspected {
         observation.dueAt = node.clock.advanced(by: node.interval)
-        observation.probeAt = observation.dueAt.advanced(by: node.interval / 2)
+        observation.probeAt = observation.dueAt.advanced(by: node.interval.half)
       }
       current.append(observation)
     }

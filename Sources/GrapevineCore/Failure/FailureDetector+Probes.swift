@@ -39,7 +39,7 @@ extension FailureDetector {
   /// Handles a pause or overload of this process, so that the gap is not mistaken for silence of
   /// other members.
   mutating func handlePause(
-    lateness: UInt64,
+    lateness: TimeAmount,
     since lastRunAt: Instant,
     _ node: inout LocalNode
   ) {
@@ -47,7 +47,7 @@ extension FailureDetector {
     timedPing = TimedPing()
     guard lateness >= node.interval else { return }
     node.metrics.pauses += 1
-    node.emit(.wasPaused(.nanoseconds(Int64(clamping: lateness))))
+    node.emit(.wasPaused(Duration(lateness)))
     lastPacketAt = node.clock
     // Shift all timers by the time since the process last ran, as if the pause had not happened.
     let length = node.clock.since(lastRunAt)
@@ -117,7 +117,7 @@ extension FailureDetector {
   /// Pings a member whose heartbeat is overdue; any packet from it counts as an answer.
   private mutating func pingOverdue(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
     node.ping(slot, node.nextSequence())
-    let next = node.clock.advanced(by: node.responseTimeout / 2)
+    let next = node.clock.advanced(by: node.responseTimeout.half)
     observations[index].dueAt = min(next, observations[index].probeAt)
   }
 
@@ -133,7 +133,7 @@ extension FailureDetector {
 
   private mutating func beginProbing(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
     guard !isProbing(atLeast: node.configuration.verificationLimit) else {
-      observations[index].dueAt = node.clock.advanced(by: node.interval / 4)
+      observations[index].dueAt = node.clock.advanced(by: node.interval.quarter)
       return
     }
     let first = Observation.Probe(
@@ -143,7 +143,7 @@ extension FailureDetector {
     )
     guard sendProbe(index, slot, first, &node) else { return }
     if !observations[index].isSample { node.metrics.suspicions += 1 }
-    observations[index].dueAt = node.clock.advanced(by: node.responseTimeout / 2)
+    observations[index].dueAt = node.clock.advanced(by: node.responseTimeout.half)
     guard !observations[index].isInherited else { return }
     probeByStream(index, slot, &node)
     if observations[index].schedule.isRoundRobin { checkConnectivity(excluding: slot, &node) }
@@ -154,7 +154,7 @@ extension FailureDetector {
   /// With round-robin heartbeats, two intervals without a packet don't prove that the node is cut
   /// off.
   private func checkConnectivity(excluding slot: Int, _ node: inout LocalNode) {
-    guard node.clock.since(lastPacketAt) >= node.interval / 2, !isProbing(atLeast: 2),
+    guard node.clock.since(lastPacketAt) >= node.interval.half, !isProbing(atLeast: 2),
       let peer = node.members.recentlyHeard(since: .zero).last(where: { $0 != slot })
     else { return }
     node.ping(peer, node.nextSequence())
@@ -171,7 +171,7 @@ extension FailureDetector {
     guard sendProbe(index, slot, second, &node) else { return }
     observations[index].dueAt = max(
       first.startedAt.advanced(by: node.responseTimeout),
-      node.clock.advanced(by: 1)
+      node.clock.advanced(by: .nanoseconds(1))
     )
     if first.isInherited { probeByStream(index, slot, &node) }
     if massFailureStart(node.members) != nil { rings.recordMemberLoss(node) }
@@ -193,7 +193,7 @@ extension FailureDetector {
     _ node: inout LocalNode
   ) -> Bool {
     guard node.ping(slot, probe.sequence) else {
-      observations[index].dueAt = node.clock.advanced(by: node.interval / 4)
+      observations[index].dueAt = node.clock.advanced(by: node.interval.quarter)
       return false
     }
     observations[index].probe = probe

@@ -75,7 +75,7 @@ extension FailureDetector {
     let check = FlapDamping.Check(
       sequence: node.expectAck(for: .damping),
       endsAt: node.clock.advanced(
-        by: max(node.responseTimeout, UInt64(FlapDamping.checkTimeout) * node.interval)
+        by: max(node.responseTimeout, FlapDamping.checkTimeout * node.interval)
       ),
       waiting: targets
     )
@@ -134,7 +134,7 @@ extension FailureDetector {
   /// is lifted if it has heard from no peer for a long time, as it may be the only node left.
   func nextSuspicionTime(_ node: LocalNode) -> Instant {
     let isAlone =
-      node.clock.since(lastPacketAt) >= UInt64(3 * FlapDamping.checkDelay) * node.interval
+      node.clock.since(lastPacketAt) >= 3 * FlapDamping.checkDelay * node.interval
     return damping.isActive && !isAlone ? damping.nextSuspicionAt : .zero
   }
 }

@@ -2,7 +2,7 @@
 // can refute.
 extension FailureDetector {
   /// For how many intervals after a stream-only answer probes also wait for their stream.
-  private static let streamAnswerLifetime: UInt64 = 60
+  private static let streamAnswerLifetime = 60
 
   /// Returns the earliest time at which this node may suspect a probed member.
   ///
@@ -22,7 +22,7 @@ extension FailureDetector {
       suspicionsDeferredUntil = deferredUntil
       guard node.clock >= deferredUntil else { return deferredUntil }
     }
-    let rankDelay = observation.rank < 2 ? 0 : node.interval / 8
+    let rankDelay = observation.rank < 2 ? .zero : node.interval.eighth
     var allowedAt = max(node.clock, probe.startedAt.advanced(by: node.responseTimeout + rankDelay))
     if !probe.isInherited {
       // An observer that was alerted by another one waits until it has missed a heartbeat itself.
@@ -46,7 +46,7 @@ extension FailureDetector {
     observations[index].dueAt = .never
     node.metrics.accusationsOut += 1
     damping.nextSuspicionAt = node.clock.advanced(
-      by: UInt64(FlapDamping.suspicionDelay) * node.interval
+      by: FlapDamping.suspicionDelay * node.interval
     )
     node.members.update(slot) { $0.status.suspect(by: own) }
     node.pingWithStatus(slot)
@@ -126,7 +126,10 @@ extension FailureDetector {
       suspicions[index].nextPingAt = min(suspicions[index].nextPingAt, Self.nextPingTime(node))
     }
     suspicions[index].dueAt = Self.evaluationTime(
-      max(suspicions[index].graceStart.advanced(by: Self.grace(node)), node.clock.advanced(by: 1)),
+      max(
+        suspicions[index].graceStart.advanced(by: Self.grace(node)),
+        node.clock.advanced(by: .nanoseconds(1))
+      ),
       node
     )
   }
@@ -139,7 +142,7 @@ extension FailureDetector {
         node.clock < observations[index].flapPenaltyEndsAt ? observations[index].flapPenalty : 1
       observations[index].flapPenalty = min(2 * penalty, Observation.flapPenaltyLimit)
       observations[index].flapPenaltyEndsAt = node.clock.advanced(
-        by: node.interval.multipliedClamping(node.configuration.flapPenaltySpan)
+        by: node.interval * node.configuration.flapPenaltySpan
       )
     }
     observations[index].isSuspected = false
@@ -152,7 +155,7 @@ extension FailureDetector {
   /// is suspected. Every node therefore pings the suspect itself.
   mutating func pingSuspects(_ node: inout LocalNode) {
     guard suspicions.nextPingAt <= node.clock else { return }
-    let nextStep = Self.evaluationTime(node.clock.advanced(by: 1), node)
+    let nextStep = Self.evaluationTime(node.clock.advanced(by: .nanoseconds(1)), node)
     let due = suspicions.nextPingBatch(now: node.clock, nextBatchAt: nextStep) {
       Self.nextPingTime(after: node.clock.since($0.graceStart), node)
     }
@@ -170,8 +173,8 @@ extension FailureDetector {
   ///
   /// There are three pings within the grace period, the first at about the time a pushed refutation
   /// would have arrived. After that the delay grows exponentially.
-  static func nextPingTime(after age: UInt64 = 0, _ node: LocalNode) -> Instant {
-    let delay = grace(node) / 4
+  static func nextPingTime(after age: TimeAmount = .zero, _ node: LocalNode) -> Instant {
+    let delay = grace(node).quarter
     return evaluationTime(node.clock.advanced(by: age < 3 * delay ? delay : age), node)
   }
 }

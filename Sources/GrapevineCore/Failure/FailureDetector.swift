@@ -76,13 +76,13 @@ struct FailureDetector: Sendable {
   /// This is two intervals ago, or the start of the mass failure if there is one.
   func recentCutoff(_ node: LocalNode) -> Instant {
     massFailureStart(node.members)
-      ?? Instant(nanoseconds: node.clock.since(Instant(nanoseconds: 2 * node.interval)))
+      ?? node.clock - 2 * node.interval
   }
 
-  /// Returns how long a suspect has to refute the suspicion, in nanoseconds.
-  static func grace(_ node: LocalNode) -> UInt64 {
+  /// Returns how long a suspect has to refute the suspicion.
+  static func grace(_ node: LocalNode) -> TimeAmount {
     max(
-      node.interval.multipliedClamping(node.configuration.suspicionGrace),
+      node.interval * node.configuration.suspicionGrace,
       2 * node.responseTimeout
     )
   }
@@ -135,13 +135,5 @@ extension FailureDetector {
       pingSuspects(&node)
     }
     return challenges.nextUnrefuted(&node).map { .unrefutedReport($0.claim, $0.slot) }
-  }
-}
-
-extension UInt64 {
-  /// Returns the product, or `UInt64.max` on overflow.
-  func multipliedClamping(_ factor: Int) -> UInt64 {
-    let (product, overflow) = multipliedReportingOverflow(by: UInt64(factor))
-    return overflow ? .max : product
   }
 }

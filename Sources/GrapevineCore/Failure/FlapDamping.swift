@@ -23,7 +23,7 @@ package struct FlapDamping: Sendable {
   /// The number of consecutive checks that must pass before damping ends.
   package private(set) var requiredSuccesses = 0
   private var beganAt = Instant.zero
-  private let interval: UInt64
+  private let interval: TimeAmount
 
   /// The number of consecutive failed checks after which this node stops refuting.
   package static let failureLimit = 2
@@ -40,7 +40,7 @@ package struct FlapDamping: Sendable {
   /// The minimum number of intervals between two suspicions by a damped node.
   package static let suspicionDelay = 20
 
-  package init(interval: UInt64) {
+  package init(interval: TimeAmount) {
     self.interval = interval
   }
 
@@ -81,15 +81,14 @@ package struct FlapDamping: Sendable {
     successCount = 0
     failureCount += 1
     if !isActive, failureCount >= Self.failureLimit {
-      let isRepeated =
-        requiredSuccesses > 0 && now.since(beganAt) < UInt64(Self.historyLifetime) * interval
+      let isRepeated = requiredSuccesses > 0 && now.since(beganAt) < Self.historyLifetime * interval
       requiredSuccesses =
         isRepeated
         ? min(2 * requiredSuccesses, Self.requiredSuccessesLimit) : Self.initialRequiredSuccesses
       beganAt = now
       isActive = true
     }
-    dueAt = now.advanced(by: isActive ? UInt64(Self.checkDelay) * interval : 1)
+    dueAt = now.advanced(by: isActive ? Self.checkDelay * interval : .nanoseconds(1))
   }
 
   /// Records a passed check, and returns whether damping should end.
@@ -97,7 +96,7 @@ package struct FlapDamping: Sendable {
     check = nil
     failureCount = 0
     successCount += 1
-    dueAt = isActive ? now.advanced(by: UInt64(Self.checkDelay) * interval) : .never
+    dueAt = isActive ? now.advanced(by: Self.checkDelay * interval) : .never
     return isActive && successCount >= requiredSuccesses
   }
 

@@ -6,19 +6,19 @@ package struct HeartbeatSchedule: Sendable {
   /// The recent gaps, each divided by the period at that time.
   package private(set) var window: ArrivalWindow
   /// The number of rounds between heartbeats: one, or the member's number of observers.
-  package private(set) var period: UInt64 = 1
-  private var observerCount: UInt64 = 1
-  private let interval: UInt64
+  package private(set) var period = 1
+  private var observerCount = 1
+  private let interval: TimeAmount
   /// When the last heartbeat arrived; nil if the time until the next one should not count as a gap.
   private var arrivedAt: Instant?
   /// Whether the last gap was too short for a full round-robin cycle.
   private var wasLastGapShort = false
   /// The last gap, if it could mean either loss or a change of period; the next gap decides which.
-  private var ambiguousGap: UInt64?
+  private var ambiguousGap: TimeAmount?
 
   package init(_ configuration: GossipConfiguration) {
     window = ArrivalWindow(limit: configuration.arrivalWindow, gapLimit: configuration.silenceLimit)
-    interval = configuration.interval.wholeNanoseconds
+    interval = TimeAmount(configuration.interval)
   }
 
   /// Whether the member sends its heartbeats to one observer per round.
@@ -32,7 +32,7 @@ extension HeartbeatSchedule {
   /// order.
   package mutating func restart(observerCount: Int) {
     if self.observerCount != observerCount { period = 1 }
-    self.observerCount = UInt64(observerCount)
+    self.observerCount = observerCount
     (wasLastGapShort, ambiguousGap) = (false, nil)
     skipGap()
   }
@@ -44,17 +44,17 @@ extension HeartbeatSchedule {
   package mutating func recordArrival(at now: Instant) {
     if let arrivedAt {
       // Ignore a heartbeat that follows this closely: it is a duplicate or was delayed.
-      guard now.since(arrivedAt) >= interval / 4 else { return }
+      guard now.since(arrivedAt) >= interval.quarter else { return }
       add(now.since(arrivedAt))
     }
     arrivedAt = now
   }
 
-  private mutating func add(_ gap: UInt64) {
-    let isShort = observerCount > 1 && gap < observerCount * interval - interval / 2
+  private mutating func add(_ gap: TimeAmount) {
+    let isShort = observerCount > 1 && gap < observerCount * interval - interval.half
     let previous = ambiguousGap.take()
     if let previous, isShort { window.add(previous, interval: interval) }
-    if gap < interval + interval / 2 {
+    if gap < interval + interval.half {
       window.add(gap, interval: interval)
     } else if !isShort, !wasLastGapShort {
       window.add(gap, interval: observerCount * interval)
@@ -75,11 +75,11 @@ extension HeartbeatSchedule {
   /// mode the probe starts slightly earlier, because it first has to alert those observers.
   package func deadlines(heardAt: Instant, phi: Int) -> (ping: Instant, probe: Instant) {
     let silence = window.gap(phi: phi, interval: interval, period: period)
-    let tenth = interval / 10
-    func silenceMinus(_ tenths: UInt64) -> UInt64 { silence - min(silence, tenths * tenth) }
+    let tenth = interval.tenth
+    func silenceMinus(_ tenths: Int) -> TimeAmount { silence - tenths * tenth }
     let expectedAt = expectedArrival(after: heardAt)
     return (
-      expectedAt.advanced(by: max(margin, isRoundRobin ? 0 : silenceMinus(15))),
+      expectedAt.advanced(by: max(margin, isRoundRobin ? .zero : silenceMinus(15))),
       expectedAt.advanced(by: max(7 * tenth, silenceMinus(isRoundRobin ? 12 : 10)))
     )
   }
@@ -91,7 +91,7 @@ extension HeartbeatSchedule {
   }
 
   /// How late a heartbeat may be.
-  private var margin: UInt64 { interval / 10 * 4 }
+  private var margin: TimeAmount { 4 * interval.tenth }
 
   /// Returns phi for the current silence, excluding the rounds in which heartbeats go to other
   /// observers.

@@ -19,9 +19,9 @@ package struct LocalHealth: Sendable {
   /// The factor applied to suspicion thresholds, from 1 to the limit.
   package var multiplier: Int { 1 + score }
 
-  /// Records a tick that ran `lateness` nanoseconds late.
-  package mutating func recordTick(lateness: UInt64, interval: UInt64, now: Instant) {
-    guard lateness > interval / 4 else {
+  /// Records a tick that ran late by `lateness`.
+  package mutating func recordTick(lateness: TimeAmount, interval: TimeAmount, now: Instant) {
+    guard lateness > interval.quarter else {
       ticksOnTime += 1
       if ticksOnTime >= Self.recoveryCount, score > 0 {
         score -= 1
@@ -35,7 +35,7 @@ package struct LocalHealth: Sendable {
   }
 
   /// Records a process pause as a late tick.
-  package mutating func recordPause(interval: UInt64, now: Instant) {
+  package mutating func recordPause(interval: TimeAmount, now: Instant) {
     recordTick(lateness: .max, interval: interval, now: now)
   }
 }

@@ -30,6 +30,6 @@ struct RingCache: Sendable {
   /// observer.
   mutating func recordMemberLoss(_ node: LocalNode) {
     hasLostObservers = true
-    dueAt = min(dueAt, node.clock.advanced(by: node.interval / 16))
+    dueAt = min(dueAt, node.clock.advanced(by: node.interval.sixteenth))
   }
 }

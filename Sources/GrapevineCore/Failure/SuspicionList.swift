@@ -93,7 +93,7 @@ package struct SuspicionList: Sendable {
 
   /// Returns the time since a suspect was first pinged, or since it was first suspected if the list
   /// exceeds ``pingCapacity``.
-  package func unansweredTime(_ index: Int, now: Instant) -> UInt64 {
+  package func unansweredTime(_ index: Int, now: Instant) -> TimeAmount {
     let suspicion = suspicions[index]
     return now.since(
       count > Self.pingCapacity ? suspicion.firstSuspectedAt : suspicion.firstPingedAt ?? now
@@ -101,7 +101,7 @@ package struct SuspicionList: Sendable {
   }
 
   /// Postpones all suspicions by the length of a process pause.
-  mutating func shift(by length: UInt64) {
+  mutating func shift(by length: TimeAmount) {
     for index in suspicions.indices {
       suspicions[index].firstSuspectedAt = suspicions[index].firstSuspectedAt.advanced(by: length)
       suspicions[index].secondSuspectedAt = suspicions[index].secondSuspectedAt?.advanced(

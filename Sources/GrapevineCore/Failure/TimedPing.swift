@@ -20,7 +20,7 @@ struct TimedPing: Sendable {
   }
 
   /// Returns the age of the pending ping, or nil if there is none or it has timed out.
-  private func age(_ node: LocalNode) -> UInt64? {
+  private func age(_ node: LocalNode) -> TimeAmount? {
     guard let age = pending.map({ node.clock.since($0.sentAt) }) else { return nil }
     return age <= LocalNode.roundTripLimit * node.interval ? age : nil
   }

@@ -28,7 +28,7 @@ struct Heartbeats: Sendable {
   private static let earlyLimit = 4
 
   init(_ node: inout LocalNode) {
-    nextRoundAt = node.clock.advanced(by: node.random.below(max(1, node.interval)))
+    nextRoundAt = node.clock.advanced(by: node.random.time(below: node.interval))
   }
 
   var nextDue: Instant { min(nextRoundAt, nextEarlyAt) }
@@ -39,10 +39,9 @@ struct Heartbeats: Sendable {
 extension Heartbeats {
   /// Starts a round, and schedules the next one an interval later with ±10% jitter.
   mutating func beginRound(_ node: inout LocalNode) {
-    let jitter = node.interval / 10
-    nextRoundAt = node.clock.advanced(
-      by: node.interval - jitter + node.random.below(2 * jitter + 1)
-    )
+    let jitter = node.interval.tenth
+    let delay = node.interval - jitter + node.random.time(in: .zero...2 * jitter)
+    nextRoundAt = node.clock.advanced(by: delay)
     roundCount += 1
     earlyCount = 0
   }
@@ -128,31 +127,31 @@ extension Heartbeats {
 // MARK: Updates
 
 extension Heartbeats {
-  /// Schedules early heartbeats that announce an update, within `milliseconds` if given.
+  /// Schedules early heartbeats that announce an update, within `limit` if given.
   ///
   /// They are sent at most four times per round, and never while pushes are flooding the network.
   /// Under packet loss they are repeated, so that they reach members that missed the update.
   mutating func announceUpdate(
-    within milliseconds: UInt64?,
+    within limit: TimeAmount?,
     isLossy: Bool,
     isFlooded: Bool,
     _ node: inout LocalNode
   ) {
     unconfirmedCount += 1
     earlyRepeats = isVeryLossy ? 3 : isLossy ? 2 : 0
-    scheduleEarly(within: milliseconds, isFlooded: isFlooded, &node)
+    scheduleEarly(within: limit, isFlooded: isFlooded, &node)
   }
 
   private mutating func scheduleEarly(
-    within milliseconds: UInt64? = nil,
+    within limit: TimeAmount? = nil,
     isFlooded: Bool,
     _ node: inout LocalNode
   ) {
     guard !node.isSuperseded, !isFlooded, earlyCount < Self.earlyLimit,
       node.members.count > 1 || !seeds.isEmpty
     else { return }
-    let range = milliseconds.map { 1_000_000...($0 * 1_000_000) } ?? 20_000_000...60_000_000
-    let delay = node.random.number(in: range)
+    let range = limit.map { .milliseconds(1)...$0 } ?? .milliseconds(20) ... .milliseconds(60)
+    let delay = node.random.time(in: range)
     nextEarlyAt = min(nextEarlyAt, node.clock.advanced(by: min(delay, node.interval)))
   }
 

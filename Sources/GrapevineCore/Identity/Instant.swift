@@ -19,19 +19,24 @@ public struct Instant: Comparable, Hashable, Sendable {
     first.nanoseconds < second.nanoseconds
   }
 
-  /// Returns the instant `nanoseconds` later, or ``never`` on overflow.
-  package func advanced(by nanoseconds: UInt64) -> Instant {
-    let (sum, overflow) = self.nanoseconds.addingReportingOverflow(nanoseconds)
+  /// Returns the instant `amount` later, or ``never`` on overflow.
+  package func advanced(by amount: TimeAmount) -> Instant {
+    let (sum, overflow) = nanoseconds.addingReportingOverflow(amount.nanoseconds)
     return overflow ? .never : Instant(nanoseconds: sum)
   }
 
   package static func + (instant: Instant, duration: Duration) -> Instant {
-    instant.advanced(by: duration.wholeNanoseconds)
+    instant.advanced(by: TimeAmount(duration))
   }
 
-  /// Returns the nanoseconds since `earlier`, or zero if `earlier` is in the future.
-  package func since(_ earlier: Instant) -> UInt64 {
-    nanoseconds > earlier.nanoseconds ? nanoseconds - earlier.nanoseconds : 0
+  /// Returns the instant `amount` earlier, or ``zero`` if that is before the clock's start.
+  package static func - (instant: Instant, amount: TimeAmount) -> Instant {
+    Instant(nanoseconds: (.nanoseconds(instant.nanoseconds) - amount).nanoseconds)
+  }
+
+  /// Returns the time since `earlier`, or zero if `earlier` is in the future.
+  package func since(_ earlier: Instant) -> TimeAmount {
+    .nanoseconds(nanoseconds) - .nanoseconds(earlier.nanoseconds)
   }
 }
 
@@ -58,10 +63,11 @@ package struct PastInstant: Comparable, Hashable, Sendable {
 }
 
 extension Instant {
-  /// Returns the nanoseconds since `earlier`, or zero if `earlier` is in the future.
-  package func since(_ earlier: PastInstant) -> UInt64 {
+  /// Returns the time since `earlier`, or zero if `earlier` is in the future.
+  package func since(_ earlier: PastInstant) -> TimeAmount {
     let now = Int64(clamping: nanoseconds)
-    return now > earlier.nanoseconds ? UInt64(bitPattern: now &- earlier.nanoseconds) : 0
+    guard now > earlier.nanoseconds else { return .zero }
+    return .nanoseconds(UInt64(bitPattern: now &- earlier.nanoseconds))
   }
 }
 

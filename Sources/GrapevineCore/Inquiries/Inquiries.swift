@@ -16,7 +16,7 @@ struct Inquiries: Sendable {
   init(_ node: LocalNode) {
     relayBudget = TokenBucket(
       capacity: node.configuration.relayLimit,
-      refillInterval: node.interval / UInt64(node.configuration.relayLimit),
+      refillInterval: node.interval / node.configuration.relayLimit,
       now: node.clock
     )
   }
@@ -131,7 +131,7 @@ extension Inquiries {
         purpose != .sync || node.clock >= routing.syncAllowedAt
       else { return }
       stream = node.open(purpose, to: slot, for: .inquiries)
-      if purpose == .sync { routing.syncAllowedAt = node.clock.advanced(by: node.interval / 2) }
+      if purpose == .sync { routing.syncAllowedAt = node.clock.advanced(by: node.interval.half) }
     }
     guard purpose == .inquiry, let stream else { return }
     var payload: [UInt8] = []

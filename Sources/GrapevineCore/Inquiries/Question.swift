@@ -8,10 +8,10 @@ package struct Question: Sendable {
 
   /// The maximum number of members that are asked in one batch.
   package static let batchSize = 64
-  /// The delay between batches, in nanoseconds.
-  static let batchDelay: UInt64 = 5_000_000
-  /// The minimum time to wait for a direct reply, in nanoseconds.
-  static let minimumTimeout: UInt64 = 250_000_000
+  /// The delay between batches.
+  static let batchDelay = TimeAmount.milliseconds(5)
+  /// The minimum time to wait for a direct reply.
+  static let minimumTimeout = TimeAmount.milliseconds(250)
 
   init(_ request: Inquiry.Request, _ sequence: SequenceNumber, _ members: [MemberKey]) {
     self.request = request
@@ -21,8 +21,8 @@ package struct Question: Sendable {
 }
 
 extension LocalNode {
-  /// How long to wait for a direct reply before using relays, in nanoseconds.
-  var directReplyTimeout: UInt64 { max(Question.minimumTimeout, 2 * roundTrip) }
+  /// How long to wait for a direct reply before using relays.
+  var directReplyTimeout: TimeAmount { max(Question.minimumTimeout, 2 * roundTrip) }
 
   /// Sends a request to a member or a relay, on behalf of `requester` if one is given.
   mutating func send(

@@ -142,7 +142,7 @@ struct PendingJoin: Sendable {
   /// How long an unanswered attempt keeps its stream while other joins wait.
   ///
   /// It starts at 250 ms and doubles after each preemption, to allow for distant peers.
-  var timeSlice: UInt64 { 250_000_000 << min(UInt64(preemptionCount), 16) }
+  var timeSlice: TimeAmount { .milliseconds(250) * (1 << min(Int(preemptionCount), 16)) }
 }
 
 extension GossipConfiguration {

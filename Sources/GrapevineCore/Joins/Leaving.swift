@@ -43,7 +43,7 @@ struct Leaving: Sendable {
       else { break }
       let record = node.members[slot]
       let stream = node.open(.leave, to: slot, for: .leave)
-      let timeout = node.configuration.streamTimeout.wholeNanoseconds / 8
+      let timeout = TimeAmount(node.configuration.streamTimeout).eighth
       notified.append(record.id)
       unanswered.append(
         Unanswered(stream: stream, overdueAt: node.clock.advanced(by: timeout))

@@ -17,7 +17,7 @@ struct Liveness: Sendable {
     let key: MemberKey
     var state: State
     /// The number of intervals to wait after the next failure.
-    var backOffDelay: UInt64 = 1
+    var backOffDelay = 1
   }
 
   private var watches: [Watch] = []
@@ -27,7 +27,7 @@ struct Liveness: Sendable {
   /// The maximum number of connections in each direction.
   static let limit = 32
   /// The longest back-off, in intervals.
-  static let backOffLimit: UInt64 = 128
+  static let backOffLimit = 128
 
   /// The number of open connections to observed members.
   var outboundCount: Int { watches.count { if case .open = $0.state { true } else { false } } }

@@ -87,7 +87,7 @@ extension LocalState {
     let bound = tombstones.compactionBound(
       for: node.members.state(slot),
       threshold: isForced ? 1 : node.configuration.compactThreshold,
-      age: isForced ? 0 : node.configuration.tombstoneAge.wholeNanoseconds,
+      age: isForced ? .zero : TimeAmount(node.configuration.tombstoneAge),
       now: node.clock
     )
     guard let bound else { return false }

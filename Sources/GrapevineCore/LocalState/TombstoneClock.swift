@@ -12,11 +12,11 @@ struct TombstoneClock: Sendable {
 
   /// Returns the version up to which to compact `state`.
   ///
-  /// Returns nil unless at least `threshold` tombstones are at least `age` nanoseconds old.
+  /// Returns nil unless at least `threshold` tombstones are at least `age` old.
   mutating func compactionBound(
     for state: VersionedState,
     threshold: Int,
-    age: UInt64,
+    age: TimeAmount,
     now: Instant
   ) -> Version? {
     guard state.tombstoneCount >= threshold, times.count >= threshold,

@@ -4,8 +4,8 @@
 /// unanswered, the node therefore requests each lock separately, and probes with an empty batch in
 /// every round.
 struct LockBatchSupport: Sendable {
-  /// The member's ``LockBatch/pauseLimit`` in nanoseconds, or nil until it has sent a batch.
-  private(set) var pauseLimit: UInt64?
+  /// The member's ``LockBatch/pauseLimit``, or nil until it has sent a batch.
+  private(set) var pauseLimit: TimeAmount?
   /// Whether the member must be sent a batch, even if there are no lock requests for it.
   var needsHandshake = false
   /// Whether the member still has to be asked to confirm its locks with this node.
@@ -51,11 +51,11 @@ struct LockBatchSupport: Sendable {
 
   mutating func record(_ batch: LockBatch<LockRequest>) {
     if pauseLimit == nil { (missedRounds, singleReplyRounds) = (0, 0) }
-    pauseLimit = batch.pauseLimit.multipliedClamping(1_000_000)
+    pauseLimit = .milliseconds(batch.pauseLimit)
   }
 
   mutating func record(_ batch: LockBatch<LockReply>) {
-    pauseLimit = batch.pauseLimit.multipliedClamping(1_000_000)
+    pauseLimit = .milliseconds(batch.pauseLimit)
     (missedRounds, singleReplyRounds, hasBatchReply, needsHandshake) = (0, 0, true, false)
     if batch.requestsConfirmation { requestsConfirmation = false }
   }

@@ -20,7 +20,7 @@ struct LockClaim: Sendable {
   /// The sequence number after which requests belong to this claim; older replies are ignored.
   var sequence: SequenceNumber = 0
   /// The ``Locks/activeTime(_:)`` at which the node sent its first request.
-  var requestedAt: UInt64 = 0
+  var requestedAt = TimeAmount.zero
   /// The epoch that the next attempt must exceed.
   var outbidBy: LockEpoch = 0
   /// The member that replied that it holds the lock.

@@ -22,7 +22,7 @@ struct LockSession: Sendable {
   private(set) var roundEndsAt = Instant.never
   private var unansweredCount = 0
   private var hasReply = false
-  private var roundLength: UInt64 = 0
+  private var roundLength = TimeAmount.zero
   /// The time from which each round lasts twice as long as the previous one.
   private var backsOffAt = Instant.zero
   private var retriesRefusedAt = Instant.zero
@@ -79,7 +79,7 @@ struct LockSession: Sendable {
     guard node.clock >= retriesRefusedAt, !refused.isEmpty else { return (unanswered, []) }
     // A holder announces its releases, so these retries only cover a lost announcement. Retry long
     // lists less often.
-    let rounds = UInt64(refused.count / LockFormat.batchLimit)
+    let rounds = refused.count / LockFormat.batchLimit
     retriesRefusedAt = node.clock.advanced(by: min(rounds * roundLength, node.interval))
     defer { refused = [] }
     return (unanswered, refused)

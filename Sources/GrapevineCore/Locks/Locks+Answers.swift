@@ -86,7 +86,7 @@ extension Locks {
       request.isHeld
       ? claim.stage(of: peer) == nil || claim.epoch <= request.epoch : reply.answer == .free
     if isOutbid {
-      let backOff = node.interval / 8 + node.random.below(max(1, node.interval / 2))
+      let backOff = node.interval.eighth + node.random.time(below: node.interval.half)
       suspendClaim(id, until: node.clock.advanced(by: backOff))
     }
     return reply
@@ -102,10 +102,10 @@ extension Locks {
   {
     guard node.pauseLimit > node.minimumPauseLimit else { return [] }
     // Pause limits are transmitted in whole milliseconds.
-    let limit = max(node.minimumPauseLimit, sessions[peer].batchSupport.pauseLimit ?? 0)
-    guard node.pauseLimit / 1_000_000 > limit / 1_000_000 else { return [] }
+    let limit = max(node.minimumPauseLimit, sessions[peer].batchSupport.pauseLimit ?? .zero)
+    guard node.pauseLimit.wholeMilliseconds > limit.wholeMilliseconds else { return [] }
     let candidates = node.livePeers.filter {
-      $0 != peer && sessions[$0].batchSupport.pauseLimit ?? 0 > limit
+      $0 != peer && sessions[$0].batchSupport.pauseLimit ?? .zero > limit
     }
     for member in candidates {
       guard let slot = node.members.slot(of: member), node.members.isSuspected(slot) else {
@@ -255,10 +255,8 @@ extension Locks {
     case .free: return reply.epoch == epoch
     case .outbid where reply.epoch >= epoch:
       claims[id]?.outbidBy = reply.epoch
-      suspendClaim(
-        id,
-        until: node.clock.advanced(by: 1 + node.random.below(max(1, node.interval / 4)))
-      )
+      let delay = .nanoseconds(1) + node.random.time(below: node.interval.quarter)
+      suspendClaim(id, until: node.clock.advanced(by: delay))
     case .held:
       memory.recordGrant(id, reply.epoch)
       claims[id]?.holder = peer

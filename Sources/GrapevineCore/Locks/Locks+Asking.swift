@@ -208,7 +208,7 @@ extension LocalNode {
   func lockBatch<Item>(_ items: [Item], requestsConfirmation: Bool = false) -> LockBatch<Item> {
     LockBatch(
       requestsConfirmation: requestsConfirmation,
-      pauseLimit: pauseLimit / 1_000_000,
+      pauseLimit: pauseLimit.wholeMilliseconds,
       items: items
     )
   }

@@ -15,7 +15,7 @@ struct Locks: Sendable {
   /// The sequence number of the latest request.
   var lastSequence: SequenceNumber = 0
   /// The total time by which this process has run late for ``nextDue``.
-  var totalLateness: UInt64 = 0
+  var totalLateness = TimeAmount.zero
 
   /// The end of the grace period, after which locks may be acquired.
   private(set) var graceEndsAt: Instant
@@ -40,7 +40,7 @@ struct Locks: Sendable {
     memory = LockMemory(limit: configuration.lockMemoryLimit)
     possibleHolders = PossibleHolders(limit: configuration.lockMemoryLimit)
     listeningSince = now
-    graceEndsAt = now.advanced(by: configuration.lockGrace.wholeNanoseconds)
+    graceEndsAt = now.advanced(by: TimeAmount(configuration.lockGrace))
   }
 
   /// Returns the epoch of a lock that this node holds, or nil if it doesn't hold the lock.
@@ -50,31 +50,34 @@ struct Locks: Sendable {
   var sortedLocks: [LockID] { claims.map(\.key).sorted() }
 
   /// Returns the time on a clock that stops while this process is late in sending its requests.
-  func activeTime(_ now: Instant) -> UInt64 {
-    min(now, nextDue).since(Instant(nanoseconds: totalLateness))
+  func activeTime(_ now: Instant) -> TimeAmount {
+    min(now, nextDue).since(.zero) - totalLateness
   }
 }
 
 extension LocalNode {
   /// The initial timeout of a lock request, before any back-off.
-  var lockRoundLength: UInt64 {
-    max(1, min(max(interval / 8, 2 * roundTrip), interval, directReplyTimeout / 4))
+  var lockRoundLength: TimeAmount {
+    max(
+      .nanoseconds(1),
+      min(max(interval.eighth, 2 * roundTrip), interval, directReplyTimeout.quarter)
+    )
   }
 
   /// How long a claim waits for a silent member that can't hold the lock.
   ///
   /// This is long enough to try packets, relays, a stream and chains of relays.
-  var lockSilenceLimit: UInt64 { directReplyTimeout / 4 * 13 }
+  var lockSilenceLimit: TimeAmount { directReplyTimeout.quarter * 13 }
 
   /// How long any node can be paused without losing its locks, regardless of settings.
-  var minimumPauseLimit: UInt64 { 2 * interval }
+  var minimumPauseLimit: TimeAmount { 2 * interval }
 
   /// How long a member can be paused before this node could declare it down, less one interval.
   ///
   /// A node adopts another member's down report after three quarters of its own suspicion grace.
-  var pauseLimit: UInt64 {
-    let grace = interval.multipliedClamping(configuration.suspicionGrace)
-    return max(minimumPauseLimit, grace / 4 * 3 + interval / 2)
+  var pauseLimit: TimeAmount {
+    let grace = interval * configuration.suspicionGrace
+    return max(minimumPauseLimit, grace.quarter * 3 + interval.half)
   }
 }
 
@@ -111,7 +114,7 @@ extension Locks {
   /// epoch is therefore higher than earlier epochs that no live member remembers, and differs from
   /// the epochs on the other side of a partition.
   private static func minimumEpoch(_ node: LocalNode) -> LockEpoch {
-    let elapsed = node.clock.since(node.startedAt) / 1_000_000
+    let elapsed = node.clock.since(node.startedAt).wholeMilliseconds
     let (time, overflow) = node.id.generation.addingReportingOverflow(elapsed)
     guard !overflow, time < 1 << 52 else { return 0 }
     return time << 12 | node.key.rawValue & 0xFFF
@@ -134,13 +137,13 @@ extension Locks {
   mutating func tryGrant(_ id: LockID, _ node: inout LocalNode) {
     guard let claim = claims[id], claim.epoch > 0, !claim.isHeld else { return }
     let silenceEnd = claim.requestedAt + node.lockSilenceLimit
-    let remaining = silenceEnd - min(silenceEnd, activeTime(node.clock))
+    let remaining = silenceEnd - activeTime(node.clock)
     for pending in claim.pendingReplies where pending.member != claim.holder {
       // Set a timer, since the next round may end long after the silence limit.
-      if remaining > 0, remaining < 2 * node.lockRoundLength {
+      if remaining > .zero, remaining < 2 * node.lockRoundLength {
         scheduleTimer(id, at: node.clock.advanced(by: remaining))
       }
-      guard remaining == 0, canSkip(pending.member, for: id, &node) else { return }
+      guard remaining == .zero, canSkip(pending.member, for: id, &node) else { return }
     }
     if let holder = claim.holder, claim.stage(of: holder) != nil {
       if !claim.isQueued { node.emit(.lockQueued(id)) }
@@ -164,19 +167,22 @@ extension Locks {
   }
 
   /// Returns whether every holder has either contacted this node or been paused for `pauseLimit`.
-  private func hasListened(for pauseLimit: UInt64, _ node: LocalNode) -> Bool {
+  private func hasListened(for pauseLimit: TimeAmount, _ node: LocalNode) -> Bool {
     node.clock >= listeningSince.advanced(by: pauseLimit).advanced(by: 2 * node.interval)
   }
 
-  private func longestPauseLimit(_ node: LocalNode) -> UInt64 {
-    node.livePeers.reduce(node.pauseLimit) { max($0, sessions[$1].batchSupport.pauseLimit ?? 0) }
+  private func longestPauseLimit(_ node: LocalNode) -> TimeAmount {
+    node.livePeers.reduce(node.pauseLimit) {
+      max($0, sessions[$1].batchSupport.pauseLimit ?? .zero)
+    }
   }
 
   /// Returns whether a member that appears dead may be a paused holder that never contacted this
   /// node.
   func mayMissPausedHolder(_ node: LocalNode) -> Bool {
     let limit = longestPauseLimit(node)
-    return limit / 1_000_000 > node.pauseLimit / 1_000_000 && !hasListened(for: limit, node)
+    return limit.wholeMilliseconds > node.pauseLimit.wholeMilliseconds
+      && !hasListened(for: limit, node)
   }
 }
 
@@ -271,15 +277,15 @@ extension Locks {
 extension Locks {
   /// Returns whether a pause of `lateness` is too short for any member to have declared this node
   /// down.
-  func survivesPause(_ lateness: UInt64, _ node: LocalNode) -> Bool {
+  func survivesPause(_ lateness: TimeAmount, _ node: LocalNode) -> Bool {
     if lateness < node.minimumPauseLimit || Mutation.lockOutlastsPause.isEnabled {
       return true
     }
     guard lateness < node.pauseLimit, !Mutation.lockIgnoresGrace.isEnabled else { return false }
-    return node.livePeers.allSatisfy { lateness < sessions[$0].batchSupport.pauseLimit ?? 0 }
+    return node.livePeers.allSatisfy { lateness < sessions[$0].batchSupport.pauseLimit ?? .zero }
   }
 
-  mutating func handlePause(lateness: UInt64, _ node: inout LocalNode) {
+  mutating func handlePause(lateness: TimeAmount, _ node: inout LocalNode) {
     guard lateness >= node.minimumPauseLimit else { return }
     // The operating system may have dropped requests during the pause.
     listeningSince = node.clock

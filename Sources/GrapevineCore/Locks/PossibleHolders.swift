@@ -38,7 +38,7 @@ struct PossibleHolders: Sendable {
   }
 
   /// Blocks claims on a lock for `time`, so that its unknown holder can become a member.
-  mutating func recordUnknownHolder(of id: LockID, for time: UInt64, now: Instant) {
+  mutating func recordUnknownHolder(of id: LockID, for time: TimeAmount, now: Instant) {
     if now >= unknownHolders.until { unknownHolders.locks = [] }
     if unknownHolders.locks.count < limit { unknownHolders.locks.insert(id) }
     unknownHolders.until = now.advanced(by: time)

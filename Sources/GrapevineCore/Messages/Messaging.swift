@@ -112,7 +112,7 @@ extension Messaging {
     let message = CallMessage(
       kind: kind,
       call: node.instance &+ node.outbox.nextTicket(),
-      timeout: UInt32(clamping: deadline.since(node.clock) / 1_000_000 + 1),
+      timeout: UInt32(clamping: deadline.since(node.clock).wholeMilliseconds + 1),
       payload: payload
     )
     try send(message, on: topic, to: keys, &node)
@@ -250,7 +250,7 @@ extension Messaging {
 
   private mutating func reclaimMemory(_ node: inout LocalNode) -> Bool {
     let limit = node.configuration.messages.receiveByteLimit
-    if incoming.size >= limit, node.clock.since(reclaimedAt) >= 10_000_000 {
+    if incoming.size >= limit, node.clock.since(reclaimedAt) >= .milliseconds(10) {
       reclaimedAt = node.clock
       for id in incoming.ids { incoming.update(id) { $0.dropOptionalData() } }
     }
@@ -340,7 +340,7 @@ extension Messaging {
     courier.isLossy = isLossy
     outgoing.expire(&node)
     recordProgress(at: node.clock)
-    courier.closeStreams(idleFor: hasChannels ? node.responseTimeout : 0, &node)
+    courier.closeStreams(idleFor: hasChannels ? node.responseTimeout : .zero, &node)
     let isCrowded = incoming.count > node.configuration.messages.channelLimit / 2
     var budget = IncomingChannel.Budget()
     incoming.sweep { channel in

@@ -42,7 +42,7 @@ package struct AddressChecks: Sendable {
     _ key: MemberKey,
     _ endpoint: Endpoint,
     now: Instant,
-    interval: UInt64
+    interval: TimeAmount
   ) -> Action {
     guard let index = checks.firstIndex(where: { $0.key == key && $0.endpoint == endpoint }) else {
       checks.removeAll { $0.key == key }

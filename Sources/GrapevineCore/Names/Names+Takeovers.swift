@@ -148,7 +148,7 @@ extension Names {
       takeovers[index].endsAt = min(takeovers[index].endsAt, node.clock.advanced(by: grace))
       takeovers[index].nextPingAt = min(
         takeovers[index].nextPingAt,
-        node.clock.advanced(by: grace / 2)
+        node.clock.advanced(by: grace.half)
       )
     case .failure(let failure):
       takeovers[index].stream = nil

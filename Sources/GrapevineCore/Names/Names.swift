@@ -65,7 +65,7 @@ extension Names {
   /// Starts checking, over a stream, whether another process with this node's name is alive.
   mutating func begin(
     _ check: NameCheck,
-    after delay: UInt64,
+    after delay: TimeAmount,
     _ node: inout LocalNode
   ) -> Decision? {
     guard node.phase == .active, self.check == nil else { return nil }
@@ -75,7 +75,7 @@ extension Names {
       return finishCheck(isAlive: false, &node)
     }
     self.check?.retryAt = node.clock.advanced(by: delay)
-    if delay == 0 { pingCompetitor(&node) }
+    if delay == .zero { pingCompetitor(&node) }
     return nil
   }
 

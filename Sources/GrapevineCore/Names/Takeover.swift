@@ -33,14 +33,14 @@ package struct Takeover: Sendable {
 
   /// The maximum number of concurrent checks; further new members are refused as busy.
   package static let limit = 64
-  /// The time between pings to the holder, in nanoseconds.
+  /// The time between pings to the holder.
   ///
   /// Many pings fit into `nameCheckTimeout`, so packet loss doesn't cost the holder its name.
-  static let pingInterval: UInt64 = 100_000_000
+  static let pingInterval = TimeAmount.milliseconds(100)
   /// How long to keep waiting for an ack after the holder's address refused a connection.
-  static let refusalGrace: UInt64 = 50_000_000
+  static let refusalGrace = TimeAmount.milliseconds(50)
   /// How long the holder's answer stays valid for further new members.
-  static let answerLifetime: UInt64 = 1_000_000_000
+  static let answerLifetime = TimeAmount.seconds(1)
 
   package var dueAt: Instant { min(nextPingAt, endsAt) }
 }

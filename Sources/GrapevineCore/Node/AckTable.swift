@@ -40,7 +40,7 @@ struct AckTable: Sendable {
 
   /// The number of intervals after which an entry expires, if its owner doesn't remove entries
   /// itself.
-  static let lifetime: UInt64 = 64
+  static let lifetime = 64
 
   init(after sequence: SequenceNumber) {
     lastSequence = sequence
@@ -67,7 +67,7 @@ struct AckTable: Sendable {
     }
   }
 
-  mutating func expire(interval: UInt64, now: Instant) {
+  mutating func expire(interval: TimeAmount, now: Instant) {
     entries.removeAll {
       !$0.owner.removesOwnEntries && now.since($0.sentAt) > Self.lifetime * interval
     }

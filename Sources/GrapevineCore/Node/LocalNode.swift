@@ -7,8 +7,8 @@ import GrapevineHashing
 package struct LocalNode: Sendable {
   /// The configuration, boxed because it is large and the node is passed from part to part.
   private let settings: Settings
-  /// The gossip interval in nanoseconds.
-  let interval: UInt64
+  /// The gossip interval.
+  let interval: TimeAmount
   /// A random number that distinguishes this process from another one with the same identity.
   let instance: UInt64
   let startedAt: Instant
@@ -17,10 +17,10 @@ package struct LocalNode: Sendable {
   var phase = Phase.active
   var clock: Instant
   var random: Xoshiro256
-  /// The estimated round-trip time in nanoseconds.
+  /// The estimated round-trip time.
   ///
   /// It rises immediately after a slow ack, and decays gradually with faster acks and over time.
-  var roundTrip: UInt64 = 0
+  var roundTrip = TimeAmount.zero
   /// The faults that a simulation injects; empty in production.
   var injectedFaults = InjectedFaults()
 
@@ -46,7 +46,7 @@ package struct LocalNode: Sendable {
     now: Instant
   ) {
     settings = Settings(configuration)
-    interval = configuration.interval.wholeNanoseconds
+    interval = TimeAmount(configuration.interval)
     random = Xoshiro256(seed: seed)
     members = MemberTable(hash: SipHash(key0: random.next(), key1: random.next()))
     instance = random.next()
@@ -112,34 +112,38 @@ extension LocalNode {
 
 // MARK: Timeouts
 extension LocalNode {
-  /// How long to wait for an answer before suspecting a member, in nanoseconds.
+  /// How long to wait for an answer before suspecting a member.
   ///
   /// The round trip is capped, so that a peer that always answers at the last moment can't raise
   /// the timeout indefinitely.
   @inline(__always)
-  var responseTimeout: UInt64 { max(interval, 4 * min(roundTrip, Self.roundTripLimit * interval)) }
-
-  /// The longest round trip that counts toward timeouts, in intervals.
-  static var roundTripLimit: UInt64 { 8 }
-
-  /// Updates the round-trip estimate with the time from a ping to its ack.
-  mutating func recordRoundTrip(_ elapsed: UInt64, to peer: MemberKey) {
-    roundTrip = max(elapsed, roundTrip / 8 * 7 + elapsed / 8)
-    if let slot = members.slot(of: peer) { members.recordRoundTrip(slot, nanoseconds: elapsed) }
+  var responseTimeout: TimeAmount {
+    max(interval, 4 * min(roundTrip, Self.roundTripLimit * interval))
   }
 
-  /// How long the holder of a name has to answer, in nanoseconds.
+  /// The longest round trip that counts toward timeouts, in intervals.
+  static var roundTripLimit: Int { 8 }
+
+  /// Updates the round-trip estimate with the time from a ping to its ack.
+  mutating func recordRoundTrip(_ elapsed: TimeAmount, to peer: MemberKey) {
+    roundTrip = max(elapsed, roundTrip.eighth * 7 + elapsed.eighth)
+    if let slot = members.slot(of: peer) { members.recordRoundTrip(slot, elapsed) }
+  }
+
+  /// How long the holder of a name has to answer.
   ///
   /// This is the configured `nameCheckTimeout`, or longer if connecting and the handshake take more
   /// time. A raised `suspicionGrace` lets a paused process keep its locks, so the timeout also
   /// covers such a pause.
-  var nameCheckTimeout: UInt64 {
-    let toleratedPause = pauseLimit > minimumPauseLimit ? pauseLimit + interval : 0
-    return max(configuration.nameCheckTimeout.wholeNanoseconds, 2 * responseTimeout, toleratedPause)
+  var nameCheckTimeout: TimeAmount {
+    let toleratedPause = pauseLimit > minimumPauseLimit ? pauseLimit + interval : .zero
+    return max(TimeAmount(configuration.nameCheckTimeout), 2 * responseTimeout, toleratedPause)
   }
 
   /// A random delay of 20 to 200 ms before retrying a peer that was busy.
-  var randomRetryDelay: UInt64 { mutating get { random.number(in: 20_000_000...200_000_000) } }
+  var randomRetryDelay: TimeAmount {
+    mutating get { random.time(in: .milliseconds(20) ... .milliseconds(200)) }
+  }
 }
 
 // MARK: Output

@@ -27,7 +27,7 @@ struct ReachabilityChecks: Sendable {
       key: key,
       sequence: node.expectAck(for: .reach),
       startedAt: node.clock,
-      deadline: max(deadline, node.clock.advanced(by: 1)),
+      deadline: max(deadline, node.clock.advanced(by: .nanoseconds(1))),
       result: Reachability(
         id: node.members.id(inSlot: slot),
         relays: relays.map { node.members.id(inSlot: $0) }
@@ -69,9 +69,9 @@ struct ReachabilityChecks: Sendable {
     if peer == ack.target {
       guard checks[index].result.packets == nil else { return }
       let elapsed = node.clock.since(checks[index].startedAt)
-      checks[index].result.packets = .nanoseconds(Int64(clamping: elapsed))
+      checks[index].result.packets = Duration(elapsed)
       if let slot = node.members.slot(of: peer) {
-        node.members.recordRoundTrip(slot, nanoseconds: elapsed)
+        node.members.recordRoundTrip(slot, elapsed)
       }
     } else if let slot = node.members.slot(of: peer) {
       let id = node.members.id(inSlot: slot)
@@ -92,7 +92,7 @@ struct ReachabilityChecks: Sendable {
       let index = checks.firstIndex(where: { $0.stream == stream && $0.key == peer })
     else { return }
     let elapsed = node.clock.since(checks[index].startedAt)
-    checks[index].result.stream = .nanoseconds(Int64(clamping: elapsed))
+    checks[index].result.stream = Duration(elapsed)
     finishIfComplete(index, &node)
   }
 
@@ -117,7 +117,7 @@ struct ReachabilityChecks: Sendable {
     Self.cleanUp(check, &node)
     if let slot = node.members.slot(of: check.key), node.members.heardAt(slot) > .zero {
       let silence = node.clock.since(node.members.heardAt(slot))
-      check.result.silence = .nanoseconds(Int64(clamping: silence))
+      check.result.silence = Duration(silence)
     }
     node.emit(.reachabilityChecked(check.ticket, check.result))
   }

@@ -85,7 +85,7 @@ struct ReplicationWaits: Sendable {
       wait.dueAt = node.clock.advanced(by: wait.backoff)
       wait.backoff = min(wait.backoff * 2, max(node.interval, ReplicationWait.initialBackoff))
     }
-    wait.dueAt = min(wait.dueAt, max(wait.deadline, node.clock.advanced(by: 1)))
+    wait.dueAt = min(wait.dueAt, max(wait.deadline, node.clock.advanced(by: .nanoseconds(1))))
     waits[index] = wait
     return Question(.version, wait.sequence, batch)
   }
@@ -142,6 +142,6 @@ struct ReplicationWait: Sendable {
   var dueAt: Instant
   var backoff = Self.initialBackoff
 
-  /// The delay between the first and second round of requests, in nanoseconds.
-  static let initialBackoff: UInt64 = 50_000_000
+  /// The delay between the first and second round of requests.
+  static let initialBackoff = TimeAmount.milliseconds(50)
 }

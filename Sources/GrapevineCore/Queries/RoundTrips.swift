@@ -25,6 +25,6 @@ struct RoundTrips: Sendable {
     guard let lastBatch, lastBatch.sequence == ack.sequence,
       let slot = node.members.slot(of: ack.target)
     else { return }
-    node.members.recordRoundTrip(slot, nanoseconds: node.clock.since(lastBatch.sentAt))
+    node.members.recordRoundTrip(slot, node.clock.since(lastBatch.sentAt))
   }
 }

@@ -90,7 +90,7 @@ extension LocalNode {
   mutating func expireMembers() -> [MemberKey] {
     tombstones.expire(now: clock)
     guard members.liveCount < members.count, !Mutation.neverExpire.isEnabled else { return [] }
-    let lifetime = configuration.memberExpiry.wholeNanoseconds
+    let lifetime = TimeAmount(configuration.memberExpiry)
     var expired: [MemberKey] = []
     for slot in members.departed {
       let record = members[slot]

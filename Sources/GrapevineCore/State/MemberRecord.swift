@@ -67,7 +67,7 @@ package struct MemberRecord: Sendable {
 
   /// Returns the milliseconds since the member went down or left, or zero while it is alive.
   package func departureAge(now: Instant) -> UInt64 {
-    isLive ? 0 : now.since(departedAt) / 1_000_000
+    isLive ? 0 : now.since(departedAt).wholeMilliseconds
   }
 
   package func claim(now: Instant) -> Section.Claim {

@@ -257,14 +257,16 @@ extension MemberTable {
   }
 
   /// Records the round-trip time of a ping to the member.
-  package mutating func recordRoundTrip(_ slot: Int, nanoseconds: UInt64) {
-    store.updateUnreplicated(slot) { $0.roundTrip = UInt32(clamping: max(1, nanoseconds / 1_000)) }
+  package mutating func recordRoundTrip(_ slot: Int, _ time: TimeAmount) {
+    store.updateUnreplicated(slot) {
+      $0.roundTrip = UInt32(clamping: max(1, time.wholeMicroseconds))
+    }
   }
 
   /// Moves every `heardAt` forward, so that a pause of this process doesn't count as silence.
-  package mutating func shiftHeardTimes(by nanoseconds: UInt64) {
+  package mutating func shiftHeardTimes(by pause: TimeAmount) {
     for slot in 0..<count where heardAt(slot) > .zero {
-      store.updateUnreplicated(slot) { $0.heardAt = $0.heardAt.advanced(by: nanoseconds) }
+      store.updateUnreplicated(slot) { $0.heardAt = $0.heardAt.advanced(by: pause) }
     }
   }
 }

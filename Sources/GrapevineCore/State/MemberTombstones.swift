@@ -1,6 +1,6 @@
 /// Remembers expired and replaced members, so that stale gossip cannot bring them back.
 ///
-/// Each tombstone is kept for `lifetime` nanoseconds. Beyond `limit` tombstones, the oldest is
+/// Each tombstone is kept for `lifetime`. Beyond `limit` tombstones, the oldest is
 /// evicted first.
 package struct MemberTombstones: Sendable {
   package struct Tombstone: Sendable, Hashable {
@@ -16,15 +16,15 @@ package struct MemberTombstones: Sendable {
     package var lastSentAt: Instant?
     /// When to contact the member's address next, in case the member is still running.
     package var nextContactAt: Instant
-    /// The current back-off between contact attempts, in nanoseconds.
-    package var contactBackoff: UInt64
+    /// The current back-off between contact attempts.
+    package var contactBackoff: TimeAmount
 
     /// Returns the milliseconds since the member went down or left.
-    package func departureAge(now: Instant) -> UInt64 { now.since(departedAt) / 1_000_000 }
+    package func departureAge(now: Instant) -> UInt64 { now.since(departedAt).wholeMilliseconds }
   }
 
   private let limit: Int
-  private let lifetime: UInt64
+  private let lifetime: TimeAmount
   private var tombstones: [MemberKey: Tombstone] = [:]
   /// The tombstones' keys and creation times, oldest first.
   ///
@@ -33,7 +33,7 @@ package struct MemberTombstones: Sendable {
 
   package init(limit: Int, lifetime: Duration) {
     self.limit = limit
-    self.lifetime = lifetime.wholeNanoseconds
+    self.lifetime = TimeAmount(lifetime)
   }
 
   package var count: Int { tombstones.count }
@@ -76,7 +76,7 @@ package struct MemberTombstones: Sendable {
     return true
   }
 
-  package static let sendInterval: UInt64 = 1_000_000_000
+  package static let sendInterval = TimeAmount.seconds(1)
 
   /// Appends a section with the status from a member's tombstone.
   package func write(_ key: MemberKey, to bytes: inout [UInt8], now: Instant) {
@@ -103,14 +103,14 @@ package struct MemberTombstones: Sendable {
       else { continue }
       let backoff = min(tombstone.contactBackoff * 2, Self.contactBackoffLimit)
       tombstones[key]?.contactBackoff = backoff
-      tombstones[key]?.nextContactAt = now.advanced(by: random.number(in: (backoff / 2)...backoff))
+      tombstones[key]?.nextContactAt = now.advanced(by: random.time(in: backoff.half...backoff))
       return tombstone.endpoint
     }
     return nil
   }
 
-  package static let initialContactBackoff: UInt64 = 15_000_000_000
-  package static let contactBackoffLimit: UInt64 = 86_400_000_000_000
+  package static let initialContactBackoff = TimeAmount.seconds(15)
+  package static let contactBackoffLimit = TimeAmount.seconds(86_400)
 
   package mutating func remove(_ key: MemberKey) {
     if !tombstones.isEmpty { tombstones[key] = nil }

@@ -23,7 +23,7 @@ struct Streams: Sendable {
   private var entries: [Entry] = []
   private var actions = Queue<StreamAction>()
   private var lastID: UInt64 = 0
-  private let timeout: UInt64
+  private let timeout: TimeAmount
   private let queueLimit: Int
   private let memoryLimit: Int
   /// The maximum size of a message in a state exchange; all other messages fit in one frame.
@@ -33,7 +33,7 @@ struct Streams: Sendable {
   private static let progressSize = 16_384
 
   init(_ configuration: GossipConfiguration) {
-    timeout = configuration.streamTimeout.wholeNanoseconds
+    timeout = TimeAmount(configuration.streamTimeout)
     queueLimit = configuration.streamQueueLimit
     memoryLimit = configuration.streamMemoryLimit
     messageLimit = FrameKind.sizeLimit + configuration.valueSizeLimit + configuration.keySizeLimit

@@ -73,9 +73,9 @@ package final class CorroborationCheck: Check {
       return false
     }
     let configuration = simulation.nodes[node].configuration
-    let interval = configuration.interval.wholeNanoseconds
+    let interval = TimeAmount(configuration.interval)
     let reading = simulation.clockReading(of: node)
-    let grace = interval * UInt64(configuration.suspicionGrace)
+    let grace = interval * configuration.suspicionGrace
     // A pause shifts the engine's timestamps, so skip this test right after a pause.
     let hasPaused = engine.node.outbox.metrics.pauses != states[node].pauseCount
     guard hasPaused || engine.heardAt(key) <= suspicion.engineSecondAt ?? suspicion.engineFirstAt
@@ -84,12 +84,10 @@ package final class CorroborationCheck: Check {
     }
     if let secondAt = suspicion.secondAt, reading.since(secondAt) >= grace { return true }
     let silence = reading.since(suspicion.firstAt)
-    if silence >= interval * UInt64(configuration.singleSuspicionGrace) { return true }
+    if silence >= interval * configuration.singleSuspicionGrace { return true }
     guard silence >= grace else { return false }
     if hasPaused { return true }
-    let shortlyBefore = Instant(
-      nanoseconds: suspicion.engineFirstAt.since(Instant(nanoseconds: 2 * interval))
-    )
+    let shortlyBefore = suspicion.engineFirstAt - 2 * interval
     return !engine.hasHealthyPeer(besides: key, heardSince: shortlyBefore)
   }
 

@@ -25,7 +25,7 @@ package final class DeadlineCheck: Check {
 
   private struct State {
     /// The longest time from one round to the next.
-    let roundSpan: UInt64
+    let roundSpan: TimeAmount
     /// The wake-ups per second allowed in addition to those for work and members.
     let idleWakeLimit: Int
     /// The number of message packets sent and inputs other than wake-ups in the current second.
@@ -36,9 +36,9 @@ package final class DeadlineCheck: Check {
     var wakeCount = 0
     var windowStart: UInt64 = 0
 
-    init(interval: UInt64) {
-      roundSpan = interval + interval / 10
-      let roundCount = Int((1_000_000_000 + interval - 1) / interval)
+    init(interval: TimeAmount) {
+      roundSpan = interval + interval.tenth
+      let roundCount = Int((.seconds(1) + interval - .nanoseconds(1)) / interval)
       idleWakeLimit = DeadlineCheck.idleWakeLimit + DeadlineCheck.roundWakeLimit * roundCount
     }
 
@@ -81,7 +81,7 @@ package final class DeadlineCheck: Check {
   private var states = PerNode<State>()
 
   override func didStart(_ node: Int) {
-    let interval = simulation.nodes[node].configuration.interval.wholeNanoseconds
+    let interval = TimeAmount(simulation.nodes[node].configuration.interval)
     states.reset(node, State(interval: interval))
   }
 

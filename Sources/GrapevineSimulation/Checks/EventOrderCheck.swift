@@ -168,6 +168,6 @@ private struct TombstoneModel {
   func contains(_ identity: Int, _ configuration: GossipConfiguration, now: Instant) -> Bool {
     guard let entry = entries[identity] else { return false }
     return count - entry.count < configuration.memberTombstoneLimit
-      && now.since(entry.time) < configuration.memberTombstoneLifetime.wholeNanoseconds
+      && now.since(entry.time) < TimeAmount(configuration.memberTombstoneLifetime)
   }
 }

@@ -59,7 +59,7 @@ package final class SuspicionCheck: Check {
 
   private func verify(_ engine: Engine, after input: Input, at node: Int) {
     let reading = simulation.clockReading(of: node)
-    let interval = simulation.nodes[node].configuration.interval.wholeNanoseconds
+    let interval = TimeAmount(simulation.nodes[node].configuration.interval)
     for suspicion in engine.openSuspicions {
       let key = suspicion.key
       guard states[node].suspected[key] != suspicion.incarnation,

@@ -230,7 +230,7 @@ package struct LockTrial {
       }
       try simulation.run(for: Self.pollInterval)
     }
-    report.settledAfter = .nanoseconds(Int64(simulation.now.since(begin)))
+    report.settledAfter = Duration(simulation.now.since(begin))
     // From here on, two holders are a violation even in trials with partitions.
     simulation.checksLocks = true
     for _ in 0..<30 {

@@ -211,7 +211,7 @@ extension RingChecks {
   private func checkGap(of key: RingKey) {
     let beganAt = gapBeganAt[key.lock] ?? simulation.now
     gapBeganAt[key.lock] = beganAt
-    let gap = Duration.nanoseconds(Int64(simulation.now.since(beganAt)))
+    let gap = Duration(simulation.now.since(beganAt))
     trial.report.longestGap = max(trial.report.longestGap, gap)
     let limit = simulation.now < allowsLongGapsUntil ? Self.longGapLimit : Self.gapLimit
     if gap > limit { fail(.progress, 0, "\(key.name) has had no holder for \(limit)") }

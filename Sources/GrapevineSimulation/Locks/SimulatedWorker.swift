@@ -174,7 +174,7 @@ extension SimulatedWorker {
   private func scheduleWake() {
     guard let deadline = handOver?.nextDeadline, deadline < wakesAt else { return }
     wakesAt = deadline
-    schedule(after: .nanoseconds(Int64(deadline.since(now))) + trial.randomStepTime()) { [self] in
+    schedule(after: Duration(deadline.since(now)) + trial.randomStepTime()) { [self] in
       guard wakesAt == deadline else { return }
       wakesAt = .never
       handOver?.advance(to: now)

@@ -25,7 +25,7 @@ package final class LoadTrial {
   private var report = Report()
   private var sentAt: [Instant] = []
   /// For each node, the number of broadcasts received and the longest delivery delay.
-  private var progress: [(count: Int, longestDelay: UInt64)]
+  private var progress: [(count: Int, longestDelay: TimeAmount)]
 
   private static let stepTime = Duration.milliseconds(10)
   private static let stepCount = 200
@@ -34,7 +34,7 @@ package final class LoadTrial {
   package init(seed: UInt64) {
     random = Xoshiro256(seed: seed ^ 0x4C6F_6164)
     size = 3 + random.index(random.chance(1, outOf: 4) ? 22 : 6)
-    progress = Array(repeating: (0, 0), count: size)
+    progress = Array(repeating: (0, .zero), count: size)
     var configuration = GossipConfiguration()
     configuration.pushFanout = 2 + random.index(7)
     simulation = Simulation(seed: seed, conditions: NetworkConditions(), checking: .limits)
@@ -84,7 +84,7 @@ package final class LoadTrial {
     for (node, _) in pausing where simulation.state(of: node) == .paused { simulation.resume(node) }
     try awaitDelivery(within: .seconds(60), DelayCheck.self)
     for node in 1..<healthyCount {
-      let delay = Duration.nanoseconds(progress[node].longestDelay)
+      let delay = Duration(progress[node].longestDelay)
       report.longestDelay = max(report.longestDelay, delay)
       guard delay > Self.delayLimit else { continue }
       throw simulation.makeViolation(DelayCheck.self, node, "waited \(delay) for a broadcast")

@@ -29,11 +29,11 @@ package struct NodeClock {
     guard reading != .never else { return .max }
     let span = reading.since(Instant(nanoseconds: anchorReading))
     guard drift != 0 else { return Instant(nanoseconds: anchorTime).advanced(by: span).nanoseconds }
-    let product = span.multipliedFullWidth(by: Self.million)
+    let product = span.nanoseconds.multipliedFullWidth(by: Self.million)
     guard product.high < rate else { return .max }
     let (quotient, remainder) = rate.dividingFullWidth(product)
     return Instant(nanoseconds: anchorTime)
-      .advanced(by: quotient + (remainder > 0 ? 1 : 0)).nanoseconds
+      .advanced(by: .nanoseconds(quotient + (remainder > 0 ? 1 : 0))).nanoseconds
   }
 
   /// Changes the clock's rate from `time` on.

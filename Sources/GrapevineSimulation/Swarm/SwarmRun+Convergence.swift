@@ -38,12 +38,12 @@ extension SwarmRun {
     // Packets sent before the faults ended may still carry updates about dead members.
     let drainedAt = begin + Self.drainTime
     if simulation.now < drainedAt {
-      try advance(.nanoseconds(Int64(drainedAt.since(simulation.now))))
+      try advance(Duration(drainedAt.since(simulation.now)))
     }
     _ = try converge(within: limit)
     simulation.faultFreeNodes = Set(members)
     try requireExactMembership()
-    return .nanoseconds(Int64(end.since(begin)))
+    return Duration(end.since(begin))
   }
 
   private mutating func endFaults() {

@@ -9,7 +9,7 @@ struct RecentPullsTests {
 
   @Test func `two copies of a push trigger only one pull`() {
     var pulls = RecentPulls()
-    let later = Self.now.advanced(by: RecentPulls.timeout - 1)
+    let later = Self.now.advanced(by: RecentPulls.timeout - .nanoseconds(1))
     #expect(pulls.allowPull(Self.key(1), end: 5, now: Self.now) == true)
     #expect(pulls.allowPull(Self.key(1), end: 5, now: Self.now) == false)
     #expect(pulls.allowPull(Self.key(1), end: 4, now: later) == false)

@@ -5,7 +5,7 @@ struct TokenBucketTests {
   private static func at(_ nanoseconds: UInt64) -> Instant { Instant(nanoseconds: nanoseconds) }
 
   @Test func `a bucket starts full and refills by one token per interval`() {
-    var bucket = TokenBucket(capacity: 3, refillInterval: 100, now: Self.at(1_000))
+    var bucket = TokenBucket(capacity: 3, refillInterval: .nanoseconds(100), now: Self.at(1_000))
     #expect(bucket.consume(4, now: Self.at(1_000)) == false)
     #expect(bucket.consume(3, now: Self.at(1_000)) == true)
     #expect(bucket.consume(1, now: Self.at(1_099)) == false)
@@ -21,7 +21,7 @@ struct TokenBucketTests {
       var random = Xoshiro256(seed: seed)
       let capacity = 1 + random.index(6)
       let pause = 1 + random.below(9)
-      var bucket = TokenBucket(capacity: capacity, refillInterval: pause, now: .zero)
+      var bucket = TokenBucket(capacity: capacity, refillInterval: .nanoseconds(pause), now: .zero)
       var naive = (count: capacity, progress: 0 as UInt64)
       for nanosecond in 1...400 as ClosedRange<UInt64> {
         if naive.count < capacity {

@@ -3,10 +3,10 @@ import Testing
 
 /// Tests the checks of members whose advertised address looks wrong.
 struct AddressChecksTests {
-  private static let interval: UInt64 = 500_000_000
+  private static let interval = TimeAmount.milliseconds(500)
 
   private static func time(_ intervals: Int) -> Instant {
-    Instant(nanoseconds: 1_000_000_000_000 + UInt64(intervals) * interval)
+    Instant.zero.advanced(by: .seconds(1_000) + intervals * interval)
   }
 
   private static func step(

@@ -61,10 +61,10 @@ struct BrokenLinkTests {
     let start = pump.now
     pump.settle()
     while !isDone(pump) {
-      guard pump.now.since(start) < 10_000_000_000 else { return nil }
+      guard pump.now.since(start) < .seconds(10) else { return nil }
       pump.run(for: .milliseconds(1))
     }
-    return .nanoseconds(Int64(pump.now.since(start)))
+    return Duration(pump.now.since(start))
   }
 
   /// Which links are cut, and whether streams are, too.

@@ -52,7 +52,7 @@ struct JoinTests {
     var engine = Engine.alone()
     for index in 0..<21 { _ = engine.join(silentEndpoint(index), now: Engine.start) }
     var openedAt: [StreamID: Instant] = [:]
-    var longest: [Endpoint: UInt64] = [:]
+    var longest: [Endpoint: TimeAmount] = [:]
     var endpoints: [StreamID: Endpoint] = [:]
     while engine.nextDeadline < Engine.start + .seconds(10) {
       let now = engine.nextDeadline
@@ -66,7 +66,7 @@ struct JoinTests {
           guard let start = openedAt.removeValue(forKey: id), let endpoint = endpoints[id] else {
             continue
           }
-          longest[endpoint] = max(longest[endpoint] ?? 0, now.since(start))
+          longest[endpoint] = max(longest[endpoint] ?? .zero, now.since(start))
         case .send, .keepOpen: break
         }
       }
@@ -74,7 +74,7 @@ struct JoinTests {
       #expect(openedAt.count < GossipConfiguration().outboundStreamLimit)
     }
     #expect(longest.count == 21)
-    #expect(longest.values.allSatisfy { $0 >= 1_000_000_000 })
+    #expect(longest.values.allSatisfy { $0 >= .seconds(1) })
   }
 
   @Test func `a join fails as refused at a closed port, and times out at a silent one`() {

@@ -5,16 +5,16 @@ import Testing
 struct ReportTests {
   @Test func `the reported phi matches the detector's threshold`() {
     var window = ArrivalWindow(limit: 100, gapLimit: 20)
-    let interval: UInt64 = 1_000_000_000
-    for index in 0..<100 as Range<UInt64> {
-      window.add(interval - 300_000_000 + 6_000_000 * index, interval: interval)
+    let interval = TimeAmount.seconds(1)
+    for index in 0..<100 {
+      window.add(.milliseconds(700) + index * .milliseconds(6), interval: interval)
     }
     for threshold in 1...16 {
       let gap = window.gap(phi: threshold, interval: interval)
       let phi = window.phi(of: gap, interval: interval)
       #expect(abs(phi - Double(threshold)) < 0.05, "\(phi) at the gap of \(threshold)")
     }
-    #expect(window.phi(of: 0, interval: interval) == 0)
+    #expect(window.phi(of: .zero, interval: interval) == 0)
     #expect(window.phi(of: .max, interval: interval) == 128)
     let phis = (0..<300).map { window.phi(of: $0 * interval / 50, interval: interval) }
     #expect(zip(phis, phis.dropFirst()).allSatisfy { $0 <= $1 })

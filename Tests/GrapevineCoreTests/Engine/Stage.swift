@@ -12,7 +12,7 @@ struct Stage {
     var bytes: [UInt8]
   }
 
-  static let interval: UInt64 = 500_000_000
+  static let interval = TimeAmount.milliseconds(500)
 
   var engine: Engine
   var now = Engine.start
@@ -28,7 +28,7 @@ struct Stage {
   /// For each member, the relays that can reach it.
   var relays: [Int: Set<Int>] = [:]
   /// The delay before a ping is acknowledged, in nanoseconds.
-  var answerDelay: UInt64 = 0
+  var answerDelay = TimeAmount.zero
   private var delayedAnswers: [(at: Instant, bytes: [UInt8], source: Endpoint)] = []
   private(set) var packets: [Packet] = []
   private(set) var opened: [(at: Instant, member: Int?)] = []
@@ -37,7 +37,7 @@ struct Stage {
   private(set) var heardAt: [Instant] = []
   private var beatsAt: [Instant] = []
   /// The time between two heartbeats of a member.
-  private let gap: UInt64
+  private let gap: TimeAmount
   /// When the node's last round began.
   private var roundAt = Engine.start
 
@@ -56,7 +56,7 @@ struct Stage {
   init(
     _ count: Int,
     _ configuration: GossipConfiguration = Self.wide,
-    pace: UInt64 = 1,
+    pace: Int = 1,
     warmUp: Duration = .seconds(8)
   ) {
     gap = pace * Self.interval
@@ -71,7 +71,7 @@ struct Stage {
         now: now
       )
       heardAt.append(now)
-      beatsAt.append(now.advanced(by: UInt64(index) * 7_000_000 + 3_000_000))
+      beatsAt.append(now.advanced(by: index * .milliseconds(7) + .milliseconds(3)))
     }
     collect()
     run(for: warmUp)
@@ -149,10 +149,10 @@ struct Stage {
   /// Delays the node's next round by more than a quarter of an interval, but too little to count as
   /// a pause.
   mutating func runLate() {
-    while now > roundAt.advanced(by: Self.interval * 9 / 10 - 1_000_000) {
+    while now > roundAt.advanced(by: Self.interval * 9 / 10 - .milliseconds(1)) {
       run(for: .milliseconds(1))
     }
-    run(until: roundAt.advanced(by: Self.interval * 9 / 10 - 1_000_000))
+    run(until: roundAt.advanced(by: Self.interval * 9 / 10 - .milliseconds(1)))
     pause(for: .milliseconds(230))
   }
 
@@ -194,7 +194,7 @@ struct Stage {
 
   /// Runs until the node suspects a member, and returns how long the member had been silent.
   mutating func silenceUntilSuspected(_ index: Int, atMost duration: Duration = .seconds(15))
-    -> UInt64?
+    -> TimeAmount?
   {
     forget()
     let end = now + duration
@@ -252,7 +252,7 @@ struct Stage {
     var body: [UInt8] = []
     Ping(sequence: ping.sequence, target: ping.target).writeHeader(to: &body)
     let packet = members[member].packet(.ack, body)
-    guard answerDelay == 0 else {
+    guard answerDelay == .zero else {
       return delayedAnswers.append((now.advanced(by: answerDelay), packet, target))
     }
     engine.receive(packet.span, from: target, now: now)

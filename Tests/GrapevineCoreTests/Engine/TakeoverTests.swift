@@ -31,7 +31,7 @@ import Testing
       return nil
     }
     while outcome() == nil, pump.now < start + .seconds(9) { pump.run(for: .milliseconds(10)) }
-    return (outcome(), .nanoseconds(Int64(pump.now.since(start))))
+    return (outcome(), Duration(pump.now.since(start)))
   }
 
   @Test(arguments: [3, 5, 9] as [UInt64], [0, 3])

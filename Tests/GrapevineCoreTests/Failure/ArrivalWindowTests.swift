@@ -4,7 +4,7 @@ import Testing
 
 /// Compares the window of heartbeat gaps with a naive floating-point model.
 struct ArrivalWindowTests {
-  private static let interval: UInt64 = 512_000_000
+  private static let interval = TimeAmount.milliseconds(512)
 
   private struct NaiveWindow {
     let limit: Int
@@ -12,8 +12,8 @@ struct ArrivalWindowTests {
     /// The gaps, measured in intervals.
     var gaps: [Double] = []
 
-    mutating func add(_ nanoseconds: UInt64) {
-      gaps.append(min(Double(nanoseconds) / Double(interval), Double(gapLimit)))
+    mutating func add(_ gap: TimeAmount) {
+      gaps.append(min(Double(gap.nanoseconds) / Double(interval.nanoseconds), Double(gapLimit)))
       if gaps.count > limit { gaps.removeFirst() }
     }
 
@@ -25,7 +25,7 @@ struct ArrivalWindowTests {
       let floor = gaps.count < ArrivalWindow.warmUpCount ? 0.5 : 0.25
       let deviation = max(floor, variance.squareRoot())
       let gap = max(1, mean) + deviation * PhiAccrualTests.deviations(phi: phi)
-      return min(gap, Double(gapLimit)) * Double(interval)
+      return min(gap, Double(gapLimit)) * Double(interval.nanoseconds)
     }
 
     var missedCount: Int {
@@ -40,19 +40,19 @@ struct ArrivalWindowTests {
       let gapLimit = 3 + random.index(30)
       var window = ArrivalWindow(limit: limit, gapLimit: gapLimit)
       var naive = NaiveWindow(limit: limit, gapLimit: gapLimit)
-      let spread = 1 + random.below(6 * Self.interval)
+      let spread = .nanoseconds(1) + random.time(below: 6 * Self.interval)
       for count in 0..<(2 * limit) {
         let phi = 1 + random.index(64)
-        let held = Double(window.gap(phi: phi, interval: Self.interval))
+        let held = Double(window.gap(phi: phi, interval: Self.interval).nanoseconds)
         let expected = naive.gap(phi: phi)
-        let unit = Double(Self.interval) / Double(ArrivalWindow.unit)
+        let unit = Double(Self.interval.nanoseconds) / Double(ArrivalWindow.unit)
         // Mean, deviation and gap are each rounded to whole units.
         let tolerance = unit * (4 + 4 * PhiAccrualTests.deviations(phi: phi))
         #expect(
           abs(held - expected) <= tolerance,
           "seed \(seed), \(count) gaps, phi \(phi): \(held) for \(expected)"
         )
-        let gap = Self.interval / 2 + random.below(spread)
+        let gap = Self.interval.half + random.time(below: spread)
         window.add(gap, interval: Self.interval)
         naive.add(gap)
         #expect(window.count == naive.gaps.count)
@@ -65,9 +65,9 @@ struct ArrivalWindowTests {
       var random = Xoshiro256(seed: seed)
       var window = ArrivalWindow(limit: 16, gapLimit: 20)
       var naive = NaiveWindow(limit: 16, gapLimit: 20)
-      let unit = Self.interval / ArrivalWindow.unit
+      let unit = Self.interval / Int(ArrivalWindow.unit)
       for _ in 0..<60 {
-        let gap = random.below(25 * ArrivalWindow.unit) * unit
+        let gap = Int(random.below(25 * ArrivalWindow.unit)) * unit
         window.add(gap, interval: Self.interval)
         naive.add(gap)
         #expect(window.missedCount == naive.missedCount, "seed \(seed)")
@@ -90,11 +90,11 @@ struct ArrivalWindowTests {
 
   /// The gap at which phi reaches 8, given a standard deviation of `part` intervals.
   private static func gap(_ part: Double) -> Double {
-    Double(interval) * (1 + part * PhiAccrualTests.deviations(phi: 8))
+    Double(interval.nanoseconds) * (1 + part * PhiAccrualTests.deviations(phi: 8))
   }
 
-  private static func isClose(_ held: UInt64, _ expected: Double) -> Bool {
-    abs(Double(held) - expected) < Double(interval) / 100
+  private static func isClose(_ held: TimeAmount, _ expected: Double) -> Bool {
+    abs(Double(held.nanoseconds) - expected) < Double(interval.nanoseconds) / 100
   }
 
   /// “with a normal model whose mean is at least the interval and whose deviation has a floor”.
@@ -128,14 +128,14 @@ struct ArrivalWindowTests {
   /// “The gap that counts is never more than 20 intervals”.
   @Test func `gaps are capped at the limit, even for extreme input`() {
     for gapLimit in [3, 20, 1_000] {
-      for interval in [10_000_000, 500_000_000, 3_600_000_000_000] as [UInt64] {
+      for interval in [TimeAmount.milliseconds(10), .milliseconds(500), .seconds(3_600)] {
         var window = ArrivalWindow(limit: 1_024, gapLimit: gapLimit)
-        for gap in [UInt64.max, .max, 5_000 * interval, 0] {
+        for gap in [TimeAmount.max, .max, 5_000 * interval, .zero] {
           for _ in 0..<1_024 { window.add(gap, interval: interval) }
           for phi in [1, 8, 64, .max] {
-            #expect(window.gap(phi: phi, interval: interval) <= UInt64(gapLimit) * interval)
+            #expect(window.gap(phi: phi, interval: interval) <= gapLimit * interval)
           }
-          #expect(gap == 0 || window.missedCount == 1_024 * (gapLimit - 1))
+          #expect(gap == .zero || window.missedCount == 1_024 * (gapLimit - 1))
         }
         #expect(window.missedCount == 0)
       }
@@ -144,8 +144,8 @@ struct ArrivalWindowTests {
 
   @Test func `an interval of zero or the maximum does not trap`() {
     var window = ArrivalWindow(limit: 4, gapLimit: 3)
-    window.add(1, interval: 0)
-    #expect(window.gap(phi: 8, interval: 0) == 0)
+    window.add(.nanoseconds(1), interval: .zero)
+    #expect(window.gap(phi: 8, interval: .zero) == .zero)
     #expect(window.gap(phi: 8, interval: .max) == .max)
   }
 }

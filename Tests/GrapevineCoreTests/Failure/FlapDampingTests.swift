@@ -3,10 +3,10 @@ import Testing
 
 /// Tests when a flapping node stops refuting suspicions, and when it resumes.
 struct FlapDampingTests {
-  private static let interval: UInt64 = 500_000_000
+  private static let interval = TimeAmount.milliseconds(500)
 
   private static func time(_ intervals: Int) -> Instant {
-    Instant(nanoseconds: 1_000_000_000_000 + UInt64(intervals) * interval)
+    Instant.zero.advanced(by: .seconds(1_000) + intervals * interval)
   }
 
   /// Returns the state of a node that was damped `count` times, each time by failed checks in a

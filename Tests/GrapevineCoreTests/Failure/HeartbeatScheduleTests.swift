@@ -3,7 +3,7 @@ import Testing
 
 /// Tests when an observer pings and probes a member; times are in tenths of an interval.
 struct HeartbeatScheduleTests {
-  private static let tenth: UInt64 = 50_000_000
+  private static let tenth = TimeAmount.milliseconds(50)
 
   private var rhythm = HeartbeatSchedule(GossipConfiguration())
   private var now = Instant(nanoseconds: 1_000_000_000)
@@ -13,7 +13,7 @@ struct HeartbeatScheduleTests {
     rhythm.recordArrival(at: now)
   }
 
-  private mutating func hear(after gaps: [UInt64]) {
+  private mutating func hear(after gaps: [Int]) {
     for gap in gaps {
       now = now.advanced(by: gap * Self.tenth)
       rhythm.recordArrival(at: now)
@@ -21,9 +21,9 @@ struct HeartbeatScheduleTests {
   }
 
   /// When the member is pinged and probed, counted from its last heartbeat.
-  private func deadlines(heardAfter tenths: UInt64 = 0, phi: Int = 8) -> [UInt64] {
+  private func deadlines(heardAfter tenths: Int = 0, phi: Int = 8) -> [UInt64] {
     let found = rhythm.deadlines(heardAt: now.advanced(by: tenths * Self.tenth), phi: phi)
-    return [found.ping, found.probe].map { ($0.since(now) + Self.tenth / 2) / Self.tenth }
+    return [found.ping, found.probe].map { ($0.since(now) + Self.tenth.half) / Self.tenth }
   }
 
   @Test mutating func `a member that misses its round-robin heartbeat is pinged, then probed`() {
@@ -64,10 +64,10 @@ struct HeartbeatScheduleTests {
       // The period changes, and no heartbeat is lost.
       ([10, 10, 30, 30, 30], 0), ([10, 10, 20, 30, 30], 0), ([30, 30, 20, 10, 10], 0),
       ([30, 30, 10, 10], 0),
-    ] as [([UInt64], Int)]
+    ] as [([Int], Int)]
   )
   mutating func `lost heartbeats are distinguished from those sent to other observers`(
-    gaps: [UInt64],
+    gaps: [Int],
     lost: Int
   ) {
     hear(after: gaps)
@@ -88,7 +88,7 @@ struct HeartbeatScheduleTests {
 
   @Test mutating func `phi stays low while heartbeats go to the other observers`() {
     hear(after: [30, 30])
-    func phi(_ tenths: UInt64) -> Double {
+    func phi(_ tenths: Int) -> Double {
       rhythm.phi(heardAt: now, now: now.advanced(by: tenths * Self.tenth))
     }
     #expect(phi(20) < 0.01 && phi(30) < 0.5)

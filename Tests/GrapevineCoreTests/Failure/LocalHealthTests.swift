@@ -3,7 +3,7 @@ import Testing
 
 /// “an engine whose own ticks come late suspects itself”.
 struct LocalHealthTests {
-  private static let interval: UInt64 = 500_000_000
+  private static let interval = TimeAmount.milliseconds(500)
   private static let now = Instant(nanoseconds: 10_000_000_000)
 
   @Test func `a process that runs on time is healthy`() {
@@ -18,7 +18,11 @@ struct LocalHealthTests {
   @Test func `each late tick raises the thresholds, up to the limit`() {
     var health = LocalHealth(limit: 8)
     for multiplier in [2, 3, 4, 5, 6, 7, 8, 8, 8] {
-      health.recordTick(lateness: Self.interval / 4 + 1, interval: Self.interval, now: Self.now)
+      health.recordTick(
+        lateness: Self.interval / 4 + .nanoseconds(1),
+        interval: Self.interval,
+        now: Self.now
+      )
       #expect(health.multiplier == multiplier)
     }
   }
@@ -29,7 +33,7 @@ struct LocalHealthTests {
     health.recordTick(lateness: Self.interval, interval: Self.interval, now: Self.now)
     #expect(health.healthyAt == Self.now.advanced(by: 2 * Self.interval))
     let later = Self.now.advanced(by: Self.interval)
-    health.recordTick(lateness: 0, interval: Self.interval, now: later)
+    health.recordTick(lateness: .zero, interval: Self.interval, now: later)
     #expect(health.healthyAt == Self.now.advanced(by: 2 * Self.interval))
     health.recordPause(interval: Self.interval, now: later)
     #expect(health.healthyAt == later.advanced(by: 2 * Self.interval))
@@ -40,13 +44,13 @@ struct LocalHealthTests {
     for _ in 0..<3 { health.recordPause(interval: Self.interval, now: Self.now) }
     #expect(health.multiplier == 4)
     for multiplier in [4, 4, 4, 3, 3, 3, 3, 2] {
-      health.recordTick(lateness: 0, interval: Self.interval, now: Self.now)
+      health.recordTick(lateness: .zero, interval: Self.interval, now: Self.now)
       #expect(health.multiplier == multiplier)
     }
-    for _ in 0..<3 { health.recordTick(lateness: 0, interval: Self.interval, now: Self.now) }
+    for _ in 0..<3 { health.recordTick(lateness: .zero, interval: Self.interval, now: Self.now) }
     health.recordPause(interval: Self.interval, now: Self.now)
     #expect(health.multiplier == 3)
-    for _ in 0..<3 { health.recordTick(lateness: 0, interval: Self.interval, now: Self.now) }
+    for _ in 0..<3 { health.recordTick(lateness: .zero, interval: Self.interval, now: Self.now) }
     #expect(health.multiplier == 3)
   }
 

@@ -69,8 +69,9 @@ import Testing
     var asked: [Int] = []
     while list.nextPingAt.nanoseconds < 10 {
       let now = list.nextPingAt
-      let turns = list.nextPingBatch(now: now, nextBatchAt: now.advanced(by: 1)) { _ in
-        now.advanced(by: 10)
+      let turns = list.nextPingBatch(now: now, nextBatchAt: now.advanced(by: .nanoseconds(1))) {
+        _ in
+        now.advanced(by: .nanoseconds(10))
       }
       if !turns.isEmpty { asked.append(turns.count) }
     }
@@ -94,6 +95,6 @@ import Testing
     var list = SuspicionList()
     for key in 0..<UInt64(count) { _ = list.append(Self.accusation(key, first: 3, due: 99)) }
     let unanswered = list.unansweredTime(0, now: Instant(nanoseconds: 10))
-    #expect(unanswered == (count > SuspicionList.pingCapacity ? 7 : 0))
+    #expect(unanswered == (count > SuspicionList.pingCapacity ? .nanoseconds(7) : .zero))
   }
 }

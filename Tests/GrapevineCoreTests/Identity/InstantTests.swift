@@ -3,12 +3,12 @@ import Testing
 
 @Suite struct `An instant` {
   @Test func `advances by nanoseconds and saturates at the maximum`() {
-    #expect(Instant.zero.advanced(by: 0) == .zero)
-    #expect(Instant(nanoseconds: 5).advanced(by: 7) == Instant(nanoseconds: 12))
-    #expect(Instant(nanoseconds: .max - 1).advanced(by: 1) == .never)
-    #expect(Instant(nanoseconds: .max - 1).advanced(by: 2) == .never)
+    #expect(Instant.zero.advanced(by: .zero) == .zero)
+    #expect(Instant(nanoseconds: 5).advanced(by: .nanoseconds(7)) == Instant(nanoseconds: 12))
+    #expect(Instant(nanoseconds: .max - 1).advanced(by: .nanoseconds(1)) == .never)
+    #expect(Instant(nanoseconds: .max - 1).advanced(by: .nanoseconds(2)) == .never)
     #expect(Instant(nanoseconds: 1).advanced(by: .max) == .never)
-    #expect(Instant.never.advanced(by: 0) == .never)
+    #expect(Instant.never.advanced(by: .zero) == .never)
     #expect(Instant.never.advanced(by: .max) == .never)
   }
 
@@ -21,11 +21,11 @@ import Testing
   }
 
   @Test func `measures the time since another instant, and never a negative one`() {
-    #expect(Instant(nanoseconds: 9).since(Instant(nanoseconds: 4)) == 5)
-    #expect(Instant(nanoseconds: 4).since(Instant(nanoseconds: 4)) == 0)
-    #expect(Instant(nanoseconds: 4).since(Instant(nanoseconds: 9)) == 0)
+    #expect(Instant(nanoseconds: 9).since(Instant(nanoseconds: 4)) == .nanoseconds(5))
+    #expect(Instant(nanoseconds: 4).since(Instant(nanoseconds: 4)) == .zero)
+    #expect(Instant(nanoseconds: 4).since(Instant(nanoseconds: 9)) == .zero)
     #expect(Instant.never.since(.zero) == .max)
-    #expect(Instant.zero.since(.never) == 0)
+    #expect(Instant.zero.since(.never) == .zero)
   }
 
   @Test func `sorts by its nanoseconds`() {

@@ -291,7 +291,7 @@ struct DeclareDownRuleTests {
     configuration.suspicionThreshold = 2
     configuration.arrivalWindow = 4
     var stage = Stage(3, configuration)
-    var silences: [UInt64] = []
+    var silences: [TimeAmount] = []
     for incarnation in 1...5 as ClosedRange<UInt64> {
       stage.mute(0)
       let silence = stage.silenceUntilSuspected(0)
@@ -302,15 +302,15 @@ struct DeclareDownRuleTests {
     }
     let deviations = [2, 4, 8, 16, 16].map { PhiAccrual.deviations(phi: $0) }
     for (index, silence) in silences.enumerated() {
-      let added = (deviations[index] - deviations[0]) * Stage.interval / 2_000
+      let added = Int(deviations[index] - deviations[0]) * Stage.interval / 2_000
       let expected = silences[0] + added
-      #expect(max(silence, expected) - min(silence, expected) < 10_000_000, "\(silences)")
+      #expect(max(silence, expected) - min(silence, expected) < .milliseconds(10), "\(silences)")
     }
     // “for a while”: after `flapPenaltySpan`, the threshold is back to normal.
     stage.run(for: .seconds(61))
     stage.mute(0)
     let last = stage.silenceUntilSuspected(0)
     let silence = try #require(last)
-    #expect(max(silence, silences[0]) - min(silence, silences[0]) < 10_000_000)
+    #expect(max(silence, silences[0]) - min(silence, silences[0]) < .milliseconds(10))
   }
 }

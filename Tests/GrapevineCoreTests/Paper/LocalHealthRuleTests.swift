@@ -56,7 +56,7 @@ struct LocalHealthRuleTests {
     #expect(stage.isDown(target) == false)
     stage.pause(for: .seconds(30))
     // No packet has arrived since the node resumed.
-    stage.engine.advance(to: stage.now.advanced(by: 100_000_000))
+    stage.engine.advance(to: stage.now.advanced(by: .milliseconds(100)))
     #expect(stage.isDown(target) == false)
     stage.run(for: .seconds(3))
     #expect(stage.isDown(target) == false)
@@ -76,7 +76,7 @@ struct LocalHealthRuleTests {
 
   /// “it raises its thresholds (up to 8 ×)”.
   @Test func `a node whose ticks run late waits longer before it pings a silent member`() throws {
-    func silence(lateTicks: Int) throws -> UInt64 {
+    func silence(lateTicks: Int) throws -> TimeAmount {
       var configuration = Stage.wide
       configuration.suspicionThreshold = 2
       var stage = Stage(3, configuration)
@@ -92,7 +92,7 @@ struct LocalHealthRuleTests {
     let usual = try silence(lateTicks: 0)
     let late = try silence(lateTicks: 1)
     let later = try silence(lateTicks: 3)
-    #expect(late > usual && later > late, "\(usual), \(late), \(later) ns")
+    #expect(late > usual && later > late, "\(usual), \(late), \(later)")
   }
 
   /// “and accuses nobody until it has run on time for a while”.

@@ -32,8 +32,8 @@ struct ProbeRuleTests {
     #expect(stage.engine.metrics.suspicions == 1 && stage.engine.metrics.accusationsOut == 1)
   }
 
-  @Test(arguments: [3, 4, 6] as [UInt64])
-  func `a round trip is measured even if it takes longer than the probe`(quarters: UInt64) {
+  @Test(arguments: [3, 4, 6])
+  func `a round trip is measured even if it takes longer than the probe`(quarters: Int) {
     var stage = Stage(4)
     stage.answerDelay = Stage.interval * quarters / 4
     stage.silent = [0]
@@ -47,7 +47,7 @@ struct ProbeRuleTests {
     stage.answerDelay = 6 * Stage.interval
     stage.silent = [0]
     stage.run(for: .seconds(3))
-    stage.answerDelay = 0
+    stage.answerDelay = .zero
     stage.run(for: .seconds(3))
     #expect(stage.engine.report(now: stage.now).peers[0].roundTrip == .microseconds(1))
   }
@@ -222,7 +222,7 @@ struct ProbeRuleTests {
     stage.mute(0)
     let foundAfter = stage.silenceUntilSuspected(0)
     let after = try #require(foundAfter)
-    #expect(after <= before + Stage.interval, "\(after) ns, \(before) ns before")
+    #expect(after <= before + Stage.interval, "\(after), \(before) before")
   }
 
   /// “and a node that inherits a member to observe from one that fell out pings it at once”.

@@ -5,7 +5,7 @@ import Testing
 /// Tests round-robin heartbeats and how observers alert each other (docs/failure-detection.md).
 struct RoundRobinRuleTests {
   /// Creates a cluster of four nodes that all observe each other.
-  private static func quartet(pace: UInt64 = 3) -> Stage {
+  private static func quartet(pace: Int = 3) -> Stage {
     var configuration = GossipConfiguration()
     configuration.fastDetection = false
     return Stage(3, configuration, pace: pace)

@@ -91,7 +91,7 @@ struct MemberTombstonesTests {
 
 /// “graves in turn, with back-off up to 24 h”.
 extension MemberTombstonesTests {
-  private static let day: UInt64 = 86_400_000_000_000
+  private static let day = TimeAmount.seconds(86_400)
 
   private static func addTombstone(
     _ name: String,
@@ -112,15 +112,15 @@ extension MemberTombstonesTests {
       var random = Xoshiro256(seed: seed)
       var graves = MemberTombstones(limit: 3, lifetime: .seconds(86_400 * 365))
       let endpoint = Self.addTombstone("member", in: &graves, at: .zero)
-      var now = Instant(nanoseconds: MemberTombstones.initialContactBackoff - 1)
+      var now = Instant.zero.advanced(by: MemberTombstones.initialContactBackoff - .nanoseconds(1))
       #expect(graves.nextContact(now: now, random: &random) == nil)
-      now = now.advanced(by: 1)
+      now = now.advanced(by: .nanoseconds(1))
       var pause = MemberTombstones.initialContactBackoff
       for _ in 0..<30 {
         #expect(graves.nextContact(now: now, random: &random) == endpoint)
         pause = min(2 * pause, Self.day)
         #expect(graves.nextContact(now: now, random: &random) == nil)
-        let early = now.advanced(by: pause / 2 - 1)
+        let early = now.advanced(by: pause / 2 - .nanoseconds(1))
         #expect(graves.nextContact(now: early, random: &random) == nil)
         now = now.advanced(by: pause)
       }
@@ -135,7 +135,7 @@ extension MemberTombstonesTests {
     for name in ["a", "b", "c"] {
       expected.append(Self.addTombstone(name, in: &graves, at: .zero))
     }
-    let now = Instant(nanoseconds: MemberTombstones.initialContactBackoff)
+    let now = Instant.zero.advanced(by: MemberTombstones.initialContactBackoff)
     let contacts = (0..<4).map { _ in graves.nextContact(now: now, random: &random) }
     #expect(contacts == expected + [nil])
   }
@@ -145,7 +145,7 @@ extension MemberTombstonesTests {
     var graves = Self.makeTombstones()
     _ = Self.addTombstone("left", .left, in: &graves, at: .zero)
     _ = Self.addTombstone("replaced", isReplaced: true, in: &graves, at: .zero)
-    let late = Instant(nanoseconds: Self.day)
+    let late = Instant.zero.advanced(by: Self.day)
     #expect(graves.nextContact(now: late, random: &random) == nil)
     let down = Self.addTombstone("down", in: &graves, at: .zero)
     #expect(graves.nextContact(now: late, random: &random) == down)
@@ -155,7 +155,7 @@ extension MemberTombstonesTests {
     var random = Xoshiro256(seed: 5)
     var graves = MemberTombstones(limit: 3, lifetime: .seconds(86_400))
     _ = Self.addTombstone("member", in: &graves, at: .zero)
-    let first = Instant(nanoseconds: MemberTombstones.initialContactBackoff)
+    let first = Instant.zero.advanced(by: MemberTombstones.initialContactBackoff)
     #expect(graves.nextContact(now: first, random: &random) != nil)
     _ = Self.addTombstone("member", in: &graves, at: first)
     let second = first.advanced(by: MemberTombstones.initialContactBackoff)

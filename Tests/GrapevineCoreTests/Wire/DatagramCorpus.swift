@@ -23,7 +23,7 @@ struct DatagramCorpus {
     for index in engines.indices { engines[index].addSeeds(endpoints, now: now) }
     var captured: [[UInt8]] = []
     for round in 0..<80 {
-      now = now.advanced(by: 250_000_000)
+      now = now.advanced(by: .milliseconds(250))
       for index in engines.indices where round < 70 {
         Self.write(&engines[index], round, now)
         engines[index].advance(to: now)

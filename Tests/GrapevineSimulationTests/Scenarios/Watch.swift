@@ -115,6 +115,6 @@ extension Simulation {
       guard now < begin + limit else { return nil }
       try run(for: .milliseconds(100))
     }
-    return .nanoseconds(Int64(now.since(begin)))
+    return Duration(now.since(begin))
   }
 }

@@ -48,7 +48,7 @@ struct BrokenLinkTests {
         for (question, answer) in [("lock key", "locked"), ("spread", "spread")] {
           let start = MonotonicClock.now()
           let line = try await node.ask(question, answer: answer)
-          let time = line.time.since(start) / 1_000_000
+          let time = line.time.since(start).wholeMilliseconds
           report("\(cut), \(hosts) hosts, round \(round): \(node.name)'s \(question): \(time) ms")
           #expect(time <= 3_000, "\(transcripts(nodes))")
         }

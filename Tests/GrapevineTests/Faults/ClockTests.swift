@@ -24,7 +24,7 @@ import Testing
         #expect(abs(distance) > Self.year / 2, "its clock was not set")
       }
       try await Task.sleep(for: interval * 5)
-      let isEarly = MonotonicClock.now().since(start) < 2_900_000_000
+      let isEarly = MonotonicClock.now().since(start) < .milliseconds(2_900)
       let value = try await nodes[2].ask("size a key", answer: "size").text
       if isEarly { #expect(value == "size 6") }
     }
@@ -32,7 +32,7 @@ import Testing
       nodes[2].first("event deleted a#", after: start) != nil
     }
     let end = try #require(nodes[2].first("event deleted a#", after: start))
-    #expect(end.time.since(start) >= 3_000_000_000)
+    #expect(end.time.since(start) >= .seconds(3))
     try await agree(nodes)
     for node in nodes {
       // A busy machine may pause a process briefly, but never for as long as a clock step.
@@ -87,7 +87,7 @@ import Testing
     try await d.ask("join \(try await a.address())", answer: "joined a")
     for node in [a, b, d] {
       let expired = try await node.event("expired c#", after: .zero)
-      let age = expired.time.since(down.time) / 1_000_000
+      let age = expired.time.since(down.time).wholeMilliseconds
       report("\(node.name): forgotten \(age) ms after the verdict")
       #expect((7_500...12_000).contains(age), "\(transcripts([a, b, d]))")
     }

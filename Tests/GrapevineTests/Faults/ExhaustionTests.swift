@@ -67,7 +67,7 @@ struct ExhaustionTests {
     report("without descriptors: \(used) of 3 s computed, \(refusals) times asked for one")
     #expect(used < .seconds(1))
     // The node retries at most ten times a second.
-    let limit = Int(MonotonicClock.now().since(start) / 100_000_000) + 1
+    let limit = Int(MonotonicClock.now().since(start) / .milliseconds(100)) + 1
     #expect((1...limit).contains(refusals))
     #expect(try await starved.ask("size a large-0", answer: "size").text == "size none")
     #expect(try await nodes[0].ask("size c large-0", answer: "size").text == "size none")

@@ -42,7 +42,7 @@ struct FoundAddressTests {
       )
     }
     try await agree(nodes, within: .seconds(10))
-    let time = MonotonicClock.now().since(start) / 1_000_000
+    let time = MonotonicClock.now().since(start).wholeMilliseconds
     report("six hosts on two networks are live at each after \(time) ms")
     for (node, host) in zip(nodes, 1...6) {
       try await expect(

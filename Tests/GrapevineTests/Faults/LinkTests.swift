@@ -24,9 +24,9 @@ struct LinkTests {
     try way.cut(4, in: lab)
     for node in nodes[..<3] {
       let down = try await node.event("down d#", after: cut)
-      let time = down.time.since(cut) / 1_000_000
+      let time = down.time.since(cut).wholeMilliseconds
       report("\(way), \(family): \(node.name) says down after \(time) ms")
-      #expect(down.time.since(cut) < (interval * 30).wholeNanoseconds)
+      #expect(Duration(down.time.since(cut)) < interval * 30)
     }
     try await nodes[0].ask("set key near", answer: "version")
     try await nodes[3].ask("set key far", answer: "version")
@@ -36,7 +36,7 @@ struct LinkTests {
     try way.restore(4, in: lab)
     for node in nodes[..<3] {
       let up = try await node.event("up d#", after: healed)
-      let time = up.time.since(healed) / 1_000_000
+      let time = up.time.since(healed).wholeMilliseconds
       report("\(way), \(family): \(node.name) says up after \(time) ms")
     }
     try await agree(nodes)
@@ -83,7 +83,7 @@ struct LinkTests {
     let start = MonotonicClock.now()
     for node in nodes { try await node.ask("fill large 4 60000", answer: "version") }
     try await agree(nodes, within: .seconds(60))
-    report("slow line: all agree after \(MonotonicClock.now().since(start) / 1_000_000) ms")
+    report("slow line: all agree after \(MonotonicClock.now().since(start).wholeMilliseconds) ms")
     for node in nodes {
       #expect(node.first("event down", after: start) == nil, "\(transcripts(nodes))")
     }
@@ -118,7 +118,9 @@ struct LinkTests {
     let healed = MonotonicClock.now()
     try lab.plugTrunk(1)
     try await agree(nodes)
-    report("split: all agree \(MonotonicClock.now().since(healed) / 1_000_000) ms after it healed")
+    report(
+      "split: all agree \(MonotonicClock.now().since(healed).wholeMilliseconds) ms after it healed"
+    )
     try await Task.sleep(for: interval * 20)
     for half in halves {
       for node in half {

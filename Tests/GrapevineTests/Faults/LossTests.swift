@@ -60,7 +60,7 @@ struct LossTests {
     let cut = MonotonicClock.now()
     for node in nodes[..<3] {
       let down = try await node.event("down d#", after: cut)
-      report("mute: \(node.name) says down after \(down.time.since(cut) / 1_000_000) ms")
+      report("mute: \(node.name) says down after \(down.time.since(cut).wholeMilliseconds) ms")
     }
     try await Task.sleep(for: interval * 30)
     #expect(nodes[3].first("event down", after: cut) == nil, "\(transcripts(nodes))")
@@ -103,7 +103,7 @@ struct LossTests {
       for node in nodes { try await node.ask("set count \(count)", answer: "version") }
       let start = MonotonicClock.now()
       try await agree(nodes)
-      report("loss: all agree after \(MonotonicClock.now().since(start) / 1_000_000) ms")
+      report("loss: all agree after \(MonotonicClock.now().since(start).wholeMilliseconds) ms")
       try await Task.sleep(for: interval * (Environment.isFull ? 40 : 10))
     }
     for node in nodes {

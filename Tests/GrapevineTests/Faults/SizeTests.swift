@@ -124,7 +124,7 @@ struct SizeTests {
     let start = MonotonicClock.now()
     for node in nodes { try await node.ask("fill \(what)", answer: "version") }
     try await agree(nodes, within: limit)
-    report("\(what): all agree after \(MonotonicClock.now().since(start) / 1_000_000) ms")
+    report("\(what): all agree after \(MonotonicClock.now().since(start).wholeMilliseconds) ms")
     for node in nodes {
       #expect(node.first("event down", after: start) == nil, "\(transcripts(nodes))")
     }

@@ -53,7 +53,9 @@ extension HostileTests {
       }
       let left = try #require(arena.victim.first("event left \(id)", after: start))
       let replaced = try #require(arena.victim.first("event replaced \(id)", after: start))
-      report("hostile: a forged leave stands for \(replaced.time.since(left.time) / 1_000) µs")
+      report(
+        "hostile: a forged leave stands for \(replaced.time.since(left.time).wholeMicroseconds) µs"
+      )
       #expect(member.id.generation > id.generation)
       try await arena.exchange()
     }

@@ -34,7 +34,7 @@ extension HostileTests {
         sent.withLock { $0 = count ?? 0 }
       }
       let taken = try await arena.counter("packets") - seen
-      let seconds = Double(MonotonicClock.now().since(start)) / 1e9
+      let seconds = Double(MonotonicClock.now().since(start).nanoseconds) / 1e9
       let count = sent.withLock { $0 }
       report(
         """
@@ -81,19 +81,19 @@ extension HostileTests {
         socket.send(inventions, to: arena.target, of: key)
       }
       #expect(try await arena.counter("known") > 1_000)
-      var slowest: UInt64 = 0
+      var slowest = TimeAmount.zero
       // Detection is slow here; the next test uses fewer members to show that all of them expire.
       let rest = Arena.hasFullSize ? 3 : Arena.isSanitized ? 1_550 : 1_400
       while try await arena.counter("known") > rest {
         slowest = max(slowest, try await arena.exchange())
-        try #require(MonotonicClock.now().since(start) < 600_000_000_000)
+        try #require(MonotonicClock.now().since(start) < .seconds(600))
         try await Task.sleep(for: .milliseconds(20))
       }
       report(
         """
         hostile: of 1600 invented members all but \(rest - 3) are forgotten after \
-        \(MonotonicClock.now().since(start) / 1_000_000) ms, news meanwhile in at most \
-        \(slowest / 1_000_000) ms, memory then \(arena.watch.memory >> 20) MiB, \
+        \(MonotonicClock.now().since(start).wholeMilliseconds) ms, news meanwhile in at most \
+        \(slowest.wholeMilliseconds) ms, memory then \(arena.watch.memory >> 20) MiB, \
         at most \(arena.watch.memoryPeak >> 20) MiB
         """
       )

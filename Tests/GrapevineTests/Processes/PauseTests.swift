@@ -47,8 +47,8 @@ private struct Scale {
         node.first("event down d#", after: stop) != nil
       }
     }
-    let rest = scale.longStop.wholeNanoseconds - MonotonicClock.now().since(stop)
-    try await Task.sleep(for: .nanoseconds(rest))
+    let rest = scale.longStop - Duration(MonotonicClock.now().since(stop))
+    try await Task.sleep(for: rest)
     let wake = MonotonicClock.now()
     sleeper.signal(SIGCONT)
     for node in nodes[..<3] {
@@ -62,7 +62,7 @@ private struct Scale {
       let down = try #require(node.first("event down d#", after: stop))
       let up = try #require(node.first("event up d#", after: wake))
       report("\(node.name): down \(milliseconds(stop, down)), up \(milliseconds(wake, up))")
-      #expect(up.time.since(wake) <= scale.recovery.wholeNanoseconds)
+      #expect(Duration(up.time.since(wake)) <= scale.recovery)
       #expect(node.story(of: "d") == ["joined", "down", "up"])
     }
     // The paused process attributes the silence to its own pause and suspects no member.
@@ -113,8 +113,8 @@ private struct Scale {
       try await Task.sleep(for: scale.shortStop)
       node.signal(SIGCONT)
       let length = MonotonicClock.now().since(start)
-      if length <= (scale.shortStop + scale.interval).wholeNanoseconds { return start }
-      report("a stop of \(length / 1_000_000) ms: this machine is too busy for a brief one")
+      if Duration(length) <= scale.shortStop + scale.interval { return start }
+      report("a stop of \(length.wholeMilliseconds) ms: this machine is too busy for a brief one")
       try await Task.sleep(for: scale.interval * 30)
     }
     Issue.record("no stop was a brief one")
@@ -122,7 +122,7 @@ private struct Scale {
   }
 
   private func milliseconds(_ start: Instant, _ line: ChildNode.Line) -> String {
-    "\(line.time.since(start) / 1_000_000) ms"
+    "\(line.time.since(start).wholeMilliseconds) ms"
   }
 }
 

@@ -335,7 +335,7 @@ import Testing
       try target.start()
       // Avoid `Task.sleep`, which may need a descriptor too.
       while target.transportMetrics.acceptsExhausted < 3 { usleep(1_000) }
-      precondition(MonotonicClock.now().since(start) >= 200_000_000)
+      precondition(MonotonicClock.now().since(start) >= .milliseconds(200))
       limits.rlim_cur = original
       setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limits)
       try await eventually("the connection is accepted") {

@@ -21,7 +21,7 @@ struct TunnelLinkTests {
     for node in nodes { try await node.ask("set key value", answer: "version") }
     try await agree(nodes)
     let took = MonotonicClock.now().since(start)
-    report("tunnels: all agree after \(took / 1_000_000) ms")
+    report("tunnels: all agree after \(took.wholeMilliseconds) ms")
     try await Task.sleep(for: interval * 20)
     for node in nodes {
       #expect(node.first("event down", after: .zero) == nil, "\(transcripts(nodes))")
@@ -40,7 +40,7 @@ struct TunnelLinkTests {
     try lab.unplug(4)
     for node in nodes[..<3] {
       let down = try await node.event("down d#", after: cut)
-      report("tunnels: \(node.name) says down after \(down.time.since(cut) / 1_000_000) ms")
+      report("tunnels: \(node.name) says down after \(down.time.since(cut).wholeMilliseconds) ms")
     }
     for node in nodes { try await node.ask("set key value", answer: "version") }
     try await Task.sleep(for: interval * 100)
@@ -48,7 +48,7 @@ struct TunnelLinkTests {
     try lab.plug(4)
     for node in nodes[..<3] { _ = try await node.event("up d#", after: healed) }
     try await agree(nodes)
-    let time = MonotonicClock.now().since(healed) / 1_000_000
+    let time = MonotonicClock.now().since(healed).wholeMilliseconds
     report("tunnels: all agree \(time) ms after it healed")
     for node in nodes[..<3] {
       for other in nodes[..<3] where other !== node {

@@ -44,7 +44,7 @@ extension BenchFigures {
     func nanoseconds(_ count: Int) throws -> Double {
       let begin = clock()
       try work(count)
-      return Double(clock().since(begin))
+      return Double(clock().since(begin).nanoseconds)
     }
     // Aim for 5 ms per sample: long compared with reading the clock, short compared with a time
     // slice.

@@ -205,14 +205,14 @@ extension LoopbackCluster {
 
 extension LoopbackCluster {
   /// Sleeps for at most 100 ms, and then samples the packet counters.
-  private func sleepAndSample(_ nanoseconds: UInt64) {
-    MachineClock.sleep(.nanoseconds(Int64(min(nanoseconds, 100_000_000))))
+  private func sleepAndSample(_ time: TimeAmount) {
+    MachineClock.sleep(Duration(min(time, .milliseconds(100))))
     samplePacketCounts()
   }
 
   func sleep(_ duration: Duration, _ onProgress: () -> Void) {
     let end = now + duration
-    while case let left = end.since(now), left > 0 {
+    while case let left = end.since(now), left > .zero {
       sleepAndSample(left)
       onProgress()
     }
@@ -242,9 +242,8 @@ extension LoopbackCluster {
       }
       lastPollStart = pollStart
       onProgress(nodes.count - pending.count)
-      sleepAndSample(
-        LoopbackCluster.pollDelay(after: pollEnd.since(pollStart), elapsed: pollEnd.since(begin))
-      )
+      let (pollTime, elapsed) = (pollEnd.since(pollStart), pollEnd.since(begin))
+      sleepAndSample(LoopbackCluster.pollDelay(after: pollTime, elapsed: elapsed))
     }
   }
 
@@ -256,14 +255,14 @@ extension LoopbackCluster {
     }
   }
 
-  /// Returns the nanoseconds to sleep after a poll that took `pollTime`, `elapsed` into the wait.
+  /// Returns how long to sleep after a poll that took `pollTime`, `elapsed` into the wait.
   ///
   /// Polls are slow when there are many nodes or a node's lock is contended. They are more frequent
   /// at the start of a wait, because an update can reach nearly all nodes within a millisecond.
-  private static func pollDelay(after pollTime: UInt64, elapsed: UInt64) -> UInt64 {
-    let isBeginning = elapsed < 20_000_000
-    let delay = max(pollTime * (isBeginning ? 3 : 20), isBeginning ? 50_000 : 150_000)
+  private static func pollDelay(after pollTime: TimeAmount, elapsed: TimeAmount) -> TimeAmount {
+    let isBeginning = elapsed < .milliseconds(20)
+    let delay = max(pollTime * (isBeginning ? 3 : 20), .microseconds(isBeginning ? 50 : 150))
     // In very large clusters, polling must not take much processor time away from the nodes.
-    return min(delay, max(1_000_000, pollTime * 4))
+    return min(delay, max(.milliseconds(1), pollTime * 4))
   }
 }

@@ -9,7 +9,7 @@ struct PeakMeter {
   private var peaks: [Int: Int] = [:]
 
   private static var sampleInterval: Duration { .milliseconds(50) }
-  private static var window: UInt64 { 1_000_000_000 }
+  private static var window: TimeAmount { .seconds(1) }
 
   /// Returns whether the next sample is due.
   func isDue(_ now: Instant) -> Bool {

@@ -76,7 +76,7 @@ struct ShardWorkload {
           checksum &+= (try? placed.owners(of: key, count: count, for: .readWrite))?.count ?? 0
         }
       }
-      let time = Double(MachineClock.now.since(begin)) / Double(keys.count)
+      let time = Double(MachineClock.now.since(begin).nanoseconds) / Double(keys.count)
       guard checksum > 0 else { throw CommandError("no key has an owner") }
       return time
     }

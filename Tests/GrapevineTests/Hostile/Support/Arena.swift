@@ -88,15 +88,14 @@ struct Arena: Sendable {
     }
   }
 
-  /// Replicates one update to the victim and one from it, and returns the longer time in
-  /// nanoseconds.
+  /// Replicates one update to the victim and one from it, and returns the longer time.
   @discardableResult
-  func exchange(within limit: Duration? = nil) async throws -> UInt64 {
+  func exchange(within limit: Duration? = nil) async throws -> TimeAmount {
     let start = MonotonicClock.now()
     let text = "\(start.nanoseconds)"
     try honest[0].set("news-\(text)", text)
     victim.tell("set answer \(text)")
-    var times: [UInt64?] = [nil, nil]
+    var times: [TimeAmount?] = [nil, nil]
     try await eventually("news pass both ways", within: limit ?? newsLimit) {
       if times[0] == nil, let line = hasHeard("news-\(text)", of: "honest-b", after: start) {
         times[0] = line.time.since(start)
@@ -106,7 +105,7 @@ struct Arena: Sendable {
       }
       return times[0] != nil && times[1] != nil
     }
-    return max(times[0] ?? 0, times[1] ?? 0)
+    return max(times[0] ?? .zero, times[1] ?? .zero)
   }
 
   private func hasHeard(_ key: String, of name: String, after time: Instant) -> ChildNode.Line? {
@@ -164,8 +163,8 @@ struct Damage {
   var memoryInUseBefore = 0
   var memoryPeak = 0
   var descriptorsBefore = 0
-  /// The longest replication time during the attack, in nanoseconds.
-  var slowestNews: UInt64 = 0
+  /// The longest replication time during the attack.
+  var slowestNews = TimeAmount.zero
   var newsCount = 0
 
   var growth: Int { memoryPeak - memoryBefore }
@@ -206,8 +205,8 @@ extension Arena {
       """
       hostile: \(name): memory \(Self.mebibytes(damage.memoryBefore)) + \
       \(Self.mebibytes(damage.growth)) of \(Self.mebibytes(Self.memoryLimit)) MiB, \
-      \(damage.newsCount) news in at most \(damage.slowestNews / 1_000_000) ms, \
-      after it \(after / 1_000_000) ms, false downs \(downs)
+      \(damage.newsCount) news in at most \(damage.slowestNews.wholeMilliseconds) ms, \
+      after it \(after.wholeMilliseconds) ms, false downs \(downs)
       """
     )
     let complaints = complaints.withLock { $0 }
