@@ -48,7 +48,9 @@ struct Courier: Sendable {
   /// If it may not, the channel is queued on the peer's path. On a stream route it isn't queued,
   /// and the caller must retry.
   mutating func admit(_ id: ChannelID, to peer: Peer, _ node: inout LocalNode) -> Bool {
-    guard peer.route == .stream else { return paths.admit(id, to: peer.key, at: node.clock) }
+    guard peer.route == .stream else {
+      return paths.admit(id, to: .member(peer.key), at: node.clock)
+    }
     return Self.stream(to: peer.key, &node).map { node.streams.hasSpareCapacity(on: $0.id) }
       ?? false
   }
@@ -92,7 +94,7 @@ extension Courier {
     guard let slot = node.members.slot(of: nextHop) else { return }
     // To a relay, this looks like a push to an arc that contains a single member.
     let branch = TreePush.Branch(slot: slot, arc: Arc(lower: peer.key, upper: peer.key))
-    originate(record, along: [branch], to: peer.key, &node)
+    originate(record, along: [branch], to: .member(peer.key), &node)
   }
 
   /// Polls a member directly and over the last working route.
@@ -135,8 +137,8 @@ extension Courier {
     for _ in 0..<treeCount {
       branches += audience.tree(withLeaves: !avoidsCopies, avoiding: branches.map(\.slot), &node)
     }
-    originate(record, along: branches, to: nil, copyCount: branches.count / treeCount, &node)
-    guard paths[nil].window.needsPoll, !branches.isEmpty else { return [] }
+    originate(record, along: branches, to: .everyone, copyCount: branches.count / treeCount, &node)
+    guard paths[.everyone].window.needsPoll, !branches.isEmpty else { return [] }
     // The roots got the segment directly from this node, so a poll reaches them after the segment.
     let roots = branches.map { node.members.key(inSlot: $0.slot) }
     let punctualRoots = roots.filter { !audience.leaves.contains($0) }
@@ -166,7 +168,7 @@ extension Courier {
   private mutating func originate(
     _ record: ChannelRecord,
     along branches: [TreePush.Branch],
-    to member: MemberKey?,
+    to destination: Destination,
     copyCount: Int = 1,
     _ node: inout LocalNode
   ) {
@@ -177,7 +179,7 @@ extension Courier {
     // Replies aren't paced, so charging them would delay this node's own messages.
     guard record.header != nil else { return }
     let size = PacketHeader.size + PushHeader.size + section.count
-    paths.recordPackets(copyCount, ofSize: size, to: member, at: node.clock)
+    paths.recordPackets(copyCount, ofSize: size, to: destination, at: node.clock)
     chargeRateLimit(branches.count * size, &node)
   }
 

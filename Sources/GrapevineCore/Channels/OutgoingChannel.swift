@@ -3,8 +3,7 @@
 /// A segment must fit the flow-control window, the congestion window and the rate limit. The
 /// channel retains its messages for repairs.
 struct OutgoingChannel: Sendable, ScheduledChannel {
-  /// The destination member, or nil for a broadcast channel.
-  let target: MemberKey?
+  let target: Destination
   private(set) var channel: Channel
   private var transmitter: Transmitter
   private var sendAt = Instant.never
@@ -21,7 +20,7 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
   /// Reusing it is cheaper for the receiver, which has to remember every new channel.
   private static var idleLimit: TimeAmount { .seconds(300) }
 
-  init(_ header: ChannelHeader, to target: MemberKey?, _ courier: borrowing Courier) {
+  init(_ header: ChannelHeader, to target: Destination, _ courier: borrowing Courier) {
     transmitter = Transmitter(courier)
     channel = Channel(header: header)
     self.target = target
@@ -59,7 +58,7 @@ extension OutgoingChannel {
     }
     let previousOffset = transmitter.recipients.first?.offset
     transmitter.handle(record, from: peer, channel, &courier, &node)
-    if target != nil, let offset = transmitter.recipients.first?.offset,
+    if target != .everyone, let offset = transmitter.recipients.first?.offset,
       offset > previousOffset ?? 0
     {
       channel.log.drop(upTo: offset)
@@ -70,11 +69,15 @@ extension OutgoingChannel {
     if transmitter.sent < channel.log.end.offset { sendAt = min(sendAt, node.clock) }
   }
 
-  /// Resumes sending after waiting for capacity on a member's path, or on the shared path if nil.
-  mutating func resume(_ key: MemberKey?, _ courier: inout Courier, _ node: inout LocalNode) {
+  /// Resumes sending after waiting for capacity on the path to `destination`.
+  mutating func resume(
+    _ destination: Destination,
+    _ courier: inout Courier,
+    _ node: inout LocalNode
+  ) {
     refreshRecipients(&node)
-    if let key { transmitter.resume(key, channel, &courier, &node) }
-    if key == target { send(&courier, &node) }
+    if case .member(let key) = destination { transmitter.resume(key, channel, &courier, &node) }
+    if destination == target { send(&courier, &node) }
   }
 
   private mutating func send(_ courier: inout Courier, _ node: inout LocalNode) {
@@ -86,8 +89,8 @@ extension OutgoingChannel {
       else {
         return sendAt = max(rateLimitedUntil, node.clock.advanced(by: Courier.rateLimitSlack))
       }
-      if let target {
-        guard sendSegment(to: target, &courier, &node) else { return }
+      if case .member(let member) = target {
+        guard sendSegment(to: member, &courier, &node) else { return }
       } else {
         audience = audience ?? transmitter.audience(&node)
         guard let audience, broadcastSegment(to: audience, &courier, &node) else { return }
@@ -140,13 +143,15 @@ extension OutgoingChannel {
     }
     guard unsent.lowerBound < audience.acknowledged + UInt64(node.configuration.messages.window)
     else { return false }
-    guard !audience.indices.isEmpty || courier.paths[nil].window.hasCapacity else {
+    guard !audience.indices.isEmpty || courier.paths[.everyone].window.hasCapacity else {
       // No reply will open the window, so skip the send. Repairs will serve any member that
       // appears.
       transmitter.recordSent(upTo: unsent.upperBound, at: node.clock)
       return true
     }
-    guard courier.paths.admit(channel.header.id, to: nil, at: node.clock) else { return false }
+    guard courier.paths.admit(channel.header.id, to: .everyone, at: node.clock) else {
+      return false
+    }
     let (segment, end) = channel.segment(of: unsent, size: size)
     let pollTargets = courier.broadcast(segment, to: audience, &node)
     transmitter.recordSent(upTo: end, at: node.clock)
@@ -162,7 +167,7 @@ extension OutgoingChannel {
       channel.header.sender = node.id
       transmitter.setRecipients([], &node)
     }
-    if let target { return transmitter.setRecipients([target], &node) }
+    if case .member(let member) = target { return transmitter.setRecipients([member], &node) }
     var keys: [MemberKey] = []
     node.members.forEachKey(at: 0..<node.members.count) { keys.append($0) }
     transmitter.setRecipients(keys.filter { $0 != node.key }, &node)
@@ -187,7 +192,8 @@ extension OutgoingChannel {
     refreshRecipients(&node)
     let offset = transmitter.acknowledged { isAwaited($0, &node) }
     while isNeeded(channel.log), channel.log.dropFirst(upTo: offset) {}
-    guard target == nil, isNeeded(channel.log), !transmitter.audience(&node).indices.isEmpty else {
+    guard target == .everyone, isNeeded(channel.log), !transmitter.audience(&node).indices.isEmpty
+    else {
       return
     }
     let overrun = transmitter.overrunRecipients(at: node.clock)
@@ -197,9 +203,9 @@ extension OutgoingChannel {
 
   /// Drops expired messages, and returns whether the channel itself should be kept.
   mutating func expire(_ node: inout LocalNode) -> Bool {
-    if let target {
+    if case .member(let member) = target {
       guard channel.log.count > 0 else { return node.clock.since(lastActiveAt) < Self.idleLimit }
-      return node.members.isLive(target) && lastActiveAt >= node.retentionStart
+      return node.members.isLive(member) && lastActiveAt >= node.retentionStart
     }
     refreshRecipients(&node)
     guard channel.log.count > 0 else { return true }
@@ -215,7 +221,7 @@ extension OutgoingChannel {
   private func isAwaited(_ recipient: Recipient, _ node: inout LocalNode) -> Bool {
     let retention = TimeAmount(node.configuration.messages.retention)
     let limit = recipient.offset == nil ? min(retention, .seconds(5)) : retention
-    return target != nil || recipient.stallDuration(at: node.clock) < limit
+    return target != .everyone || recipient.stallDuration(at: node.clock) < limit
   }
 }
 

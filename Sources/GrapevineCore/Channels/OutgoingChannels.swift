@@ -4,7 +4,7 @@ import GrapevineHashing
 struct OutgoingChannels: Sendable {
   private struct Address: Hashable {
     let topic: NameKey
-    let target: MemberKey?
+    let target: Destination
   }
 
   var table = ChannelTable<OutgoingChannel>()
@@ -27,12 +27,10 @@ struct OutgoingChannels: Sendable {
   }
 
   /// Sends a message to every target, or to none if any channel is full.
-  ///
-  /// A nil target means all members.
   mutating func send(
     _ bytes: [UInt8],
     on topic: String,
-    to targets: [MemberKey?],
+    to targets: [Destination],
     isBareResponse: Bool,
     _ courier: inout Courier,
     _ node: inout LocalNode
@@ -67,8 +65,10 @@ struct OutgoingChannels: Sendable {
   ) throws(MessageRefusal) -> ChannelID {
     if let id = ids[address] { return id }
     let limits = node.configuration.messages
-    if address.target == nil, topicCount >= limits.topicLimit {
-      let idle = table.ids.compactMap { table[$0] }.filter { $0.target == nil && $0.size == 0 }
+    if address.target == .everyone, topicCount >= limits.topicLimit {
+      let idle = table.ids.compactMap { table[$0] }.filter {
+        $0.target == .everyone && $0.size == 0
+      }
       guard let oldest = idle.min(by: { $0.lastActiveAt < $1.lastActiveAt })?.channel.header.id
       else {
         throw .full(setting: "topicLimit")
@@ -78,7 +78,7 @@ struct OutgoingChannels: Sendable {
     guard table.count < limits.channelLimit else { throw .full(setting: "channelLimit") }
     let header = ChannelHeader(
       id: mix64(node.random.next(), node.key.rawValue),
-      isBroadcast: address.target == nil,
+      isBroadcast: address.target == .everyone,
       sender: node.id,
       topic: address.topic.name
     )
@@ -132,6 +132,6 @@ struct OutgoingChannels: Sendable {
       return false
     }
     for address in removed { ids[address] = nil }
-    topicCount -= removed.count { $0.target == nil }
+    topicCount -= removed.count { $0.target == .everyone }
   }
 }

@@ -67,7 +67,7 @@ extension Recipient {
     _ node: inout LocalNode
   ) {
     let now = node.clock
-    if isStreaming(&node) || courier.paths.admit(channel.header.id, to: key, at: now) {
+    if isStreaming(&node) || courier.paths.admit(channel.header.id, to: .member(key), at: now) {
       return poll(channel, end: end, &courier, &node)
     }
     hasQueuedPoll = true
@@ -142,8 +142,8 @@ extension Recipient {
     guard let first = gaps.first, isAttached || first.lowerBound < repairedUpTo else { return }
     // A broadcast that was lost on this node's full link says nothing about the member's own path.
     let isTreeLoss = channel.header.isBroadcast && first.lowerBound >= repairedUpTo
-    if !isTreeLoss || !paths.isLinkFull(at: now) { paths.handleLoss(on: key, at: now) }
-    if isAttached { paths.handleLoss(on: nil, at: now) }
+    if !isTreeLoss || !paths.isLinkFull(at: now) { paths.handleLoss(on: .member(key), at: now) }
+    if isAttached { paths.handleLoss(on: .everyone, at: now) }
   }
 
   /// Resends a burst of missing bytes, and returns whether a poll should follow immediately.

@@ -105,7 +105,7 @@ struct Transmitter: Sendable {
       next = min(next, recipients[index].nextPollAt)
     }
     // On a full link, polls use at most an eighth of the time.
-    let time = isLinkFull ? courier.paths[nil].sendTime(forPackets: count) : .zero
+    let time = isLinkFull ? courier.paths[.everyone].sendTime(forPackets: count) : .zero
     earliestRoundAt = node.clock.advanced(by: max(pollInterval, 8 * time))
     dueAt = max(next, earliestRoundAt, count > 0 ? courier.busyUntil : .zero)
   }

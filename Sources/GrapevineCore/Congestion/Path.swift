@@ -1,10 +1,10 @@
 /// The congestion state for one member or for this node's own link, with the channels waiting on
 /// it.
 struct Path: Sendable {
-  /// A channel that is waiting to send to one member, or to all members if `member` is nil.
+  /// A channel that is waiting to send to `destination`.
   struct Waiter: Hashable {
     let channel: ChannelID
-    let member: MemberKey?
+    let destination: Destination
   }
 
   var window = CongestionWindow()

@@ -4,21 +4,19 @@
 /// number of peers. A reply from any peer frees capacity on it, so a slow peer fills only its own
 /// path.
 struct Paths: Sendable {
-  /// A member, or nil for the shared path.
-  typealias Key = MemberKey?
-
   private struct Timer: Comparable {
     let dueAt: Instant
-    let key: Key
+    let key: Destination
 
     static func < (first: Timer, second: Timer) -> Bool {
-      (first.dueAt, first.key?.rawValue ?? 0) < (second.dueAt, second.key?.rawValue ?? 0)
+      (first.dueAt, first.key.member?.rawValue ?? 0)
+        < (second.dueAt, second.key.member?.rawValue ?? 0)
     }
   }
 
-  private var paths: [Key: Path] = [:]
+  private var paths: [Destination: Path] = [:]
   /// The next check of each path that has waiting channels; timers with other times are stale.
-  private var dueTimes: [Key: Instant] = [:]
+  private var dueTimes: [Destination: Instant] = [:]
   /// The waiter that was just dequeued from the shared path, and may bypass its queue.
   private var activeSharedWaiter: Path.Waiter?
   private var timers = Heap<Timer>()
@@ -34,12 +32,20 @@ struct Paths: Sendable {
   /// The time between two polls, which is long enough for a push to traverse a tree.
   var pollInterval: TimeAmount { max(.milliseconds(25), 2 * roundTrip) }
 
-  subscript(key: Key) -> Path {
+  /// The path to a member, or the shared path for `.everyone`.
+  subscript(key: Destination) -> Path {
     _read { yield paths[key, default: Path()] }
     _modify { yield &paths[key, default: Path()] }
   }
 
-  mutating func forget(_ key: MemberKey) { (paths[key], dueTimes[key]) = (nil, nil) }
+  subscript(member: MemberKey) -> Path {
+    _read { yield self[.member(member)] }
+    _modify { yield &self[.member(member)] }
+  }
+
+  mutating func forget(_ key: MemberKey) {
+    (paths[.member(key)], dueTimes[.member(key)]) = (nil, nil)
+  }
 
   /// Returns a unique timestamp for a poll, so that a reply identifies the poll that it answers.
   mutating func nextPollTimestamp(at now: Instant) -> Instant {
@@ -59,28 +65,28 @@ struct Paths: Sendable {
   ///
   /// On a full link every round trip is long, so the member's must exceed twice the average.
   func hasOwnQueue(_ member: MemberKey, at now: Instant) -> Bool {
-    self[member].window.isLastSampleDelayed && !self[nil].window.isQueueing
+    self[member].window.isLastSampleDelayed && !self[.everyone].window.isQueueing
       && (!isLinkFull(at: now) || self[member].delay.average ?? .zero > 2 * roundTrip)
   }
 
   func needsPoll(to member: MemberKey) -> Bool {
-    self[member].window.needsPoll || self[nil].window.needsPoll
+    self[member].window.needsPoll || self[.everyone].window.needsPoll
   }
 
-  /// Returns whether a channel may send to a member now, or broadcast if `member` is nil.
+  /// Returns whether a channel may send to `destination` now.
   ///
   /// If it may not, the channel is queued until the path has capacity.
-  mutating func admit(_ id: ChannelID, to member: MemberKey?, at now: Instant) -> Bool {
-    var key = member
-    if let member, self[member].isOpen(at: now) {
+  mutating func admit(_ id: ChannelID, to destination: Destination, at now: Instant) -> Bool {
+    var key = destination
+    if case .member(let member) = destination, self[member].isOpen(at: now) {
       guard !isSilent(member, at: now) else { return true }
-      key = nil
+      key = .everyone
     }
-    let waiter = Path.Waiter(channel: id, member: member)
+    let waiter = Path.Waiter(channel: id, destination: destination)
     // Serve waiters first, or the capacity that a member's reply frees would always go back to that
     // member.
-    let isNext = waiter == activeSharedWaiter || !self[nil].hasWaiters
-    guard key != nil || !isNext || !self[nil].isOpen(at: now) else { return true }
+    let isNext = waiter == activeSharedWaiter || !self[.everyone].hasWaiters
+    guard key != .everyone || !isNext || !self[.everyone].isOpen(at: now) else { return true }
     self[key].enqueue(waiter)
     schedule(key, at: now)
     return false
@@ -92,7 +98,7 @@ struct Paths: Sendable {
     while nextDue <= now, let timer = timers.min {
       let isCurrent = dueTimes[timer.key] == timer.dueAt
       if isCurrent, self[timer.key].isOpen(at: now), let waiter = self[timer.key].dequeue() {
-        if timer.key == nil { activeSharedWaiter = waiter }
+        if timer.key == .everyone { activeSharedWaiter = waiter }
         return waiter
       }
       _ = timers.popMin()
@@ -103,24 +109,24 @@ struct Paths: Sendable {
     return nil
   }
 
-  /// Records packets sent to a member, or the copies of a broadcast if `member` is nil.
+  /// Records packets sent to a member, or the copies of a broadcast.
   mutating func recordPackets(
     _ count: Int,
     ofSize size: Int,
-    to member: MemberKey?,
+    to destination: Destination,
     at now: Instant
   ) {
-    if let member {
+    if case .member(let member) = destination {
       self[member].recordPackets(count, ofSize: size, at: now)
       guard !isSilent(member, at: now) else { return }
     }
-    self[nil].recordPackets(count, ofSize: size, at: now)
+    self[.everyone].recordPackets(count, ofSize: size, at: now)
   }
 
   /// Records a poll, and returns the member's unanswered rounds if the poll starts a new round.
   mutating func recordPoll(_ clock: Instant, to member: MemberKey) -> Int? {
     let roundTime = max(pollInterval, 2 * (self[member].delay.average ?? .zero))
-    if !isSilent(member, at: clock) { self[nil].recordPoll(clock, roundTime: roundTime) }
+    if !isSilent(member, at: clock) { self[.everyone].recordPoll(clock, roundTime: roundTime) }
     return self[member].recordPoll(clock, roundTime: roundTime)
   }
 
@@ -139,12 +145,12 @@ struct Paths: Sendable {
     let time = peer.route == .stream ? nil : min(now.since(poll), node.responseTimeout)
     let sample = time.map { self[peer.key].delay.add($0, at: now) }
     self[peer.key].window.handleReply(to: poll, sample, at: now)
-    let isFirst = self[nil].window.handleReply(to: poll, isDetached ? nil : sample, at: now)
-    self[nil].recordReply()
-    if self[nil].window.isQueueing { linkFullUntil = now + .milliseconds(300) }
-    for key in [peer.key, nil] { schedule(key, at: now) }
+    let isFirst = self[.everyone].window.handleReply(to: poll, isDetached ? nil : sample, at: now)
+    self[.everyone].recordReply()
+    if self[.everyone].window.isQueueing { linkFullUntil = now + .milliseconds(300) }
+    for key in [Destination.member(peer.key), .everyone] { schedule(key, at: now) }
     guard let time, !isDetached else { return }
-    if isFirst { self[nil].delay.add(time, at: now) }
+    if isFirst { self[.everyone].delay.add(time, at: now) }
     // Cap the sample, so that one paused member doesn't slow down the repairs for all members.
     roundTrip = (7 * roundTrip + min(time, pollInterval)) / 8
   }
@@ -152,21 +158,21 @@ struct Paths: Sendable {
   /// Handles a start request, which may be the reply to any of the member's outstanding polls.
   mutating func handleStartRequest(from member: MemberKey, at now: Instant) {
     let oldest = self[member].window.oldestPoll ?? .zero
-    for (key, poll) in [(member, lastPoll), (nil, oldest)] {
+    for (key, poll) in [(Destination.member(member), lastPoll), (.everyone, oldest)] {
       self[key].recordReply()
       self[key].window.handleReply(to: poll, nil, at: now)
       schedule(key, at: now)
     }
   }
 
-  mutating func handleLoss(on key: Key, at now: Instant) {
+  mutating func handleLoss(on key: Destination, at now: Instant) {
     // A poll asks about bytes that were sent up to two poll intervals earlier.
     let time = 2 * pollInterval + (self[key].delay.average ?? .zero)
     self[key].window.handleLoss(at: now, recoveryTime: time)
     schedule(key, at: now)
   }
 
-  private mutating func schedule(_ key: Key, at now: Instant) {
+  private mutating func schedule(_ key: Destination, at now: Instant) {
     guard self[key].hasWaiters else { return }
     let dueAt = self[key].isOpen(at: now) ? now : self[key].retryAt
     guard dueAt < dueTimes[key] ?? .never else { return }

@@ -76,7 +76,7 @@ extension Messaging {
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
     try Self.check(payload, on: topic, &node)
-    try send(payload, on: topic, to: [nil], &node)
+    try send(payload, on: topic, to: [.everyone], &node)
     courier.metrics.broadcastsOut += 1
     deliver(ClusterMessage(sender: node.id, topic: topic, payload: payload), &node)
   }
@@ -154,7 +154,7 @@ extension Messaging {
     try send(
       message.bytes,
       on: topic,
-      to: peers,
+      to: peers.map(Destination.member),
       isBareResponse: !isCall && message.payload.isEmpty,
       &node
     )
@@ -164,7 +164,7 @@ extension Messaging {
   private mutating func send(
     _ bytes: [UInt8],
     on topic: String,
-    to targets: [MemberKey?],
+    to targets: [Destination],
     isBareResponse: Bool = false,
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
@@ -329,8 +329,8 @@ extension Messaging {
     outgoing.table.advance(to: node.clock) { $0.advance(&courier, &node) }
     incoming.advance(to: node.clock) { $0.advance(&courier, &node) }
     while let waiter = courier.paths.nextWaiter(at: node.clock) {
-      outgoing.table.update(waiter.channel) { $0.resume(waiter.member, &courier, &node) }
-      guard let member = waiter.member else { continue }
+      outgoing.table.update(waiter.channel) { $0.resume(waiter.destination, &courier, &node) }
+      guard let member = waiter.destination.member else { continue }
       incoming.update(waiter.channel) { $0.resume(member, &courier, &node) }
     }
     schedule()
