@@ -47,7 +47,7 @@ struct CatchUp: Sendable {
       guard count > lastAttempt.memberCount + limit else {
         return elapsed < node.interval.half ? .wait : .compare
       }
-      guard elapsed >= Self.fetchDelay(node) else { return .wait }
+      guard elapsed >= Self.fetchDelay(memberCount: node.members.count) else { return .wait }
     }
     (lastAttempt, self.best) = ((node.clock, count), nil)
     return .fetch(from: best)
@@ -55,11 +55,13 @@ struct CatchUp: Sendable {
 
   /// Returns whether the node recently tried to fetch many missing members.
   func isInProgress(_ node: LocalNode) -> Bool {
-    lastAttempt.map { node.clock.since($0.at) < Self.fetchDelay(node) + node.interval } ?? false
+    lastAttempt.map {
+      node.clock.since($0.at) < Self.fetchDelay(memberCount: node.members.count) + node.interval
+    } ?? false
   }
 
-  private static func fetchDelay(_ node: LocalNode) -> TimeAmount {
-    node.members.count * delayPerMember
+  private static func fetchDelay(memberCount: Int) -> TimeAmount {
+    memberCount * delayPerMember
   }
 }
 

@@ -12,7 +12,7 @@ extension Engine {
     pushRefutation(detector.checkReachability(&node))
     var pass = detector.beginPass()
     while let finding = detector.next(&pass, &node) {
-      locks.handleDeparture(&node)
+      locks.handleDeparture(at: node.clock)
       messaging.membersDidChange(at: node.clock)
       switch finding {
       case .pushStatus(let key): pushStatus(of: key)
@@ -43,7 +43,7 @@ extension Engine {
     }
     node.streams.enqueue(.hello, makeHello(.liveness), on: session.id)
     node.flush(session.id)
-    liveness.accept(session.id, for: observer, &node)
+    liveness.accept(session.id, for: observer, &node.streams)
   }
 
   /// Pushes this node's new status if it has refuted a claim.

@@ -17,7 +17,7 @@ extension Engine {
       $0.departedAt = time
     }
     detector.rings.invalidate(&node)
-    liveness.abortAll(&node)
+    liveness.abortAll(&node.streams)
     joins.failAll(.closed, &node)
     node.streams.abortAll(where: \.isUnansweredJoin)
     joins.leaving = Leaving()

@@ -162,7 +162,7 @@ extension Engine {
     if node.members.isLive(slot), before?.state != .alive {
       addToPendingRequests(key, isReturning: before != nil)
     } else if !node.members.isLive(slot) {
-      locks.handleDeparture(&node)
+      locks.handleDeparture(at: node.clock)
     }
   }
 

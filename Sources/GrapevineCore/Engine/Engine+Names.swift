@@ -102,7 +102,7 @@ extension Engine {
   private mutating func cancelPendingWork() {
     queries.finishAll(&node)
     messaging.endCalls(&node)
-    liveness.abortAll(&node)
+    liveness.abortAll(&node.streams)
     node.streams.abortAll { _ in true }
     antiEntropy.syncs = []
     heartbeats.cancelEarly()
@@ -128,7 +128,7 @@ extension Engine {
     names.recordGenerationRaised()
     // Members that declared the previous instance down may have taken over its locks.
     locks.loseAll(&node)
-    liveness.abortAll(&node)
+    liveness.abortAll(&node.streams)
     guard let old = node.members.remove(node.key) else { return }
     node.tombstones.add(old, isReplaced: true, now: node.clock)
     let record = MemberRecord(

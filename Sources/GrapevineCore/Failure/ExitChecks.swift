@@ -38,7 +38,7 @@ struct ExitChecks: Sendable {
     _ observer: MemberKey,
     about key: MemberKey,
     needsSecond: Bool,
-    _ node: inout LocalNode
+    at now: Instant
   ) {
     if checks.count < Self.limit, !checks.contains(where: { $0.key == key }) {
       checks.append(Check(key: key, firstObserver: observer))
@@ -47,19 +47,19 @@ struct ExitChecks: Sendable {
       guard !needsSecond || (checks[index].key == key && checks[index].firstObserver != observer)
       else { continue }
       checks[index].isConfirmed = true
-      checks[index].dueAt = node.clock
+      checks[index].dueAt = now
     }
   }
 
   /// Ends the check of a member that is no longer suspected in the same incarnation.
-  mutating func remove(_ key: MemberKey, _ node: inout LocalNode) {
+  mutating func remove(_ key: MemberKey, _ streams: inout Streams) {
     guard let index = checks.firstIndex(where: { $0.key == key }) else { return }
-    if let stream = checks.remove(at: index).stream { node.streams.close(stream, .abort) }
+    if let stream = checks.remove(at: index).stream { streams.close(stream, .abort) }
   }
 
   /// Cancels all checks, because acks may still be unread after a process pause.
-  mutating func removeAll(_ node: inout LocalNode) {
-    while let check = checks.last { remove(check.key, &node) }
+  mutating func removeAll(_ streams: inout Streams) {
+    while let check = checks.last { remove(check.key, &streams) }
   }
 
   /// Handles the result of a check's connection: the key of the node that answered, or the failure.

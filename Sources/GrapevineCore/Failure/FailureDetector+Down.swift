@@ -53,7 +53,10 @@ extension FailureDetector {
     let isConfirmed = suspicion.secondSuspectedAt.map { node.clock.since($0) >= grace } ?? false
     let singleGrace = node.interval * node.configuration.singleSuspicionGrace
     let hasTimedOut = node.clock.since(suspicion.firstSuspectedAt) >= max(singleGrace, grace)
-    suspicions[index].dueAt = Self.evaluationTime(node.clock.advanced(by: node.interval), node)
+    suspicions[index].dueAt = Self.evaluationTime(
+      node.clock.advanced(by: node.interval),
+      interval: node.interval
+    )
     // A node that has left receives no pushes, so it would miss a refutation.
     guard node.phase == .active else { return false }
     let heardAt = node.members.heardAt(slot)
@@ -84,8 +87,8 @@ extension FailureDetector {
   ///
   /// All suspicions share 16 such points per interval. This bounds the number of passes over
   /// suspicions and members, however many suspicions arrive.
-  static func evaluationTime(_ time: Instant, _ node: LocalNode) -> Instant {
-    let step = max(node.interval.sixteenth, .nanoseconds(1)).nanoseconds
+  static func evaluationTime(_ time: Instant, interval: TimeAmount) -> Instant {
+    let step = max(interval.sixteenth, .nanoseconds(1)).nanoseconds
     return time.advanced(by: .nanoseconds((step - time.nanoseconds % step) % step))
   }
 

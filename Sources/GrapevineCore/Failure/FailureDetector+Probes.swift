@@ -58,7 +58,7 @@ extension FailureDetector {
     }
     suspicions.shift(by: length)
     challenges.shift(by: length)
-    exits.removeAll(&node)
+    exits.removeAll(&node.streams)
   }
 
   /// Restarts all silence timers and grace periods after this node was declared down.

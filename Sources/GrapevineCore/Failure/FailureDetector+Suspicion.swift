@@ -96,7 +96,7 @@ extension FailureDetector {
 
   mutating func endSuspicion(of key: MemberKey, _ node: inout LocalNode) {
     suspicions.remove(key)
-    exits.remove(key, &node)
+    exits.remove(key, &node.streams)
   }
 
   private mutating func recordSuspicion(
@@ -130,7 +130,7 @@ extension FailureDetector {
         suspicions[index].graceStart.advanced(by: Self.grace(node)),
         node.clock.advanced(by: .nanoseconds(1))
       ),
-      node
+      interval: node.interval
     )
   }
 
@@ -155,7 +155,10 @@ extension FailureDetector {
   /// is suspected. Every node therefore pings the suspect itself.
   mutating func pingSuspects(_ node: inout LocalNode) {
     guard suspicions.nextPingAt <= node.clock else { return }
-    let nextStep = Self.evaluationTime(node.clock.advanced(by: .nanoseconds(1)), node)
+    let nextStep = Self.evaluationTime(
+      node.clock.advanced(by: .nanoseconds(1)),
+      interval: node.interval
+    )
     let due = suspicions.nextPingBatch(now: node.clock, nextBatchAt: nextStep) {
       Self.nextPingTime(after: node.clock.since($0.graceStart), node)
     }
@@ -175,6 +178,9 @@ extension FailureDetector {
   /// would have arrived. After that the delay grows exponentially.
   static func nextPingTime(after age: TimeAmount = .zero, _ node: LocalNode) -> Instant {
     let delay = grace(node).quarter
-    return evaluationTime(node.clock.advanced(by: age < 3 * delay ? delay : age), node)
+    return evaluationTime(
+      node.clock.advanced(by: age < 3 * delay ? delay : age),
+      interval: node.interval
+    )
   }
 }

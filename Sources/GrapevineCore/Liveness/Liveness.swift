@@ -45,7 +45,7 @@ struct Liveness: Sendable {
       guard let slot = node.members.slot(of: key), node.members.isLive(slot),
         observations.index(of: key).map({ observations[$0].isSample }) == false
       else {
-        Self.abort(watches.remove(at: index), &node)
+        Self.abort(watches.remove(at: index), &node.streams)
         continue
       }
       guard case .waiting(let time) = watches[index].state, time <= node.clock else { continue }
@@ -58,17 +58,17 @@ struct Liveness: Sendable {
   }
 
   /// Resets all connections when this instance ends but its process keeps running.
-  mutating func abortAll(_ node: inout LocalNode) {
-    for watch in watches { Self.abort(watch, &node) }
-    for connection in accepted { node.streams.abort(keptOpen: connection.stream) }
+  mutating func abortAll(_ streams: inout Streams) {
+    for watch in watches { Self.abort(watch, &streams) }
+    for connection in accepted { streams.abort(keptOpen: connection.stream) }
     self = Liveness()
   }
 
-  private static func abort(_ watch: Watch, _ node: inout LocalNode) {
+  private static func abort(_ watch: Watch, _ streams: inout Streams) {
     switch watch.state {
     case .waiting: break
-    case .connecting(let stream): node.streams.close(stream, .abort)
-    case .open(let stream, _): node.streams.abort(keptOpen: stream)
+    case .connecting(let stream): streams.close(stream, .abort)
+    case .open(let stream, _): streams.abort(keptOpen: stream)
     }
   }
 }
@@ -155,11 +155,11 @@ extension Liveness {
 
   /// Keeps an observer's connection, replacing that observer's previous one or, at the limit, the
   /// oldest one.
-  mutating func accept(_ stream: StreamID, for observer: MemberKey, _ node: inout LocalNode) {
+  mutating func accept(_ stream: StreamID, for observer: MemberKey, _ streams: inout Streams) {
     let replaced =
       accepted.firstIndex { $0.observer == observer } ?? (accepted.count < Self.limit ? nil : 0)
-    if let replaced { node.streams.abort(keptOpen: accepted.remove(at: replaced).stream) }
-    node.streams.close(stream, .keepOpen)
+    if let replaced { streams.abort(keptOpen: accepted.remove(at: replaced).stream) }
+    streams.close(stream, .keepOpen)
     accepted.append((observer, stream))
   }
 }

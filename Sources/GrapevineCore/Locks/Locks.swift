@@ -214,8 +214,8 @@ extension Locks {
   }
 
   /// Schedules an immediate check of the claims that wait for members that are no longer live.
-  mutating func handleDeparture(_ node: inout LocalNode) {
-    if !sessions.active.isEmpty { nextDue = min(nextDue, node.clock) }
+  mutating func handleDeparture(at now: Instant) {
+    if !sessions.active.isEmpty { nextDue = min(nextDue, now) }
   }
 
   mutating func forget(_ member: MemberKey, _ node: inout LocalNode) {
