@@ -33,18 +33,18 @@ let package = Package(
   traits: [
     .trait(
       name: "Encryption",
-      description: "Brings Keyring, which seals packets and streams; see docs/encryption.md."
+      description: "Adds Keyring, which seals packets and streams; see docs/encryption.md."
     ),
     .trait(name: "Fuzzing", description: "Makes fuzz a libFuzzer program; see CONTRIBUTING.md."),
     .trait(
       name: "PlantedFaults",
-      description: "Lets a test make the engine err on purpose; never for a build that is used."
+      description: "Lets tests enable deliberate bugs in the engine; never use it in production."
     ),
-    .trait(name: "SwiftLog", description: "Brings SwiftLogSink; see docs/integrations.md."),
-    .trait(name: "SwiftMetrics", description: "Brings MetricsPublisher; see docs/integrations.md."),
-    .trait(name: "ServiceLifecycle", description: "Brings NodeService; see docs/integrations.md."),
-    .trait(name: "Etcd", description: "Brings EtcdLockStore; see docs/integrations.md."),
-    .trait(name: "GRPC", description: "Brings GossipService; see docs/transports.md."),
+    .trait(name: "SwiftLog", description: "Adds SwiftLogSink; see docs/integrations.md."),
+    .trait(name: "SwiftMetrics", description: "Adds MetricsPublisher; see docs/integrations.md."),
+    .trait(name: "ServiceLifecycle", description: "Adds NodeService; see docs/integrations.md."),
+    .trait(name: "Etcd", description: "Adds EtcdLockStore; see docs/integrations.md."),
+    .trait(name: "GRPC", description: "Adds GossipService; see docs/transports.md."),
     .default(enabledTraits: []),
   ],
   dependencies: [

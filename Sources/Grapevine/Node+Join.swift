@@ -40,7 +40,7 @@ extension Node {
     let attempts = try await tryToJoin(addresses, timeout: timeout)
     let joined = attempts.joinedNames
     let failures = attempts.flatMap(\.failures)
-    let isFirst = attempts.indicateFirstNode
+    let isFirst = attempts.suggestsFirstNode
     if isFirst, !failures.isEmpty, hub.status == .active, !Task.isCancelled, liveMemberCount == 1 {
       log.write(
         .warning,

@@ -29,7 +29,7 @@ extension Node {
   ) async throws(NodeError) -> Version {
     try hub.checkActive(name)
     var wanted: Version = 0
-    let event = try await hub.requests.firstEvent(from: runtime) {
+    let event = try await hub.requests.awaitResult(from: runtime) {
       (engine, now) throws(NodeError) in
       let own = engine.version(of: name) ?? 0
       wanted = version ?? own

@@ -44,7 +44,7 @@ extension RequestTable {
   ///
   /// Returns nil if the node is closed or another handler replaces this one. Canceling the task
   /// cancels the request. `onQueued` and `onLoss` apply only to lock requests.
-  func firstEvent(
+  func awaitResult(
     from runtime: NodeRuntime,
     onQueued: @escaping @Sendable () -> Void = {},
     onLoss: @escaping @Sendable () -> Void = {},

@@ -86,7 +86,7 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public var locksContested = 0
   /// Requests for replication status and locks received, including those to relay.
   public var requestsIn = 0
-  /// Replies received to requests for replication status and locks.
+  /// Replies to replication and lock requests that this node has received.
   public var repliesIn = 0
   /// Keys of other members applied.
   public var entriesIn = 0

@@ -74,12 +74,12 @@ struct Announcer: Sendable {
     // A change list can't be applied to a truncated announcement.
     needsFull = RingAnnouncement.size(listing: states.count) > sizeLimit
     let locks = states.map { ListedLock($0.key, $0.value) }.sortedByID()
-    return RingAnnouncement(header, locks: locks, name: ringName).value(sizeLimit: sizeLimit)
+    return RingAnnouncement(header, locks: locks, name: ringName).encoded(sizeLimit: sizeLimit)
   }
 
   private mutating func encodeChanges() -> [UInt8] {
     let locks = changed.sorted().map { ListedLock($0, states[$0] ?? .unlisted) }
-    let bytes = RingAnnouncement.value(changes: locks)
+    let bytes = RingAnnouncement.encoded(changes: locks)
     sentChangesSize += bytes.count
     isPending = false
     return bytes

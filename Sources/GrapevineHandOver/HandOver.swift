@@ -217,13 +217,18 @@ extension HandOver {
   }
 
   /// Handles the store's report that only other nodes' locks block an acquisition.
-  package mutating func queued(_ ticket: LockTicket, now: Instant) {
+  package mutating func handleQueued(_ ticket: LockTicket, now: Instant) {
     change(ticket, now: now) { entry, _ in
       if !entry.hasLock { entry.stage = .acquiring(ticket, isQueued: true) }
     }
   }
 
-  package mutating func acquired(_ ticket: LockTicket, key: String, epoch: UInt64, now: Instant) {
+  package mutating func handleAcquired(
+    _ ticket: LockTicket,
+    key: String,
+    epoch: UInt64,
+    now: Instant
+  ) {
     guard entries[ticket.lock]?.ticket == ticket else {
       return actions.append(.release(ticket, key: key, epoch: epoch))
     }
@@ -236,7 +241,7 @@ extension HandOver {
 
   /// Handles the store's report that it no longer guarantees a lock, or has abandoned an
   /// acquisition.
-  package mutating func lost(_ ticket: LockTicket, now: Instant) {
+  package mutating func handleLost(_ ticket: LockTicket, now: Instant) {
     change(ticket, now: now) { entry, ring in
       ring.actions.append(entry.hasLock ? .revoke(ticket) : .cancelAcquisition(ticket))
       ring.endLock(&entry)

@@ -25,12 +25,12 @@ package struct RingDirectory: Sendable {
   /// Replaces the members and their entries.
   ///
   /// - Complexity: O(members + size of the entries that have changed).
-  package mutating func update(_ snapshot: RingSnapshot) { _ = changes(applying: snapshot) }
+  package mutating func update(_ snapshot: RingSnapshot) { _ = apply(snapshot) }
 
   /// Replaces the members and their entries, and returns the lock changes of the remaining members.
   ///
   /// Members that were added or removed contribute no changes.
-  mutating func changes(applying snapshot: RingSnapshot) -> [Change] {
+  mutating func apply(_ snapshot: RingSnapshot) -> [Change] {
     var changes: [Change] = []
     let previous = (lists: lists, memberKeys: memberKeys, indexes: indexes)
     (members, lists, memberKeys, indexes) = ([], [], [], [:])

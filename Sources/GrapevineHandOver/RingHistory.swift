@@ -40,7 +40,7 @@ package struct RingHistory: Sendable {
   /// - Complexity: O(members + changed locks), or O(locks) if a member was added or removed.
   package mutating func update(_ snapshot: RingSnapshot, of scope: LockScope, now: Instant) {
     let previousIDs = members.map(\.id)
-    var changed = directory.changes(applying: snapshot).map(\.lock)
+    var changed = directory.apply(snapshot).map(\.lock)
     if previousIDs != members.map(\.id) {
       changed = tenures.map(\.key) + members.indices.flatMap { directory.locks(at: $0).map(\.id) }
     }

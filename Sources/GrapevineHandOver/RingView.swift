@@ -51,7 +51,7 @@ extension RingView {
     keys: AffectedKeys, locks: [LockID]
   ) {
     let previous = members
-    let changes = directory.changes(applying: snapshot)
+    let changes = directory.apply(snapshot)
     recordBulkGains(changes, now: now)
     guard members == previous else {
       let (previousFlags, hadStandIns) = (ringWideFlags, standIns != nil)

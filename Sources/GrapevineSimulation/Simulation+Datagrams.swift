@@ -179,7 +179,7 @@ extension Simulation {
 
   /// Heals one partition, leaving any others in place.
   package func heal(_ id: PartitionID) {
-    trace?.fault(at: now, nil, "partition \(id.rawValue) heals")
+    trace?.logFault(at: now, nil, "partition \(id.rawValue) heals")
     partitions.removeAll { $0.id == id }
     updateStalls()
     updateFaultLog()
@@ -187,7 +187,7 @@ extension Simulation {
 
   /// Heals all partitions.
   package func healAll() {
-    trace?.fault(at: now, nil, "all partitions heal")
+    trace?.logFault(at: now, nil, "all partitions heal")
     partitions.removeAll()
     updateStalls()
     updateFaultLog()
@@ -195,7 +195,7 @@ extension Simulation {
 
   /// Sets the rule for one direction of a link; nil removes it.
   package func setLink(from source: Int, to target: Int, _ rule: LinkRule?) {
-    trace?.fault(at: now, source, "link to \(Trace.name(target)): \(Trace.summary(rule))")
+    trace?.logFault(at: now, source, "link to \(Trace.name(target)): \(Trace.summary(rule))")
     rules[Link(source: source, target: target)] = rule
     updateFaultLog()
   }
@@ -208,7 +208,7 @@ extension Simulation {
 
   /// Sets the rule for all links to and from a node; nil removes it.
   package func setLinks(of node: Int, _ rule: LinkRule?) {
-    trace?.fault(at: now, node, "all links: \(Trace.summary(rule))")
+    trace?.logFault(at: now, node, "all links: \(Trace.summary(rule))")
     for other in nodeIndices where other != node {
       rules[Link(source: node, target: other)] = rule
       rules[Link(source: other, target: node)] = rule
@@ -229,7 +229,7 @@ extension Simulation {
     partitionCount += 1
     let id = PartitionID(rawValue: partitionCount)
     let sign = isSymmetric ? "|" : "→|"
-    trace?.fault(at: now, nil, "partition \(id.rawValue): \(sources) \(sign) \(targets)")
+    trace?.logFault(at: now, nil, "partition \(id.rawValue): \(sources) \(sign) \(targets)")
     partitions.append(
       Partition(id: id, sources: sources, targets: targets, isSymmetric: isSymmetric)
     )

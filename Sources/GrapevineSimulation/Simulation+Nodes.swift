@@ -100,7 +100,7 @@ extension Simulation {
   /// Sets a node's clock drift in parts per million: positive runs fast, negative runs slow.
   package func setDrift(_ node: Int, partsPerMillion: Int64) {
     nodes[node].clock.setDrift(partsPerMillion, at: time)
-    trace?.fault(at: now, node, "clock drifts by \(partsPerMillion) parts per million")
+    trace?.logFault(at: now, node, "clock drifts by \(partsPerMillion) parts per million")
     updateFaultLog()
     nodes[node].wakeTime = .max
     if nodes[node].state == .running { scheduleWake(node) }

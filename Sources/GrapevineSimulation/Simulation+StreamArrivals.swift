@@ -220,7 +220,7 @@ extension Simulation {
   ///
   /// A restart closes the proxy's existing connections gracefully.
   package func restartProxy(of node: Int) {
-    trace?.fault(at: now, node, "its proxy starts")
+    trace?.logFault(at: now, node, "its proxy starts")
     nodes[node].isProxied = true
     for outward in outgoingHandles(from: node)
     where !outward.isForward && connections[outward.connection]?.isProxied == true {

@@ -11,18 +11,18 @@ extension Simulation {
   ///
   /// - Returns: Whether the engine was notified of a write, and so may have more output.
   func performStreamActions(_ node: Int) -> Bool {
-    var notifiedEngine = false
+    var hasNotifiedEngine = false
     while let action = nodes[node].engine.nextStreamAction() {
       switch action {
       case .open(let id, let target): openStream(id, from: node, to: target)
       case .send(let id, let bytes):
-        notifiedEngine = send(bytes, on: id, of: node) || notifiedEngine
+        hasNotifiedEngine = send(bytes, on: id, of: node) || hasNotifiedEngine
       case .finish(let id): finishStream(id, of: node)
       case .abort(let id): abortStream(id, of: node)
       case .keepOpen: break
       }
     }
-    return notifiedEngine
+    return hasNotifiedEngine
   }
 
   private func openStream(_ id: StreamID, from node: Int, to target: Endpoint) {
@@ -190,7 +190,7 @@ extension Simulation {
       let node = connection.sender(handle.isForward)
     else { return }
     let target = connection.receiver(handle.isForward).map(Trace.name) ?? "\(connection.target)"
-    trace.stream(at: now, node, to: target, size: size, text)
+    trace.logStream(at: now, node, to: target, size: size, text)
   }
 
   func scheduleChunk(_ handle: StreamHandle, at time: UInt64) {

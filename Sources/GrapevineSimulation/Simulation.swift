@@ -60,7 +60,7 @@ package final class Simulation {
   /// The current network conditions.
   @exclusivity(unchecked) package var conditions: NetworkConditions {
     didSet {
-      trace?.fault(at: now, nil, "everywhere: \(Trace.summary(conditions))")
+      trace?.logFault(at: now, nil, "everywhere: \(Trace.summary(conditions))")
       updateFaultLog()
     }
   }

@@ -74,7 +74,7 @@ import Testing
     #expect(given.givenSeeds == 50 && given.givenJobs == 3 && given.nodes == 1)
     #expect(given.duration == .seconds(120) && given.keepsGoing)
     #expect(try options().duration == .seconds(60))
-    #expect(try options("--trace").traces)
+    #expect(try options("--trace").printsTrace)
     #expect(try options("--list-faults").listsFaults)
   }
 

@@ -66,7 +66,8 @@ private struct LoneMember {
 
   private mutating func perform(_ action: HandOverAction) {
     switch action {
-    case .acquire(let ticket, let key): handOver.acquired(ticket, key: key, epoch: 1, now: now)
+    case .acquire(let ticket, let key):
+      handOver.handleAcquired(ticket, key: key, epoch: 1, now: now)
     case .grant(let ticket, let key, _): tickets[key] = ticket
     case .release(_, let key, _): tickets[key] = nil
     case .reportOverrun(_, let key): overruns.append(key)

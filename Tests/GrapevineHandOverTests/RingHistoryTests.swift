@@ -23,7 +23,7 @@ private struct FollowedRing {
     now = now + .seconds(1)
     let locks = numbers.map { ListedLock(LockID(rawValue: $0), .held) }
     let announcement = RingAnnouncement(.init(rules: 0, isReady: true), locks: locks, name: name)
-    engine.announce(.announcement(announcement.value(sizeLimit: 1 << 20)), in: scope, now: now)
+    engine.announce(.announcement(announcement.encoded(sizeLimit: 1 << 20)), in: scope, now: now)
     history.update(engine.snapshot(of: scope, now: now), of: scope, now: now)
   }
 }

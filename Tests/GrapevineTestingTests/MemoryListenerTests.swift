@@ -28,7 +28,7 @@ struct MemoryListenerTests {
     #expect(try await client.read() == nil)
   }
 
-  @Test func `a cancelled dial is never accepted, and the next one in line is`() async throws {
+  @Test func `accept skips a cancelled dial and returns the next one`() async throws {
     let listener = try network.listen(on: ":80")
     let first = Task { try await listener.dial() }
     try await eventually("it waits") { listener.waitingCount == 1 }

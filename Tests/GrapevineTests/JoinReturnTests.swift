@@ -157,7 +157,7 @@ import Testing
     #expect(error?.code == .joinFailed && error?.failures.map(\.memberLimit) == [2])
   }
 
-  @Test func `A node doesn't start alone if an address is malformed`() async throws {
+  @Test func `A node doesn't start a new cluster if an address is malformed`() async throws {
     let node = try makeNode()
     let error = await #expect(throws: NodeError.self) {
       try await node.join([node.address.description, "no address"])

@@ -6,7 +6,7 @@ package struct JoinAttempt: Sendable {
   package private(set) var joined: [MemberID] = []
   package private(set) var failures: [AddressFailure] = []
   /// Whether any endpoint of the address is this node itself.
-  private(set) var reachedSelf = false
+  private(set) var hasReachedSelf = false
 
   init(address: String) {
     self.address = address
@@ -16,7 +16,7 @@ package struct JoinAttempt: Sendable {
   mutating func add(_ outcome: JoinOutcome, of endpoint: Endpoint, isLate: Bool) {
     switch outcome {
     case .joined(let id): joined.append(id)
-    case .isSelf: reachedSelf = true
+    case .isSelf: hasReachedSelf = true
     case .failed(.closed) where isLate: recordFailure(endpoint, .deadlinePassed)
     case .failed(let failure): recordFailure(endpoint, .notJoined(failure))
     case .full(let memberLimit):
@@ -50,8 +50,8 @@ extension [JoinAttempt] {
   /// Whether this node appears to be the first of its cluster.
   ///
   /// That is the case if it found itself at one address and no node answered at the others.
-  package var indicateFirstNode: Bool {
-    contains(where: \.reachedSelf)
+  package var suggestsFirstNode: Bool {
+    contains(where: \.hasReachedSelf)
       && allSatisfy { $0.joined.isEmpty && $0.failures.allSatisfy(\.reason.isNoResponse) }
   }
 }

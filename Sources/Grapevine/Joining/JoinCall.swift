@@ -108,7 +108,7 @@ extension JoinCall {
 
   private func join(_ endpoint: Endpoint) async -> JoinOutcome {
     guard endpoint != runtime.boundEndpoint else { return .isSelf }
-    let event = try? await hub.requests.firstEvent(from: runtime) { engine, now in
+    let event = try? await hub.requests.awaitResult(from: runtime) { engine, now in
       .join(engine.join(endpoint, now: now))
     }
     guard case .joinFinished(_, let outcome)? = event else { return .failed(.closed) }

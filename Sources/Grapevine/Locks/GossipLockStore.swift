@@ -24,8 +24,11 @@ final class GossipLockStore: LockStore {
     onLoss: @escaping @Sendable () -> Void
   ) async throws -> UInt64 {
     let id = LockID(prefix: prefix, key: key)
-    let event = try await hub.requests.firstEvent(from: runtime, onQueued: onQueued, onLoss: onLoss)
-    {
+    let event = try await hub.requests.awaitResult(
+      from: runtime,
+      onQueued: onQueued,
+      onLoss: onLoss
+    ) {
       (engine, now) throws(NodeError) in
       // A cancelled acquisition must not displace a later one.
       guard !Task.isCancelled else { throw .cancelled(name) }

@@ -214,7 +214,7 @@ extension LockRing {
     } onCancel: {
       // Use a new task: this handler runs with the task's own lock held, and the input calls the
       // store.
-      Task { driver.input { $0.beginClosing(now: $1) } }
+      Task { driver.update { $0.beginClosing(now: $1) } }
     }
   }
 
@@ -249,7 +249,7 @@ extension LockRing {
 
   private func updateReadiness() {
     let readyAt: Instant = driver.store.canGrant ? .zero : .never
-    driver.input { $0.setReady(at: readyAt, now: $1) }
+    driver.update { $0.setReady(at: readyAt, now: $1) }
   }
 
   /// Changes the node's entries for the ring, and notifies the node's own observers.

@@ -141,7 +141,7 @@ extension OwnershipLock {
   }
 
   func release() {
-    driver.input { $0.release(ticket, now: $1) }
+    driver.update { $0.release(ticket, now: $1) }
   }
 
   func abandonWork() {

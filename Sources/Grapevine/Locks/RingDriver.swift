@@ -54,7 +54,7 @@ final class RingDriver: Sendable {
 
 extension RingDriver {
   /// Passes the hand-over an input that needs no other bookkeeping.
-  func input(_ body: (inout HandOver, Instant) -> Void) {
+  func update(_ body: (inout HandOver, Instant) -> Void) {
     withState { state, now in body(&state.handOver, now) }
   }
 
@@ -272,9 +272,9 @@ extension RingDriver {
       let epoch = try await store.acquire(key) {
         // This can run on the event loop's thread, which must not block while all keys are
         // evaluated.
-        Task { self.input { $0.queued(ticket, now: $1) } }
+        Task { self.update { $0.handleQueued(ticket, now: $1) } }
       } onLoss: {
-        self.input { $0.lost(ticket, now: $1) }
+        self.update { $0.handleLost(ticket, now: $1) }
       }
       result = .success(epoch)
     } catch {
@@ -283,7 +283,8 @@ extension RingDriver {
     withState { state, now in
       if state.acquisitions[ticket.lock]?.ticket == ticket { state.acquisitions[ticket.lock] = nil }
       switch result {
-      case .success(let epoch): state.handOver.acquired(ticket, key: key, epoch: epoch, now: now)
+      case .success(let epoch):
+        state.handOver.handleAcquired(ticket, key: key, epoch: epoch, now: now)
       case .failure(let error) where state.handOver.isCurrent(ticket):
         Self.resumeWaiters(ticket.lock, .failure(error), &state)
         state.handOver.setAwaited(false, for: state.handOver.view.rules.key(key), now: now)

@@ -21,7 +21,7 @@ extension Node {
     timeout: Duration = .seconds(2)
   ) async throws(NodeError) -> Reachability {
     try hub.checkActive(self.name)
-    let event = try await hub.requests.firstEvent(from: runtime) {
+    let event = try await hub.requests.awaitResult(from: runtime) {
       (engine, now) throws(NodeError) in
       // Try the untrimmed name first, as `member(named:)` does: older nodes don't trim their names.
       let memberName = engine.version(of: name) == nil ? name.trimmed : name

@@ -126,7 +126,7 @@ extension LoopTurn {
     let (outbound, inbound) = table.tunnels.sweep(at: now)
     for tunnel in outbound {
       if tunnel.isOpen, tunnel.queuedByteCount == 0,
-        now < tunnel.checkDeadline(table.tunnels.limits)
+        now < tunnel.confirmationDeadline(table.tunnels.limits)
       {
         close(tunnel)
       } else {

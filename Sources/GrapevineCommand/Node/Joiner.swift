@@ -43,7 +43,7 @@ extension Joiner {
       if !failures.isEmpty { await report(.line(SessionLine("unreached", failures))) }
       return .connected
     }
-    return attempts.indicateFirstNode ? .alone(failures) : .failed(failures)
+    return attempts.suggestsFirstNode ? .alone(failures) : .failed(failures)
   }
 
   private var hasLivePeer: Bool { node.liveMemberCount > 1 }

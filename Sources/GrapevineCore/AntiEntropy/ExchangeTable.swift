@@ -9,7 +9,7 @@ package struct Exchange: Sendable {
   package var noProgressCount = 0
   /// The number of consecutive digests that the peer didn't answer.
   package var unansweredCount = 0
-  /// The number of consecutive digests in which the peer didn't know this node.
+  /// The number of consecutive digests showing that the peer doesn't know this node.
   var introductionCount = 0
 
   /// Whether the packet exchange has stalled, which suggests that packets aren't getting through.

@@ -1,4 +1,4 @@
-/// Routes channel records to one member or along a push tree, and enforces the send rate limit.
+/// Routes channel records to one member or along a push tree, and counts the bytes that it sends.
 ///
 /// Delivery is best effort. ``Transmitter`` detects and repairs losses.
 struct Courier: Sendable {
@@ -66,7 +66,7 @@ struct Courier: Sendable {
   ///
   /// A receiver makes progress only on complete records, so a stream uses large records only if the
   /// round trip is under a millisecond.
-  func recordSize(to peer: Peer, packetSize: Int) -> Int {
+  func maximumRecordSize(to peer: Peer, packetSize: Int) -> Int {
     guard peer.route == .stream else { return packetSize - ChannelSection.overhead }
     return paths[peer.key].delay.average ?? .max < .milliseconds(1)
       ? FrameKind.payloadLimit : 16_384

@@ -80,7 +80,7 @@ struct MessageLog: Sendable {
   /// Returns the position of the first retained message that is no older than `time`.
   ///
   /// `missed` is an upper bound on the number of such messages that were already dropped.
-  func start(since time: Instant) -> (position: ChannelPosition, missed: UInt64) {
+  func firstPosition(since time: Instant) -> (position: ChannelPosition, missed: UInt64) {
     let index = items[head...].partitionPoint { $0.time >= time }
     let offset = index < items.count ? items[index].offset : end.offset
     let earlier = dropSamples.last { $0.time < time }?.count ?? 0

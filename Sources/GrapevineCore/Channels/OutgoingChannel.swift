@@ -1,7 +1,6 @@
-/// The sending end of a channel, which decides when the next segment may go out.
+/// The sending end of a channel, which applies flow control, congestion control and the rate limit.
 ///
-/// A segment must fit the flow-control window, the congestion window and the rate limit. The
-/// channel retains its messages for repairs.
+/// A segment goes out only when all three allow it. The channel retains its messages for repairs.
 struct OutgoingChannel: Sendable, ScheduledChannel {
   let target: Destination
   private(set) var channel: Channel
@@ -116,7 +115,7 @@ extension OutgoingChannel {
       if peer.route == .stream { sendAt = node.clock.advanced(by: courier.paths.pollInterval) }
       return false
     }
-    let size = courier.recordSize(to: peer, packetSize: node.configuration.maximumPacketSize)
+    let size = courier.maximumRecordSize(to: peer, packetSize: node.configuration.maximumPacketSize)
     let (segment, end) = channel.segment(of: unsent, size: size)
     courier.send(segment, to: peer, &node)
     transmitter.recordSent(upTo: end, at: node.clock)

@@ -202,6 +202,6 @@ extension Recipient {
     }
     let packetSize =
       isStuck ? GossipConfiguration.packetSizeMinimum : node.configuration.maximumPacketSize
-    return (peer, courier.recordSize(to: peer, packetSize: packetSize))
+    return (peer, courier.maximumRecordSize(to: peer, packetSize: packetSize))
   }
 }

@@ -105,7 +105,7 @@ struct Transmitter: Sendable {
       next = min(next, recipients[index].nextPollAt)
     }
     // On a full link, polls use at most an eighth of the time.
-    let time = isLinkFull ? courier.paths[.everyone].sendTime(forPackets: count) : .zero
+    let time = isLinkFull ? courier.paths[.everyone].transmissionTime(forPackets: count) : .zero
     earliestRoundAt = node.clock.advanced(by: max(pollInterval, 8 * time))
     dueAt = max(next, earliestRoundAt, count > 0 ? courier.busyUntil : .zero)
   }
@@ -123,7 +123,7 @@ struct Transmitter: Sendable {
     case .startRequest(let id, var since):
       // This node may have learned of the new member before that member recorded its join time.
       if recipients[index].offset == nil { since = min(since, recipients[index].addedAt) }
-      let (position, missed) = channel.log.start(since: since)
+      let (position, missed) = channel.log.firstPosition(since: since)
       if missed == 0, position == channel.log.end { lateJoinerCount += 1 }
       courier.send(.start(id, position, missed: missed), to: peer, &node)
       courier.recordReply(from: peer)

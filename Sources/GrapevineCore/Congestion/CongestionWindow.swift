@@ -1,4 +1,4 @@
-/// Decides how fast a sender may send on a path, by sizing a window from queueing delay and loss.
+/// Decides how fast the network lets a sender send on a path, from queueing delay and loss.
 ///
 /// The window limits the bytes in flight. The reply to a poll shows that all bytes sent before the
 /// poll have left the network, whether delivered or lost. The window therefore needs no per-packet
@@ -51,7 +51,7 @@ struct CongestionWindow: Sendable {
   private var bestSample: PathDelay.Sample { samples.min() ?? PathDelay.Sample() }
 
   /// Returns how long `count` small packets take to send on a full link.
-  func sendTime(forPackets count: Int, roundTrip: TimeAmount) -> TimeAmount {
+  func transmissionTime(forPackets count: Int, roundTrip: TimeAmount) -> TimeAmount {
     count * Self.minimumCharge * roundTrip / Int(size)
   }
 

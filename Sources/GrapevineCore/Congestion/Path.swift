@@ -29,8 +29,8 @@ struct Path: Sendable {
   func silenceDuration(at now: Instant) -> TimeAmount { now.since(silentSince) }
 
   /// Returns how long `count` small packets take to send on a full link.
-  func sendTime(forPackets count: Int) -> TimeAmount {
-    window.sendTime(forPackets: count, roundTrip: delay.average ?? .zero)
+  func transmissionTime(forPackets count: Int) -> TimeAmount {
+    window.transmissionTime(forPackets: count, roundTrip: delay.average ?? .zero)
   }
 
   mutating func enqueue(_ waiter: Waiter) {

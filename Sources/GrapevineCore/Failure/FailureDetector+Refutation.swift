@@ -70,7 +70,8 @@ extension FailureDetector {
   private mutating func beginCheck(_ node: inout LocalNode) -> Refutation? {
     // Skip the check during a mass failure, when most members may be down.
     let targets =
-      massFailureStart(node.members) == nil || damping.isActive ? Self.checkTargets(&node) : []
+      massFailureStart(node.members) == nil || damping.isActive
+      ? Self.randomPeersToCheck(&node) : []
     guard !targets.isEmpty else { return endDamping(&node) }
     let check = FlapDamping.Check(
       sequence: node.expectAck(for: .damping),
@@ -99,7 +100,7 @@ extension FailureDetector {
   }
 
   /// Returns a few random live members, or down members if no peer is live.
-  private static func checkTargets(_ node: inout LocalNode) -> [MemberKey] {
+  private static func randomPeersToCheck(_ node: inout LocalNode) -> [MemberKey] {
     let count = node.configuration.verificationLimit
     let live = node.randomLiveMembers(count)
     guard live.isEmpty else { return live.map { node.members.key(inSlot: $0) } }

@@ -201,10 +201,10 @@ extension Heartbeats {
     seeds.removeAll(where: shouldRemove)
   }
 
-  /// Sends a heartbeat to one address that may come back, every other round.
+  /// In every other round, sends a heartbeat to one address that may become reachable again.
   ///
-  /// The candidates are down members, seeds that no live member has, and expired members with a
-  /// tombstone.
+  /// The candidates are down members, seed addresses that don't belong to a live member, and
+  /// expired members with a tombstone.
   mutating func attemptReconnect(_ node: inout LocalNode) {
     guard roundCount % 2 == 0, node.phase == .active else { return }
     updateReconnectTargets(&node)

@@ -152,7 +152,7 @@ extension Locks {
     }
     // Keep asking the skipped members until they reply, so that they learn who holds the lock.
     claims[id]?.isHeld = true
-    // A late *outbid* reply to the claim would be mistaken for a report of a later grant.
+    // Ignore outstanding replies: a delayed *outbid* would look like a grant to another member.
     if !claim.pendingReplies.isEmpty { ignoreEarlierReplies(about: id, &node) }
     memory.recordGrant(id, claim.epoch)
     isNew = false

@@ -78,7 +78,7 @@ extension RingAnnouncement {
   /// Encodes the announcement with as many locks as fit in `sizeLimit` bytes.
   ///
   /// Returns an empty value if no lock would fit.
-  package func value(sizeLimit: Int) -> [UInt8] {
+  package func encoded(sizeLimit: Int) -> [UInt8] {
     let capacity = Self.capacity(in: sizeLimit)
     guard capacity > 0 else { return [] }
     var (held, queued, declined) = (locks.ids(.held), locks.ids(.queued), locks.ids(.declined))
@@ -106,7 +106,7 @@ extension RingAnnouncement {
   }
 
   /// Encodes the changes since the last announcement.
-  package static func value(changes: [ListedLock]) -> [UInt8] {
+  package static func encoded(changes: [ListedLock]) -> [UInt8] {
     var value: [UInt8] = []
     for state in ListedLock.State.allCases {
       var locks = changes.ids(state)

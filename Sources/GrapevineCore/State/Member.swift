@@ -1,4 +1,4 @@
-/// The number of a change to a member's state; each change increases it by one.
+/// A sequence number for a member's state; each change increments it.
 public typealias Version = UInt64
 
 /// One key of a member's state.

@@ -2,9 +2,12 @@ import GrapevineCore
 
 /// Checks that a node declares a member down only after enough suspicions have lasted long enough.
 ///
-/// The check tracks by itself when each node learned of the first and second suspecting observer.
-/// It trusts the engine's count of down declarations and pauses, the time it last heard from a
-/// member, and whether another member could have confirmed a suspicion.
+/// The check keeps its own record of when each node learned of the first and second suspicion. It
+/// relies on the engine for:
+///
+/// - the counters of down declarations and of pauses
+/// - the time at which a member was last heard from
+/// - whether another member could have confirmed a suspicion
 package final class CorroborationCheck: Check {
   package override class var name: String { "corroboration" }
   package override class var reason: String {

@@ -1,6 +1,6 @@
 import GrapevineCore
 
-/// Checks that every live member has the version when a wait for replication succeeds.
+/// Checks that a successful wait for replication leaves no live member without the awaited version.
 ///
 /// It trusts the waiting engine to report the version it waits for and the members it considers
 /// live.

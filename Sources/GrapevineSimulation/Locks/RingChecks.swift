@@ -72,7 +72,7 @@ final class RingChecks {
 
   func expect(_ expectation: Expectation) {
     self.expectation = expectation
-    simulation.trace?.fault(at: simulation.now, nil, "the ring expects \(expectation)")
+    simulation.trace?.logFault(at: simulation.now, nil, "the ring expects \(expectation)")
     (moveCount, pausedTooLong) = (0, [])
     recordChange()
   }

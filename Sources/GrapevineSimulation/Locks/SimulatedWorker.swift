@@ -135,17 +135,17 @@ extension SimulatedWorker {
     case .member, .peerChanged: pendingSteps.append { [self] in needsPeerUpdate = true }
     case .lockQueued(let id):
       guard let ticket = acquisitions[id] else { return }
-      pendingSteps.append { [self] in handOver?.queued(ticket, now: now) }
+      pendingSteps.append { [self] in handOver?.handleQueued(ticket, now: now) }
     case .lockLost(let id):
       guard let ticket = acquisitions.removeValue(forKey: id) else { return }
-      pendingSteps.append { [self] in handOver?.lost(ticket, now: now) }
+      pendingSteps.append { [self] in handOver?.handleLost(ticket, now: now) }
     case .lockGranted(let id, let epoch):
       guard let ticket = acquisitions[id], let key = trial.ringKeys.first(where: { $0.lock == id })
       else { return }
       // A grant passes through a task, so other events can overtake it.
       return schedule(after: trial.randomStepTime()) { [self, entryCount] in
         guard self.entryCount == entryCount else { return }
-        handOver?.acquired(ticket, key: key.name, epoch: epoch, now: now)
+        handOver?.handleAcquired(ticket, key: key.name, epoch: epoch, now: now)
       }
     default: return
     }

@@ -69,9 +69,9 @@ struct SwarmRun {
       performRandomActions()
       try advance(Self.stepDuration)
     }
-    simulation.trace?.scenario(at: simulation.now, "the faults end")
+    simulation.trace?.logScenario(at: simulation.now, "the faults end")
     let convergenceTime = try runFaultFreePhase()
-    simulation.trace?.scenario(at: simulation.now, "the nodes have converged")
+    simulation.trace?.logScenario(at: simulation.now, "the nodes have converged")
     try runFinalCrashes()
     return report(convergenceTime)
   }

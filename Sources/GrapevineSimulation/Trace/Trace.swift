@@ -41,7 +41,7 @@ extension Trace {
   }
 
   /// Logs a stream event from the point of view of the node that causes it.
-  func stream(at time: Instant, _ node: Int, to target: String, size: Int?, _ text: String) {
+  func logStream(at time: Instant, _ node: Int, to target: String, size: Int?, _ text: String) {
     writeLine(
       time,
       Self.name(node),
@@ -56,7 +56,7 @@ extension Trace {
   }
 
   /// Logs the start or end of a fault.
-  func fault(at time: Instant, _ node: Int?, _ text: String) {
+  func logFault(at time: Instant, _ node: Int?, _ text: String) {
     writeLine(time, node.map(Self.name) ?? "", "fault", [text])
   }
 
@@ -66,7 +66,7 @@ extension Trace {
   }
 
   /// Logs the start of a scenario phase.
-  func scenario(at time: Instant, _ text: String) {
+  func logScenario(at time: Instant, _ text: String) {
     writeLine(time, "", "scenario", [text])
   }
 

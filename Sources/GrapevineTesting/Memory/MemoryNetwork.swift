@@ -78,12 +78,12 @@ extension MemoryNetwork {
 
   /// Connects to a listener or a node, and waits until it accepts.
   ///
-  /// Across a cut the call waits, as it would while packets are lost.
+  /// If the link between the two addresses is cut, the call waits, as it would under packet loss.
   ///
   /// - Parameters:
   ///   - address: The address to connect to, such as `10.0.0.9:80`.
-  ///   - source: The address to connect from, for cuts that name it; the port is chosen by the
-  ///     network.
+  ///   - source: The local address, which determines the cuts that apply. The network chooses the
+  ///     port.
   ///   - timeout: How long to wait; nil for no limit.
   /// - Returns: This end of the connection.
   /// - Throws: ``MemoryNetworkError`` with the code `invalidAddress`, `refused`, `serverClosed`,

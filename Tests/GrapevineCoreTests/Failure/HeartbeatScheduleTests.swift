@@ -5,37 +5,37 @@ import Testing
 struct HeartbeatScheduleTests {
   private static let tenth = TimeAmount.milliseconds(50)
 
-  private var rhythm = HeartbeatSchedule(GossipConfiguration())
+  private var schedule = HeartbeatSchedule(GossipConfiguration())
   private var now = Instant(nanoseconds: 1_000_000_000)
 
   init() {
-    rhythm.restart(observerCount: 3)
-    rhythm.recordArrival(at: now)
+    schedule.restart(observerCount: 3)
+    schedule.recordArrival(at: now)
   }
 
   private mutating func hear(after gaps: [Int]) {
     for gap in gaps {
       now = now.advanced(by: gap * Self.tenth)
-      rhythm.recordArrival(at: now)
+      schedule.recordArrival(at: now)
     }
   }
 
   /// When the member is pinged and probed, counted from its last heartbeat.
   private func deadlines(heardAfter tenths: Int = 0, phi: Int = 8) -> [UInt64] {
-    let found = rhythm.deadlines(heardAt: now.advanced(by: tenths * Self.tenth), phi: phi)
+    let found = schedule.deadlines(heardAt: now.advanced(by: tenths * Self.tenth), phi: phi)
     return [found.ping, found.probe].map { ($0.since(now) + Self.tenth.half) / Self.tenth }
   }
 
   @Test mutating func `a member that misses its round-robin heartbeat is pinged, then probed`() {
     hear(after: [30, 30])
-    #expect(rhythm.period == 3 && rhythm.window.missedCount == 0)
+    #expect(schedule.period == 3 && schedule.window.missedCount == 0)
     #expect(deadlines() == [34, 42])
   }
 
   @Test
   mutating func `a member that sends a heartbeat every round is probed at the phi threshold`() {
     hear(after: Array(repeating: 10, count: 8))
-    #expect(rhythm.period == 1 && deadlines() == [19, 24])
+    #expect(schedule.period == 1 && deadlines() == [19, 24])
   }
 
   @Test mutating func `a new member gets time for its first heartbeat, and is probed cautiously`() {
@@ -71,25 +71,25 @@ struct HeartbeatScheduleTests {
     lost: Int
   ) {
     hear(after: gaps)
-    #expect(rhythm.window.missedCount == lost)
+    #expect(schedule.window.missedCount == lost)
   }
 
   @Test mutating func `a duplicate heartbeat is not recorded as a gap`() {
     hear(after: [30, 30, 1, 29])
-    #expect(rhythm.period == 3 && rhythm.window.count == 3)
+    #expect(schedule.period == 3 && schedule.window.count == 3)
   }
 
   @Test mutating func `the first gap after a schedule restart is ignored`() {
     hear(after: [30, 30])
-    rhythm.restart(observerCount: 3)
+    schedule.restart(observerCount: 3)
     hear(after: [50, 30])
-    #expect(rhythm.window.count == 3 && rhythm.window.missedCount == 0)
+    #expect(schedule.window.count == 3 && schedule.window.missedCount == 0)
   }
 
   @Test mutating func `phi stays low while heartbeats go to the other observers`() {
     hear(after: [30, 30])
     func phi(_ tenths: Int) -> Double {
-      rhythm.phi(heardAt: now, now: now.advanced(by: tenths * Self.tenth))
+      schedule.phi(heardAt: now, now: now.advanced(by: tenths * Self.tenth))
     }
     #expect(phi(20) < 0.01 && phi(30) < 0.5)
     #expect((7.5...8.5).contains(phi(44)))

@@ -187,14 +187,14 @@ struct CompactionTests {
       configuration.memberTombstoneLimit == 4_096
         && configuration.memberTombstoneLifetime == .seconds(86_400)
     )
-    var graves = MemberTombstones(
+    var tombstones = MemberTombstones(
       limit: configuration.memberTombstoneLimit,
       lifetime: configuration.memberTombstoneLifetime
     )
     var record = Samples.record("ghost", generation: 4)
     record.status.merge(MemberStatus(incarnation: 6, state: .down))
-    graves.add(record, isReplaced: false, now: .zero)
-    let grave = try #require(graves.find(record.key))
+    tombstones.add(record, isReplaced: false, now: .zero)
+    let grave = try #require(tombstones.find(record.key))
     #expect(grave.id == record.id && grave.status.incarnation == 6)
     #expect(grave.key == record.key && grave.endpoint == record.endpoint)
   }

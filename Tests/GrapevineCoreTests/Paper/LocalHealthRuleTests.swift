@@ -24,9 +24,9 @@ struct LocalHealthRuleTests {
     stage.pause(for: .seconds(5))
     let wokenAt = stage.now
     stage.run(for: .seconds(8))
-    let accusedAt = try #require(stage.claims(to: 0).first).at
+    let suspectedAt = try #require(stage.claims(to: 0).first).at
     // After the pause, a full period of silence and a full probe must pass.
-    #expect(accusedAt.since(wokenAt) >= 3 * Stage.interval)
+    #expect(suspectedAt.since(wokenAt) >= 3 * Stage.interval)
   }
 
   /// “open accusations are prolonged by the pause”.
@@ -105,8 +105,8 @@ struct LocalHealthRuleTests {
     let lateUntil = stage.now
     #expect(stage.pauseCount == 0 && stage.engine.metrics.accusationsOut == 0)
     stage.run(for: .seconds(8))
-    let accusedAt = try #require(stage.claims(to: 0).first).at
-    #expect(accusedAt.since(lateUntil) >= 2 * Stage.interval)
+    let suspectedAt = try #require(stage.claims(to: 0).first).at
+    #expect(suspectedAt.since(lateUntil) >= 2 * Stage.interval)
   }
 
   /// “Hearing nothing at all from anyone for two intervals delays accusations by two more, once”.
@@ -119,8 +119,8 @@ struct LocalHealthRuleTests {
     for index in 0..<3 { all.mute(index) }
     let silentSince = all.heardAt
     all.run(for: .seconds(8))
-    let accusedAt = try (0..<3).map { try #require(all.claims(to: $0).first).at }
-    for (index, at) in accusedAt.enumerated() {
+    let suspectedAt = try (0..<3).map { try #require(all.claims(to: $0).first).at }
+    for (index, at) in suspectedAt.enumerated() {
       let delayed = at.since(silentSince[index])
       #expect(delayed >= usual + 3 * Stage.interval / 2, "\(index): \(delayed) after \(usual)")
       #expect(delayed <= usual + 3 * Stage.interval, "\(index): \(delayed) after \(usual)")

@@ -19,15 +19,15 @@ struct ProbeRuleTests {
     #expect(pings.count { $0.at < first } == 1)
     // With steady heartbeats, a phi of 8 corresponds to two to four intervals of silence.
     #expect((2...4).contains(first.since(silentSince) / Stage.interval))
-    let accusedAt = try #require(stage.claims(to: 0).first).at
-    #expect(pings.count { $0.at >= first && $0.at < accusedAt } == 2)
+    let suspectedAt = try #require(stage.claims(to: 0).first).at
+    #expect(pings.count { $0.at >= first && $0.at < suspectedAt } == 2)
     let asked = stage.packets(.pingRequest).filter { $0.at == first }
     #expect(asked.count == 3 && Set(asked.map(\.member)).count == 3)
     #expect(asked.allSatisfy { $0.member != 0 })
-    #expect(stage.packets(.pingRequest).filter { $0.at > first && $0.at < accusedAt }.count == 3)
+    #expect(stage.packets(.pingRequest).filter { $0.at > first && $0.at < suspectedAt }.count == 3)
     #expect(stage.opened.map(\.member) == [0])
     // “No answer within max(interval, 4 × the measured round trip)”.
-    let patience = accusedAt.since(first)
+    let patience = suspectedAt.since(first)
     #expect(patience >= Stage.interval && patience <= Stage.interval * 5 / 4)
     #expect(stage.engine.metrics.suspicions == 1 && stage.engine.metrics.accusationsOut == 1)
   }
@@ -68,8 +68,8 @@ struct ProbeRuleTests {
       #expect(!stage.packets(.ping, to: 0).contains { $0.at == time })
     }
     stage.run(for: .seconds(3))
-    let accusedAt = try #require(stage.claims(to: 0).first).at
-    let asked = stage.packets(.ping, to: 0).map(\.at).filter { $0 >= times[0] && $0 < accusedAt }
+    let suspectedAt = try #require(stage.claims(to: 0).first).at
+    let asked = stage.packets(.ping, to: 0).map(\.at).filter { $0 >= times[0] && $0 < suspectedAt }
     #expect(asked.count == 2)
     #expect(asked.first?.since(try #require(times.first)) == Stage.interval / 4)
     #expect(stage.engine.metrics.suspicions == 1)
@@ -203,8 +203,8 @@ struct ProbeRuleTests {
       stage.sendDelta(2, about: 0, MemberStatus())
     }
     #expect(stage.engine.version(of: stage.members[0].id.name) == 50)
-    let accusedAt = try #require(stage.claims(to: 0).first).at
-    #expect(accusedAt.since(silentSince) <= 5 * Stage.interval)
+    let suspectedAt = try #require(stage.claims(to: 0).first).at
+    #expect(suspectedAt.since(silentSince) <= 5 * Stage.interval)
   }
 
   /// The time that a member was down must not enter its heartbeat statistics.

@@ -17,20 +17,20 @@ struct RingAnnouncementTests {
     var announcement = announcement([.held, .queued, .declined])
     announcement.header.isWithdrawn = true
     let value = Self.firstPart + [1, 1, 3] + Self.zeros + [0, 0]
-    #expect(announcement.value(sizeLimit: 100) == value)
+    #expect(announcement.encoded(sizeLimit: 100) == value)
     #expect(RingAnnouncement(value + [9]) == announcement)
   }
 
   @Test func `the ring's name is appended if it fits`() {
-    let plain = announcement([.held]).value(sizeLimit: 100)
+    let plain = announcement([.held]).encoded(sizeLimit: 100)
     var named = announcement([.held])
     named.name = "é"
-    #expect(named.value(sizeLimit: 100) == plain + [2, 0xC3, 0xA9])
+    #expect(named.encoded(sizeLimit: 100) == plain + [2, 0xC3, 0xA9])
     #expect(RingAnnouncement(plain + [2, 0xC3, 0xA9, 9]) == named)
     #expect(RingAnnouncement(plain + [1, 0xC3]) == announcement([.held]))
     for (size, limit) in [(256, 1_000), (100 - plain.count, 100)] {
       named.name = String(repeating: "x", count: size)
-      #expect(named.value(sizeLimit: limit) == plain)
+      #expect(named.encoded(sizeLimit: limit) == plain)
     }
   }
 
@@ -47,14 +47,14 @@ struct RingAnnouncementTests {
   @Test(arguments: [29, 3_213, 100_000])
   func `an announcement sets a flag if not all locks fit`(size: Int) throws {
     for count in [1, size / 8 - 3, size / 8].filter({ $0 > 0 }) {
-      let value = announcement(.init(repeating: .held, count: count)).value(sizeLimit: size)
+      let value = announcement(.init(repeating: .held, count: count)).encoded(sizeLimit: size)
       let read = try #require(RingAnnouncement(value))
       #expect(value.count <= size && read.header.isTruncated == (read.locks.count < count))
       #expect(read.header.isTruncated == (count == size / 8))
       // Earlier releases read this flag, and only the first part.
       #expect((value[0] & 2 != 0) == (count > RingAnnouncement.capacity(in: size)))
     }
-    #expect(announcement([.held]).value(sizeLimit: 28) == [])
+    #expect(announcement([.held]).encoded(sizeLimit: 28) == [])
   }
 
   @Test func `a list above the limit is refused`() {
@@ -65,7 +65,7 @@ struct RingAnnouncementTests {
 
   @Test func `changes round-trip, and malformed changes decode as empty`() {
     let changes = announcement([.unlisted, .held, .declined, .queued, .held]).locks
-    let value = RingAnnouncement.value(changes: changes)
+    let value = RingAnnouncement.encoded(changes: changes)
     #expect(RingAnnouncement.changes(in: value) == changes)
     #expect(RingAnnouncement.changes(in: value.dropLast()) == [])
   }

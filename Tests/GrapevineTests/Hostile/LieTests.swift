@@ -43,7 +43,8 @@ extension HostileTests {
       #expect(try await arena.counter("known") == 3)
     }
 
-    @Test func `A newer instance that contacts a node directly doesn't get its name`() async throws
+    @Test func `A newer instance can't take a live member's name by contacting it directly`()
+      async throws
     {
       let arena = try await Arena()
       let later = Forger(MemberID(name: "victim", generation: arena.victimID.generation + 1))

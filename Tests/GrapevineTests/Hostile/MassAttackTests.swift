@@ -72,7 +72,7 @@ extension HostileTests {
     @Test func `1600 invented members expire over time`() async throws {
       // Among so many members, the three real ones take about a hundred intervals to find each
       // other.
-      let arena = try await Arena(newsLimit: .seconds(240))
+      let arena = try await Arena(updateLimit: .seconds(240))
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
       let inventions = Self.inventions(1_600, at: socket.endpoint.with(port: 9))

@@ -158,7 +158,7 @@ extension LoopbackCluster {
 
   func prometheusText(of node: Int) -> String? { running(node).metrics.prometheusText() }
 
-  func rawPacketTreeTime() throws -> Duration? {
+  func measureRawPacketTree() throws -> Duration? {
     guard options.usesUDP else { return nil }
     tree = try tree ?? PacketTree(socketCount: options.nodes)
     return tree?.measure()
@@ -218,7 +218,7 @@ extension LoopbackCluster {
     }
   }
 
-  func times(
+  func measureTimes(
     of nodes: [Int],
     since begin: Instant,
     limit: Duration,

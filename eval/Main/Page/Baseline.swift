@@ -44,7 +44,7 @@ extension Baseline {
 
   /// Seconds from a crash until all other nodes report it, as the range across runs.
   static let crashes = [
-    crash(.kite, "100 ms", 79...82), crash(.memberlist, probing, 9.2...12.4),
+    crash(.kite, "100 ms", 79...82), crash(.memberlist, probeSettings, 9.2...12.4),
     crash(.scuttlebutt, "500 ms, a third of them", 48...71),
     crash(.chitchat, "1 s", 8...11), crash(.chitchat, "100 ms", 0.99...1.25),
     crash(.ckit, "200 ms", 45...56), crash(.swimSwift, "1 s", 14...25),
@@ -56,7 +56,7 @@ extension Baseline {
   /// resident size in KiB.
   private static let idle: [(System, String, bytes: [Int: Double], memory: [Int: Double])] = [
     (.kite, "100 ms", [64: 29_583, 151: 29_589], [64: 365, 151: 298]),
-    (.memberlist, probing, [64: 195, 151: 201, 256: 167], [64: 355, 151: 294]),
+    (.memberlist, probeSettings, [64: 195, 151: 201, 256: 167], [64: 355, 151: 294]),
     (.scuttlebutt, "500 ms, no detector", [64: 2_132], [64: 676]),
     (.chitchat, "1 s", [64: 18_800, 151: 44_200], [64: 662, 151: 1_459]),
     (.ckit, "200 ms", [64: 972], [64: 3_131]),
@@ -71,7 +71,7 @@ extension Baseline {
   }
 
   private static let noDetector = "100 ms, no detector"
-  private static let probing = "200 ms, probe 1 s"
+  private static let probeSettings = "200 ms, probe 1 s"
   private typealias Times = ClosedRange<Double>
 
   private static func update(_ system: System, _ text: String, nodes: [Int: Times]) -> [Baseline] {

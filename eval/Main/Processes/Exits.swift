@@ -45,7 +45,7 @@ enum Exits {
     /// Restores the cluster to full size, and returns the index of a member that isn't the leader.
     func follower() throws -> Int {
       try mesh.grow(to: options.nodes)
-      return try mesh.leader().index == 0 ? 1 : 0
+      return try mesh.waitForLeader().index == 0 ? 1 : 0
     }
     var descriptors: [Double] = []
     for run in 1...options.runs {
@@ -54,8 +54,8 @@ enum Exits {
       descriptors += mesh.members.map { Double($0.program.descriptorCount) }
       times["kill_ms", default: []].append(try mesh.kill(victim, with: SIGKILL).known)
       try mesh.grow(to: options.nodes)
-      let killed = try mesh.kill(try mesh.leader().index, with: SIGKILL).at
-      let gap = try mesh.leader(after: killed).since - killed
+      let killed = try mesh.kill(try mesh.waitForLeader().index, with: SIGKILL).at
+      let gap = try mesh.waitForLeader(after: killed).since - killed
       times["leader_ms", default: []].append(Double(gap) / 1_000)
       victim = try follower()
       mesh.members[victim].program.send(ExitMember.growSignal)

@@ -66,7 +66,7 @@ final class Mesh {
 
   /// Waits until a member has become leader after `time`, and returns the latest leader and its
   /// start time.
-  func leader(after time: Int = 0) throws -> (index: Int, since: Int) {
+  func waitForLeader(after time: Int = 0) throws -> (index: Int, since: Int) {
     try poll("a leader") {
       members.indices.compactMap { index in
         Self.lines(of: members[index].program, "leads", after: time).last.map { (index, $0.time) }

@@ -48,7 +48,7 @@ enum HandOver {
   private static func trials() async throws -> Outcome {
     let waitTasks = patterns.map { pattern in Task { try await longestWait(under: pattern) } }
     let moveTasks =
-      [Task { try await resize() }]
+      [Task { try await measureResizing() }]
       + [false, true].map { crashes in
         Task { try await replaceAll(crashes: crashes) }
       }
@@ -125,21 +125,21 @@ enum HandOver {
     }
   }
 
-  private static func resize() async throws -> Column.Rows {
+  private static func measureResizing() async throws -> Column.Rows {
     let group = WorkerGroup(label: "resize", keyCount: 12)
     defer { group.close() }
     var workers: [Node] = []
     for number in 1...5 { workers.append(try await group.startWorker("worker-\(number)")) }
-    var rows = [("12 keys, 5 workers start", try await figures(group, on: 5))]
+    var rows = [("12 keys, 5 workers start", try await measure(group, on: 5))]
     let sixth = try await group.startWorker("worker-6")
-    rows.append(("a sixth joins", try await figures(group, on: 6)))
+    rows.append(("a sixth joins", try await measure(group, on: 6)))
     try sixth.announceLeaving()
-    rows.append(("it leaves", try await figures(group, on: 5)))
+    rows.append(("it leaves", try await measure(group, on: 5)))
     try await Task.sleep(for: .seconds(8))
     workers.removeLast().close()
     let begin = ContinuousClock.now
     for await peers in workers[0].peerLists where peers.count <= workers.count { break }
-    return rows + [("one crashes", try await figures(group, on: 4, detection: .now - begin))]
+    return rows + [("one crashes", try await measure(group, on: 4, detection: .now - begin))]
   }
 
   /// Replaces eight workers, one every 1.5 s.
@@ -156,10 +156,10 @@ enum HandOver {
       _ = try await group.startWorker("new-\(number)")
       try await Task.sleep(for: .seconds(1.5))
     }
-    return [(name, try await figures(group, on: 8))]
+    return [(name, try await measure(group, on: 8))]
   }
 
-  private static func figures(_ group: WorkerGroup, on count: Int, detection: Duration? = nil)
+  private static func measure(_ group: WorkerGroup, on count: Int, detection: Duration? = nil)
     async throws
     -> JSON
   {

@@ -33,11 +33,11 @@ enum Shard {
       case .ring:
         for tokens in options.tokens {
           let ring = try HashRing<Peer>(tokensPerNode: tokens)
-          let figures = try work.figures(ring) { $0.difference(to: $1, for: .readWrite) }
+          let figures = try work.measure(ring) { $0.difference(to: $1, for: .readWrite) }
           results.append(("ring \(tokens)", figures))
         }
-      case .rendezvous: results.append(("rendezvous", try work.figures(Rendezvous())))
-      case .multiprobe: results.append(("multiprobe", try work.figures(Multiprobe())))
+      case .rendezvous: results.append(("rendezvous", try work.measure(Rendezvous())))
+      case .multiprobe: results.append(("multiprobe", try work.measure(Multiprobe())))
       }
     }
     return outcome(results)

@@ -15,7 +15,7 @@ struct ShardWorkload {
   ///
   /// `difference` computes the exact difference between two placements. If it is nil, the
   /// difference is counted over ``keys``.
-  func figures<Placed: Sharder<Shard.Peer>>(
+  func measure<Placed: Sharder<Shard.Peer>>(
     _ empty: Placed,
     difference: ((_ before: Placed, _ after: Placed) -> OwnershipDifference)? = nil
   ) throws -> JSON {

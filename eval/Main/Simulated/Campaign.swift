@@ -41,7 +41,7 @@ final class Campaign: Sendable {
     let chosen = Swarm.randomOptions(seed, nodeCount: nodes, safetyDuration: duration)
     var swarm = Swarm(seed: seed, options: chosen)
     // Write each line immediately, so that the trace survives a trap.
-    if options.traces { swarm.trace = Trace { StandardOutput.write(lines: [$0]) } }
+    if options.printsTrace { swarm.trace = Trace { StandardOutput.write(lines: [$0]) } }
     return swarm
   }
 

@@ -8,7 +8,7 @@ enum RingTrials {
   static func run(_ measurement: Measurement) throws -> Outcome {
     let options = measurement.options
     try Simulate.enableMutation(options)
-    let trace = options.traces ? Trace { StandardOutput.write(lines: [$0]) } : nil
+    let trace = options.printsTrace ? Trace { StandardOutput.write(lines: [$0]) } : nil
     let runs = SeededRuns(measurement) {
       command(repeating: $0, options)
     } trial: {

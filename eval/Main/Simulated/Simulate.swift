@@ -32,7 +32,7 @@ enum Simulate {
     }
     let tally = try campaign.run(progress)
     progress.finish()
-    if options.traces { StandardOutput.write("\n") }
+    if options.printsTrace { StandardOutput.write("\n") }
     let wall = MachineClock.now.duration(since: begin.0).seconds
     let time = (wall, MachineClock.processorTime.duration(since: begin.1).seconds)
     StandardOutput.write(lines: lines(tally, options, time))

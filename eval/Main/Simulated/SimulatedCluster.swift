@@ -22,7 +22,7 @@ final class SimulatedCluster: Cluster {
     simulation = Simulation(
       seed: seed,
       conditions: conditions,
-      checking: options.checks ? .everything : .limits
+      checking: options.runsChecks ? .everything : .limits
     )
     simulation.eventLogLimit = 0
     configuration = GossipConfiguration(options)
@@ -120,7 +120,7 @@ extension SimulatedCluster {
     try run(until: now + duration, onProgress: onProgress) { _ in true }
   }
 
-  func times(
+  func measureTimes(
     of nodes: [Int],
     since begin: Instant,
     limit: Duration,

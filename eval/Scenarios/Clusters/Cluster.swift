@@ -29,7 +29,7 @@ package protocol Cluster: AnyObject {
   /// Measures how long it takes to forward one raw UDP packet to every node along a tree.
   ///
   /// Returns nil if the cluster has no UDP sockets.
-  func rawPacketTreeTime() throws -> Duration?
+  func measureRawPacketTree() throws -> Duration?
   /// Starts collecting ``downReports`` from the nodes that start after this call.
   func recordDownReports()
   /// Every `down` event that a node has emitted.
@@ -47,7 +47,7 @@ package protocol Cluster: AnyObject {
   /// Errors from background operations, such as failed joins.
   var problems: [String] { get }
 
-  /// The polling error of each call to ``times(of:since:limit:_:until:)``, in milliseconds.
+  /// The polling error of each call to ``measureTimes(of:since:limit:_:until:)``, in milliseconds.
   ///
   /// Each value is the most by which the call's last time can be too long. The array is empty if
   /// the cluster measures exact times.
@@ -61,7 +61,7 @@ package protocol Cluster: AnyObject {
   ///
   /// - Returns: For each node, the time from `begin` until `isReached` became true, or nil if it
   ///   timed out.
-  func times(
+  func measureTimes(
     of nodes: [Int],
     since begin: Instant,
     limit: Duration,
@@ -95,7 +95,7 @@ enum AgreementScope {
 package typealias DownReport = (time: Instant, node: Int, member: MemberID)
 
 extension Cluster {
-  package func rawPacketTreeTime() throws -> Duration? { nil }
+  package func measureRawPacketTree() throws -> Duration? { nil }
 
   package func stop(_ node: Int) { kill(node, .close) }
 

@@ -134,10 +134,10 @@ extension Options {
     if let rule = violatedNodeLimit {
       throw UsageError("--nodes is “\(nodes)”: for \(scenario.rawValue) it must be \(rule)")
     }
-    if traces, seeds > 1 {
+    if printsTrace, seeds > 1 {
       throw UsageError("--trace works for one seed only: leave out --seeds")
     }
-    if traces, scenario == .simulateLocks, runs > 1 {
+    if printsTrace, scenario == .simulateLocks, runs > 1 {
       throw UsageError("--trace works for one seed only: add --runs 1")
     }
     guard scenario != .simulate else { return }

@@ -164,7 +164,7 @@ extension Options {
     )
     .count(\.oneWayCuts, 0...10_000).only(for: [.idle], on: .simulated),
     Row("--checks", "Checks all protocol invariants during the run, as simulate does.")
-      .flag(\.checks).only(for: [.idle], on: .simulated),
+      .flag(\.runsChecks).only(for: [.idle], on: .simulated),
     Row("--rate N", "The number of updates or broadcasts per second.")
       .count(\.rate, 1...1_000_000).only(for: [.throughput, .messages]),
     Row("--expiry TIME", "How long nodes list a member that left or is down.")
@@ -223,7 +223,7 @@ extension Options {
     .only(for: [.simulate, .simulateLocks, .simulateMessages]),
     Row("--list-faults", "Lists the faults that can be injected, and runs nothing.")
       .flag(\.listsFaults).only(for: [.simulate]),
-    Row("--trace", "Prints each event on its own line, for one seed.").flag(\.traces)
+    Row("--trace", "Prints each event on its own line, for one seed.").flag(\.printsTrace)
       .only(for: [.simulate, .simulateLocks]),
   ]
 

@@ -35,11 +35,11 @@ package struct Options: Sendable, Equatable {
   /// The address that this process joins as a member of `exits`.
   package var exitSeed: String?
   package var oneWayCuts = 0
-  package var checks = false
+  package var runsChecks = false
   package var expiry: Duration = .seconds(60)
   package var givenSeeds: Int?
   package var givenJobs: Int?
-  package var traces = false
+  package var printsTrace = false
   package var keepsGoing = false
   package var mutation: Mutation?
   package var listsFaults = false

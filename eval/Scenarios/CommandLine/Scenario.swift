@@ -55,7 +55,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   /// The scenarios that accept neither `--nodes` nor `--seed`.
   static let fixed = [Scenario.bench, .handover]
 
-  /// The scenarios whose seeds determine the number of nodes.
+  /// The scenarios that derive the number of nodes from the random seed.
   static let seededTrials = [Scenario.locks, .simulateMessages, .simulateLocks]
 
   /// The scenarios that accept `--runs`.

@@ -189,7 +189,13 @@ extension Experiment {
     until isReached: (Int) -> Bool
   ) throws -> [Duration?] {
     func onProgress(_ count: Int) { showProgress("\(count) of \(nodes.count) \(goal())") }
-    return try cluster.times(of: nodes, since: begin, limit: timeout, onProgress, until: isReached)
+    return try cluster.measureTimes(
+      of: nodes,
+      since: begin,
+      limit: timeout,
+      onProgress,
+      until: isReached
+    )
   }
 
   /// Waits until each node has all of `writer`'s writes, and returns each node's time.

@@ -49,7 +49,7 @@ final class Idle: Experiment {
       addLine("The kernel counts its whole network namespace. To compare, use a new one:")
       addLine("unshare --net --map-root-user sh -c 'ip link set lo up; …'")
     } else {
-      let checks = options.checks ? "all invariants checked" : "only limits checked"
+      let checks = options.runsChecks ? "all invariants checked" : "only limits checked"
       addLine(
         "\((seconds / max(processor, 1e-9)).fixed(0)) × real time on one processor, \(checks)"
       )

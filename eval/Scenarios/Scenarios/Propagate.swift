@@ -41,7 +41,7 @@ final class Propagate: Experiment {
     if let most { hops.append(Double(most)) }
     try sleep(.seconds(1))
     peak.record(cluster.packetPeak(of: nodes))
-    if let floor = try cluster.rawPacketTreeTime() { rawTreeTimes.append(floor.milliseconds) }
+    if let floor = try cluster.measureRawPacketTree() { rawTreeTimes.append(floor.milliseconds) }
     guard !reached.contains(nil) else { return }
     let seconds = cluster.now.duration(since: begin).seconds
     updateTraffic.append(cluster.traffic(of: nodes) - before - idle * seconds)

@@ -28,7 +28,7 @@ final class ScaleSweep: Experiment {
     // grow.
     allocations_set_mmap_threshold(131_072)
     let sizes = Self.sizes(upTo: options.nodes)
-    let results = try sizes.map(figures)
+    let results = try sizes.map(measure)
     let rows: Column.Rows = zip(sizes, results).flatMap { size, figures -> Column.Rows in
       [("\(size)", figures), ("  predicted", ScaleModel(options).figures(of: size))]
     }
@@ -47,7 +47,7 @@ final class ScaleSweep: Experiment {
   }
 
   /// Measures bootstrap, propagation, crash detection, traffic and memory for one cluster size.
-  private func figures(of size: Int) throws -> JSON {
+  private func measure(nodeCount size: Int) throws -> JSON {
     phase = "\(size) nodes"
     allocations_trim()
     let memoryBefore = ProcessMemory.resident

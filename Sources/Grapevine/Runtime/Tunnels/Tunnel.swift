@@ -88,7 +88,7 @@ extension OutboundTunnel {
   /// Returns the deadline for confirming the pending check, or `never` if no check is pending.
   ///
   /// The first check has no deadline either, because old releases don't confirm checks.
-  func checkDeadline(_ limits: TunnelLimits) -> Instant {
+  func confirmationDeadline(_ limits: TunnelLimits) -> Instant {
     1..<max(1, checks.count) ~= checks.confirmedCount ? checks.sentAt + limits.checkTimeout : .never
   }
 
@@ -105,7 +105,7 @@ extension OutboundTunnel {
   func expiry(_ limits: TunnelLimits) -> Instant {
     guard isOpen else { return createdAt + limits.openTimeout }
     let end = queuedByteCount > 0 ? lastProgress + limits.stallLimit : lastUse + limits.idleTime
-    return min(end, checkDeadline(limits))
+    return min(end, confirmationDeadline(limits))
   }
 }
 

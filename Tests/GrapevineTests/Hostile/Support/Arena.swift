@@ -32,7 +32,7 @@ struct Arena: Sendable {
   /// The transport that all three nodes use.
   let transport: Node.Transport
   /// The time that an update may take to replicate.
-  private let newsLimit: Duration
+  private let updateLimit: Duration
   private let downs: Locked<[MemberID]>
   /// Failures from the attacker's thread, which has no test context to record them in.
   private let complaints = Locked<[String]>([])
@@ -45,10 +45,10 @@ struct Arena: Sendable {
     fastDetection: Bool = true,
     interval: Duration = Self.interval,
     expiry: Duration = .seconds(1),
-    newsLimit: Duration = .seconds(40)
+    updateLimit: Duration = .seconds(40)
   ) async throws {
     self.transport = transport
-    self.newsLimit = newsLimit
+    self.updateLimit = updateLimit
     let timeout = Self.streamTimeout.wholeNanoseconds / 1_000_000
     victim = try ChildNode(
       "victim",
@@ -96,7 +96,7 @@ struct Arena: Sendable {
     try honest[0].set("news-\(text)", text)
     victim.tell("set answer \(text)")
     var times: [TimeAmount?] = [nil, nil]
-    try await eventually("news pass both ways", within: limit ?? newsLimit) {
+    try await eventually("news pass both ways", within: limit ?? updateLimit) {
       if times[0] == nil, let line = hasHeard("news-\(text)", of: "honest-b", after: start) {
         times[0] = line.time.since(start)
       }
@@ -164,7 +164,7 @@ struct Damage {
   var memoryPeak = 0
   var descriptorsBefore = 0
   /// The longest replication time during the attack.
-  var slowestNews = TimeAmount.zero
+  var slowestUpdate = TimeAmount.zero
   var newsCount = 0
 
   var growth: Int { memoryPeak - memoryBefore }
@@ -193,7 +193,7 @@ extension Arena {
       isOver.withLock { $0 = true }
     }
     repeat {
-      damage.slowestNews = max(damage.slowestNews, try await exchange())
+      damage.slowestUpdate = max(damage.slowestUpdate, try await exchange())
       damage.newsCount += 1
       // Pace the updates, so that they don't become an attack themselves.
       try await Task.sleep(for: .milliseconds(20))
@@ -205,7 +205,7 @@ extension Arena {
       """
       hostile: \(name): memory \(Self.mebibytes(damage.memoryBefore)) + \
       \(Self.mebibytes(damage.growth)) of \(Self.mebibytes(Self.memoryLimit)) MiB, \
-      \(damage.newsCount) news in at most \(damage.slowestNews.wholeMilliseconds) ms, \
+      \(damage.newsCount) news in at most \(damage.slowestUpdate.wholeMilliseconds) ms, \
       after it \(after.wholeMilliseconds) ms, false downs \(downs)
       """
     )
