@@ -13,21 +13,21 @@ extension Node {
     do {
       try runtime.withEngine { (engine, now) throws(StateError) in
         try engine.beginLeaving(now: now)
-        board.recordChange()
+        peerPublisher.recordChange()
       }
     } catch {
       throw NodeError(error, name: name)
     }
-    board.wake()
+    peerPublisher.wake()
     log.write(.info, "about to leave", [:])
   }
 
   /// Leaves the cluster, notifying live members until three have acknowledged the leave.
   ///
   /// With a `handOver` the node first calls ``announceLeaving()`` and waits for that long, unless
-  /// no other member is live. Its state can still change during this drain period, but not after
-  /// it. Once it has left, the node still forwards updates until you close it. A further call waits
-  /// for the same outcome; a call without a `handOver` ends the drain period immediately.
+  /// no other member is live. The state can change only until this drain period ends. After
+  /// leaving, the node still forwards updates until you close it. A further call waits for the same
+  /// outcome; a call without a `handOver` ends the drain period immediately.
   ///
   /// One gossip interval into the drain period, or halfway through if that is sooner, the node
   /// begins to refuse sends and questions. After the drain period, it allows two seconds to finish
@@ -39,7 +39,7 @@ extension Node {
   /// - Returns: The members that were notified, and which of them acknowledged the leave.
   /// - Throws: ``NodeError`` with the code `leaveFailed` if live members were notified and none
   ///   acknowledged, `closed` or `cancelled`. The node has left anyway, unless the task was
-  ///   canceled during the drain period: then it is still a member that is about to leave. With a
+  ///   cancelled during the drain period: then it is still a member that is about to leave. With a
   ///   `handOver`, `nameTaken` if another process has taken the node's name.
   @discardableResult
   public func leave(handOver: Duration = .zero) async throws(NodeError) -> LeaveReport {
@@ -101,7 +101,7 @@ extension Node {
   /// an observer acquires. Closing a node twice does nothing.
   public func close() {
     guard stop() else { return }
-    board.waitForObservers()
+    peerPublisher.waitForObservers()
   }
 
   /// Stops the node without waiting for observers; returns false if it was already stopped.
@@ -110,7 +110,7 @@ extension Node {
     guard hub.beginClosing() else { return false }
     seedRefresher.stop()
     runtime.close()
-    board.end()
+    peerPublisher.end()
     hub.finishClosing()
     log.write(.info, "closed", [:])
     return true

@@ -91,8 +91,8 @@ extension Node {
 extension Node {
   /// The node's identity.
   ///
-  /// The node raises its generation if the cluster remembers a later instance of its name that no
-  /// longer runs.
+  /// The node raises its generation if the cluster remembers a stopped instance with the same name
+  /// and a later generation.
   public var id: MemberID { runtime.inspectEngine { engine, _ in engine.localID } }
 
   /// This node as a member, with its own entries.

@@ -32,7 +32,7 @@ public final class Node: Sendable {
 
   package let runtime: NodeRuntime
   let hub: NodeHub
-  let board = PeerBoard()
+  let peerPublisher = PeerPublisher()
   let ringCache = RingDirectoryCache()
   package let loop: Loop
   let log: NodeLog
@@ -66,7 +66,8 @@ public final class Node: Sendable {
     )
     let journal = configuration.statusPage.isOn ? ChangeJournal() : nil
     statusRoutes = journal.map { StatusRoutes(journal: $0, isReady: configuration.isReady) }
-    hub = NodeHub(name: name, log: log, board: board, journal: journal) { [seedRefresher] in
+    hub = NodeHub(name: name, log: log, peerPublisher: peerPublisher, journal: journal) {
+      [seedRefresher] in
       seedRefresher.handlePeerLoss()
     }
     let id = MemberID(
@@ -100,10 +101,12 @@ public final class Node: Sendable {
     } catch {
       throw NodeError(error, value: configuration.bind)
     }
-    board.start(runtime: runtime, thread: loop.delivery)
+    peerPublisher.start(runtime: runtime, thread: loop.delivery)
     observeSealingKeys()
     if let rings = hub.rings {
-      Task { [runtime, hub, board, loop] in await rings.follow(runtime, hub, board, on: loop) }
+      Task { [runtime, hub, peerPublisher, loop] in
+        await rings.follow(runtime, hub, peerPublisher, on: loop)
+      }
     }
     do {
       try seedRefresher.start(runtime: runtime, hub: hub)

@@ -116,7 +116,7 @@ extension NodeError {
     public static let left = Code(kind: .left)
     /// The node was closed.
     public static let closed = Code(kind: .closed)
-    /// The waiting task was canceled.
+    /// The waiting task was cancelled.
     public static let cancelled = Code(kind: .cancelled)
   }
 }

@@ -45,7 +45,7 @@ final class NodeHub: Sendable {
   let rings: RingMonitor?
   /// Tasks that wait for the drain period to end.
   let drainWaiters = Waiters()
-  private let board: PeerBoard
+  private let peerPublisher: PeerPublisher
 
   /// Creates the hub of the node `name`.
   ///
@@ -53,7 +53,7 @@ final class NodeHub: Sendable {
   init(
     name: String,
     log: NodeLog,
-    board: PeerBoard,
+    peerPublisher: PeerPublisher,
     journal: ChangeJournal?,
     onPeerLost: @escaping @Sendable () -> Void
   ) {
@@ -61,7 +61,7 @@ final class NodeHub: Sendable {
     self.log = log
     decodingFailures = DecodingFailures(log: log)
     requests = RequestTable(name: name)
-    self.board = board
+    self.peerPublisher = peerPublisher
     self.journal = journal
     rings = journal == nil ? nil : RingMonitor()
     messages = MessageRouter(topics: journal == nil ? nil : TopicTable())
@@ -135,7 +135,7 @@ extension NodeHub: NodeRuntimeDelegate {
         for subscriber in state.subscribers { subscriber.queue.append(event) }
         views.collect(event)
         if event.mayRemovePeer { state.callbacks.append(onPeerLost) }
-        if event.mayChangePeers { board.recordChange() }
+        if event.mayChangePeers { peerPublisher.recordChange() }
       case .joinFinished(let ticket, _): requests.report(event, on: .join(ticket))
       case .replicationFinished(let ticket, _): requests.report(event, on: .replication(ticket))
       case .reachabilityChecked(let ticket, _): requests.report(event, on: .reachability(ticket))
@@ -148,10 +148,10 @@ extension NodeHub: NodeRuntimeDelegate {
         }
         state.leaveState = .done(report)
         views.collectStatus(of: name)
-        board.recordChange()
+        peerPublisher.recordChange()
       case .superseded(let winner, _):
         state.successor = winner
-        board.recordChange()
+        peerPublisher.recordChange()
         // Subscribers can still read the events that are already queued.
         let subscribers = state.subscribers
         state.subscribers = ObjectList()
@@ -160,9 +160,9 @@ extension NodeHub: NodeRuntimeDelegate {
         state.callbacks.append(views.end)
       case .generationRaised:
         views.collectStatus(of: name)
-        board.recordChange()
+        peerPublisher.recordChange()
       case .detail(.announced(let scope)): rings?.add(scope)
-      case .peerChanged, .moved: board.recordChange()
+      case .peerChanged, .moved: peerPublisher.recordChange()
       case .answersByStreamOnly, .wasPaused, .stateRefused, .addressShared, .heardButNotReached,
         .damped, .detail, .message:
         break
@@ -187,7 +187,7 @@ extension NodeHub: NodeRuntimeDelegate {
       return (state.subscribers.slots, state.callbacks)
     }
     log.wake()
-    board.wake()
+    peerPublisher.wake()
     views.deliver()
     for case let subscriber? in subscribers { subscriber.wake() }
     for callback in callbacks { callback() }

@@ -42,7 +42,7 @@ final class RequestTable: Sendable {
 extension RequestTable {
   /// Starts an engine request and waits for its result.
   ///
-  /// Returns nil if the node is closed or another handler replaces this one. Canceling the task
+  /// Returns nil if the node is closed or another handler replaces this one. Cancelling the task
   /// cancels the request. `onQueued` and `onLoss` apply only to lock requests.
   func awaitResult(
     from runtime: NodeRuntime,

@@ -8,7 +8,7 @@ extension GossipConfiguration {
     set { memberTombstoneLifetime = newValue }
   }
 
-  /// The most member tombstones that are kept.
+  /// The maximum number of member tombstones that are kept.
   @available(*, deprecated, renamed: "memberTombstoneLimit")
   public var graveLimit: Int {
     get { memberTombstoneLimit }
@@ -29,7 +29,7 @@ extension GossipConfiguration {
     set { flapPenaltySpan = newValue }
   }
 
-  /// The most concurrent calls of `waitForReplication`.
+  /// The maximum number of concurrent calls of `waitForReplication`.
   @available(*, deprecated, renamed: "replicationWaitLimit")
   public var spreadLimit: Int {
     get { replicationWaitLimit }

@@ -23,10 +23,11 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// packets from others.
   public var maximumPacketSize = 1_232
 
-  /// The most packets sent in answer to one received packet, 1 to 64.
+  /// The maximum number of packets sent in answer to one received packet, 1 to 64.
   public var burst = 8
 
-  /// The most packets queued for sending, 64 to 1,048,576; further ones are dropped and counted.
+  /// The maximum number of packets queued for sending, 64 to 1,048,576; further ones are dropped
+  /// and counted.
   public var packetQueueLimit = 4_096
 
   /// The amount of missing data, in bytes, above which a peer is updated over TCP instead of UDP, 1
@@ -36,20 +37,21 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// The timeout for connection attempts and for streams that make no progress, 100 ms to 10 min.
   public var streamTimeout: Duration = .seconds(10)
 
-  /// The most bytes that one stream queues for its socket, 64 KiB to 1 GiB.
+  /// The maximum number of bytes that one stream queues for its socket, 64 KiB to 1 GiB.
   public var streamQueueLimit = 262_144
 
-  /// The most bytes that all streams together buffer in each direction, 1 MiB to 1 TiB.
+  /// The maximum number of bytes that all streams together buffer in each direction, 1 MiB to 1
+  /// TiB.
   ///
   /// For input, this counts incomplete messages. Over the limit, the node closes the stream whose
   /// message has been incomplete the longest. For output, it counts queued data, and the node stops
   /// producing more while over the limit. One message of the largest size always fits.
   public var streamMemoryLimit = 8_388_608
 
-  /// The most open inbound streams, 1 to 65,536; further peers are asked to retry.
+  /// The maximum number of open inbound streams, 1 to 65,536; further peers are asked to retry.
   public var inboundStreamLimit = 64
 
-  /// The most open outbound streams, 1 to 65,536; further ones wait.
+  /// The maximum number of open outbound streams, 1 to 65,536; further ones wait.
   public var outboundStreamLimit = 8
 
   /// How long the holder of a name has to answer before another node may take the name, 10 ms to 10
@@ -59,11 +61,12 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// locks survive.
   public var nameCheckTimeout: Duration = .seconds(2)
 
-  /// The most addresses that the node remembers as seeds, 1 to 1,048,576; the oldest is dropped
-  /// first.
+  /// The maximum number of addresses that the node remembers as seeds, 1 to 1,048,576; the oldest
+  /// is dropped first.
   public var seedLimit = 1_024
 
-  /// The most joins in progress or waiting, 1 to 1,048,576; a further one fails with `busy`.
+  /// The maximum number of joins in progress or waiting, 1 to 1,048,576; a further one fails with
+  /// `busy`.
   public var joinLimit = 1_024
 
   /// How many members observe each member's heartbeats, 1 to 8.
@@ -94,10 +97,10 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// loss may add one more.
   public var pushRedundancy = 2
 
-  /// The most hops that a push travels, 1 to 64.
+  /// The maximum number of hops that a push travels, 1 to 64.
   public var pushHopLimit = 16
 
-  /// The most pushes that a node starts in an interval, 1 to 1,000.
+  /// The maximum number of pushes that a node starts in an interval, 1 to 1,000.
   ///
   /// Heartbeats and pulls carry any further changes, as well as changes larger than a packet.
   public var pushLimit = 20
@@ -133,12 +136,13 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// The number of relays for an indirect probe of a silent member, up to 16.
   public var relayCount = 3
 
-  /// The most silent members that a node probes at a time, 1 to 1,024.
+  /// The maximum number of silent members that a node probes at a time, 1 to 1,024.
   ///
   /// This bounds the traffic after a mass failure. Further silent members are probed later.
   public var verificationLimit = 5
 
-  /// The most indirect probes and other relayed requests that await an answer, 16 to 65,536.
+  /// The maximum number of indirect probes and other relayed requests that await an answer, 16 to
+  /// 65,536.
   ///
   /// It also bounds how many requests a node relays in an interval.
   public var relayLimit = 256
@@ -166,8 +170,8 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// 64.
   public var healthLimit = 8
 
-  /// The most concurrent calls of `waitForReplication`, 1 to 1,048,576; a further one fails with
-  /// `busy`.
+  /// The maximum number of concurrent calls of `waitForReplication`, 1 to 1,048,576; a further one
+  /// fails with `busy`.
   public var replicationWaitLimit = 1_024
 
   /// How long a node acquires no locks after it starts, meets its first peer, or loses its locks to
@@ -176,7 +180,8 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// This gives the node and the other members time to discover each other.
   public var lockGrace: Duration = .seconds(2)
 
-  /// The most locks for which a node remembers the last epoch and the requesters, 1 to 16,777,216.
+  /// The maximum number of locks for which a node remembers the last epoch and the requesters, 1 to
+  /// 16,777,216.
   ///
   /// Over the limit, new epochs are higher than necessary. Also, if a member that requested locks
   /// crashes, every lock is delayed until that member is declared down.
@@ -197,13 +202,14 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// lifetime is at least ``memberExpiry``.
   public var memberTombstoneLifetime: Duration = .seconds(86_400)
 
-  /// The most member tombstones that are kept, 1 to 16,777,216; the oldest is dropped first.
+  /// The maximum number of member tombstones that are kept, 1 to 16,777,216; the oldest is dropped
+  /// first.
   public var memberTombstoneLimit = 4_096
 
-  /// The most members that a node stores, itself included, 2 to 16,777,216.
+  /// The maximum number of members that a node stores, itself included, 2 to 16,777,216.
   public var memberLimit = 100_000
 
-  /// The most keys that one member may have, 1 to 2³⁰.
+  /// The maximum number of keys that one member may have, 1 to 2³⁰.
   ///
   /// Tombstones of deleted keys count toward the limit, but never cause a new key to be refused. If
   /// they use up the limit, the older half of them is dropped before ``tombstoneAge``.
@@ -215,7 +221,8 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// The largest value, in bytes, up to 8 MiB.
   public var valueSizeLimit = 1_048_576
 
-  /// The most bytes of other members' state that a node stores, bookkeeping included, up to 2⁴⁶.
+  /// The maximum number of bytes of other members' state that a node stores, bookkeeping included,
+  /// up to 2⁴⁶.
   ///
   /// New state over the limit is refused, counted, and logged once for each member.
   public var remoteStateLimit = 1_073_741_824

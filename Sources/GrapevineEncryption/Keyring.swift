@@ -51,7 +51,7 @@
 
     /// Makes the key with this ID the primary key, which the nodes use to encrypt.
     ///
-    /// - Throws: ``KeyringError``, `unknown`; the keyring is then unchanged.
+    /// - Throws: ``KeyringError`` with `unknown` if no key has this ID; nothing changes then.
     public func use(_ id: SealingKeyID) throws(KeyringError) {
       try change { (state) throws(KeyringError) in
         guard state.keys.contains(where: { $0.id == id }) else { throw .unknown(id) }

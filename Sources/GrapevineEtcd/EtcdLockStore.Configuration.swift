@@ -14,8 +14,8 @@
 
       /// The prefix of the store's keys in etcd; the store appends `/` if it is missing.
       ///
-      /// Use the same prefix on all members of a ring, and a different one for each ring: a ring
-      /// doesn't pass its own prefix to the store. It must not contain `#`.
+      /// Use the same prefix on all members of a ring, and a different one for each ring, because
+      /// the store never sees the ring's own prefix. The character `#` is not allowed.
       public var prefix: String
 
       /// The PEM file of the CAs that sign etcd's certificates; nil for the system's trust roots.

@@ -103,7 +103,7 @@ extension HandOver {
 
   /// Returns whether this node should acquire a key.
   ///
-  /// It should if it is the designated holder, or if the designated holder has abandoned the key.
+  /// That is the case if this node is the designated holder, or if the key is abandoned.
   private mutating func shouldAcquire(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
     entry.hasHadHolder = entry.hasHadHolder || view.directory.hasHolder(entry.key.lock)
     let startupEnd = max(startupEndsAt, stalledAt.advanced(by: timing.startupGrace))

@@ -237,7 +237,8 @@ extension RingView {
     return rank
   }
 
-  /// Returns another member that holds `key`, or that probably does if its list is incomplete.
+  /// Returns another member that holds `key`, or else a likely holder whose list of held keys is
+  /// incomplete.
   mutating func otherHolder(of key: RingKey) -> Int? {
     // Prefer the owner, since the new holder's announcement can overtake the previous holder's.
     let owner = owner(of: key)

@@ -58,7 +58,7 @@ extension Simulation {
   func makeViolation(_ check: Check.Type, _ node: Int, _ detail: String) -> Violation {
     Violation(
       check: check.name,
-      reason: check.reason,
+      reason: check.guarantee,
       seed: seed,
       time: now,
       node: node,

@@ -33,7 +33,7 @@ package final class DeliveryThread: Sendable {
 extension DeliveryThread {
   /// Schedules one batch of `delivery`, which must not be scheduled or running already.
   ///
-  /// If the thread can't be started, all scheduled batches are canceled. Each delivery retries on
+  /// If the thread can't be started, all scheduled batches are cancelled. Each delivery retries on
   /// its next `wake`.
   func schedule(_ delivery: Delivery) {
     let mustStart = state.withLockNotifying { state in

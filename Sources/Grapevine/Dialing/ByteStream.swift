@@ -11,7 +11,7 @@ public struct ByteStream: AsyncSequence, Sendable {
   /// - Parameters:
   ///   - incoming: The bytes that the peer sends, in chunks of any size.
   ///   - write: Sends bytes to the peer without buffering. It suspends while the peer isn't
-  ///     reading, and must end when its task is canceled.
+  ///     reading, and must end when its task is cancelled.
   public init<Incoming: AsyncSequence & Sendable>(
     reading incoming: Incoming,
     writing write: @escaping @Sendable ([UInt8]) async throws -> Void
@@ -26,7 +26,7 @@ public struct ByteStream: AsyncSequence, Sendable {
 
   /// Writes `bytes`, suspending while the other end isn't reading.
   ///
-  /// - Throws: An error if the stream has ended, or the task is canceled.
+  /// - Throws: An error if the stream has ended, or the task is cancelled.
   public func write(_ bytes: [UInt8]) async throws {
     try await writer(bytes)
   }

@@ -36,7 +36,7 @@ package final class StreamBridge: Sendable {
     try await run { try await self.exchange(with: stream) }
   }
 
-  /// Runs `body`, canceling it if the node closes its end of the pipe, and then closes this end.
+  /// Runs `body`, cancelling it if the node closes its end of the pipe, and then closes this end.
   private func run(_ body: @escaping @Sendable () async throws -> Void) async throws {
     defer { end.close() }
     try await withThrowingTaskGroup { group in
@@ -65,7 +65,7 @@ package final class StreamBridge: Sendable {
     }
   }
 
-  /// Waits for the node's next bytes; nil at the end of the stream, or if the task is canceled.
+  /// Waits for the node's next bytes; nil at the end of the stream, or if the task is cancelled.
   private func read() async -> [UInt8]? {
     let bytes: [UInt8]?? = await pipe.attempt { state in
       switch state.read(atMost: Self.capacity, by: end.side, { Array($0) }) {
@@ -77,7 +77,7 @@ package final class StreamBridge: Sendable {
     return bytes ?? nil
   }
 
-  /// Writes `bytes` to the node; returns false if the node closed its end or the task is canceled.
+  /// Writes `bytes` to the node; returns false if the node closed its end or the task is cancelled.
   private func write(_ bytes: [UInt8]) async -> Bool {
     var remaining = bytes[...]
     let isWritten: Bool? = await pipe.attempt { state in

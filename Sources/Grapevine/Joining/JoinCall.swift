@@ -27,7 +27,7 @@ struct JoinCall: Sendable {
 extension JoinCall {
   /// Returns the results for each address as soon as the caller can stop waiting.
   ///
-  /// Canceling the task cancels all attempts.
+  /// Cancelling the task cancels all attempts.
   func run() async -> [JoinAttempt] {
     let result = Promise<[JoinAttempt]>()
     let task = Task { await tryAll(result) }

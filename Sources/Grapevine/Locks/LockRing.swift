@@ -15,7 +15,7 @@ public final class LockRing: Sendable {
   private let runtime: NodeRuntime
   private let hub: NodeHub
   private let loop: Node.Loop
-  private let board: PeerBoard
+  private let peerPublisher: PeerPublisher
   private let scope: LockScope
   private let lockGrace: Duration
   /// Whether the ring has a drain period, which limits how long it waits for cancelled work.
@@ -29,7 +29,7 @@ public final class LockRing: Sendable {
     runtime = node.runtime
     hub = node.hub
     loop = node.loop
-    board = node.board
+    peerPublisher = node.peerPublisher
     scope = LockScope(prefix: prefix)
     hasDrainPeriod = drain != nil
     let settings = runtime.inspectEngine { engine, _ in engine.configuration }
@@ -42,8 +42,8 @@ public final class LockRing: Sendable {
       now: MonotonicClock.now()
     )
     driver = RingDriver(handOver, store: store ?? GossipLockStore(prefix: prefix, node: node)) {
-      [runtime, board, scope] value in
-      Self.publish(runtime, board) { engine, now in
+      [runtime, peerPublisher, scope] value in
+      Self.publish(runtime, peerPublisher) { engine, now in
         // Announcing after the ring has ended would make the node a member again.
         if !Task.isCancelled { engine.announce(value, in: scope, now: now) }
       }
@@ -110,7 +110,7 @@ extension LockRing {
     return driver.read(body)
   }
 
-  private func refreshMembers() { driver.update(to: board.changeCount, snapshot: snapshot) }
+  private func refreshMembers() { driver.update(to: peerPublisher.changeCount, snapshot: snapshot) }
 
   private func snapshot() -> RingSnapshot {
     runtime.inspectEngine { engine, now in engine.snapshot(of: scope, now: now) }
@@ -120,7 +120,7 @@ extension LockRing {
 // MARK: Locking
 
 extension LockRing {
-  /// Waits until this node owns `key`, or stands in for its owner, and holds its lock.
+  /// Waits until this node holds the lock of `key`, either as the owner or as a stand-in.
   ///
   /// If the node already holds the lock and isn't draining it, the call returns immediately.
   ///
@@ -155,8 +155,9 @@ extension LockRing {
   /// Runs `body` for each of `keys` whenever this node gets its lock, until the node leaves.
   ///
   /// `body` is cancelled as in ``OwnershipLock/perform(_:)``, and errors that it throws after that
-  /// are ignored. If it returns earlier, the node keeps the lock. After ``Node/announceLeaving()``,
-  /// this call returns as soon as the node has handed over all its keys.
+  /// are ignored. If `body` returns earlier, the node keeps the lock. After
+  /// ``Node/announceLeaving()``, this call returns as soon as the node has handed over all its
+  /// keys.
   ///
   /// If the call is cancelled or `body` throws, all other work is cancelled, and each key moves to
   /// another member as soon as its own work has ended. The call doesn't wait for work that outlasts
@@ -194,7 +195,7 @@ extension LockRing {
     updateReadiness()
     let first = driver.read { $0.firstAnnouncement() }
     do {
-      try Self.publish(runtime, board) { (engine, now) throws(StateError) in
+      try Self.publish(runtime, peerPublisher) { (engine, now) throws(StateError) in
         try engine.open(scope, announcing: first, now: now)
       }
     } catch {
@@ -207,7 +208,7 @@ extension LockRing {
       for task in tasks { task.cancel() }
       driver.end(.closed(name))
       hub.rings?.set(nil, in: scope)
-      Self.publish(runtime, board) { engine, now in engine.close(scope, now: now) }
+      Self.publish(runtime, peerPublisher) { engine, now in engine.close(scope, now: now) }
     }
     return try await withTaskCancellationHandler {
       try await body(self)
@@ -233,10 +234,10 @@ extension LockRing {
 
   private func watchMembers() async {
     while !Task.isCancelled {
-      let count = board.changeCount
+      let count = peerPublisher.changeCount
       do { try hub.checkActive(name) } catch { return driver.end(error) }
       refreshMembers()
-      await board.waitForChange(since: count)
+      await peerPublisher.waitForChange(since: count)
     }
   }
 
@@ -255,14 +256,14 @@ extension LockRing {
   /// Changes the node's entries for the ring, and notifies the node's own observers.
   private static func publish<Failure>(
     _ runtime: NodeRuntime,
-    _ board: PeerBoard,
+    _ peerPublisher: PeerPublisher,
     _ body: (inout Engine, Instant) throws(Failure) -> Void
   ) throws(Failure) {
     try runtime.withEngine { (engine, now) throws(Failure) in
       try body(&engine, now)
-      board.recordChange()
+      peerPublisher.recordChange()
     }
-    board.wake()
+    peerPublisher.wake()
   }
 }
 

@@ -58,7 +58,7 @@ extension Node {
   ///
   /// If all participants are in the ring, a key's owner is the member that `placement` returns for
   /// `ShardKey(key)` and `.readWrite`. Viewers own nothing, unless the ring has no participant. A
-  /// holder keeps a key until the key's owner waits for it. A holder that is about to leave stops
+  /// holder keeps a key until the owner asks for the lock. A holder that is about to leave stops
   /// waiting after five seconds with default settings. While an owner can't get locks, other
   /// members stand in for any of its keys that have no holder. See
   /// ``withLocks(prefix:sharder:store:_:)`` for the guarantees.
@@ -123,7 +123,7 @@ extension Node {
   ///
   /// - Complexity: O(1), except for the first call after the ring has changed.
   public func holder(of key: String, inRing prefix: String) -> Peer? {
-    ringCache.holder(of: key, inRing: prefix, at: board.changeCount, runtime)
+    ringCache.holder(of: key, inRing: prefix, at: peerPublisher.changeCount, runtime)
   }
 
   /// The maximum number of lock rings that a node can be a member of at a time.

@@ -3,7 +3,8 @@ import GrapevineCore
 extension Node {
   /// The values of ``holder(of:inRing:)``: the current holder first, then each new one.
   public func holders(of key: String, inRing prefix: String) -> Holders {
-    Holders(board: board, hub: hub, node: name) { [ringCache, runtime] changeCount in
+    Holders(peerPublisher: peerPublisher, hub: hub, node: name) {
+      [ringCache, runtime] changeCount in
       ringCache.holder(of: key, inRing: prefix, at: changeCount, runtime)
     }
   }
@@ -13,7 +14,7 @@ extension Node {
   /// A slow reader skips to the latest holder. The sequence ends when the node is closed or loses
   /// its name, or when the task is cancelled. Iterators are independent of each other.
   public struct Holders: AsyncSequence, Sendable {
-    fileprivate let board: PeerBoard
+    fileprivate let peerPublisher: PeerPublisher
     fileprivate let hub: NodeHub
     fileprivate let node: String
     fileprivate let find: @Sendable (_ changeCount: UInt64) -> Peer?
@@ -32,14 +33,14 @@ extension Node {
       public mutating func next(isolation actor: isolated (any Actor)? = #isolation) async -> Peer??
       {
         while true {
-          let changeCount = holders.board.changeCount
+          let changeCount = holders.peerPublisher.changeCount
           guard !Task.isCancelled, holders.hub.endReason(holders.node) == nil else { return nil }
           let holder = holders.find(changeCount)
           if last != .some(holder?.id) {
             last = .some(holder?.id)
             return .some(holder)
           }
-          await holders.board.waitForChange(since: changeCount)
+          await holders.peerPublisher.waitForChange(since: changeCount)
         }
       }
     }

@@ -1,7 +1,7 @@
 import GrapevineHandOver
 import GrapevineTransport
 
-/// The lock of a key, which this node holds until it releases it, hands it over or loses it.
+/// The lock of a key, which this node holds until the lock is released, handed over or lost.
 ///
 /// The node hands a lock over when another member owns the key and is ready for it. It loses a lock
 /// when the store can no longer guarantee it, for example after a pause or a network partition.

@@ -90,7 +90,7 @@ final class Listener: Sendable {
     }
   }
 
-  /// Makes the receiver skip its unaccepted sends, and returns the calls that must be refused.
+  /// Makes the receiver skip its pending sends, and returns the calls that must be refused.
   func dropUnacceptedSends() -> [IncomingCall] {
     state.withLock { state in
       var refused: [IncomingCall] = []

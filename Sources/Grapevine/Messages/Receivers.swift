@@ -5,7 +5,7 @@ import GrapevineCore
 struct Receivers {
   private var listeners: [NameKey: [Listener]] = [:]
   private var responders: [NameKey: Responder] = [:]
-  /// The listeners that have unaccepted sends.
+  /// The listeners with incoming sends that are waiting to be accepted.
   private var backloggedListeners = ObjectList<Listener>()
   /// The number of questions that are queued or being answered.
   var questionCount = 0

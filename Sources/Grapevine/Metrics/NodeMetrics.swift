@@ -116,7 +116,7 @@ extension Node {
       detections: report.detections,
       livenessConnectionCount: report.livenessConnectionCount,
       subscriberCount: hub.subscriberCount,
-      peerObserverCount: board.observerCount,
+      peerObserverCount: peerPublisher.observerCount,
       counters: report.metrics,
       sockets: SocketMetrics(runtime.transportMetrics),
       sealing: sealingMetrics,

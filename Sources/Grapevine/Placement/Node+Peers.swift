@@ -8,7 +8,7 @@ extension Node {
   /// The list includes viewers, although they own no keys.
   ///
   /// - Complexity: O(n log(n)) in the number of members.
-  public var shardMembers: [Peer] { board.snapshot().peers }
+  public var shardMembers: [Peer] { peerPublisher.snapshot().peers }
 
   /// The node's role in placement: `viewer`, `participant` or `terminating`.
   ///
@@ -23,7 +23,7 @@ extension Node {
   public func attach<Algorithm: Sharder>(
     _ sharder: Algorithm
   ) -> PeerSharder<Algorithm> where Algorithm.Peer == Peer {
-    PeerSharder(sharder, board: board)
+    PeerSharder(sharder, peerPublisher: peerPublisher)
   }
 
   /// Changes the node's role in placement, and waits until all live members know.
@@ -64,7 +64,7 @@ extension Node {
         } catch {
           throw NodeError(error)
         }
-        defer { board.recordChange() }
+        defer { peerPublisher.recordChange() }
         do throws(StateError) {
           return state == .participant
             ? try engine.participate(weight: weight, now: now) : try engine.beginLeaving(now: now)
@@ -73,7 +73,7 @@ extension Node {
         }
       }
     }
-    board.wake()
+    peerPublisher.wake()
     log.write(.info, "changed state", ["to": state.description])
     guard liveMemberCount > 1 else { return }
     try await waitForReplication(of: version, timeout: timeout)
@@ -91,12 +91,12 @@ extension Node {
   @discardableResult
   public func observePeers(_ body: @escaping @Sendable ([Peer]) -> Bool) -> PeerObservation {
     let subscriber = PeerSubscriber(body)
-    board.add(subscriber)
-    return PeerObservation(subscriber: subscriber, board: board)
+    peerPublisher.add(subscriber)
+    return PeerObservation(subscriber: subscriber, peerPublisher: peerPublisher)
   }
 
   /// An asynchronous sequence of ``shardMembers``: the current list first, then each new one.
-  public var peerLists: PeerLists { PeerLists(board: board, hub: hub, node: name) }
+  public var peerLists: PeerLists { PeerLists(peerPublisher: peerPublisher, hub: hub, node: name) }
 
   /// Waits until at least `count` members are live, this node included.
   ///

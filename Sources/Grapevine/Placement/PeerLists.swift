@@ -4,12 +4,12 @@
 /// is closed or loses its name, or when the task is cancelled. Iterators are independent of each
 /// other.
 public struct PeerLists: AsyncSequence, Sendable {
-  private let board: PeerBoard
+  private let peerPublisher: PeerPublisher
   private let hub: NodeHub
   private let node: String
 
-  init(board: PeerBoard, hub: NodeHub, node: String) {
-    self.board = board
+  init(peerPublisher: PeerPublisher, hub: NodeHub, node: String) {
+    self.peerPublisher = peerPublisher
     self.hub = hub
     self.node = node
   }
@@ -35,14 +35,14 @@ public struct PeerLists: AsyncSequence, Sendable {
       isolation actor: isolated (any Actor)? = #isolation
     ) async -> [Peer]? {
       while !Task.isCancelled, !lists.hasEnded {
-        let current = lists.board.snapshot()
+        let current = lists.peerPublisher.snapshot()
         // If the node ended in the meantime, its snapshot is empty although the peers still exist.
         guard !lists.hasEnded else { return nil }
         if current.peers != last {
           last = current.peers
           return current.peers
         }
-        await lists.board.waitForChange(since: current.changeCount)
+        await lists.peerPublisher.waitForChange(since: current.changeCount)
       }
       return nil
     }

@@ -55,11 +55,11 @@ private struct ClosureObserver: PeerObserver {
 /// returns false or the node is closed.
 public struct PeerObservation: Sendable {
   private weak let subscriber: PeerSubscriber?
-  private weak let board: PeerBoard?
+  private weak let peerPublisher: PeerPublisher?
 
-  init(subscriber: PeerSubscriber, board: PeerBoard) {
+  init(subscriber: PeerSubscriber, peerPublisher: PeerPublisher) {
     self.subscriber = subscriber
-    self.board = board
+    self.peerPublisher = peerPublisher
   }
 
   /// Removes the observer; further calls do nothing.
@@ -67,6 +67,6 @@ public struct PeerObservation: Sendable {
   /// A call to the observer that has already begun runs to completion.
   public func cancel() {
     guard let subscriber else { return }
-    board?.remove(subscriber)
+    peerPublisher?.remove(subscriber)
   }
 }

@@ -7,7 +7,7 @@ import Synchronization
 /// A change increments a counter under the engine's lock, and readers compare that counter to
 /// detect it. A sharder refreshes itself on its next call, so an observer never sees a sharder that
 /// predates the change.
-final class PeerBoard: Sendable {
+final class PeerPublisher: Sendable {
   /// The peers, and the change count at which they were read.
   struct Snapshot: Sendable {
     var peers: [Peer]
@@ -30,7 +30,7 @@ final class PeerBoard: Sendable {
   /// The change count at the last call of `wake`.
   private let changeCountAtWake = Atomic<UInt64>(0)
 
-  /// Connects the board to its node; must be called before any observer is added.
+  /// Connects the publisher to its node; must be called before any observer is added.
   func start(runtime: NodeRuntime, thread: DeliveryThread) {
     let delivery = Delivery(
       thread: thread,
@@ -77,7 +77,7 @@ final class PeerBoard: Sendable {
 
   /// Removes all observers and ends all waits for a change.
   func end() {
-    // Release the observers outside the lock, since their deinitializers can call the board.
+    // Release the observers outside the lock, since their deinitializers can call the publisher.
     let observers = state.withLock { state in
       state.isClosed = true
       defer { state.observers = ObjectList() }
@@ -108,7 +108,7 @@ final class PeerSubscriber: Sendable {
   }
 }
 
-extension PeerBoard {
+extension PeerPublisher {
   func add(_ observer: PeerSubscriber) {
     let current = snapshot()
     state.withLock { state in

@@ -17,13 +17,13 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
     var changeCount: UInt64?
   }
 
-  private let board: PeerBoard
+  private let peerPublisher: PeerPublisher
   private let state: Locked<State>
   /// The lock that one caller holds while it recomputes the placement, so that others wait.
   private let refreshLock = Locked(())
 
-  init(_ sharder: sending Algorithm, board: PeerBoard) {
-    self.board = board
+  init(_ sharder: sending Algorithm, peerPublisher: PeerPublisher) {
+    self.peerPublisher = peerPublisher
     state = Locked(State(sharder: sharder))
     refresh()
   }
@@ -82,7 +82,7 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
     guard isStale else { return }
     refreshLock.withLock { _ in
       guard isStale else { return }
-      let latest = board.snapshot()
+      let latest = peerPublisher.snapshot()
       var sharder = state.withLock { $0.sharder }
       let owners = latest.peers.filter { $0.state != .viewer }
       if sharder.peers != owners { sharder.replacePeers(with: owners) }
@@ -91,7 +91,7 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
   }
 
   private var isStale: Bool {
-    let count = board.changeCount
+    let count = peerPublisher.changeCount
     return state.withLock { $0.changeCount != count }
   }
 }

@@ -29,7 +29,7 @@ final class NodeScope: Sendable {
     return try result.get()
   }
 
-  /// Waits for `work`, canceling it one drain period after a signal or when the node loses its
+  /// Waits for `work`, cancelling it one drain period after a signal or when the node loses its
   /// name.
   func supervise(_ work: Task<Void, any Error>, until signaled: Promise<Bool>) async throws {
     let signalTask = Task {
@@ -51,12 +51,12 @@ final class NodeScope: Sendable {
     guard isCancellation, await signalTask.value else { throw error }
   }
 
-  /// Waits until the node stops or the task is canceled; returns whether the node lost its name.
+  /// Waits until the node stops or the task is cancelled; returns whether the node lost its name.
   private func waitForNameLoss() async -> Bool {
     while !Task.isCancelled {
-      let changeCount = node.board.changeCount
+      let changeCount = node.peerPublisher.changeCount
       if let reason = node.hub.endReason(node.name) { return reason.code == .nameTaken }
-      await node.board.waitForChange(since: changeCount)
+      await node.peerPublisher.waitForChange(since: changeCount)
     }
     return false
   }

@@ -8,7 +8,7 @@ import GrapevineTransport
 /// }
 /// ```
 ///
-/// The node leaves even if the task is canceled. If no member acknowledges the leave, as when all
+/// The node leaves even if the task is cancelled. If no member acknowledges the leave, as when all
 /// nodes stop together, it logs a warning. The call then cancels the node's message handlers and
 /// waits for them.
 ///
@@ -37,10 +37,10 @@ public func withNode<Result>(
 /// ```
 ///
 /// On a signal the node announces its leave, which removes it from all views. `body` keeps running
-/// for the drain period, and is then canceled. When it has ended, the node leaves as in
+/// for the drain period, and is then cancelled. When `body` has ended, the node leaves as in
 /// ``withNode(_:drain:_:)``, and the call returns. A second SIGINT ends the process immediately.
 ///
-/// `body` is also canceled if another process takes the node's name.
+/// `body` is also cancelled if another process takes the node's name.
 ///
 /// - Parameters:
 ///   - configuration: The node's settings.

@@ -17,7 +17,7 @@ struct ClusterView {
   private static var earliestStart: UInt64 { 1_577_836_800_000 }
 
   init(of node: Node) {
-    rings = node.hub.rings?.rings(at: node.board.changeCount, node.runtime) ?? []
+    rings = node.hub.rings?.rings(at: node.peerPublisher.changeCount, node.runtime) ?? []
     (engine, now) = node.runtime.inspectEngine { engine, now in (copy engine, now) }
     report = engine.report(now: now)
     peers = Dictionary(report.peers.map { ($0.id, $0) }) { first, _ in first }

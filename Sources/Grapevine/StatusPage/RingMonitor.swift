@@ -48,12 +48,16 @@ final class RingMonitor: Sendable {
   }
 
   /// Keeps the rings up to date, until the node is closed.
-  func follow(_ runtime: NodeRuntime, _ hub: NodeHub, _ board: PeerBoard, on loop: Node.Loop) async
-  {
+  func follow(
+    _ runtime: NodeRuntime,
+    _ hub: NodeHub,
+    _ peerPublisher: PeerPublisher,
+    on loop: Node.Loop
+  ) async {
     while !hub.isClosed {
-      let count = board.changeCount
+      let count = peerPublisher.changeCount
       if !rings(at: count, runtime).isEmpty { await loop.sleep(for: Self.refreshInterval) }
-      await board.waitForChange(since: count)
+      await peerPublisher.waitForChange(since: count)
     }
   }
 

@@ -30,7 +30,7 @@ final class Promise<Value: Sendable>: Sendable {
 
   /// Waits for the value; only one task may wait.
   ///
-  /// If the task is canceled, `cancel` is called and must ensure that the promise is fulfilled.
+  /// If the task is cancelled, `cancel` is called and must ensure that the promise is fulfilled.
   func value(onCancel cancel: @Sendable () -> Void) async -> Value {
     await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in

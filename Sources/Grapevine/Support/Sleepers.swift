@@ -4,7 +4,7 @@ package import GrapevineTransport
 /// Timers on an event loop that wake sleeping tasks.
 ///
 /// This replaces `Task.sleep`, whose timer stays allocated until its deadline even if the task was
-/// canceled long before.
+/// cancelled long before.
 package final class Sleepers: EventLoopClient {
   private struct State {
     var deadlines = DeadlineHeap()
@@ -68,7 +68,7 @@ package final class Sleepers: EventLoopClient {
 }
 
 extension Node.Loop {
-  /// Sleeps for `duration` or until the task is canceled, and then frees the timer.
+  /// Sleeps for `duration` or until the task is cancelled, and then frees the timer.
   func sleep(for duration: Duration) async {
     await wait(for: Promise(), until: MonotonicClock.now() + duration)
   }
@@ -81,7 +81,7 @@ extension Node.Loop {
     sleepers.remove(id)
   }
 
-  /// Runs `body` in a task that is canceled after `limit`, or when the calling task is canceled.
+  /// Runs `body` in a task that is cancelled after `limit`, or when the calling task is cancelled.
   func run<Result: Sendable>(
     atMost limit: Duration,
     _ body: @escaping @Sendable () async -> Result

@@ -73,8 +73,8 @@ extension Node {
 
   /// Answers `question` with `handler` from now on, replacing any earlier handler.
   ///
-  /// Each call of `handler` runs in its own task, which is canceled after the sender's timeout. If
-  /// it throws, or the request doesn't decode, the sender gets the error's description.
+  /// Each call of `handler` runs in its own task, which is cancelled after the sender's timeout. If
+  /// `handler` throws, or the request doesn't decode, the sender gets the error's description.
   ///
   /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   @discardableResult

@@ -35,7 +35,7 @@ extension Node {
       fileprivate let answers: TypedAnswers
       fileprivate var messages: Answers.Iterator
 
-      /// The next answer; nil once the sequence has ended or the task is canceled.
+      /// The next answer; nil once the sequence has ended or the task is cancelled.
       public mutating func next(
         isolation actor: isolated (any Actor)? = #isolation
       ) async -> (sender: MemberID, value: Value)? {

@@ -10,7 +10,7 @@
 /// ```
 ///
 /// A loop gets the current snapshot first, and then a new one after each change. A slow loop skips
-/// to the latest. It ends when the node is closed or loses its name, or when its task is canceled.
+/// to the latest. It ends when the node is closed or loses its name, or when its task is cancelled.
 /// Any number of loops can share a view.
 ///
 /// Create a view once and keep it. Its first read decodes all its values; later ones decode only
@@ -33,7 +33,7 @@ public struct LiveView<Value: Sendable>: AsyncSequence, Sendable {
 
     fileprivate init(source: ViewSource<Value>) { self.source = source }
 
-    /// The next snapshot; nil once the sequence has ended or the task is canceled.
+    /// The next snapshot; nil once the sequence has ended or the task is cancelled.
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async -> Snapshot? {

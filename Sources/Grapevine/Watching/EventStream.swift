@@ -36,7 +36,7 @@ public struct EventStream: AsyncSequence, Sendable {
   public struct Iterator: AsyncIteratorProtocol {
     fileprivate let subscription: Subscription
 
-    /// The next notice; nil once the sequence has ended or the task is canceled.
+    /// The next notice; nil once the sequence has ended or the task is cancelled.
     public mutating func next(isolation actor: isolated (any Actor)? = #isolation) async -> Notice?
     {
       await subscription.subscriber.next()

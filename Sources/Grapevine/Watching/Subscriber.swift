@@ -37,7 +37,7 @@ final class Subscriber: Sendable {
     wake()
   }
 
-  /// Waits for the next notice; nil once the subscription has ended or the task is canceled.
+  /// Waits for the next notice; nil once the subscription has ended or the task is cancelled.
   func next() async -> Notice? {
     while !Task.isCancelled {
       switch queue.next() {

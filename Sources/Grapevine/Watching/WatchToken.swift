@@ -19,6 +19,6 @@ public struct WatchToken: Sendable {
   /// Removes the watcher and drops its queued events; further calls do nothing.
   ///
   /// A callback that is already running on another thread completes, and one more event that was
-  /// already dequeued can follow. A handler's task is canceled.
+  /// already dequeued can follow. A handler's task is cancelled.
   public func cancel() { end() }
 }

@@ -77,7 +77,7 @@ struct LeadCommand: Sendable {
     let status = try await withTaskCancellationHandler { [command] in
       try await command.run()
     } onCancel: {
-      // Report from a task, so that a full pipe can't block the canceling thread.
+      // Report from a task, so that a full pipe can't block the cancelling thread.
       Task { report("stopping", "stopping the command", fields, session) }
     }
     let isLost = Task.isCancelled && !lock.isHeld

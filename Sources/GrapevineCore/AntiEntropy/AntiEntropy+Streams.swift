@@ -27,8 +27,8 @@ extension AntiEntropy {
   /// progress within the last second.
   ///
   /// While streams to the peer don't lead to agreement, the back-off between them grows up to
-  /// `maxBackoff`. Attempts alternate between the peer's advertised address and the source address
-  /// of its packet, because its host may have a new address.
+  /// `maxBackoff`. The peer's host may have a new address, so attempts alternate between the
+  /// advertised address and the packet's source address.
   mutating func requestSync(
     with peer: MemberKey,
     at source: Endpoint,

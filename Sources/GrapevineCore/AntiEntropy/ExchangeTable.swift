@@ -32,7 +32,7 @@ package struct Exchange: Sendable {
   /// The maximum back-off between streams that deliver nothing new.
   static let streamBackoffLimit = TimeAmount.seconds(30)
 
-  /// The extra delay before the next stream per refused byte.
+  /// How much each refused byte delays the next stream.
   private static let delayPerByte = TimeAmount.microseconds(300)
 
   /// Delays the next stream after a limit made this node refuse a message of `size` bytes.

@@ -25,7 +25,7 @@ struct Path: Sendable {
 
   var hasWaiters: Bool { !waiters.isEmpty }
 
-  func isOpen(at now: Instant) -> Bool { window.hasCapacity || now >= retryAt }
+  func canSend(at now: Instant) -> Bool { window.hasCapacity || now >= retryAt }
   func silenceDuration(at now: Instant) -> TimeAmount { now.since(silentSince) }
 
   /// Returns how long `count` small packets take to send on a full link.

@@ -1,7 +1,7 @@
 /// Decides which channel may send next, using one congestion window per peer and one shared by all.
 ///
 /// The shared ``Path`` makes the node behave as a single flow on its own link, regardless of the
-/// number of peers. A reply from any peer frees capacity on it, so a slow peer fills only its own
+/// number of peers. A reply from any peer frees shared capacity, so a slow peer fills only its own
 /// path.
 struct Paths: Sendable {
   private struct Timer: Comparable {
@@ -78,7 +78,7 @@ struct Paths: Sendable {
   /// If it may not, the channel is queued until the path has capacity.
   mutating func admit(_ id: ChannelID, to destination: Destination, at now: Instant) -> Bool {
     var key = destination
-    if case .member(let member) = destination, self[member].isOpen(at: now) {
+    if case .member(let member) = destination, self[member].canSend(at: now) {
       guard !isSilent(member, at: now) else { return true }
       key = .everyone
     }
@@ -86,7 +86,7 @@ struct Paths: Sendable {
     // Serve waiters first, or the capacity that a member's reply frees would always go back to that
     // member.
     let isNext = waiter == activeSharedWaiter || !self[.everyone].hasWaiters
-    guard key != .everyone || !isNext || !self[.everyone].isOpen(at: now) else { return true }
+    guard key != .everyone || !isNext || !self[.everyone].canSend(at: now) else { return true }
     self[key].enqueue(waiter)
     schedule(key, at: now)
     return false
@@ -97,7 +97,7 @@ struct Paths: Sendable {
     activeSharedWaiter = nil
     while nextDue <= now, let timer = timers.min {
       let isCurrent = dueTimes[timer.key] == timer.dueAt
-      if isCurrent, self[timer.key].isOpen(at: now), let waiter = self[timer.key].dequeue() {
+      if isCurrent, self[timer.key].canSend(at: now), let waiter = self[timer.key].dequeue() {
         if timer.key == .everyone { activeSharedWaiter = waiter }
         return waiter
       }
@@ -174,7 +174,7 @@ struct Paths: Sendable {
 
   private mutating func schedule(_ key: Destination, at now: Instant) {
     guard self[key].hasWaiters else { return }
-    let dueAt = self[key].isOpen(at: now) ? now : self[key].retryAt
+    let dueAt = self[key].canSend(at: now) ? now : self[key].retryAt
     guard dueAt < dueTimes[key] ?? .never else { return }
     dueTimes[key] = dueAt
     timers.insert(Timer(dueAt: dueAt, key: key))

@@ -85,7 +85,7 @@ extension Engine {
     let owner = node.acks.owner(of: ack.sequence)
     let isDirect = peer == ack.target
     if isDirect, let section = ack.section {
-      // A challenged member may confirm the report that it is down.
+      // The ack to a challenge can carry the member's own confirmation of its down status.
       let answersChallenge =
         owner == .challenge && detector.challenges.expects(ack.sequence, from: peer)
       if apply(section, bytes, via: answersChallenge ? .challenge : .push, from: peer).isBehind {

@@ -97,7 +97,7 @@ extension Engine {
     advanceLeave()
   }
 
-  /// When to call `advance(to:)` next; never in the past right after such a call.
+  /// When to call `advance(to:)` next, which is in the future right after that call returns.
   package var nextDeadline: Instant {
     var deadline = streamDeadline
     if !joins.pending.isEmpty {

@@ -52,7 +52,8 @@ extension FailureDetector {
 
   /// Immediately probes observed members that have been silent since a mass failure began.
   ///
-  /// No other observer may be left to alert this node, so it doesn't wait for its round-robin turn.
+  /// This node doesn't wait for its round-robin turn, because there might be no other observer left
+  /// to send an alert.
   private mutating func probeSilentMembers(since failureStart: Instant, _ node: LocalNode) {
     for index in observations.indices
     where observations[index].heardAt < failureStart && observations[index].isAwaitingTurn(node) {

@@ -134,8 +134,8 @@ extension FailureDetector {
     )
   }
 
-  /// Handles a refutation by an observed member, doubling its flap penalty if this node suspected
-  /// it.
+  /// Handles a refutation by an observed member, and doubles the flap penalty if this node had
+  /// suspected that member.
   private mutating func handleRefutation(_ index: Int, _ node: inout LocalNode) {
     if observations[index].isSuspected {
       let penalty =

@@ -19,8 +19,8 @@ struct Heartbeats: Sendable {
 
   /// Addresses that are contacted periodically for as long as no live member has them.
   private(set) var seeds: [Endpoint] = [] { didSet { reconnectTargetsVersion = nil } }
-  /// The addresses of down members and unconnected seeds, cached until the table's `membershipChanges`
-  /// counter moves.
+  /// The addresses of down members and unconnected seeds, cached until the table's
+  /// `membershipChanges` counter moves.
   private var reconnectTargets: [Endpoint] = []
   private var reconnectTargetsVersion: UInt64?
   private var reconnectCursor = 0

@@ -145,7 +145,8 @@ extension Inquiries {
 // MARK: Replies
 
 extension Inquiries {
-  /// Forwards a reply to a relayed request, and returns whether the reply is for this node instead.
+  /// Forwards a reply if this node relayed the request; returns true if the reply is for this node
+  /// itself.
   mutating func handleReply(
     _ reply: Inquiry.Reply,
     _ sequence: SequenceNumber,

@@ -250,8 +250,8 @@ extension Locks {
 
   /// Handles a suspicion of this node by checking whether the suspecting member can hear it.
   ///
-  /// A member that can't hear this node may acquire its locks. If that member then dies, only the
-  /// members that it asked know about those grants.
+  /// A member that can't hear this node may acquire this node's locks. If that member then dies,
+  /// only the peers that granted its requests know that the locks changed hands.
   mutating func handleSuspicion(by member: MemberKey, _ node: inout LocalNode) {
     guard hasRings || !claims.isEmpty, node.members.isLive(member) else { return }
     sessions[member].mayNotHearUs = true

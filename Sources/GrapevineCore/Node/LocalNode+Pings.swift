@@ -19,8 +19,7 @@ extension LocalNode {
     return true
   }
 
-  /// Pings a member with the status and address that this node has for it, so that it can refute
-  /// them.
+  /// Pings a member with its recorded status and address, so that the member can refute them.
   ///
   /// Returns whether the packet was queued.
   @discardableResult
@@ -47,8 +46,8 @@ extension LocalNode {
     if start != nil { metrics.pingsOut += 1 }
   }
 
-  /// Pings an expired member with the status from its tombstone, so that it can refute it if it is
-  /// alive.
+  /// Pings an expired member with the status from its tombstone, so that a live member can refute
+  /// that status.
   ///
   /// The ping goes to the tombstone's address, or to `source` if the member itself is the sender. A
   /// replaced instance can't refute the status, and raises its generation instead.

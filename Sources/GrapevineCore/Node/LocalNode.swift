@@ -2,8 +2,8 @@ import GrapevineHashing
 
 /// The state that all parts of the engine share: identity, clock, members, streams and outbox.
 ///
-/// Parts depend on this type, not on each other. During a mutation they receive it as `inout` even
-/// if they only read it, because passing it by value would copy all of it.
+/// Parts depend on this type, not on each other. During a mutation, even read-only code takes the
+/// node as `inout`, which avoids a large copy.
 package struct LocalNode: Sendable {
   /// The configuration, boxed because it is large and the node is passed from part to part.
   private let settings: Settings
@@ -232,8 +232,7 @@ extension LocalNode {
 
 // MARK: Limits
 extension LocalNode {
-  /// Returns whether the member table can store `id`: it is below its limit, or already has a
-  /// member with that name.
+  /// Returns whether the member table has room for `id`, or already has a member with that name.
   @inline(__always)
   func hasCapacity(for id: MemberID) -> Bool {
     members.count < configuration.memberLimit || members.key(named: id.name) != nil

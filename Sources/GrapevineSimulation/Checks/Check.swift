@@ -3,7 +3,7 @@ import GrapevineCore
 /// The base class of checks, each of which verifies one guarantee of the engine during a run.
 ///
 /// To add a check, write a final subclass in its own file and add it to ``allChecks``. Give it a
-/// name and a reason, and override the callbacks that it needs, without calling `super`. Report
+/// name and a guarantee, and override the callbacks that it needs, without calling `super`. Report
 /// violations with ``fail(_:_:)``. A check keeps its own state. The simulation's ``Ledger`` has the
 /// ground truth (writes, emitted events and status changes), and its ``FaultLog`` has the faults.
 ///
@@ -18,7 +18,7 @@ package class Check {
   /// The name shown in a failure.
   package class var name: String { preconditionFailure("\(self) has no name") }
   /// The guarantee, as a sentence.
-  package class var reason: String { preconditionFailure("\(self) has no reason") }
+  package class var guarantee: String { preconditionFailure("\(self) has no guarantee") }
   /// Whether the check also runs at the `limits` level; if so, it must not need the ledger.
   package class var isAlwaysEnabled: Bool { false }
 

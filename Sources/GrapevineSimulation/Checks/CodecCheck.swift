@@ -5,7 +5,7 @@ package import GrapevineCore
 /// It trusts the engines' drop counters, and compares their packet counters with the network's.
 package final class CodecCheck: Check {
   package override class var name: String { "codec" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "no engine sends a packet that another finds malformed or that encodes to other bytes once "
       + "decoded, a malformed packet changes nothing but a counter, and engines count their "
       + "packets correctly"

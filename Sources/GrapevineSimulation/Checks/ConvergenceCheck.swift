@@ -5,7 +5,7 @@ import GrapevineCore
 /// If nodes lack the capacity for all state, it trusts an engine's count of refused state.
 package final class ConvergenceCheck: Check {
   package override class var name: String { "convergence" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "once the faults end, all live nodes converge to the same state"
   }
   package override class var isAlwaysEnabled: Bool { true }

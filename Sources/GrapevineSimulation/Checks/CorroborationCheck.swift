@@ -10,7 +10,7 @@ import GrapevineCore
 /// - whether another member could have confirmed a suspicion
 package final class CorroborationCheck: Check {
   package override class var name: String { "corroboration" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "a node declares a silent member down only after two observers have suspected it "
       + "for suspicionGrace, or one for singleSuspicionGrace, or one for suspicionGrace "
       + "if no other member could confirm it"

@@ -5,7 +5,7 @@ import GrapevineCore
 /// It trusts the due times of the engine's individual timers.
 package final class DeadlineCheck: Check {
   package override class var name: String { "deadline" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "after advance(to:) nothing is overdue, the next deadline is in the future, at most an "
       + "interval away and no later than anything is due, and no engine wakes up far more often "
       + "than it has work"

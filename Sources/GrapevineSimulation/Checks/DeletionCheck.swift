@@ -3,7 +3,7 @@ import GrapevineCore
 /// Checks that a replica's keys only move to later versions, so that deleted keys never return.
 package final class DeletionCheck: Check {
   package override class var name: String { "deletions" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "a key on a replica moves only to later versions, so a deleted key never comes back"
   }
 

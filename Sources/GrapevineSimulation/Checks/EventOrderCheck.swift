@@ -2,11 +2,11 @@ import GrapevineCore
 
 /// Checks that each member's lifecycle events arrive in a valid order.
 ///
-/// It trusts the incarnations at which the engine declares a member down and readmits it, but
-/// verifies that the member really reached the second one.
+/// The engine reports the incarnations at which a member goes down and comes back. The check trusts
+/// the first, and verifies that the member really reached the second.
 package final class EventOrderCheck: Check {
   package override class var name: String { "event order" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "a member joins, goes down and up in turn, leaves or stays down, and then expires or is "
       + "replaced by a later instance; while its tombstone is kept, one that was down returns only "
       + "with a higher incarnation, and one that left or was replaced never returns"

@@ -6,7 +6,7 @@ import GrapevineCore
 /// lock packets. It also trusts the round number and whether an address belongs to a member.
 package final class ExchangeCheck: Check {
   package override class var name: String { "exchanges" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "an input causes no more packets of a kind than the protocol needs, and a stranger's packet is "
       + "answered with at most eight times its bytes, or with one packet"
   }

@@ -5,7 +5,7 @@ import GrapevineCore
 /// No fault excuses a false report: not a firewall, a proxy, a pause or a partition.
 package final class ExitCheck: Check {
   package override class var name: String { "exits" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "a member is declared down by the fast way only if its process has ended"
   }
   package override class var isAlwaysEnabled: Bool { true }

@@ -14,7 +14,7 @@ import GrapevineCore
 /// already checked. In the fault-free phase, only a latency above the limit explains a report.
 package final class FalsePositiveCheck: Check {
   package override class var name: String { "verdicts" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "no live member is reported as down unless recent faults explain it"
   }
   package override class var isAlwaysEnabled: Bool { true }
@@ -94,10 +94,10 @@ package final class FalsePositiveCheck: Check {
       || isAdoptedOnJoin(id, observer, isRecent)
   }
 
-  /// Returns whether a new member reports a member as down at the moment it first learns of it.
+  /// Returns whether a node that has just joined reports a previously unknown member as down.
   ///
   /// A new member adopts the statuses of the node that it joined through. That node may reach
-  /// others only by stream, or be cut off from all but new members. Its own report was already
+  /// others only by stream, or be cut off from all but new members. That node's report was already
   /// checked.
   private func isAdoptedOnJoin(_ id: MemberID, _ observer: Int, _ isRecent: (UInt64?) -> Bool)
     -> Bool

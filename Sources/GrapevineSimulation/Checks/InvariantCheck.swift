@@ -3,7 +3,7 @@ import GrapevineCore
 /// Checks that an engine's internal state is self-consistent, without consulting the ledger.
 package final class InvariantCheck: Check {
   package override class var name: String { "invariants" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "the state that an engine stores is consistent: sums, orders, counts, windows and indexes"
   }
 

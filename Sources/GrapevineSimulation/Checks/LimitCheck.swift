@@ -3,7 +3,7 @@ import GrapevineCore
 /// Checks that packet sizes, packet counts and stream queues stay within their limits.
 package final class LimitCheck: Check {
   package override class var name: String { "limits" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "datagrams, stream queues and the number of packets after an input stay within their "
       + "configured limits, and heartbeats within 32 bytes"
   }

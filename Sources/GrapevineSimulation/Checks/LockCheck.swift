@@ -6,7 +6,7 @@ package import GrapevineCore
 /// count such grants. The check trusts an engine to report whether it still holds a lock.
 package final class LockCheck: Check {
   package override class var name: String { "locks" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "no two running nodes ever hold the same lock, and each grant has a higher epoch"
   }
   package override class var isAlwaysEnabled: Bool { true }

@@ -3,7 +3,7 @@ package import GrapevineCore
 /// Checks that member statuses reflect only real events, and that they merge in any order.
 package final class MemberStatusCheck: Check {
   package override class var name: String { "standings" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "a member status contains only what happened (the member raised the incarnation or left, a "
       + "node declared it down, the observers suspected it), and the order of merging does not "
       + "matter"

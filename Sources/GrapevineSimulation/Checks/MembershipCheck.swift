@@ -7,7 +7,7 @@ import GrapevineCore
 /// state.
 package final class MembershipCheck: Check {
   package override class var name: String { "accord" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "after the faults every live node lists all live nodes as live, and after a while no others"
   }
   package override class var isAlwaysEnabled: Bool { true }

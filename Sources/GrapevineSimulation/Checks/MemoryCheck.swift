@@ -5,7 +5,7 @@ import GrapevineCore
 /// It trusts the engine to report whether an indirect probe for another node has timed out.
 package final class MemoryCheck: Check {
   package override class var name: String { "memory" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "after each input members, tombstones, probes, updates, others' state, streams and queues are "
       + "within their limits, and indirect probes for others are dropped in time"
   }

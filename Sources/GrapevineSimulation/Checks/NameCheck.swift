@@ -3,7 +3,7 @@ import GrapevineCore
 /// Checks that no node lists a name twice, and that name conflicts are resolved after the faults.
 package final class NameCheck: Check {
   package override class var name: String { "names" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "no node ever lists two members with one name, and after the faults no two processes share one"
   }
 

@@ -35,7 +35,7 @@ struct ObserverView {
     while listedIdentities.count <= nameIndex { listedIdentities.append(nil) }
     while generations.count <= nameIndex { generations.append(0) }
     if self[identity].phase == .unknown { known.append(identity) }
-    // Its member tombstone is gone, so the node learns its state from scratch.
+    // The tombstone is gone, so the node learns the member's state from scratch.
     if self[identity].phase == .replaced { self[identity].forgetState() }
     listedIdentities[nameIndex] = identity
     generations[nameIndex] = max(generations[nameIndex], generation &+ 1)

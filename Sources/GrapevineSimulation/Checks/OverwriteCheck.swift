@@ -5,7 +5,7 @@ import GrapevineCore
 /// It trusts the engine to report whether a replica is complete.
 package final class OverwriteCheck: Check {
   package override class var name: String { "overwrites" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "a replica at some version holds every key that its owner has not changed since, and a "
       + "complete replica holds exactly what its owner held at that version"
   }

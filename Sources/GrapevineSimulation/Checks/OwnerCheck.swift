@@ -3,7 +3,7 @@ import GrapevineCore
 /// Checks that a node's own keys change only on request or on expiry, one version per change.
 package final class OwnerCheck: Check {
   package override class var name: String { "owner" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "each change of a node's own keys takes the next version, unless it changes nothing or is "
       + "refused; without being asked, a node deletes expired keys, at once, and changes nothing "
       + "else"

@@ -3,7 +3,7 @@ import GrapevineCore
 /// Checks that reads agree with events, and that a key stays readable until its owner deletes it.
 package final class ReadCheck: Check {
   package override class var name: String { "reads" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "a key that a node has read stays readable until its owner deletes it, and events report every "
       + "change"
   }

@@ -6,7 +6,7 @@ import GrapevineCore
 /// live.
 package final class ReplicationCheck: Check {
   package override class var name: String { "spread" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "when a wait for replication succeeds, every live member holds the version"
   }
 

@@ -5,7 +5,7 @@ import GrapevineCore
 /// Scenarios run it through ``Simulation/requireNoStaleMembers(detection:removal:)``.
 package final class StaleMemberCheck: Check {
   package override class var name: String { "ghosts" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "a dead member is reported as down in time, and forgotten in time"
   }
   package override class var isAlwaysEnabled: Bool { true }

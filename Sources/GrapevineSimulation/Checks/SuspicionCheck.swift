@@ -7,7 +7,7 @@ import GrapevineCore
 /// It trusts the engine's list of suspected members and the time it last heard from each member.
 package final class SuspicionCheck: Check {
   package override class var name: String { "accusations" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "a node suspects only members that it has pinged twice since it last heard from them, the "
       + "first time at least an interval ago, or whose process has ended"
   }

@@ -3,7 +3,7 @@ import GrapevineCore
 /// Checks that every value on a replica was written by its owner, to that key, at that version.
 package final class ValueCheck: Check {
   package override class var name: String { "values" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "a value seen on any replica was written by its owner, to that key, at that version"
   }
 

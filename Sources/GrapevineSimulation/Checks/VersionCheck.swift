@@ -3,7 +3,7 @@ import GrapevineCore
 /// Checks that a replica's version and compacted version never decrease.
 package final class VersionCheck: Check {
   package override class var name: String { "versions" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "neither the version that a node holds of a member ever goes back, nor the version up to which "
       + "the member's state is compacted"
   }

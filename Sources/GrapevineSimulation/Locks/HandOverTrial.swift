@@ -36,7 +36,7 @@ package final class HandOverTrial {
   /// The nodes that are not in the ring.
   private(set) var outsiders: [Int] = []
   private(set) lazy var checks = RingChecks(self)
-  /// Whether canceled work may get stuck in the current episode.
+  /// Whether cancelled work may get stuck in the current episode.
   var hasStuckWork = false
 
   private let episodeCount: Int
@@ -208,7 +208,7 @@ extension HandOverTrial {
 extension HandOverTrial {
   func randomStepTime() -> Duration { .microseconds(20 + random.below(2_000)) }
 
-  /// Returns how long canceled work takes to stop, or nil if it gets stuck.
+  /// Returns how long cancelled work takes to stop, or nil if it gets stuck.
   func randomStopTime() -> Duration? {
     // Without a drain period, a node that stops serving waits for its work without limit.
     if hasStuckWork, drain != nil, random.chance(1, outOf: 3) { return nil }

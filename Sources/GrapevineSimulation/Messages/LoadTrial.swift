@@ -11,12 +11,12 @@ package final class LoadTrial {
 
   private final class DelayCheck: Check {
     override class var name: String { "delay" }
-    override class var reason: String { "a slow member delays no other, and catches up" }
+    override class var guarantee: String { "a slow member delays no other, and catches up" }
   }
 
   private final class TrafficCheck: Check {
     override class var name: String { "traffic" }
-    override class var reason: String { "a flood fills a thin link, mostly with its payload" }
+    override class var guarantee: String { "a flood fills a thin link, mostly with its payload" }
   }
 
   private let simulation: Simulation

@@ -6,7 +6,7 @@ package import GrapevineCore
 /// trusts an engine only for the time at which it first learned of another member.
 package final class MessageCheck: Check {
   package override class var name: String { "messages" }
-  package override class var reason: String {
+  package override class var guarantee: String {
     "no message arrives twice, changed or out of order, no broadcast is missing without being "
       + "counted, and each recipient of a call has one outcome"
   }

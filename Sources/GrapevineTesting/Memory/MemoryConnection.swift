@@ -66,7 +66,7 @@ extension MemoryConnection {
   /// Reads the available bytes, waiting until at least one has arrived.
   ///
   /// - Parameters:
-  ///   - limit: The most bytes to read; 1 or more.
+  ///   - limit: The maximum number of bytes to read; 1 or more.
   ///   - timeout: How long to wait; nil if only ``readDeadline`` applies.
   /// - Returns: At least one byte; nil once the peer has closed the connection and everything is
   ///   read.

@@ -209,8 +209,9 @@ extension MemorySwitch {
 }
 
 extension MemorySwitch.State {
-  /// Passes a connection attempt to its listener unless a cut blocks it; refuses it if no listener
-  /// can queue it.
+  /// Passes a connection attempt to the listener, or refuses the attempt if no listener has room.
+  ///
+  /// An attempt across a cut link stays pending.
   fileprivate mutating func route(_ connection: MemorySwitch.Connection) {
     let pipe = connection.pipe
     let (source, target) = (connection.source, connection.target)

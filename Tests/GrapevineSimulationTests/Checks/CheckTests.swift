@@ -11,11 +11,11 @@ import Testing
     #expect(violation.check == lie.check, "\(violation)")
   }
 
-  @Test func `every check has a faked misbehavior, a unique name and a unique reason`() {
+  @Test func `every check has a faked misbehavior, a unique name and a unique guarantee`() {
     let names = allChecks.map { $0.name }
     #expect(Set(names) == Set(Lie.all.map(\.check)))
     #expect(Set(names).count == names.count)
-    #expect(Set(allChecks.map { $0.reason }).count == names.count)
+    #expect(Set(allChecks.map { $0.guarantee }).count == names.count)
   }
 
   @Test func `a settled, healthy cluster passes all checks`() throws {

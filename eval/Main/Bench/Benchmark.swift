@@ -8,7 +8,7 @@ struct Benchmark: Sendable {
   let operationCount: Int
   /// The amount of work in one operation, used to print the throughput.
   let output: Output
-  /// Whether the counts are deterministic.
+  /// Whether the counts are deterministic, and can therefore be checked against thresholds.
   ///
   /// Benchmarks that use threads or sockets are only timed.
   private(set) var isChecked = true

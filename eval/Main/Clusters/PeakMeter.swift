@@ -28,6 +28,6 @@ struct PeakMeter {
     }
   }
 
-  /// Returns the most packets that any of `nodes` sent within one second.
+  /// Returns the highest number of packets that any of `nodes` sent within one second.
   func peak(of nodes: [Int]) -> Int? { nodes.compactMap { peaks[$0] }.max() }
 }

@@ -34,10 +34,10 @@ extension Baseline {
     update(.memberlist, "100 ms", loss: [0.1: 346...452, 0.25: 362...39_745]),
     update(
       .scuttlebutt,
-      noDetector,
+      noDetectorSettings,
       nodes: [16: 337...483, 64: 1_443...1_872, 151: 3_932...5_766]
     ),
-    update(.scuttlebutt, noDetector, loss: [0.1: 1_842...2_638, 0.25: 2_976...3_646]),
+    update(.scuttlebutt, noDetectorSettings, loss: [0.1: 1_842...2_638, 0.25: 2_976...3_646]),
     update(.chitchat, "100 ms", loss: [0: 139...208, 0.1: 180...265, 0.25: 297...463]),
     update(.ckit, "200 ms", nodes: [64: 668...51_562]),
   ].flatMap(\.self)
@@ -70,7 +70,7 @@ extension Baseline {
     memory.map { Baseline(system: system, settings: settings, nodes: $0, value: $1) }
   }
 
-  private static let noDetector = "100 ms, no detector"
+  private static let noDetectorSettings = "100 ms, no detector"
   private static let probeSettings = "200 ms, probe 1 s"
   private typealias Times = ClosedRange<Double>
 

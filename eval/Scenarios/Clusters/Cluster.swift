@@ -36,7 +36,8 @@ package protocol Cluster: AnyObject {
   var downReports: [DownReport] { get }
   /// Starts a new measurement period for ``packetPeak(of:)``.
   func resetPacketPeaks()
-  /// Returns the most packets that any of `nodes` sent in one second, or nil if unknown.
+  /// Returns the highest number of packets that any of `nodes` sent in one second, or nil if
+  /// unknown.
   func packetPeak(of nodes: [Int]) -> Int?
   /// Partitions the network so that no traffic passes between the sides.
   func split(_ sides: [[Int]])
@@ -49,8 +50,8 @@ package protocol Cluster: AnyObject {
 
   /// The polling error of each call to ``measureTimes(of:since:limit:_:until:)``, in milliseconds.
   ///
-  /// Each value is the most by which the call's last time can be too long. The array is empty if
-  /// the cluster measures exact times.
+  /// Each value is an upper bound on the error of the call's last time. The array is empty if the
+  /// cluster measures exact times.
   var pollingErrors: [Double] { get }
 
   /// Waits for `duration`, and calls `onProgress` periodically.
