@@ -46,7 +46,9 @@ extension InvalidConfiguration {
     (former: "gossip.spreadLimit", current: "gossip.replicationWaitLimit"),
   ]
 
-  /// Returns the ``name`` for a setting, which survives a rename because programs may compare it.
+  /// Returns the ``name`` to report for a setting.
+  ///
+  /// A renamed setting keeps its former name, because programs may compare against that name.
   static func stableName(of setting: String) -> String {
     renamedSettings.first { $0.current == setting }?.former ?? setting
   }

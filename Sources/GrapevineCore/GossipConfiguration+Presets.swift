@@ -1,9 +1,10 @@
 // Presets for one machine, one data center and several regions. docs/performance.md has the
 // measurements behind the values.
 extension GossipConfiguration {
-  /// Settings for nodes on one machine, as in development, which detect a crash in half a second.
+  /// Settings for nodes on one machine, as in development.
   ///
-  /// The ``interval`` is 100 ms, so a process that stops for half a second is declared down too.
+  /// The ``interval`` is 100 ms, so a crash is detected in half a second. A process that only
+  /// pauses for that long is declared down too.
   public static var local: GossipConfiguration {
     var configuration = GossipConfiguration()
     configuration.interval = .milliseconds(100)
@@ -15,7 +16,7 @@ extension GossipConfiguration {
 
   /// Settings for several regions, where round trips are long and links fail for seconds.
   ///
-  /// The ``interval`` is 1 s, ``suspicionGrace`` 5, and the window of ``messages`` 256 KiB.
+  /// The ``interval`` is 1 s, ``suspicionGrace`` is 5, and the `window` of ``messages`` is 256 KiB.
   public static var wan: GossipConfiguration {
     var configuration = GossipConfiguration()
     configuration.interval = .seconds(1)

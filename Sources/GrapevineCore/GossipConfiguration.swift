@@ -11,9 +11,10 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// The cluster's label, 1 to 255 bytes; nil for none.
   ///
-  /// Nodes with different labels never merge, nor does a node with a label merge with one without.
-  /// Leading and trailing white space, such as a file's final newline, is ignored. The label
-  /// prevents accidents; it is not a secret.
+  /// Nodes form a cluster only if they have the same label, or if none of them has a label. The
+  /// label prevents accidents; it is not a secret.
+  ///
+  /// Leading and trailing white space, such as a file's final newline, is ignored.
   public var label: String?
 
   /// The largest UDP payload that the node sends, in bytes, 512 to 65,507.
@@ -26,12 +27,14 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// The maximum number of packets sent in answer to one received packet, 1 to 64.
   public var burst = 8
 
-  /// The maximum number of packets queued for sending, 64 to 1,048,576; further ones are dropped
-  /// and counted.
+  /// The maximum number of packets queued for sending, 64 to 1,048,576.
+  ///
+  /// Further packets are dropped and counted.
   public var packetQueueLimit = 4_096
 
-  /// The amount of missing data, in bytes, above which a peer is updated over TCP instead of UDP, 1
-  /// KiB to 1 GiB.
+  /// The size in bytes above which updates are sent over TCP, 1 KiB to 1 GiB.
+  ///
+  /// A peer that lacks less data than this is normally updated over UDP.
   public var streamThreshold = 32_768
 
   /// The timeout for connection attempts and for streams that make no progress, 100 ms to 10 min.
@@ -40,33 +43,38 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// The maximum number of bytes that one stream queues for its socket, 64 KiB to 1 GiB.
   public var streamQueueLimit = 262_144
 
-  /// The maximum number of bytes that all streams together buffer in each direction, 1 MiB to 1
-  /// TiB.
+  /// The maximum number of bytes buffered in each direction across all streams, 1 MiB to 1 TiB.
   ///
-  /// For input, this counts incomplete messages. Over the limit, the node closes the stream whose
-  /// message has been incomplete the longest. For output, it counts queued data, and the node stops
-  /// producing more while over the limit. One message of the largest size always fits.
+  /// For input, the limit applies to incomplete messages. Over the limit, the node closes the
+  /// stream whose message has been incomplete the longest.
+  ///
+  /// For output, the limit applies to queued data. Over the limit, the node stops producing more.
+  ///
+  /// One message of the largest size always fits.
   public var streamMemoryLimit = 8_388_608
 
   /// The maximum number of open inbound streams, 1 to 65,536; further peers are asked to retry.
   public var inboundStreamLimit = 64
 
-  /// The maximum number of open outbound streams, 1 to 65,536; further ones wait.
+  /// The maximum number of open outbound streams, 1 to 65,536; further streams wait.
   public var outboundStreamLimit = 8
 
-  /// How long the holder of a name has to answer before another node may take the name, 10 ms to 10
-  /// min.
+  /// The time that a name's holder gets to prove that it is alive, 10 ms to 10 min.
   ///
-  /// If ``suspicionGrace`` is raised, the timeout is at least as long as the longest pause that
-  /// locks survive.
+  /// If the holder doesn't answer in time, another node may take the name.
+  ///
+  /// Raising ``suspicionGrace`` lets locks survive longer pauses. The timeout then grows to cover
+  /// the longest such pause.
   public var nameCheckTimeout: Duration = .seconds(2)
 
-  /// The maximum number of addresses that the node remembers as seeds, 1 to 1,048,576; the oldest
-  /// is dropped first.
+  /// The maximum number of addresses that the node remembers as seeds, 1 to 1,048,576.
+  ///
+  /// At the limit, the oldest address is dropped.
   public var seedLimit = 1_024
 
-  /// The maximum number of joins in progress or waiting, 1 to 1,048,576; a further one fails with
-  /// `busy`.
+  /// The maximum number of joins in progress or waiting, 1 to 1,048,576.
+  ///
+  /// Further joins fail with `busy`.
   public var joinLimit = 1_024
 
   /// How many members observe each member's heartbeats, 1 to 8.
@@ -88,13 +96,13 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// The number of branches at each level of a push tree, 2 to 16.
   ///
-  /// With eight a push reaches 64 members in two hops and 4,096 in four.
+  /// With eight branches, a push reaches 64 members in two hops and 4,096 in four.
   public var pushFanout = 8
 
   /// The number of different trees along which each push is sent, 1 to 4.
   ///
   /// With two trees, a lost packet rarely makes a member miss the push. A node that sees packet
-  /// loss may add one more.
+  /// loss may add one more tree.
   public var pushRedundancy = 2
 
   /// The maximum number of hops that a push travels, 1 to 64.
@@ -111,7 +119,9 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// down or come up together; heartbeats then carry the rest.
   public var membershipPushLimit = 24
 
-  /// How long a node collects further changes after a push before it sends the next one, up to 1 s.
+  /// The minimum time between two pushes, up to 1 s.
+  ///
+  /// Changes made during this time are batched into the next push.
   public var pushPause: Duration = .milliseconds(10)
 
   /// The phi at which an observer probes a silent member, 1 to 64.
@@ -123,9 +133,11 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// How many gaps between a member's heartbeats an observer keeps to compute phi, 4 to 1,024.
   ///
   /// The default covers a minute and a half, or half a minute under heavy loss. That is long enough
-  /// to recognize a lossy path, and short enough to follow changes. A node needs at least 16 gaps
-  /// to estimate loss, so keep this value times ``observerCount`` well above 16. Otherwise the node
-  /// never notices heavy loss, and keeps sending each heartbeat to only one observer.
+  /// to recognize a lossy path, and short enough to follow changes.
+  ///
+  /// A node needs at least 16 gaps to estimate loss, so keep this value times ``observerCount``
+  /// well above 16. Otherwise the node never notices heavy loss, and keeps sending each heartbeat
+  /// to only one observer.
   public var arrivalWindow = 64
 
   /// The number of silent intervals that triggers a probe regardless of phi, 3 to 1,000.
@@ -144,19 +156,20 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// The maximum number of indirect probes and other relayed requests that await an answer, 16 to
   /// 65,536.
   ///
-  /// It also bounds how many requests a node relays in an interval.
+  /// This setting also bounds how many requests a node sends through relays in an interval.
   public var relayLimit = 256
 
-  /// How many intervals pass between the second observer's suspicion and the moment the member is
-  /// declared down, 1 to 100.
+  /// How many intervals a member gets to refute a suspicion before it is declared down, 1 to 100.
   ///
-  /// A live member refutes the suspicion during this time. The grace period is never shorter than
-  /// two intervals or eight round trips. If all nodes use a longer one, locks survive longer
-  /// pauses.
+  /// The grace period starts when a second observer suspects the member. It is never shorter than
+  /// two intervals or eight round trips.
+  ///
+  /// If all nodes use a longer grace period, locks survive longer pauses.
   public var suspicionGrace = 2
 
-  /// How many intervals the suspicion of a single observer must last to declare a member down, 1 to
-  /// 1,000.
+  /// The grace period for a member that only one observer suspects, 1 to 1,000 intervals.
+  ///
+  /// The member is declared down unless it refutes the suspicion within this time.
   public var singleSuspicionGrace = 20
 
   /// For how many intervals an observer is slower to suspect a member that refuted its suspicion,
@@ -166,18 +179,20 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// repeated suspicions.
   public var flapPenaltySpan = 120
 
-  /// The largest factor by which a node that runs late raises its own ``suspicionThreshold``, 1 to
-  /// 64.
+  /// The largest factor by which a node raises its own ``suspicionThreshold``, 1 to 64.
+  ///
+  /// A node raises the threshold while its timers fire late.
   public var healthLimit = 8
 
-  /// The maximum number of concurrent calls of `waitForReplication`, 1 to 1,048,576; a further one
-  /// fails with `busy`.
+  /// The maximum number of concurrent calls of `waitForReplication`, 1 to 1,048,576.
+  ///
+  /// Further calls fail with `busy`.
   public var replicationWaitLimit = 1_024
 
-  /// How long a node acquires no locks after it starts, meets its first peer, or loses its locks to
-  /// a pause, 1 ms to 10 min.
+  /// How long a node waits before it begins to acquire locks, 1 ms to 10 min.
   ///
-  /// This gives the node and the other members time to discover each other.
+  /// The wait starts when the node starts, meets its first peer, or loses its locks because it was
+  /// paused. It gives the node and the other members time to discover each other.
   public var lockGrace: Duration = .seconds(2)
 
   /// The maximum number of locks for which a node remembers the last epoch and the requesters, 1 to
@@ -187,7 +202,9 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// crashes, every lock is delayed until that member is declared down.
   public var lockMemoryLimit = 65_536
 
-  /// How many tombstones older than ``tombstoneAge`` make a node compact its state, 1 to 2³⁰.
+  /// The number of old tombstones at which a node compacts its state, 1 to 2³⁰.
+  ///
+  /// A tombstone is old once it has reached ``tombstoneAge``.
   public var compactThreshold = 500
 
   /// The age at which a deleted key's tombstone may be dropped, up to a year.
@@ -202,8 +219,9 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// lifetime is at least ``memberExpiry``.
   public var memberTombstoneLifetime: Duration = .seconds(86_400)
 
-  /// The maximum number of member tombstones that are kept, 1 to 16,777,216; the oldest is dropped
-  /// first.
+  /// The maximum number of member tombstones that are kept, 1 to 16,777,216.
+  ///
+  /// At the limit, the oldest tombstone is dropped.
   public var memberTombstoneLimit = 4_096
 
   /// The maximum number of members that a node stores, itself included, 2 to 16,777,216.
@@ -211,8 +229,9 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// The maximum number of keys that one member may have, 1 to 2³⁰.
   ///
-  /// Tombstones of deleted keys count toward the limit, but never cause a new key to be refused. If
-  /// they use up the limit, the older half of them is dropped before ``tombstoneAge``.
+  /// Tombstones of deleted keys count toward the limit, but never cause a new key to be refused. At
+  /// the limit, the node drops the older half of its tombstones, even if they haven't reached
+  /// ``tombstoneAge``.
   public var entryLimit = 1_000_000
 
   /// The largest key, in bytes of UTF-8, 1 to 65,535.
@@ -282,7 +301,7 @@ public struct InvalidConfiguration: Error, Hashable, Sendable, CustomStringConve
 extension InvalidConfiguration {
   /// Whether the names, the values and the rules are equal.
   public static func == (first: InvalidConfiguration, second: InvalidConfiguration) -> Bool {
-    // Ignore `problem`, because user code can't set it on an error that it compares against.
+    // Ignore `problem`, because user code can't set it when constructing an expected error.
     first.name == second.name && first.value == second.value && first.rule == second.rule
   }
 

@@ -22,8 +22,8 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public var streamsFailed = 0
   /// Inbound streams that this node refused.
   ///
-  /// Either this node was busy, or the peer had a different label, no protocol version in common,
-  /// or the name of another member.
+  /// A stream is refused if this node is busy, the labels differ, the nodes have no protocol
+  /// version in common, or the peer uses another member's name.
   public var streamsRefused = 0
   /// Heartbeats received.
   public var heartbeatsIn = 0
@@ -37,11 +37,11 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public var deltasIn = 0
   /// Packets and stream messages with deltas sent.
   public var deltasOut = 0
-  /// Pushes that this node started, each counted once however many packets it took.
+  /// Pushes that this node started; a push counts once, regardless of its number of packets.
   public var pushesOut = 0
-  /// Packets of pushes sent, including those forwarded.
+  /// Push packets sent, including forwarded packets.
   public var pushPacketsOut = 0
-  /// Packets of pushes received.
+  /// Push packets received.
   public var pushPacketsIn = 0
   /// Pushes received that contained something new.
   public var pushesNew = 0
@@ -59,9 +59,9 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public var relaysIn = 0
   /// Acks received.
   public var acksIn = 0
-  /// Silent members that only an indirect probe reached.
+  /// Probes that a silent member answered only through a relay.
   public var relayAnswers = 0
-  /// Silent members that only a stream reached.
+  /// Probes that a silent member answered only over a stream.
   public var streamAnswers = 0
   /// Silent members that this node began to probe.
   public var suspicions = 0
@@ -72,23 +72,23 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   /// Members that this node declared down after a single observer's suspicion outlasted its grace
   /// period.
   public var loneVerdicts = 0
-  /// Reports that a member is down which this node first verified by pinging that member.
+  /// Times that this node checked a report that a member is down by pinging the member.
   public var challengesOut = 0
-  /// Reports that a member is down which the member refuted when this node pinged it.
+  /// Times that a member refuted a report that it is down while this node was checking the report.
   public var challengesRefuted = 0
   /// Times that this process did not run for an interval or longer.
   public var pauses = 0
-  /// Requests for replication status and locks sent, including those relayed.
+  /// Replication and lock requests sent, including those relayed for other members.
   public var requestsOut = 0
   /// Locks that this node obtained.
   public var locksGranted = 0
   /// Locks that this node gave up because another member held them or had a promise for them.
   public var locksContested = 0
-  /// Requests for replication status and locks received, including those to relay.
+  /// Replication and lock requests received, including those to be relayed to other members.
   public var requestsIn = 0
   /// Replies to replication and lock requests that this node has received.
   public var repliesIn = 0
-  /// Keys of other members applied.
+  /// Updates to other members' keys that this node applied.
   public var entriesIn = 0
   /// Keys sent, by packet or stream.
   public var entriesOut = 0
@@ -138,13 +138,13 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
     case refused
     /// The update is about an expired member or a previous instance.
     case stale
-    /// The update is about a member whose key on the wire collides with another member's.
+    /// The update is about a member whose identifier on the wire collides with another member's.
     case keyCollision
     /// Accepting the message would exceed a limit.
     case limit
     /// The message comes from this node itself.
     case fromSelf
-    /// The message is meant for another member, or for a previous instance of this one.
+    /// The message is meant for another member, or for a previous instance of this node.
     case misdirected
   }
 
@@ -205,7 +205,9 @@ extension GossipMetrics: CustomStringConvertible {
   }
 }
 
-/// The former name of ``GossipMetrics``, which hides the module `Metrics` of swift-metrics.
+/// The former name of ``GossipMetrics``.
+///
+/// This alias hides the `Metrics` module of swift-metrics.
 @available(
   *,
   deprecated,

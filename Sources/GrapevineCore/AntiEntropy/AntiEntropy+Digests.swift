@@ -1,7 +1,9 @@
 // Sends and compares digests, to find the members for which one of two nodes has newer data.
 extension AntiEntropy {
-  /// Sends a digest of all members: an entry for each if they fit in a packet, or range
-  /// fingerprints.
+  /// Sends a digest of all members.
+  ///
+  /// The digest has one entry per member if that fits in a packet, and range fingerprints
+  /// otherwise.
   static func sendDigest(to target: Endpoint, _ node: inout LocalNode) {
     Self.sendDigest(to: target, &node) { members, bytes, limit in
       _ = members.appendDigest(
@@ -114,10 +116,11 @@ extension AntiEntropy {
     diff.addMissing(cursor.rank..<positions.upperBound, of: node.members)
   }
 
-  /// Records the peer's progress with this node's own state.
+  /// Records how much of this node's own state the peer has.
   ///
   /// If the peer's compaction bound is above this node's, the peer would refuse this node's writes.
-  /// This node then requests the peer's whole copy, and the reply makes it start a later instance.
+  /// This node then requests the peer's whole copy, and starts a new instance when that copy
+  /// arrives.
   private static func recordOwnReplica(
     _ progress: Progress,
     _ diff: inout DigestDiff,
@@ -166,8 +169,8 @@ extension AntiEntropy {
   /// entry may be a new instance of a known member.
   ///
   /// If the member has a tombstone with the same status, nothing happens. If the statuses differ,
-  /// the peer is sent the tombstone, at most once per second. The member is also requested unless
-  /// it was replaced, because the peer may have a later incarnation.
+  /// this node sends the tombstone to the peer, at most once per second. It also requests the
+  /// member, because the peer may have a later incarnation. A replaced instance is never requested.
   private static func handleUnknown(
     _ entry: DigestEntry,
     _ diff: inout DigestDiff,

@@ -9,26 +9,27 @@ extension AntiEntropy {
     guard let session = node.streams.find(id), session.phase != .exchanging else { return }
     node.streams.begin(.exchanging, on: id)
     node.streams.recordProgress(at: node.clock, on: id)
-    // A node that joins alone learns all members from the peer, so they already know the peer.
+    // Don't announce the peer if this node is joining alone. Every member that this node learns of
+    // comes from the peer, and so already knows the peer.
     syncs.append(
       StreamSync(on: id, shouldAnnouncePeer: session.isInbound || node.members.liveCount > 1)
     )
   }
 
-  /// Removes the exchange of a closed stream, and returns whether it delivered an update.
+  /// Removes a closed stream's exchange, and returns whether that exchange delivered an update.
   @discardableResult
   mutating func endSync(on id: StreamID) -> Bool {
     indexOfSync(on: id).map { syncs.remove(at: $0).hasProgress } ?? false
   }
 
-  /// Opens a sync stream to a peer whose updates packets can't deliver.
+  /// Opens a sync stream to a peer, for updates that can't be delivered in packets.
   ///
-  /// Does nothing while an outbound sync stream to this peer is open, or another one has made
-  /// progress within the last second.
+  /// Does nothing if an outbound sync stream to this peer is already open. Also does nothing if an
+  /// outbound sync stream to another peer has made progress within the last second.
   ///
-  /// While streams to the peer don't lead to agreement, the back-off between them grows up to
-  /// `maxBackoff`. The peer's host may have a new address, so attempts alternate between the
-  /// advertised address and the packet's source address.
+  /// The back-off between streams to the peer grows, up to `maxBackoff`, while the two states still
+  /// differ. The peer's host may have a new address, so attempts alternate between the advertised
+  /// address and the packet's source address.
   mutating func requestSync(
     with peer: MemberKey,
     at source: Endpoint,
@@ -75,7 +76,7 @@ extension AntiEntropy {
     }
   }
 
-  /// Records that a limit made this node refuse state from a stream message of `size` bytes.
+  /// Records that this node hit a limit and refused state from a stream message of `size` bytes.
   mutating func recordOverLimit(_ size: Int, from peer: MemberKey, now: Instant) {
     exchanges.update(peer) { $0.recordOverLimit(size, now: now) }
   }

@@ -44,7 +44,8 @@ extension AntiEntropy {
       return false
     }
     let isStuck = exchanges.update(peer) { exchange in
-      // A peer that is far behind may delay its fetch, so its early heartbeats don't count.
+      // Don't count early heartbeats from a peer that is far behind, because that peer may be
+      // delaying its fetch.
       if heartbeat.isScheduled || !isPeerFarBehind { exchange.unansweredCount += 1 }
       return exchange.isStuck
     }
@@ -58,8 +59,8 @@ extension AntiEntropy {
 // MARK: Deltas
 
 extension AntiEntropy {
-  /// Answers a validated digest: sends the updates that the peer lacks, and requests its newer
-  /// ones.
+  /// Answers a validated digest: sends the updates that the peer lacks, and requests the updates
+  /// that this node lacks.
   ///
   /// Returns the version of this node's state that the peer has, if the digest shows it.
   mutating func handleDigest(
@@ -104,7 +105,7 @@ extension AntiEntropy {
       exchange.recordDigest(diff, own: key)
       return (exchange.isStuck, exchange.isRefused)
     }
-    // A peer that refuses this node gives its reason only on a stream.
+    // Also open a stream if the peer refuses this node, because only a stream carries the reason.
     if isStuck || isRefused { requestSync(with: peer, at: source, isFallback: isStuck, &node) }
     if !diff.isEmpty, packetBudget > (hasSent ? 1 : 0) {
       Self.sendDigest(to: source, &node) { members, bytes, limit in
@@ -116,8 +117,8 @@ extension AntiEntropy {
 
   /// Sends the updates that the peer lacks in at most `count` packets, shared fairly among members.
   ///
-  /// An unknown sender has a limited byte budget. Up to `reserve` bytes of it, but at most half,
-  /// are kept for the reply digest. Returns whether any packet was sent.
+  /// An unknown sender has a limited byte budget. Up to `reserve` bytes, but at most half of that
+  /// budget, are kept for the reply digest. Returns whether any packet was sent.
   private mutating func sendDeltas(
     _ diff: DigestDiff,
     to target: Endpoint,
@@ -159,7 +160,7 @@ extension AntiEntropy {
     return true
   }
 
-  /// Puts identity and status updates first, and the rest in round-robin order so that none
+  /// Puts identity and status updates first, and the rest in round-robin order so that no member
   /// starves.
   private mutating func prioritize(_ sections: [PendingSection], _ node: inout LocalNode)
     -> [PendingSection]
@@ -179,8 +180,8 @@ extension AntiEntropy {
 
   /// Returns whether the peer needs a snapshot, or lacks more than `streamThreshold` bytes.
   ///
-  /// Members omitted from `diff` are assumed to be as large as the listed members that the peer
-  /// doesn't know. If the estimate is wrong, a later exchange delivers the rest.
+  /// For members that `diff` omits, the estimate uses the average size of the new members that
+  /// `diff` does list. If the estimate is wrong, a later exchange delivers the rest.
   private static func needsStream(_ diff: DigestDiff, _ node: LocalNode) -> Bool {
     let limit = node.configuration.streamThreshold
     var size = 0
@@ -289,7 +290,8 @@ extension AntiEntropy {
     var keys = tombstones
     node.random.shuffle(&keys)
     guard node.configuration.burst > 2 || node.random.chance(1, outOf: 2) else {
-      // Only one packet is available, because the last one is reserved for requests to the peer.
+      // Send only a ping. The burst has room for just one packet, because its last packet is
+      // reserved for requests to the peer.
       return node.pingExpired(keys[0], by: peer, at: source)
     }
     Self.sendTombstones(keys, to: source, &node)
@@ -392,8 +394,9 @@ extension Exchange {
     }
   }
 
-  /// Records the result of a delta packet; after the last of a burst, returns the members to
-  /// request.
+  /// Records the result of a delta packet.
+  ///
+  /// Returns the members to request if the packet is the last of its burst.
   fileprivate mutating func recordDelta(
     _ result: AntiEntropy.DeltaResult,
     isFinal: Bool

@@ -1,8 +1,8 @@
 /// Decides when a node that lacks many members fetches them by stream, such as after a mass start.
 ///
 /// Packets would deliver those members a few dozen at a time, and every peer would send the same
-/// ones. Packet exchanges are suspended only while streams deliver members; if a stream fails, they
-/// resume.
+/// members. Packet exchanges are suspended while streams deliver members, and resume if a stream
+/// fails.
 struct CatchUp: Sendable {
   /// A peer, as described by its heartbeat.
   struct Peer: Sendable {
@@ -27,13 +27,15 @@ struct CatchUp: Sendable {
   /// The peer with the most members among those that sent a heartbeat since the last attempt.
   private var best: Peer?
 
-  /// The delay between two streams per known member, because a stream lists them
-  /// all.
+  /// How much each known member adds to the delay between two fetches.
+  ///
+  /// The delay grows with the cluster because every sync stream lists all members.
   private static let delayPerMember = TimeAmount.microseconds(150)
 
   mutating func nextStep(after peer: Peer, _ node: inout LocalNode) -> Step {
     let count = node.members.count
-    // If the table has shrunk, its growth no longer shows whether the last stream helped.
+    // Forget the last attempt if the table has shrunk, because the member count no longer shows
+    // whether that attempt helped.
     if let lastAttempt, count < lastAttempt.memberCount { (self.lastAttempt, best) = (nil, nil) }
     let missingCount = min(peer.memberCount, node.configuration.memberLimit) - count
     let isEager = missingCount != 0 && node.injectedFaults.fires(at: .eagerCatchUp)

@@ -7,7 +7,7 @@ package enum Delta {
       self.rawValue = rawValue
     }
 
-    /// Marks the last packet of a burst, the only one that the receiver answers.
+    /// Marks the last packet of a burst; the receiver answers only this packet.
     package static let final = Flags(rawValue: 1)
     /// Some members didn't fit, so the receiver should ask again.
     package static let more = Flags(rawValue: 2)

@@ -13,11 +13,11 @@ package struct DigestDiff: Sendable {
   /// The key ranges whose fingerprints differ.
   package var ranges: [(lower: MemberKey, upper: MemberKey)] = []
 
-  /// The members in the digest that have a local tombstone with a different status.
+  /// The members in the digest for which this node has a tombstone with a different status.
   package var tombstones: [MemberKey] = []
 
-  /// The slots of live members whose local replica is incomplete, and which the peer can't
-  /// complete.
+  /// The slots of live members for which both this node and the peer lack a version that is known
+  /// to exist.
   var incomplete: [Int] = []
 
   /// The version of this node's state that the peer has, if the digest shows it.

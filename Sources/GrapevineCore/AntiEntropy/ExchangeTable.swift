@@ -1,4 +1,4 @@
-/// The state of anti-entropy with one peer, which detects stalls and paces fallback streams.
+/// Tracks anti-entropy with one peer, in order to detect stalls and pace fallback streams.
 package struct Exchange: Sendable {
   package let peer: MemberKey
   /// The members for which the peer has more updates than it has sent so far.
@@ -32,12 +32,12 @@ package struct Exchange: Sendable {
   /// The maximum back-off between streams that deliver nothing new.
   static let streamBackoffLimit = TimeAmount.seconds(30)
 
-  /// How much each refused byte delays the next stream.
+  /// The delay that is added before the next stream for each byte that this node refused.
   private static let delayPerByte = TimeAmount.microseconds(300)
 
-  /// Delays the next stream after a limit made this node refuse a message of `size` bytes.
+  /// Delays the next stream after this node hit a limit and refused a message of `size` bytes.
   ///
-  /// The next stream would deliver the same data again.
+  /// An immediate retry would only deliver the same data again.
   mutating func recordOverLimit(_ size: Int, now: Instant) {
     let delay = min(size * Self.delayPerByte, Self.streamBackoffLimit)
     let next = max(streamAllowedAt, now).advanced(by: delay)
@@ -66,8 +66,9 @@ package struct ExchangeTable: Sendable {
 
   package var count: Int { exchanges.count }
 
-  /// Updates or creates a peer's exchange, evicting the least recently used one if the table is
-  /// full.
+  /// Updates or creates a peer's exchange.
+  ///
+  /// If the table is full, the least recently used exchange is evicted.
   package mutating func update<Result>(
     _ peer: MemberKey,
     _ body: (inout Exchange) -> Result

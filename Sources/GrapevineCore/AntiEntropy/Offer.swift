@@ -1,4 +1,6 @@
-/// A replica's position in a member's history, which decides what it may be sent and may accept.
+/// A replica's position in a member's history.
+///
+/// The position determines which updates may be sent to the replica, and which it may accept.
 package struct Progress: Hashable, Sendable {
   package var version: Version
   package var compacted: Version
@@ -11,8 +13,7 @@ package struct Progress: Hashable, Sendable {
   /// The progress of an empty replica.
   package static let none = Progress(version: 0, compacted: 0)
 
-  /// Returns whether this has a higher version than `other`, or the same and a higher compaction
-  /// bound.
+  /// Returns whether this is ahead of `other`, comparing versions first and then compaction bounds.
   package func isAhead(of other: Progress) -> Bool {
     version > other.version || (version == other.version && compacted > other.compacted)
   }
@@ -26,10 +27,13 @@ package enum Offer: Hashable, Sendable {
   /// The whole state, to be applied atomically.
   case snapshot
 
-  /// Chooses the update to send; `own` must already include the replica's compaction bound if safe.
+  /// Chooses the update to send.
   ///
-  /// Only a whole copy offers a snapshot, because the replica would delete any key that the
-  /// snapshot lacks.
+  /// The sender must already have adopted the replica's compaction bound into `own`, if adopting it
+  /// is safe.
+  ///
+  /// A snapshot is offered only if the sender's copy has no missing keys (`isWhole`), because the
+  /// replica would delete any key that the snapshot lacks.
   package static func decide(own: Progress, isWhole: Bool, replica: Progress) -> Offer {
     let isFresh = replica.version == 0
     if isFresh, replica.compacted == 0 || replica.compacted == own.compacted { return .incremental }
@@ -57,7 +61,7 @@ package enum Acceptance: Hashable, Sendable {
   case accepted
   /// The section builds on a version that the replica has not reached.
   case gap
-  /// The section was built for another replica, and lacks deletions that this one needs.
+  /// The section was built for another replica, and lacks deletions that this replica needs.
   case refused
   /// An entry, or the number of entries, is over a limit.
   case overLimit

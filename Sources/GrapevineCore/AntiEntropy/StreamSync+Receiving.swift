@@ -15,12 +15,13 @@ extension StreamSync {
     else {
       throw .malformed
     }
-    // A peer that knows many members is already known to them.
+    // Don't announce a peer that knows many members, because those members already know the peer.
     if count > node.configuration.catchUpThreshold { shouldAnnouncePeer = false }
     var diff = DigestDiff()
     AntiEntropy.compare(bytes, start, &diff, &node)
     pending += diff.missing
-    // A stalled replica always ends up in a stream exchange, so check here: one member per piece.
+    // Verify one incomplete replica per piece of the digest. This is the place to do it, because a
+    // stalled replica always leads to a stream exchange.
     if !diff.incomplete.isEmpty {
       node.verifyHighestVersion(diff.incomplete[node.random.index(diff.incomplete.count)])
     }
@@ -43,7 +44,8 @@ extension StreamSync {
       throw .malformed
     }
     guard section.key != node.key, let slot = node.members.slot(of: section.key) else {
-      // Discard the buffered pieces: if the member reappeared, the snapshot would lack this one.
+      // Discard the buffered pieces. If the member reappeared, its snapshot would be missing the
+      // piece that is skipped here.
       staged = nil
       return true
     }

@@ -111,8 +111,7 @@ extension StreamSync {
     return !isStopped
   }
 
-  /// Returns whether a replica that would accept an incremental update would also accept a
-  /// snapshot.
+  /// Returns whether a snapshot could be sent to the replica in place of an incremental update.
   private func acceptsSnapshot(_ item: PendingSection, _ slot: Int, _ node: LocalNode) -> Bool {
     guard !item.needsIdentity, !item.needsStatus else { return false }
     let state = node.members.state(slot)

@@ -4,7 +4,7 @@
 /// size.
 struct StreamSync: Sendable {
   let stream: StreamID
-  /// Whether to announce the peer with a push if this node didn't know it before.
+  /// Whether to announce the peer with a push if the peer is new to this node.
   ///
   /// False if the other members already know the peer, for example because this node learned of
   /// them all from the peer.
@@ -25,13 +25,15 @@ struct StreamSync: Sendable {
   /// The key at which the peer's digest must resume; nil once all of it has arrived.
   var expectedDigestKey: MemberKey? = .lowest
   var hasReceivedDone = false
-  /// Whether a snapshot has contradicted a local replica; only one member per stream is notified.
+  /// Whether a snapshot has contradicted a local replica.
+  ///
+  /// The replica's owner is then forced to start a new instance, at most once per stream.
   var hasSeenForeignState = false
   var hasProgress = false
 
   /// The maximum number of snapshots of one member per stream.
   ///
-  /// Several are needed if the owner compacts its tombstones during the exchange.
+  /// Several snapshots are needed if the owner compacts its tombstones during the exchange.
   private static let snapshotLimit = 8
 
   init(on stream: StreamID, shouldAnnouncePeer: Bool) {
@@ -57,7 +59,8 @@ struct StreamSync: Sendable {
 
   /// Records the start of a snapshot; returns false if it is out of order or over the limit.
   ///
-  /// Even a short snapshot costs a scan of the member's whole replica, so their number is limited.
+  /// Even a short snapshot costs a scan of the member's whole replica, so the number of snapshots
+  /// is limited.
   mutating func beginSnapshot(of key: MemberKey) -> Bool {
     var count = 1
     if let last = lastSnapshot, last.key >= key {

@@ -39,8 +39,9 @@ package struct PendingPush: Sendable {
     statuses.append(key)
   }
 
-  /// Queues this node's own status first, ignoring the limit, because no other node can announce
-  /// it.
+  /// Puts this node's own status at the front of the queue.
+  ///
+  /// The queue limit doesn't apply, because no other node can announce this status.
   package mutating func add(ownStatus key: MemberKey) {
     if !statuses.contains(key) { statuses.insert(key, at: 0) }
   }

@@ -18,7 +18,7 @@ struct PushSections: Sendable {
     self = PushSections(limit: limit + PacketHeader.size + PushHeader.size, own: own)
   }
 
-  /// Adds an exit mark to this node's suspicion of a member, if it fits and is not yet refuted.
+  /// Adds an exit mark for a member, if the mark fits and this node still suspects the member.
   mutating func addExitMark(for record: MemberRecord) {
     guard bytes.count + ExitMark.sectionSize <= limit, record.status.suspectedBy.contains(own)
     else { return }
@@ -29,7 +29,8 @@ struct PushSections: Sendable {
 
   /// Adds a member's pending section if all of it fits, and otherwise adds nothing.
   ///
-  /// - Returns: `.complete`, `.bufferFull` if it may fit in an empty packet, or `.needsStream`.
+  /// - Returns: `.complete` if the section was added, `.bufferFull` if it may still fit in an empty
+  ///   packet, or `.needsStream` if it is too large for a packet.
   mutating func add(_ pending: PendingSection, _ record: MemberRecord, now: Instant)
     -> SectionOutcome
   {

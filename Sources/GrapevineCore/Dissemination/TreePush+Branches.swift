@@ -11,9 +11,12 @@ extension TreePush {
 
   /// Splits `arc` into branches, none of which contains `own`.
   ///
-  /// Each branch goes to a random member of its part. Suspected members and members in `avoided`
-  /// are chosen only if a few retries find no other. During a mass failure (`lossAt` is set),
-  /// suspected members are excluded, and members that sent a packet since `lossAt` are preferred.
+  /// Each branch covers one part of the arc, and its receiver is a random member of that part.
+  /// Suspected members and members in `avoided` are chosen only if a few retries find no
+  /// alternative.
+  ///
+  /// During a mass failure (`lossAt` is set), suspected members are excluded, and members that sent
+  /// a packet since `lossAt` are preferred.
   /// - Complexity: O(fanout × log(members)); O(members on the arc) during a mass failure.
   package static func branches(
     of arc: Arc,
@@ -59,8 +62,9 @@ extension TreePush {
       self.lossAt = lossAt
     }
 
-    /// Splits the members on both sides of `own` into parts; `position` is its index, if it has
-    /// one.
+    /// Splits the members on both sides of `own` into parts.
+    ///
+    /// `position` is the index of `own` in `slots`, or nil if `own` is not among them.
     mutating func split<Slots: RandomAccessCollection<Int>>(
       _ slots: Slots,
       around position: Int?,

@@ -118,7 +118,8 @@ extension TreePush {
     var updates = pending
     pending = PendingPush()
     guard !updates.isEmpty else { return .deferred }
-    // Peers fetch this many members by stream; pushes would deliver only some, at a higher cost.
+    // Don't push this many new members, because peers fetch them by stream anyway. Pushes would
+    // deliver only some of them, at a higher cost.
     if updates.newMembers.count > node.configuration.catchUpThreshold {
       (updates.newMembers, updates.isIncomplete) = ([], true)
     }
@@ -130,7 +131,7 @@ extension TreePush {
     return isComplete ? .pushed : .leftToHeartbeats
   }
 
-  /// Pushes the updates that fit in packets and in the budget, and returns whether all of them did.
+  /// Pushes the updates that fit in packets and in the budget, and returns whether all were pushed.
   private mutating func send(
     _ updates: PendingPush,
     _ outlook: NetworkHealth,

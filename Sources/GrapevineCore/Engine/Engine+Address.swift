@@ -16,8 +16,9 @@ extension Engine {
     if isKnown { pushStatus(of: node.key) }
   }
 
-  /// Returns the addresses of up to `limit` live peers, sampled evenly, or seed addresses if it
-  /// finds none.
+  /// Returns the addresses of up to `limit` live peers, sampled evenly.
+  ///
+  /// Returns seed addresses instead if the sample contains no live peer.
   package func peerEndpoints(atMost limit: Int) -> [Endpoint] {
     var endpoints: [Endpoint] = []
     let step = max(1, node.members.count / limit)

@@ -1,5 +1,5 @@
-// Connects the failure detector to the rest of the engine: routes pings, acks and closed liveness
-// connections to it, and pushes its findings.
+// Connects the failure detector to the rest of the engine. Pings, acks and closed liveness
+// connections are routed to the detector, and the detector's findings are pushed.
 extension Engine {
   @inline(__always)
   var networkHealth: NetworkHealth { detector.networkHealth(node.members) }
@@ -7,7 +7,7 @@ extension Engine {
   /// Runs the failure detector's timers, and acts on its findings.
   mutating func detectFailures() {
     if node.clock >= detector.rings.dueAt { detector.updateRings(&node) }
-    // Other members may have taken over a damped node's locks.
+    // Give up all locks while this node is damped, because other members may have taken them over.
     if detector.isDampedCheckDue(node) { locks.loseAll(&node) }
     pushRefutation(detector.checkReachability(&node))
     var pass = detector.beginPass()
@@ -32,7 +32,9 @@ extension Engine {
     announceUpdate(after: push.add(exit: key, networkHealth, &node))
   }
 
-  /// Accepts or refuses an observer's liveness connection, whose hello names source port `port`.
+  /// Accepts or refuses an observer's liveness connection.
+  ///
+  /// `port` is the source port that the observer reported in its hello.
   mutating func handleLivenessHello(
     _ observer: MemberKey,
     from port: UInt16,

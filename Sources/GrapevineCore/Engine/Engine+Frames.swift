@@ -47,7 +47,8 @@ extension Engine {
     case .digest:
       let confirmed = try antiEntropy.syncs[sync].handleDigest(bytes, reader, &node)
       recordConfirmedVersion(confirmed, by: peer)
-      // Trust the stream's digest over packets, which may predate the peer losing its state.
+      // Trust the stream's digest over packets, because the peer may have lost its state after it
+      // sent those packets.
       queries.replication.confirm(by: peer, version: confirmed ?? 0, &node)
       if !session.isInbound { inquiries.recordStreamReply(from: peer, &node) }
     case .delta:

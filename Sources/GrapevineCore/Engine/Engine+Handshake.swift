@@ -102,7 +102,8 @@ extension Engine {
 
   /// Handles a stream opened by another process with this node's name.
   ///
-  /// This node keeps its name because it still answers, unless it is the newer of the two.
+  /// This node normally keeps the name, because it is still answering. It may yield if it is the
+  /// newer of the two processes.
   private mutating func resolveNameConflict(
     _ competitor: MemberID,
     _ claim: Section.Claim,
@@ -122,12 +123,13 @@ extension Engine {
       node.streams.enqueue(.hello, makeHello(.ping), on: id)
       guard node.members.count > 1 else { return }
       if competitor == own, node.endpoint < claim.endpoint {
-        // The competitor yields on receiving the hello, but some peers may already have stored its
-        // entries as this node's.
+        // The competitor yields on receiving the hello, but some peers may already have stored the
+        // competitor's entries as this node's. Start a new instance to separate the two.
         raiseGeneration(above: own.generation)
       } else if competitor.generation >= own.generation {
-        // A new competitor yields on receiving the hello. If it still answers a second later, it
-        // has been a member for longer and keeps the name.
+        // Check the competitor a second from now. A competitor that has just started yields on
+        // receiving the hello. If it still answers, it has been a member for longer than this node,
+        // and keeps the name.
         beginNameCheck(
           of: competitor,
           at: claim.endpoint,
@@ -141,10 +143,10 @@ extension Engine {
     }
   }
 
-  /// Returns whether this node must give up its name to a competitor that is checking it.
+  /// Returns whether this node must give up its name to a competitor that has sent a name check.
   ///
-  /// Only a node that no peer has accepted yields. Of two such nodes, the earlier one keeps the
-  /// name.
+  /// A node yields only if no peer has accepted it yet. If neither node has been accepted, the node
+  /// with the lower generation keeps the name.
   private func shouldYield(to competitor: MemberID, at endpoint: Endpoint) -> Bool {
     guard !names.isAccepted else { return false }
     let own = node.id
@@ -266,7 +268,8 @@ extension Engine {
     }
   }
 
-  /// Handles a refusal because another instance or process has this node's name.
+  /// Handles a `nameHeld` refusal, which says that another instance or process has this node's
+  /// name.
   private mutating func handleNameHeld(
     _ holder: MemberID,
     _ claim: Section.Claim,
@@ -329,8 +332,9 @@ extension Engine {
     }
   }
 
-  /// Accepts a new member whose name is vacant, or refuses it if it first needs a higher
-  /// generation.
+  /// Accepts a new member whose name is vacant, if its generation is above the previous holder's.
+  ///
+  /// Otherwise the member is refused, and has to raise its generation first.
   private mutating func acceptIfNewer(_ id: StreamID, _ slot: Int) {
     guard let peer = node.streams.find(id)?.peerID else { return }
     if node.members.id(inSlot: slot).generation < peer.generation {

@@ -25,7 +25,7 @@ extension Engine {
   /// The number of rounds started so far.
   package var roundNumber: UInt64 { heartbeats.roundCount }
 
-  /// The number of observed members, each of which may trigger a packet at its deadline.
+  /// The number of observed members; each member's timer may cause this node to send a packet.
   package var observedCount: Int { detector.observations.count }
   package var suspectedCount: Int { detector.suspicions.count }
   package var exitCheckCount: Int { detector.exits.count }
@@ -91,8 +91,9 @@ extension Engine {
     node.members.slot(of: key).map { node.members.state($0).version }
   }
 
-  /// Returns whether an instance's replica has everything that the owner had at that version, or
-  /// nil if the instance is unknown.
+  /// Returns whether an instance's replica is complete, or nil if the instance is unknown.
+  ///
+  /// A complete replica has everything that the owner had at the replica's version.
   package func isReplicaComplete(_ key: MemberKey) -> Bool? {
     node.members.slot(of: key).map {
       node.members.state($0).version >= node.members.state($0).horizon

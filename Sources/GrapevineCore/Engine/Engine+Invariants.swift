@@ -33,8 +33,8 @@ extension Engine: SelfVerifying {
 
   /// Returns the progress of an instance's replica, or nil if the instance is unknown.
   ///
-  /// Callers use this to check that a replica never moves backward, which ``verifyInvariants()``
-  /// can't see.
+  /// Callers use this to check that a replica never moves backward. ``verifyInvariants()`` can't
+  /// check that, because it sees only the current state.
   package func progress(of key: MemberKey) -> Progress? {
     node.members.slot(of: key).map { node.members.state($0).progress }
   }
@@ -107,7 +107,7 @@ extension Engine: SelfVerifying {
     try verifyAcks()
   }
 
-  /// Checks that owners that remove their own ack entries don't leak any.
+  /// Checks that no ack entries leak from the parts that must remove their entries themselves.
   private func verifyAcks() throws(BrokenInvariant) {
     let awaited: [(AckTable.Owner, Int)] = [
       (.challenge, detector.challenges.pending.count), (.relay, inquiries.relays.count),
@@ -183,8 +183,8 @@ extension Engine: SelfVerifying {
     )
   }
 
-  /// Checks that exactly the live, suspected members have a suspicion, each for its current
-  /// incarnation.
+  /// Checks that every live, suspected member has a suspicion for its current incarnation, and that
+  /// there are no other suspicions.
   private func verifySuspicions() throws(BrokenInvariant) {
     for index in detector.suspicions.indices {
       let suspicion = detector.suspicions[index]

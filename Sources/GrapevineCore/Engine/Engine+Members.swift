@@ -7,7 +7,7 @@ extension Engine {
     case push
     /// Through anti-entropy: from any member, and possibly outdated.
     case exchange
-    /// After a challenge, which the member either confirmed or did not answer.
+    /// After a challenge: the member confirmed that it is down, or did not answer.
     case challenge
   }
 
@@ -16,11 +16,11 @@ extension Engine {
     var hasProgress = false
     /// Whether the sender has more of the member's state than this node does.
     var isBehind = false
-    /// Whether the sender lists a member as live for which this node has a tombstone.
+    /// Whether the sender lists the member as live although this node has a tombstone for it.
     var hasTombstone = false
   }
 
-  /// Applies a section from `sender`, whose format must already be validated.
+  /// Applies a section from `sender`; the section's format must already be validated.
   mutating func apply(
     _ section: Section,
     _ bytes: Span<UInt8>,
@@ -84,8 +84,8 @@ extension Engine {
 
   /// Adds a member and returns its slot, or nil if the member is rejected.
   ///
-  /// If a new member itself claims the name of a live member, the holder is probed first. A claim
-  /// that arrives through a third member has already passed that check.
+  /// If the new member wants a live member's name and sent the section itself, the name's holder is
+  /// probed first. A section that arrives through a third member has already passed that check.
   private mutating func admit(
     _ id: MemberID,
     _ key: MemberKey,
@@ -142,7 +142,8 @@ extension Engine {
 
   /// Merges a status claim about a known member, and returns whether anything was new.
   ///
-  /// A report that the member is down is challenged first if this node has no evidence for it.
+  /// A report that the member is down is challenged first, unless this node has evidence that
+  /// supports the report.
   mutating func merge(_ claim: Section.Claim, _ slot: Int, via origin: SectionOrigin) -> Bool {
     if origin != .challenge,
       let isNew = detector.challenge(claim, slot, isPushed: origin == .push, &node)

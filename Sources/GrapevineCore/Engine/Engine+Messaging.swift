@@ -15,7 +15,7 @@ extension Engine {
 
   /// Sends a message or request to the named members.
   ///
-  /// An outcome for each returned member follows by `deadline`.
+  /// By `deadline`, an outcome is reported for each of the returned members.
   package mutating func call(
     _ kind: CallMessage.Kind,
     _ payload: [UInt8],

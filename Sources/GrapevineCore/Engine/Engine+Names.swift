@@ -1,7 +1,9 @@
 // Handles claims that this node is down or that its name is taken: the node refutes the claim,
 // raises its generation, or gives up the name.
 extension Engine {
-  /// Handles a section about this node itself, which may be refuted but is never applied.
+  /// Handles a section about this node itself.
+  ///
+  /// The node may refute such a section, but never applies it.
   mutating func handleUpdateAboutSelf(_ section: Section) {
     let own = node.members[node.slot]
     if let claim = section.claim {
@@ -13,8 +15,8 @@ extension Engine {
         return
       }
       guard claim.status.state != .left, claim.status.incarnation < .max else {
-        // Either an earlier process with this exact identity left, or a later instance replaced it
-        // on some peer. No incarnation can undo that, so a new generation is needed.
+        // Either an earlier process with this exact identity left, or some peer has replaced this
+        // instance with a later one. No incarnation can undo that, so a new generation is needed.
         raiseGeneration(above: own.id.generation)
         return
       }
@@ -70,7 +72,7 @@ extension Engine {
     }
   }
 
-  /// Starts a name check after a packet arrived with this node's own key as its sender.
+  /// Starts a name check after receiving a packet whose sender has this node's own key.
   mutating func checkForDuplicate(at source: Endpoint) {
     guard source != node.endpoint else { return }
     beginNameCheck(of: node.id, at: source, isKnownToPeers: false)
@@ -79,9 +81,10 @@ extension Engine {
   /// Stops all activity of a node that has left, once it has expired or its identity is in use
   /// elsewhere.
   ///
-  /// Otherwise its packets would keep a crashed successor looking alive. It would also spread
-  /// outdated statuses, because it no longer observes any member. The call has no effect until the
-  /// leave has been announced.
+  /// Otherwise this node's packets would make a crashed successor look alive. This node would also
+  /// spread outdated statuses, because it no longer observes any member.
+  ///
+  /// The call has no effect until the leave has been announced.
   mutating func stopAfterLeaving(successor: MemberID) {
     guard node.phase == .left, joins.leaving == nil, push.pending.isEmpty else { return }
     node.phase = .superseded(by: successor)
@@ -149,7 +152,8 @@ extension Engine {
 
   /// Returns the next instance whose key is not in use.
   ///
-  /// An attacker can craft a name and generation that hash to any key.
+  /// The next key may already be in use, because an attacker can craft a name and generation that
+  /// hash to any key.
   private func nextFreeInstance(of name: String, above generation: UInt64) -> MemberID? {
     var generation = generation
     while generation < .max {

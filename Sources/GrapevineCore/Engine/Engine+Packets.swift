@@ -83,7 +83,8 @@ extension Engine {
       antiEntropy.handleAgreement(with: peer)
       guard let slot = node.members.slot(of: peer) else { return }
       node.members.recordConfirmedVersion(slot, ownVersion)
-      // The fingerprints match, yet the replica expects versions that its owner doesn't have.
+      // The fingerprints match, so an incomplete replica is waiting for versions that its owner
+      // doesn't have. Have the owner check the highest of those versions.
       if !node.members.isWhole(slot) { node.verifyHighestVersion(slot) }
       return
     }
@@ -96,10 +97,10 @@ extension Engine {
     }
   }
 
-  /// Limits the reply bytes if `source` is not the sender's known address, and returns whether it
-  /// did.
+  /// Limits the size of replies if `source` is not the sender's known address.
   ///
-  /// The source address may be spoofed to direct replies at a victim.
+  /// The source address may be spoofed to direct replies at a victim. Returns whether a limit was
+  /// set.
   private mutating func limitReplies(
     _ source: Endpoint,
     of sender: MemberKey,
@@ -125,7 +126,7 @@ extension Engine {
   /// Records the version of this node's state that a peer reported, if any.
   mutating func recordConfirmedVersion(_ version: Version?, by peer: MemberKey) {
     guard let version, let slot = node.members.slot(of: peer) else { return }
-    // Version 0 proves nothing, because a peer also sends it for a member that it doesn't know.
+    // Version 0 doesn't prove acceptance, because a peer also reports 0 for an unknown member.
     if version > 0 { names.markAccepted(.byPacket) }
     node.members.recordConfirmedVersion(slot, version)
   }
@@ -139,7 +140,8 @@ extension Engine {
     var reader = start
     guard let byte = try? reader.byte(bytes) else { return }
     var findings = AntiEntropy.DeltaResult()
-    // While many members are joining, only the node that each one contacted pushes it.
+    // Don't push the sender as a new member while many members are joining. Each of them is then
+    // pushed only by the node that it joined through.
     let wasStable =
       node.members.count <= heartbeats.memberCountAtRoundStart
       && !antiEntropy.catchUp.isInProgress(node)

@@ -94,8 +94,8 @@ extension Engine {
 
   /// Returns the user keys that this node has set or deleted after `version`.
   ///
-  /// Returns nil if the list would not describe every change, because tombstones were compacted or
-  /// the node has started leaving since.
+  /// Returns nil if the keys would not describe every change. That happens if, after `version`, the
+  /// node has compacted its tombstones or started leaving.
   package func ownKeys(changedAfter version: Version) -> [String]? {
     let state = node.members.state(node.slot)
     guard state.compacted <= version, version <= state.version,
@@ -143,7 +143,7 @@ extension Engine {
 
   private func weight(of state: VersionedState) -> Int? {
     guard let entry = state.find(ReservedKeys.participant), !entry.isDeleted else { return nil }
-    // A peer can make this value as long as any other, so check its length before parsing.
+    // Check the length before parsing, because a peer can send a value of up to `valueSizeLimit`.
     let isShort = entry.header.value.count <= Self.weightSizeLimit
     let weight = isShort ? Int(entry.entry.text) : nil
     return weight.map { min(max($0, 1), Member.weightLimit) } ?? 100

@@ -28,8 +28,9 @@ extension Engine {
     return ownVersion
   }
 
-  /// Announces that this node is about to leave, so that other members take over its work, and
-  /// returns the new version.
+  /// Announces that this node is about to leave, and returns the new version.
+  ///
+  /// Other members then take over this node's work.
   ///
   /// - Throws: ``StateError`` as ``update(_:now:)`` does.
   @discardableResult
@@ -55,7 +56,9 @@ extension Engine {
     try setReserved(ReservedKeys.sealing, Array(sealing.text.utf8), now: now)
   }
 
-  /// Adds seed addresses, which are contacted periodically for as long as no live member has them.
+  /// Adds seed addresses.
+  ///
+  /// Each address is contacted periodically for as long as there is no live member at that address.
   package mutating func addSeeds(_ endpoints: [Endpoint], now: Instant) {
     tick(now)
     heartbeats.addSeeds(endpoints, &node)
@@ -158,9 +161,10 @@ extension Engine {
 
   /// Checks whether a member is reachable by packet, by stream and through relays.
   ///
-  /// An event reports the outcome once all paths have answered, or at `deadline`. Returns nil if
-  /// this node is not active, the member is unknown or is this node, or too many checks or streams
-  /// are in progress.
+  /// An event reports the outcome once all paths have answered, or at `deadline`.
+  ///
+  /// Returns nil if this node is not active, if `name` is unknown or is this node's own name, or if
+  /// too many checks or streams are in progress.
   package mutating func checkReachability(
     _ name: String,
     deadline: Instant,

@@ -97,7 +97,9 @@ extension Engine {
     advanceLeave()
   }
 
-  /// When to call `advance(to:)` next, which is in the future right after that call returns.
+  /// When to call `advance(to:)` next.
+  ///
+  /// Right after `advance(to:)` returns, this deadline is always in the future.
   package var nextDeadline: Instant {
     var deadline = streamDeadline
     if !joins.pending.isEmpty {

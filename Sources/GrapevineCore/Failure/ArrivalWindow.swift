@@ -5,7 +5,7 @@
 /// stay small for any interval.
 package struct ArrivalWindow: Sendable {
   package static let unit: UInt64 = 1_024
-  /// The number of rounds of history below which the minimum deviation is doubled.
+  /// The length of the warm-up in rounds, during which the minimum deviation is doubled.
   package static let warmUpCount = 8
 
   private let limit: Int

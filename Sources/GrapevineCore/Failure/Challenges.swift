@@ -1,5 +1,6 @@
-/// Verifies another node's report that a member is down by pinging that member before adopting the
-/// report.
+/// Verifies other nodes' reports that a member is down.
+///
+/// This node pings the member before it adopts such a report.
 struct Challenges: Sendable {
   struct Challenge: Sendable {
     let key: MemberKey
@@ -49,8 +50,9 @@ struct Challenges: Sendable {
     return true
   }
 
-  /// Returns whether an ack answers a pending challenge, in which case the member may confirm that
-  /// it is down.
+  /// Returns whether an ack answers a pending challenge.
+  ///
+  /// In such an ack, the member may confirm that it is down.
   func expects(_ sequence: SequenceNumber, from key: MemberKey) -> Bool {
     pending.contains { $0.key == key && $0.sequence == sequence }
   }

@@ -33,7 +33,8 @@ struct ExitChecks: Sendable {
 
   /// Records that an observer saw its liveness connection to a suspected member close.
   ///
-  /// `needsSecond` is false if there is no other observer. One report is then enough.
+  /// `needsSecond` is false if there is no other observer. One report is then enough to confirm
+  /// each pending check.
   mutating func record(
     _ observer: MemberKey,
     about key: MemberKey,

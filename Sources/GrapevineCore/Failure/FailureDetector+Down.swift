@@ -57,7 +57,8 @@ extension FailureDetector {
       node.clock.advanced(by: node.interval),
       interval: node.interval
     )
-    // A node that has left receives no pushes, so it would miss a refutation.
+    // Declare no member down after leaving: this node gets no pushes, so it would miss a
+    // refutation.
     guard node.phase == .active else { return false }
     let heardAt = node.members.heardAt(slot)
     if heardAt > suspicion.graceStart {
@@ -74,8 +75,8 @@ extension FailureDetector {
     }
     if !isConfirmed, hasTimedOut { node.metrics.loneVerdicts += 1 }
     if isConfirmed || hasTimedOut { return true }
-    // If no healthy peer has been heard since just before the suspicion, none is left to confirm
-    // it.
+    // Don't wait for a second observer if no healthy peer has been heard from since just before the
+    // suspicion began. No peer is left to confirm the suspicion.
     let cutoff = suspicion.firstSuspectedAt - 2 * node.interval
     guard node.clock.since(suspicion.firstSuspectedAt) >= grace else { return false }
     let peerHeardAt = cachedPeerHeardAt ?? Self.lastHeardFromHealthyPeer(node)
@@ -104,8 +105,9 @@ extension FailureDetector {
     handleStatusChange(slot, before: before, &node)
   }
 
-  /// Returns whether this node is the first unsuspected observer, which announces that the member
-  /// is down.
+  /// Returns whether this node is responsible for announcing that the member is down.
+  ///
+  /// The announcer is the first of `observers` that is live and not suspected itself.
   private static func isAnnouncer(among observers: [MemberKey], _ node: LocalNode) -> Bool {
     let announcer = observers.first { key in
       guard let slot = node.members.slot(of: key) else { return false }
@@ -116,7 +118,7 @@ extension FailureDetector {
 
   // MARK: Reports from other nodes
 
-  /// Challenges a report that a member is down if this node has no evidence for it.
+  /// Challenges a report that a member is down, unless local evidence supports the report.
   ///
   /// Returns whether a new challenge started, or nil if the report needs no challenge.
   mutating func challenge(
@@ -134,7 +136,7 @@ extension FailureDetector {
   ///
   /// Normally this node learns of a suspicion first, and gives the member time to refute it. A
   /// report without that history may be forged, or come from a node that can send but not receive.
-  /// It must not take down a member that still answers.
+  /// Such a report must not take down a member that still answers.
   private func needsChallenge(
     _ claim: Section.Claim,
     _ slot: Int,

@@ -1,10 +1,9 @@
-// Keeps track of which members this node observes and which observe it, as the observer rings
-// change.
+// Tracks this node's observers and the members that it observes, as the observer rings change.
 extension FailureDetector {
-  /// Invalidates the cached rings if a member that entered or left them could affect this node.
+  /// Invalidates the cached rings if a member's entry or exit could affect this node.
   ///
   /// Only members near this node or near its observed members matter. In a cluster of thousands,
-  /// very few do.
+  /// that is a small fraction.
   mutating func handleRingChange(by key: MemberKey, isLoss: Bool = false, _ node: inout LocalNode) {
     guard
       rings.depends(on: key) || observations.index(of: key) != nil
@@ -79,7 +78,8 @@ extension FailureDetector {
         previous.first?.key == key
         ? previous.removeFirst() : Observation(of: key, isInherited: isInherited, node)
       observation.setObservers(member.observers, rank: member.rank)
-      // A random sample that has answered has no timer, so start one now that it is observed.
+      // A randomly sampled member has no timer once it has answered. Start a timer now that this
+      // node is one of its observers.
       if observation.dueAt == .never, !observation.isSuspected {
         observation.dueAt = node.clock.advanced(by: node.interval)
         observation.probeAt = observation.dueAt.advanced(by: node.interval.half)
@@ -92,7 +92,7 @@ extension FailureDetector {
   /// Probes a random unobserved member every 16 rounds, or every round during a mass failure.
   ///
   /// Members that crash together may be each other's observers, in which case no other node would
-  /// notice.
+  /// notice the crashes.
   mutating func probeRandomMember(inRound round: UInt64, _ node: inout LocalNode) {
     guard node.phase == .active else { return }
     observations.removeAll { $0.isSample && $0.dueAt == .never && !$0.isSuspected }
@@ -122,8 +122,8 @@ extension Observation {
   /// Returns whether to keep the observation although this node is not one of the member's
   /// observers.
   ///
-  /// A node that suspects a member waits for its refutation, and the probe of a random sample runs
-  /// to completion.
+  /// A node that suspects a member waits for its refutation, and the probe of a randomly sampled
+  /// member runs to completion.
   fileprivate func shouldKeep(_ members: MemberTable) -> Bool {
     (isSuspected || (isSample && probe != nil)) && members.isLive(key)
   }

@@ -36,8 +36,8 @@ extension FailureDetector {
     observations[index].probeAt = deadlines.probe
   }
 
-  /// Handles a pause or overload of this process, so that the gap is not mistaken for silence of
-  /// other members.
+  /// Handles a pause or overload of this process, so that other members don't appear to have been
+  /// silent during that time.
   mutating func handlePause(
     lateness: TimeAmount,
     since lastRunAt: Instant,
@@ -236,7 +236,7 @@ extension FailureDetector {
   /// Handles a probe answer that arrived over a stream, and returns whether to sync with the member
   /// over a stream too.
   ///
-  /// While the member's heartbeats don't arrive, nothing else reveals that the two states differ.
+  /// Without the member's heartbeats, only a sync can reveal that the two nodes' states differ.
   mutating func handleStreamAnswer(
     on stream: StreamID,
     from peer: MemberKey,
@@ -247,7 +247,8 @@ extension FailureDetector {
     else { return false }
     node.metrics.streamAnswers += 1
     streamAnswerAt = node.clock
-    // The member is alive and could confirm suspicions, so this node is not the last survivor.
+    // Count the answer like a packet. The member is alive and could confirm suspicions, so this
+    // node is not the last survivor.
     recordHeard(peer, &node)
     // Only the member's observers sync with it, not every node that samples it at random.
     guard !observations[index].isSample, let slot = node.members.slot(of: peer) else {

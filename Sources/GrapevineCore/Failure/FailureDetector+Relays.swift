@@ -1,4 +1,5 @@
-// Chooses the relays for indirect probes, which also alert a silent member's other observers.
+// Chooses the relays for indirect probes. A probe request also alerts the silent member's other
+// observers.
 extension FailureDetector {
   /// Returns the slots of the relays to ask for an indirect probe of a silent member.
   ///
@@ -39,10 +40,10 @@ extension FailureDetector {
   }
 
   /// Schedules an early probe when another observer probes the same member, unless this node heard
-  /// from it recently.
+  /// from that member recently.
   ///
-  /// Otherwise this node would start only after its own round-robin turn. It waits briefly, because
-  /// the member may answer the ping that this node has just relayed.
+  /// Without the early probe, this node would start only after its own round-robin turn. The probe
+  /// is delayed briefly, because the member may answer the ping that this node has just relayed.
   mutating func handlePeerProbe(of key: MemberKey, by peer: MemberKey, _ node: inout LocalNode) {
     guard let index = observations.index(of: key), observations[index].isAwaitingTurn(node),
       observations[index].otherObservers.contains(peer)

@@ -1,7 +1,9 @@
 // Decides when a member that answers no probe becomes a suspect, and pings suspects so that they
 // can refute.
 extension FailureDetector {
-  /// For how many intervals after a stream-only answer probes also wait for their stream.
+  /// How many intervals this node remembers that a member answered only over a stream.
+  ///
+  /// During that time, each probe also waits for the result of its stream.
   private static let streamAnswerLifetime = 60
 
   /// Returns the earliest time at which this node may suspect a probed member.
@@ -25,7 +27,7 @@ extension FailureDetector {
     let rankDelay = observation.rank < 2 ? .zero : node.interval.eighth
     var allowedAt = max(node.clock, probe.startedAt.advanced(by: node.responseTimeout + rankDelay))
     if !probe.isInherited {
-      // An observer that was alerted by another one waits until it has missed a heartbeat itself.
+      // If another observer triggered this probe, wait until this node has missed a heartbeat too.
       allowedAt = max(allowedAt, observation.schedule.overdueAt(heardAt: observation.heardAt))
     }
     // If packets recently failed to reach a live member, wait for the probe's stream as well.
@@ -149,7 +151,7 @@ extension FailureDetector {
     markAlive(index, &node)
   }
 
-  /// Pings suspects with their status, so that a live one answers with its refutation.
+  /// Pings suspects with their status, so that a live suspect answers with a refutation.
   ///
   /// Refutations are also pushed, but a push may be lost, and the member may not even know that it
   /// is suspected. Every node therefore pings the suspect itself.

@@ -71,7 +71,7 @@ struct FailureDetector: Sendable {
     suspicions.count >= max(4, members.liveCount / 64) ? suspicions.earliestStart : nil
   }
 
-  /// Returns the time since which a member must have been heard to count as recently heard.
+  /// Returns the cutoff time after which a packet from a member counts as recent.
   ///
   /// This is two intervals ago, or the start of the mass failure if there is one.
   func recentCutoff(_ node: LocalNode) -> Instant {
@@ -79,7 +79,7 @@ struct FailureDetector: Sendable {
       ?? node.clock - 2 * node.interval
   }
 
-  /// Returns how long a suspect has to refute the suspicion.
+  /// Returns the grace period, during which a suspect can refute the suspicion.
   static func grace(_ node: LocalNode) -> TimeAmount {
     max(
       node.interval * node.configuration.suspicionGrace,

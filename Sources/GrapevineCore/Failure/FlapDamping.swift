@@ -14,8 +14,9 @@ package struct FlapDamping: Sendable {
   package var check: Check?
   /// The earliest time at which this node may suspect another member while it is damped.
   package var nextSuspicionAt = Instant.zero
-  /// The member that answered last, which every check pings so that this node stays in contact with
-  /// a peer.
+  /// The member that answered last.
+  ///
+  /// While this node is damped, every check also pings that member, to stay in contact with a peer.
   package var lastResponder: MemberKey?
 
   private var failureCount = 0
@@ -27,7 +28,8 @@ package struct FlapDamping: Sendable {
 
   /// The number of consecutive failed checks after which this node stops refuting.
   package static let failureLimit = 2
-  /// The initial ``requiredSuccesses``, which doubles each time damping starts again.
+  /// The initial value of ``requiredSuccesses``; the requirement doubles each time damping
+  /// restarts.
   package static let initialRequiredSuccesses = 2
   /// The upper limit of ``requiredSuccesses``.
   package static let requiredSuccessesLimit = 8

@@ -3,17 +3,19 @@
 /// In each round a member sends either to one observer, round robin, or to all of them. Packets
 /// don't say which mode is in use, so the observer infers it from the gaps.
 package struct HeartbeatSchedule: Sendable {
-  /// The recent gaps, each divided by the period at that time.
+  /// The recent gaps between heartbeats, each divided by the `period` that applied to it.
   package private(set) var window: ArrivalWindow
   /// The number of rounds between heartbeats: one, or the member's number of observers.
   package private(set) var period = 1
   private var observerCount = 1
   private let interval: TimeAmount
-  /// When the last heartbeat arrived; nil if the time until the next one should not count as a gap.
+  /// When the last heartbeat arrived; nil if the next gap should not be recorded.
   private var arrivedAt: Instant?
   /// Whether the last gap was too short for a full round-robin cycle.
   private var wasLastGapShort = false
-  /// The last gap, if it could mean either loss or a change of period; the next gap decides which.
+  /// The last gap, if it could mean either packet loss or a change of period.
+  ///
+  /// The next gap resolves the ambiguity.
   private var ambiguousGap: TimeAmount?
 
   package init(_ configuration: GossipConfiguration) {
@@ -28,8 +30,7 @@ package struct HeartbeatSchedule: Sendable {
 // MARK: Arrivals
 
 extension HeartbeatSchedule {
-  /// Resets the prediction after the member's observers changed, which may shift the round-robin
-  /// order.
+  /// Resets the prediction, because a change of observers may shift the round-robin order.
   package mutating func restart(observerCount: Int) {
     if self.observerCount != observerCount { period = 1 }
     self.observerCount = observerCount
@@ -71,8 +72,9 @@ extension HeartbeatSchedule {
 extension HeartbeatSchedule {
   /// Returns when to ping and when to probe a member that has been silent since `heardAt`.
   ///
-  /// The pings replace the heartbeats that go to other observers in the meantime. In round-robin
-  /// mode the probe starts slightly earlier, because it first has to alert those observers.
+  /// The pings make up for the heartbeats that go to other observers in the meantime. In
+  /// round-robin mode the probe starts slightly earlier, because it first has to alert those
+  /// observers.
   package func deadlines(heardAt: Instant, phi: Int) -> (ping: Instant, probe: Instant) {
     let silence = window.gap(phi: phi, interval: interval, period: period)
     let tenth = interval.tenth

@@ -1,4 +1,4 @@
-/// Tracks whether this process runs on time, and makes it slower to suspect others when it doesn't.
+/// Tracks whether this process runs on time, and delays its suspicions while it runs late.
 ///
 /// This is the local health multiplier of Lifeguard (Dadgar, Phillips, Currey 2017).
 package struct LocalHealth: Sendable {

@@ -2,7 +2,7 @@
 struct NetworkHealth: Sendable {
   /// When the current mass failure began; nil if there is none.
   ///
-  /// Members that were heard after this time have survived it.
+  /// Members that were heard from after this time have survived the failure.
   var massFailureStart: Instant?
   /// The number of recent scheduled heartbeats to this node that were lost.
   var missed: Int

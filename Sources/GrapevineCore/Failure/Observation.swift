@@ -40,8 +40,9 @@ package struct Observation: Sendable {
     (dueAt, probeAt) = isInherited ? (heardAt, heardAt) : (deadlines.ping, deadlines.probe)
   }
 
-  /// Returns whether the member has been silent for an interval, and is not probed yet only because
-  /// its heartbeats go round robin.
+  /// Returns whether only the round-robin schedule is delaying a probe of the member.
+  ///
+  /// The member must have been silent for at least an interval.
   func isAwaitingTurn(_ node: LocalNode) -> Bool {
     schedule.isRoundRobin && probe == nil && !isSuspected && node.clock < probeAt
       && node.clock.since(heardAt) >= node.interval

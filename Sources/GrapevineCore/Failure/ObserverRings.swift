@@ -1,7 +1,8 @@
 import GrapevineHashing
 
-/// Assigns each member its observers: its successor on each of several independently ordered hash
-/// rings.
+/// Assigns observers to members, using several independently ordered hash rings.
+///
+/// A member's observers are its successors, one from each ring.
 ///
 /// The rings contain all live, unsuspected members and the local node. A suspected member still has
 /// a position, so it keeps its observers. Every node computes the same observers from the same
@@ -38,12 +39,12 @@ package struct ObserverRings {
 
   /// Returns a member's observers: one per ring, all distinct, and never the member itself.
   ///
-  /// If a ring's successor already observes the member, the next member on that ring is used. So
-  /// with at most one more member than rings, all members observe each other.
+  /// If a ring's successor already observes the member, the next member on that ring is used. So in
+  /// a cluster of up to `ringCount + 1` members, all members observe each other.
   /// - Complexity: O(members × rings).
   package func observers(of slot: Int) -> [Int] { successors(of: slot).map(\.slot) }
 
-  /// Returns a member's observers in ring order, each with its distance on its ring.
+  /// Returns a member's observers in ring order, with each observer's distance from the member.
   private func successors(of slot: Int) -> [(slot: Int, distance: UInt64)] {
     var observers: [(slot: Int, distance: UInt64)] = []
     for ring in positions {
@@ -94,17 +95,18 @@ package struct ObserverRings {
     }
   }
 
-  /// Returns the live members that this node observes, each with this node's rank among its
+  /// Returns the live members that this node observes, with this node's rank among each member's
   /// observers.
   ///
-  /// On ring r (counted from zero), at most r members can lie between a member and its observer,
-  /// all of them chosen on earlier rings. So only a few candidates need checking.
+  /// On ring r (counted from zero), at most r members can lie between a member and its observer:
+  /// the observers that were already chosen on earlier rings. So only a few candidates need
+  /// checking.
   /// - Complexity: O(members × rings²), or O(members × rings × (log(members) + rings)) if many
   ///   members are suspected and therefore candidates.
   package func observedMembers() -> [Observed] { neighborhood().observed }
 
   /// Computes this node's observers, the members it observes, and the ring arcs that determine
-  /// both.
+  /// those two sets.
   package func neighborhood() -> (observers: [Int], observed: [Observed], reach: Arcs) {
     var arcs = Arcs()
     var isCandidate = [Bool](repeating: false, count: table.count)
@@ -123,7 +125,8 @@ package struct ObserverRings {
         if other != ownSlot, table.isLive(other) { isCandidate[other] = true }
       }
     }
-    /// A member that lands between a member and its observer on a ring replaces that observer.
+    /// Adds the arcs from a member to its observers, because any new member on such an arc would
+    /// replace the observer.
     func addArcs(_ slot: Int, _ successors: [(slot: Int, distance: UInt64)]) {
       for ringIndex in positions.indices {
         let length = ringIndex < successors.count ? successors[ringIndex].distance : .max

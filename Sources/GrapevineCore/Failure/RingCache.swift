@@ -1,5 +1,6 @@
-/// Caches the result of ``ObserverRings``, which scans all members, and decides when to recompute
-/// it.
+/// Caches the result of ``ObserverRings``, and decides when to recompute that result.
+///
+/// Computing the rings scans all members.
 struct RingCache: Sendable {
   /// The members that observe this node; nil if they must be recomputed.
   private(set) var observers: [MemberKey]?
@@ -26,8 +27,9 @@ struct RingCache: Sendable {
     }
   }
 
-  /// Schedules an early recomputation, so that the members observed by a lost member get a new
-  /// observer.
+  /// Schedules an early recomputation after a member dropped off the rings.
+  ///
+  /// The members that it observed need a new observer.
   mutating func recordMemberLoss(_ node: LocalNode) {
     hasLostObservers = true
     dueAt = min(dueAt, node.clock.advanced(by: node.interval.sixteenth))

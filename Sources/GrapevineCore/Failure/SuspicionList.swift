@@ -64,8 +64,7 @@ package struct SuspicionList: Sendable {
     if suspicions.isEmpty { (dueAt, nextPingAt, oldestSuspectedAt) = (.never, .never, .never) }
   }
 
-  /// Returns the indices of the suspects to ping now, and reschedules each for the time that
-  /// `nextPing` returns.
+  /// Returns the indices of the suspects to ping now, and reschedules them using `nextPing`.
   ///
   /// If more than ``pingBatchLimit`` are due, the rest go first in the next batch, at
   /// `nextBatchAt`.
@@ -91,8 +90,10 @@ package struct SuspicionList: Sendable {
     return batch
   }
 
-  /// Returns the time since a suspect was first pinged, or since it was first suspected if the list
-  /// exceeds ``pingCapacity``.
+  /// Returns the time since a suspect was first pinged.
+  ///
+  /// With more than ``pingCapacity`` suspects, this is the time since the member was first
+  /// suspected.
   package func unansweredTime(_ index: Int, now: Instant) -> TimeAmount {
     let suspicion = suspicions[index]
     return now.since(

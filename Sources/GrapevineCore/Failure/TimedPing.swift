@@ -1,4 +1,4 @@
-/// Measures a round trip that is too long for a probe to measure.
+/// Measures the round trip with a separate ping when the answer to a probe arrives late.
 ///
 /// A late answer to a probe has three possible causes: a lost first ping, a pause of the member, or
 /// a long path. Only a long path also delays the answer to a new ping.

@@ -1,8 +1,8 @@
-/// Decides when to send heartbeats, which carry this node's state fingerprint, and which members
-/// get them.
+/// Decides when to send heartbeats, and to which members.
 ///
-/// One observer gets a heartbeat each interval. Random members, seeds and down members get one
-/// occasionally. After an update, a few extra heartbeats are sent early.
+/// A heartbeat carries this node's state fingerprint. In each interval, one observer gets a
+/// heartbeat. Random members, seed addresses and down members get heartbeats occasionally. After an
+/// update, a few extra heartbeats are sent early.
 struct Heartbeats: Sendable {
   private(set) var nextRoundAt: Instant
   private(set) var roundCount: UInt64 = 0
@@ -12,12 +12,14 @@ struct Heartbeats: Sendable {
   private var earlyCount = 0
   /// How many times to repeat the next early heartbeats.
   private var earlyRepeats = 0
-  /// The number of updates since the last early heartbeats that no duplicate push has confirmed.
+  /// The number of updates that have not been confirmed by a duplicate push.
+  ///
+  /// The count is reset when early heartbeats are sent.
   private var unconfirmedCount = 0
   /// Whether packet loss is too high for round-robin heartbeats.
   private var isVeryLossy = false
 
-  /// Addresses that are contacted periodically for as long as no live member has them.
+  /// The seed addresses, each contacted periodically while there is no live member at that address.
   private(set) var seeds: [Endpoint] = [] { didSet { reconnectTargetsVersion = nil } }
   /// The addresses of down members and unconnected seeds, cached until the table's
   /// `membershipChanges` counter moves.
@@ -54,8 +56,10 @@ extension Heartbeats {
   /// Sends this round's heartbeats: one to the next observer, and occasionally one to a random
   /// member.
   ///
-  /// Under heavy packet loss or mass failure, all observers get a heartbeat. With `widensFanout`,
-  /// that many heartbeats are sent in any case, for example when they must carry updates instead of
+  /// Under heavy packet loss or mass failure, all observers get a heartbeat.
+  ///
+  /// Otherwise `widensFanout` sends an extra heartbeat to a random member for each skipped
+  /// observer. This is used, for example, when heartbeats have to spread updates in place of
   /// pushes.
   mutating func sendScheduled(
     to observers: [MemberKey],
@@ -76,8 +80,9 @@ extension Heartbeats {
 
   /// Sends one heartbeat to a random member for each observer that is skipped in this round.
   ///
-  /// This keeps the observers' schedule regular. Older nodes that don't know round robin would read
-  /// a mix of short and long gaps as jitter, and be slow to detect a crash.
+  /// Using random members instead of the skipped observers keeps the observers' schedule regular.
+  /// Older nodes that don't know round robin would read a mix of short and long gaps as jitter, and
+  /// be slow to detect a crash.
   private static func sendToRandomMembers(insteadOf observers: [MemberKey], _ node: inout LocalNode)
   {
     for slot in node.randomLiveMembers(max(0, observers.count - 1)) {
@@ -130,7 +135,7 @@ extension Heartbeats {
   /// Schedules early heartbeats that announce an update, within `limit` if given.
   ///
   /// They are sent at most four times per round, and never while pushes are flooding the network.
-  /// Under packet loss they are repeated, so that they reach members that missed the update.
+  /// Under packet loss they are repeated, to reach members that missed the update.
   mutating func announceUpdate(
     within limit: TimeAmount?,
     isLossy: Bool,
@@ -160,9 +165,9 @@ extension Heartbeats {
 
   /// Sends the early heartbeats.
   ///
-  /// If there is no sign of loss, only the first observer gets one. That is enough, because each
-  /// member is the first observer of one other member. Otherwise all observers and a random member
-  /// get one.
+  /// If there is no sign of loss, only the first observer gets a heartbeat. That is enough, because
+  /// each member is the first observer of one other member. If loss is suspected, all observers and
+  /// a random member get a heartbeat.
   mutating func sendEarly(
     to observers: [MemberKey],
     _ network: NetworkHealth,

@@ -16,8 +16,9 @@ extension Endpoint: LosslessStringConvertible {
     self.init(address: String(host), port: UInt16(port))
   }
 
-  /// Parses an address without a port, `10.1.2.3` or `fe80::1%2`, where `2` is the interface's
-  /// index.
+  /// Parses an address without a port, such as `10.1.2.3` or `fe80::1%2`.
+  ///
+  /// The number after `%` is the interface's index.
   public init?(address text: String, port: UInt16) {
     if text.utf8.contains(UInt8(ascii: ":")) {
       let parts = text.utf8.split(

@@ -4,7 +4,7 @@
 public struct Endpoint: Hashable, Sendable {
   /// The upper eight bytes of an IPv6 address, zero for IPv4.
   package let high: UInt64
-  /// The lower eight bytes of an IPv6 address, or the four of an IPv4 address.
+  /// The lower eight bytes of an IPv6 address, or the four bytes of an IPv4 address.
   package let low: UInt64
   /// The interface index of a link-local IPv6 address; zero for other addresses.
   ///
@@ -15,8 +15,9 @@ public struct Endpoint: Hashable, Sendable {
   /// Whether the address is an IPv6 address.
   public let isIPv6: Bool
 
-  /// Creates an IPv4 endpoint from the address as a number, the first byte being the most
-  /// significant.
+  /// Creates an IPv4 endpoint from a numeric address.
+  ///
+  /// The first byte of the address is the most significant byte of the number.
   public init(ipv4 address: UInt32, port: UInt16) {
     high = 0
     low = UInt64(address)
@@ -25,8 +26,9 @@ public struct Endpoint: Hashable, Sendable {
     isIPv6 = false
   }
 
-  /// Creates an IPv6 endpoint from the two halves of the address, the first byte being the most
-  /// significant.
+  /// Creates an IPv6 endpoint from the two halves of the address.
+  ///
+  /// The first byte of the address is the most significant byte of `high`.
   public init(ipv6 high: UInt64, _ low: UInt64, scope: UInt32 = 0, port: UInt16) {
     let isMapped = high == 0 && low >> 32 == 0xFFFF
     self.high = high

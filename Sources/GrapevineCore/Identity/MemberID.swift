@@ -4,7 +4,7 @@
 public struct MemberID: Sendable {
   /// The member's name, 1 to 255 bytes of UTF-8.
   public let name: String
-  /// The number of the instance; a restart under the same name has a higher one.
+  /// The number of the instance, which increases when a member restarts under the same name.
   public let generation: UInt64
 
   /// Creates an identity; the length of the name is checked when a node starts.

@@ -45,7 +45,7 @@ extension Inquiries {
     node.send(request, sequence, to: node.members.endpoint(inSlot: slot))
     let timeout = node.directReplyTimeout
     var routing = routes[key] ?? IndirectRoute()
-    // Don't count an old request as unanswered, because its answer may no longer have been needed.
+    // Don't count an old request as unanswered, because this node may have stopped waiting for it.
     if node.clock.since(routing.lastSentAt) >= max(8 * timeout, 4 * node.interval) {
       routing.waitingSince = nil
     }
@@ -110,8 +110,8 @@ extension Inquiries {
 
   /// Sends a request over a stream instead of a packet.
   ///
-  /// Lock requests use a dedicated stream. A version request starts a full sync instead, which both
-  /// reveals the member's version and brings it up to date.
+  /// Lock requests use a dedicated stream. A version request starts a full sync instead, which
+  /// reveals the member's version and also brings the member up to date.
   private static func askByStream(
     _ request: Inquiry.Request,
     _ sequence: SequenceNumber,
@@ -145,8 +145,9 @@ extension Inquiries {
 // MARK: Replies
 
 extension Inquiries {
-  /// Forwards a reply if this node relayed the request; returns true if the reply is for this node
-  /// itself.
+  /// Handles a reply, and returns whether it is meant for this node.
+  ///
+  /// If this node only relayed the request, it forwards the reply to the requester.
   mutating func handleReply(
     _ reply: Inquiry.Reply,
     _ sequence: SequenceNumber,
@@ -161,7 +162,7 @@ extension Inquiries {
     return false
   }
 
-  /// Forwards the ack of a relayed ping to the member that requested it.
+  /// Forwards an ack to the member that asked this node to relay the ping.
   mutating func forwardAck(_ ack: Ping, _ node: inout LocalNode) {
     guard let relay = removeRelay(ack.sequence, ack.target, &node) else { return }
     node.acknowledge(relay.requesterSequence, relay.target, to: relay.requester)
@@ -193,7 +194,8 @@ extension Inquiries {
     }
   }
 
-  /// Switches a member to streams if it replied over a stream after the packet timeout had passed.
+  /// Sends later requests to a member over streams, if its packet reply was overdue when its stream
+  /// reply arrived.
   mutating func recordStreamReply(from peer: MemberKey, _ node: inout LocalNode) {
     guard let routing = routes[peer], let askedAt = routing.waitingSince,
       routing.usesStream || node.clock.since(askedAt) >= node.directReplyTimeout

@@ -74,7 +74,8 @@ extension Joins {
         pending[index].sliceEndsAt = node.clock.advanced(by: join.timeSlice)
         let deadline = join.preemptionCount > 0 ? join.deadline : nil
         let stream = node.open(.sync, to: join.endpoint, for: join.owner, deadline: deadline)
-        // Mark a retry as stalled, so that a dead address doesn't delay large syncs with members.
+        // Mark a retry's stream as stalled, because an active sync stream blocks other syncs. A
+        // dead address would otherwise delay large syncs with members.
         if join.preemptionCount > 0 { node.streams.recordProgress(at: .zero, on: stream) }
       }
       index += 1
@@ -84,8 +85,8 @@ extension Joins {
   /// Preempts joins that got no answer within their time slice, if other joins are waiting for a
   /// stream.
   ///
-  /// A preempted join is retried later with a longer slice. This way many dead addresses can't
-  /// delay a working one.
+  /// A preempted join is retried later with a longer slice. This way dead addresses can't delay a
+  /// join to a working address, however many there are.
   private mutating func preemptUnanswered(_ node: inout LocalNode) {
     var streamsNeeded =
       pending.count { node.clock >= $0.dueAt } + node.streams.outboundCount
@@ -125,8 +126,9 @@ extension Joins {
 struct PendingJoin: Sendable {
   let ticket: JoinTicket
   let endpoint: Endpoint
-  /// When the join times out: `streamTimeout` after its first attempt, excluding the time it was
-  /// queued.
+  /// When the join times out: `streamTimeout` after its first attempt.
+  ///
+  /// The time spent in the queue before that attempt doesn't count.
   var deadline = Instant.never
   /// When the next attempt may start; `never` while a stream is open or the join is suspended.
   var dueAt: Instant
@@ -146,8 +148,9 @@ struct PendingJoin: Sendable {
 }
 
 extension GossipConfiguration {
-  /// The outbound stream limit for joins, which leaves one stream free for syncs that are too large
-  /// for packets.
+  /// The maximum number of outbound streams that joins may use.
+  ///
+  /// One stream is left free for syncs that are too large for packets.
   @inline(__always)
   var joinStreamLimit: Int { max(1, outboundStreamLimit - 1) }
 }

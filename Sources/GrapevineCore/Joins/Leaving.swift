@@ -3,7 +3,7 @@ struct Leaving: Sendable {
   /// A notification that has not been acknowledged yet.
   private struct Unanswered: Sendable {
     let stream: StreamID
-    /// When to notify another member instead, although this one may still answer.
+    /// When to notify another member instead; a late acknowledgment still counts.
     let overdueAt: Instant
   }
 
@@ -15,7 +15,7 @@ struct Leaving: Sendable {
   private static let requiredAcks = 3
   /// The maximum number of members to notify, however few of them acknowledge.
   static let notifyLimit = 12
-  /// The number of oldest members from which one is picked at random.
+  /// How many of the oldest members are candidates for a notification; the pick is random.
   private static let candidateCount = 8
 
   /// Returns when the next notification becomes overdue.
@@ -34,8 +34,9 @@ struct Leaving: Sendable {
     return true
   }
 
-  /// Notifies more members to replace overdue or unreachable ones, and returns whether the leave is
-  /// finished.
+  /// Notifies more members if necessary, and returns whether the leave is finished.
+  ///
+  /// Each member that is overdue or unreachable is replaced with another member.
   mutating func advance(_ node: inout LocalNode) -> Bool {
     while notified.count < Self.notifyLimit {
       let awaitedCount = unanswered.count { $0.overdueAt > node.clock }
@@ -57,8 +58,8 @@ struct Leaving: Sendable {
 
   /// Returns the next live member to notify, or nil if all have been notified.
   ///
-  /// Old members are preferred, because recent ones may be leaving along with many others. One pick
-  /// in three is random, because members of the same age may also leave together.
+  /// Old members are preferred, because members that joined recently may be leaving along with many
+  /// others. One pick in three is random, because members of the same age may also leave together.
   private func nextToNotify(_ node: inout LocalNode) -> Int? {
     let notifiedKeys = notified.map { MemberKey($0) }
     guard !node.random.chance(1, outOf: 3) else {

@@ -2,9 +2,11 @@
 /// that the member's process crashed.
 ///
 /// When a process crashes or exits, its kernel closes these connections cleanly (FIN). Nothing else
-/// does: nodes reset the connections they no longer need, firewalls reset or drop them, and
-/// connections through a proxy are refused. So a clean close counts as a process exit, and a reset
-/// does not. ``ExitChecks`` confirms the exit before the member is declared down.
+/// causes a clean close: nodes reset the connections they no longer need, firewalls reset or drop
+/// connections, and members refuse connections that come through a proxy.
+///
+/// So a clean close counts as a process exit, and a reset does not. ``ExitChecks`` confirms the
+/// exit before the member is declared down.
 struct Liveness: Sendable {
   /// This node's connection to a member that it observes.
   private struct Watch: Sendable {
@@ -94,7 +96,8 @@ extension Liveness {
     guard let index = watches.firstIndex(where: { $0.state == .connecting(session.id) }) else {
       return
     }
-    // Older releases treat this hello as malformed and reset the connection, so don't retry.
+    // Don't retry if the member declined. Older releases decline by resetting the connection,
+    // because they treat this hello as malformed.
     let isDeclined = failure == .closed || (failure == .interrupted && session.phase == .handshake)
     guard isDeclined else { return backOff(index, node) }
     watches[index].state = .waiting(until: .never)
@@ -140,8 +143,8 @@ extension Liveness {
 extension Liveness {
   /// Returns the reason to refuse an observer's connection, or nil to accept it.
   ///
-  /// `port` is the source port that the observer reports. If the connection has a different one, it
-  /// passed through a proxy.
+  /// `port` is the source port that the observer reports. If the connection's actual source port
+  /// differs, the connection passed through a proxy.
   static func refusal(
     of session: StreamSession,
     by observer: MemberKey,
@@ -153,8 +156,10 @@ extension Liveness {
     return node.members.isLive(observer) ? nil : .busy
   }
 
-  /// Keeps an observer's connection, replacing that observer's previous one or, at the limit, the
-  /// oldest one.
+  /// Keeps an observer's connection open.
+  ///
+  /// The new connection replaces that observer's previous connection, if there is one. Otherwise,
+  /// at the limit, it replaces the oldest connection.
   mutating func accept(_ stream: StreamID, for observer: MemberKey, _ streams: inout Streams) {
     let replaced =
       accepted.firstIndex { $0.observer == observer } ?? (accepted.count < Self.limit ? nil : 0)

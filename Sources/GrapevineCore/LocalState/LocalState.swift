@@ -66,10 +66,11 @@ struct LocalState: Sendable {
 // MARK: Compaction
 
 extension LocalState {
-  /// Drops the older half of the tombstones, regardless of age, if `key` would exceed the limit.
+  /// Drops the older half of the tombstones, regardless of age, if adding `key` would exceed the
+  /// entry limit.
   ///
-  /// Replicas count tombstones toward the entry limit, so the owner must stay within it too. A
-  /// replica that missed the dropped tombstones gets a snapshot.
+  /// Replicas count tombstones toward the entry limit, so the owner must count them too. A replica
+  /// that missed the dropped tombstones gets a snapshot.
   private static func compactIfFull(for key: String, _ node: inout LocalNode) {
     let slot = node.slot
     guard node.members.state(slot).entryCount >= node.configuration.entryLimits.entryCount,
@@ -80,7 +81,7 @@ extension LocalState {
     node.metrics.compactions += 1
   }
 
-  /// Drops the old tombstones if there are enough of them, and returns whether it did.
+  /// Drops the old tombstones if there are enough of them, and returns whether any were dropped.
   mutating func compact(_ node: inout LocalNode) -> Bool {
     let slot = node.slot
     let isForced = node.injectedFaults.fires(at: .earlyCompaction)

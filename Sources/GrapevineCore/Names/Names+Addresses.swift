@@ -3,7 +3,7 @@ extension Names {
   /// Reports live members that advertise this node's address, and therefore can't be reached.
   ///
   /// A member is reported once, and only after two consecutive scans, because this node may have
-  /// just taken over its address.
+  /// only just taken over the member's address.
   mutating func scanForSharedAddress(inRound round: UInt64, _ node: inout LocalNode) {
     guard round % AddressChecks.scanPeriod == 0 else { return }
     let own = node.endpoint
@@ -20,12 +20,11 @@ extension Names {
     }
   }
 
-  /// Handles a packet whose source differs from the sender's advertised address, by checking that
-  /// the advertised address works.
+  /// Checks that a member's advertised address works, after its packet came from another address.
   ///
-  /// Occasionally it also sends the advertised address back to the source. If the sender doesn't
-  /// recognize that address, two processes share one identity and would otherwise never hear from
-  /// each other.
+  /// Occasionally this node also pings the packet's source, and includes the advertised address. If
+  /// the sender doesn't recognize that address, two processes share one identity. Without this
+  /// ping, neither process would ever learn of the other.
   mutating func handleUnexpectedSource(
     _ key: MemberKey,
     from source: Endpoint,

@@ -30,7 +30,7 @@ extension Names {
     findOrBeginTakeover(of: slot, &node).map { takeovers[$0].stage == .vacant } ?? false
   }
 
-  /// Handles a new member's stream that claims the name of the member in `slot`.
+  /// Handles a stream from a new member that claims the name of the member in `slot`.
   ///
   /// Returns the result if it is known. Otherwise the stream waits for the check, and this returns
   /// nil.
@@ -41,7 +41,8 @@ extension Names {
     guard node.members.isLive(slot) else {
       return TakeoverResult(holder: key, status: .vacant, streams: [id])
     }
-    // Discard an earlier answer: the holder may have crashed since, and this may be its restart.
+    // Discard an earlier answer from the holder. The holder may have crashed since then, and the
+    // new member may be its restarted process.
     takeovers.removeAll { $0.holder == key && $0.stage == .held && $0.decidedAt < node.clock }
     guard let index = findOrBeginTakeover(of: slot, &node) else {
       return TakeoverResult(holder: key, status: .busy, streams: [id])

@@ -14,10 +14,11 @@ struct Names: Sendable {
   /// The running check of whether another process with this node's name is alive.
   private(set) var check: NameCheck?
   private var acceptance = Acceptance.none
-  /// How often this node has raised its generation, which is bounded so that two nodes can't outbid
-  /// each other forever.
+  /// How often this node has raised its generation.
+  ///
+  /// The count is limited, so that two nodes can't outbid each other forever.
   private var raiseCount = 0
-  /// The checks of live members whose names new members want.
+  /// The takeover checks, one for each live member whose name a new member wants.
   var takeovers: [Takeover] = []
   var addressChecks = AddressChecks()
 
@@ -31,8 +32,8 @@ struct Names: Sendable {
 
   mutating func markAccepted(_ evidence: Acceptance) { acceptance = max(acceptance, evidence) }
 
-  /// Revokes acceptance by packet after peers turn out to have state under this identity that this
-  /// node didn't write.
+  /// Revokes a `.byPacket` acceptance because another process has written state under this
+  /// identity.
   ///
   /// The peers may have accepted a different process.
   mutating func handleForeignState() {
@@ -97,7 +98,7 @@ extension Names {
 
   /// Schedules a retry after the competitor or this node had no capacity for a stream.
   ///
-  /// If that lasts until the check's deadline, the competitor counts as alive.
+  /// If there is still no capacity at the check's deadline, the competitor counts as alive.
   mutating func retryCheck(_ node: inout LocalNode) -> Decision? {
     guard let check else { return nil }
     let retryAt = node.clock.advanced(by: node.randomRetryDelay)
@@ -142,11 +143,13 @@ struct NameCheck: Sendable {
   /// The other process that has the name, or had it when the check began.
   var competitor: MemberID
   let competitorEndpoint: Endpoint
-  /// Whether peers know the competitor as a member, so that this node needs a higher generation if
-  /// the competitor is gone.
+  /// Whether peers know the competitor as a member.
+  ///
+  /// If they do, this node needs a higher generation to replace a competitor that is gone.
   let isKnownToPeers: Bool
-  /// Whether the competitor has already answered a peer's check, so that it keeps the name even if
-  /// this check fails.
+  /// Whether the competitor has already answered a peer's check.
+  ///
+  /// If it has, the competitor keeps the name even if this check fails.
   let hasAnswered: Bool
   /// The time until which a busy competitor is retried.
   let deadline: Instant

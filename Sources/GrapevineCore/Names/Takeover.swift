@@ -1,5 +1,4 @@
-/// The state of one check of whether a live member still answers, started because a new member
-/// wants its name.
+/// A check of whether a live member still answers, which starts when a new member wants its name.
 package struct Takeover: Sendable {
   /// The progress of the check.
   package enum Stage: Sendable {
