@@ -72,7 +72,9 @@ enum Invocation {
 }
 
 extension Invocation {
-  /// The program, with its command as the user typed it, since `grapevine` may not be on `PATH`.
+  /// The entry point of `grapevine node`.
+  ///
+  /// Its help shows the executable as the user typed it, because `grapevine` may not be on `PATH`.
   private static var program: NodeProgram {
     let command = ByteText.word(CommandLine.arguments.first ?? "grapevine")
     return NodeProgram(name: "grapevine", command: command)

@@ -7,7 +7,9 @@ enum Subcommand: String, CaseIterable, Sendable {
 
   /// The commands that read a status page.
   static let queries: [Subcommand] = [.members, .watch, .get, .status, .locks, .topics]
-  /// The commands that can join the cluster as a node; commands other than queries always join.
+  /// The commands that can join the cluster as a node.
+  ///
+  /// A query joins only if it is given a node option. The other commands always join.
   static let joiningCommands = allCases.filter { $0 != .status && $0 != .topics }
 
   var usage: String {

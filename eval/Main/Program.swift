@@ -36,7 +36,8 @@ enum Program {
     if [.simulateMessages, .simulateLocks].contains(options.scenario) { TrapReport.install() }
     if options.scenario == .bench { try Bench.validate(options) }
     if let seed = options.exitSeed { try ExitMember.run(joining: seed) }
-    // A process that runs under callgrind must stay single-threaded.
+    // Don't start the signal thread with `--operations`, because a process that runs under
+    // callgrind must stay single-threaded.
     if [.processes, .exits, .report, .bench].contains(options.scenario), options.operations == nil {
       try TemporaryFolder.removeAllOnSignal()
     }

@@ -7,8 +7,8 @@ import GrapevineTransport
 
 /// Measures the single-core cost of sealing and opening packets, using the same code as a node.
 ///
-/// Exits with 1 if an algorithm handles fewer packets per second than the first argument, and with
-/// 2 in a build without the `Encryption` trait.
+/// The first argument is the minimum rate in packets per second. The program exits with 1 if an
+/// algorithm is slower than that, and with 2 in a build without the `Encryption` trait.
 @main
 enum Sealing {
   static func main() throws {
@@ -47,8 +47,9 @@ enum Sealing {
     }
   }
 
-  /// Sends sealed packets over a loopback socket, and times sealing and opening without the system
-  /// calls.
+  /// Sends sealed packets over a loopback socket, and times how long sealing and opening take.
+  ///
+  /// The times exclude the system calls.
   private struct Bench {
     let ring: Keyring
     let size: Int

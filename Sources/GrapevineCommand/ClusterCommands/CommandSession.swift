@@ -58,9 +58,9 @@ struct CommandSession: Sendable {
     if let error = CommandError(nameConflictOf: node) { throw error }
   }
 
-  /// Returns the other member with this name.
+  /// Returns the member called `name`, which must not be this node.
   ///
-  /// - Throws: ``CommandError``, which lists the known member names.
+  /// - Throws: ``CommandError`` if there is no such member. The error lists the known names.
   func member(named name: String) throws -> Member {
     if let member = node.member(named: name), !member.isSelf { return member }
     let names = node.memberSummaries.filter { !$0.isSelf && !$0.hasLeft }.map(\.name)

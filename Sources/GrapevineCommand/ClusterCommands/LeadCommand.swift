@@ -30,7 +30,8 @@ struct LeadCommand: Sendable {
       StandardError.write("grapevine: “\(command.commandLine[0])” is no program that can be run\n")
       return 127
     }
-    // Ctrl-Z would stop only this process, and the command would keep running without the lock.
+    // Ignore Ctrl-Z: it would stop only this process, and the command would keep running without
+    // the lock.
     signal(SIGTSTP, SIG_IGN)
     return try CommandSession.run(options, campaign)
   }
@@ -95,7 +96,8 @@ struct LeadCommand: Sendable {
       session
     )
     for await case let leader? in session.node.leaders(of: election) where !leader.isSelf {
-      // A previous leader that reappears briefly still advertises the lock.
+      // Ignore other leaders while this node leads. A previous leader that reappears can advertise
+      // the lock for a short time.
       guard !isLeading() else { continue }
       report("following", "\(ByteText.word(leader.name)) leads", leader.id.fields, session)
     }

@@ -55,7 +55,7 @@ struct MessageCommand: Sendable {
     )
     for await answer in answers { try print(answer, session) }
     try Task.checkCancellation()
-    // A missing handler counts as a failure only if the member was asked by name or nobody
+    // A member without a handler counts as a failure only if `--to` named it, or if nobody
     // answered.
     let isAnswered = answers.unanswered.count < answers.asked.count
     let failures = answers.unanswered.filter {
@@ -79,8 +79,10 @@ struct MessageCommand: Sendable {
     return .matching { member in !member.isSelf && filters.allSatisfy { $0.includes(member) } }
   }
 
-  /// Prints an answer with its sender on each line, or as raw bytes if one `--to` member was asked
-  /// and the output is not a terminal.
+  /// Prints an answer, with the sender's name before each line.
+  ///
+  /// Prints the raw bytes instead if `--to` names exactly one member, the output is not a terminal,
+  /// and `--json` is not set.
   private func print(_ answer: ClusterMessage, _ session: CommandSession) throws {
     let output = QueryOutput.standard
     guard session.options.isJSON || session.options.recipients.count != 1 || output.isTerminal

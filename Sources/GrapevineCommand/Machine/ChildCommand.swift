@@ -2,8 +2,9 @@ internal import CGrapevineChild
 internal import Glibc
 internal import GrapevineCommandLine
 
-/// Runs a child program under a supervisor, so that none of its processes outlives the call or this
-/// process.
+/// Runs a child program under a supervisor process.
+///
+/// The supervisor ensures that no process of the program outlives the `run` call or this process.
 struct ChildCommand: Sendable {
   /// The program and its arguments.
   let commandLine: [Argument]
@@ -29,7 +30,9 @@ struct ChildCommand: Sendable {
     }
   }
 
-  /// Runs the program with this process's standard input and output; cancellation stops it.
+  /// Runs the program with this process's standard input and output.
+  ///
+  /// Cancelling the task stops the program.
   func run() async throws -> CInt {
     try await run(input: STDIN_FILENO, output: STDOUT_FILENO) { _ in [] }.status
   }
@@ -108,7 +111,7 @@ struct ChildCommand: Sendable {
   private var environment: [[UInt8]] {
     let inherited = (0...).lazy.map { environ[$0] }.prefix { $0 != nil }.compactMap(\.self)
       .map { Argument(bytes: UnsafeRawBufferPointer(start: $0, count: strlen($0))) }
-    // Replace zero bytes: they would truncate a value, which could then be mistaken for another.
+    // Replace zero bytes. They would truncate a value, so two different values could look equal.
     return Array(inherited).filter { variables["\($0.parts.name)"] == nil }.map(\.bytes)
       + variables.map { Array("\($0)=\($1.replacing("\0", with: "\u{fffd}"))".utf8) }
   }

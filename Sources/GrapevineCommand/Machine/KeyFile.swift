@@ -5,7 +5,9 @@ internal import GrapevineCommandLine
   internal import GrapevineEncryption
 #endif
 
-/// Loads the `--key-file`, which has one key per line; the first key encrypts.
+/// Loads the `--key-file`, which has one key per line.
+///
+/// The first key is used to encrypt.
 enum KeyFile {
   /// The maximum number of bytes to read, in case the path is an endless device.
   private static let sizeLimit = 65_536

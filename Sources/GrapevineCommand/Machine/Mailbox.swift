@@ -1,10 +1,10 @@
 internal import Glibc
 internal import GrapevineCommandLine
 
-/// A message queue from any thread to one reader, which can poll it together with other
-/// descriptors.
+/// A message queue with any number of writer threads and one reader.
 ///
-/// The queue is a pipe, so the pipe's capacity bounds it: 8,192 messages by default.
+/// The queue is a pipe, so the reader can poll it together with other descriptors. The pipe's
+/// capacity limits the queue to 8,192 messages by default.
 final class Mailbox<Message: Sendable>: Sendable {
   /// The descriptor that is readable while a message is queued.
   let readEnd: CInt

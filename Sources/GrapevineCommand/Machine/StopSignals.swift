@@ -4,10 +4,10 @@ internal import Glibc
 package struct StopSignals: Sendable {
   private let set: sigset_t
 
-  /// Blocks the signals; call it before starting any thread.
+  /// Blocks the signals.
   ///
-  /// Signals that are already ignored stay ignored: nohup(1) ignores SIGHUP, and a shell script
-  /// ignores SIGINT for its background jobs.
+  /// Call this before starting any thread. Signals that are already ignored stay ignored: nohup(1)
+  /// ignores SIGHUP, and a shell script ignores SIGINT for its background jobs.
   package init() {
     var set = sigset_t()
     sigemptyset(&set)
@@ -25,7 +25,7 @@ package struct StopSignals: Sendable {
       _ = open("/dev/null", O_RDWR)
     }
     signal(SIGPIPE, SIG_IGN)
-    // If SIGCHLD is ignored, the kernel discards the exit status of child processes.
+    // Reset SIGCHLD: if it is ignored, the kernel discards the exit status of child processes.
     signal(SIGCHLD, SIG_DFL)
     return StopSignals()
   }

@@ -30,7 +30,8 @@ enum AddressArgument {
     return isPortOnly ? ["127.0.0.1\(address)", "[::1]\(address)"] : [address]
   }
 
-  /// Returns a normalized address with an explicit port, 7000 by default.
+  /// Adds the default port 7000 to a normalized address that has no port, and expands `:PORT` to
+  /// the IPv4 loopback address.
   static func withPort(_ address: String) -> String {
     switch PeerAddress(candidates(address)[0], defaultPort: defaultPort) {
     case .endpoint(let endpoint)?: "\(endpoint)"

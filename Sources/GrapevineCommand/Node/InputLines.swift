@@ -2,8 +2,9 @@ internal import GrapevineCommandLine
 
 /// Splits standard input into lines that end with LF, CR or CRLF.
 struct InputLines: Sendable {
-  /// The maximum line length in bytes, enough for the largest value with each byte written as
-  /// `\xHH`.
+  /// The maximum line length in bytes.
+  ///
+  /// This fits the largest value, even if each byte is written as `\xHH`.
   static let limit = 1 << 22
 
   /// A line without its terminator, or the reason why it was rejected.

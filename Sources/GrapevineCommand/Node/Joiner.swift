@@ -10,7 +10,7 @@ struct Joiner: Sendable {
   let report: @Sendable (NodeMessage) async -> Void
 
   enum Outcome: Sendable {
-    /// The node has a live peer, because it joined one of the addresses or another node joined it.
+    /// The node has a live peer: either a join succeeded, or another node joined this one.
     case connected
     /// One address is the node's own and no other node answered, so this is the first node.
     case alone([AddressFailure])
@@ -63,13 +63,13 @@ extension Joiner {
         await report(.connected(attempts.joinedNames))
         return attempt
       }
-      // An attempt that the deadline interrupted may have missed that the address is the node's
-      // own.
+      // Prefer the previous attempt if the deadline interrupted this one. An interrupted attempt
+      // may not have detected that the address is the node's own.
       if let previous, MachineClock.now >= deadline { return previous }
-      // Retry only after a failure. A host name can resolve both to this node and to nodes that
-      // haven't started yet.
+      // Retry only if an endpoint failed. Reaching this node itself doesn't end the retries,
+      // because a host name can also resolve to nodes that haven't started yet.
       guard !attempt.failures.isEmpty else { return attempt }
-      // A connected node learns about all other members through gossip.
+      // Stop retrying once the node has a live peer, because gossip introduces all other members.
       if hasLivePeer || MachineClock.now + Self.retryDelay >= deadline { return attempt }
       if previous == nil { await report(.waiting(attempt.failures)) }
       previous = attempt

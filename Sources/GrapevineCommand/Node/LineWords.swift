@@ -1,6 +1,8 @@
 internal import GrapevineCommandLine
 
-/// Splits a line into words, which are separated by spaces or quoted in the syntax of ``ByteText``.
+/// Splits a line into words at spaces.
+///
+/// A word can be quoted, in the syntax of ``ByteText``.
 struct LineWords: Sendable {
   private var remaining: ArraySlice<UInt8>
 
@@ -18,8 +20,8 @@ struct LineWords: Sendable {
     guard first != UInt8(ascii: "\"") else { return try parseQuoted() }
     let word = Array(remaining.prefix { isLast || !Self.isBlank($0) })
     remaining = remaining.dropFirst(word.count)
-    // Option-Space and text pasted from web pages produce non-ASCII spaces that look like plain
-    // ones.
+    // Reject non-ASCII spaces, which look like plain spaces. Option-Space and text pasted from web
+    // pages can produce them.
     if !isLast, let text = String(validating: word, as: UTF8.self),
       text.contains(where: \.isWhitespace)
     {

@@ -3,7 +3,7 @@ internal import GrapevineCore
 
 /// Limits how long a command waits for its node to leave the cluster.
 extension Node {
-  /// How long a command waits for members to acknowledge its leave.
+  /// How long a command waits for members to acknowledge that its node is leaving.
   static let leaveTimeout = Duration.seconds(5)
 
   /// Leaves the cluster, or throws an error with the code `cancelled` after ``leaveTimeout``.

@@ -12,7 +12,7 @@ enum NodeMessage: Sendable {
   case joinEnded(Joiner.Outcome)
   case stateChanged
   case signal(CInt)
-  /// The node has left; carries the last line to print.
+  /// The node has left, and the associated value is the last line to print.
   case left(SessionLine)
 }
 

@@ -68,18 +68,20 @@ extension NodeOptions {
     try finalize(given: given.map(\.option.name))
   }
 
-  /// Derives the remaining defaults and validates all options; `given` names the options that were
-  /// passed.
+  /// Derives the remaining defaults, and validates all options.
+  ///
+  /// `given` names the options that the user passed.
   mutating func finalize(given: [String]) throws {
     if !given.contains("--interval") { interval = preset.gossip.interval }
-    // The library validates names and addresses. Map its property name back to the option name.
+    // The library validates names and addresses. Its error names a configuration property, so
+    // translate that name to the option's name.
     do {
       try configuration.validate()
     } catch {
       let property = error.name.split(separator: ".").last ?? ""
       let option = property == "hosts" ? "--page-host" : "--\(property)"
       let name = Self.table.contains { $0.name == option } ? option : error.name
-      // Some values are already quoted.
+      // Quote the value, unless the library already has.
       let value = error.value.hasPrefix("“") ? error.value : "“\(error.value)”"
       throw UsageError("\(name) is \(value): \(error.reason)")
     }
@@ -92,7 +94,7 @@ extension NodeOptions {
     configuration.advertise = advertise
     configuration.transport = isTCPOnly ? .streams : .datagramsAndStreams
     configuration.name = name
-    // Commands query the node's page in process, so keep it embedded even if HTTP is off.
+    // Use `.embedded` instead of `.off`, because commands read the status page in process.
     configuration.statusPage = statusPage == .off ? .embedded : statusPage
     configuration.statusPage.hosts = pageHosts
     configuration.statusPage.showsEncryptedCluster = showsEncryptedCluster
@@ -100,7 +102,7 @@ extension NodeOptions {
     configuration.gossip.label = label
     configuration.gossip.interval = interval
     configuration.gossip.fastDetection = !disablesFastDetection
-    // The session prints events itself.
+    // Disable logging, because the session prints events itself.
     configuration.logSink = nil
     return configuration
   }
@@ -123,8 +125,9 @@ extension NodeOptions {
     }
   }
 
-  /// Returns the status page's URL; nil if the page is off, or local on a node not bound to
-  /// loopback.
+  /// Returns the status page's URL.
+  ///
+  /// Returns nil if the page is off, or if it is `local` and the node doesn't listen on loopback.
   func pageURL(bound: Endpoint, advertised: Endpoint) -> String? {
     guard statusPage != .off else { return nil }
     guard statusPage == .local else { return "http://\(advertised)/" }

@@ -13,8 +13,9 @@ package struct NodeProgram: Sendable, Equatable {
 
   package var help: String { NodeHelp.text(of: self) }
 
-  /// Runs a node with the arguments that follow `node`, and returns the exit status once it has
-  /// left.
+  /// Runs a node until it has left, and returns the exit status.
+  ///
+  /// `arguments` are the arguments that follow `node`.
   package func run(_ arguments: [Argument]) throws -> CInt {
     try NodeSession.run(NodeOptions(arguments: arguments, of: self))
   }

@@ -27,8 +27,9 @@ final class NodeSession {
   /// The subscribed topics, stored as bytes because nodes compare topics bytewise.
   private var subscribedTopics: Set<[UInt8]> = []
 
-  /// The timestamp of the last printed line, used to keep timestamps monotonic if an event arrives
-  /// late.
+  /// The timestamp of the last printed line.
+  ///
+  /// It keeps the printed timestamps monotonic if an event arrives late.
   private var lastTime: Instant
   /// The exit status; setting it ends the main loop.
   private var exitStatus: CInt?
@@ -93,8 +94,9 @@ extension NodeSession {
     Task { await mailbox.send(.joinEnded(await joiner.run())) }
   }
 
-  /// Switches to the requested shard state and waits, which is immediate because the node is still
-  /// alone.
+  /// Switches to the requested shard state, and waits for the change to finish.
+  ///
+  /// The change finishes immediately, because the node has no peers yet.
   private func applyShardState() {
     let (node, mailbox, state) = (node, mailbox, options.state)
     Task {
@@ -136,7 +138,7 @@ extension NodeSession {
       return SessionLine(gone: LeaveReport(asked: error.members, acknowledged: []))
     } catch {
       guard (error as? NodeError)?.code == .cancelled else { return SessionLine(error: error) }
-      // The timeout error doesn't say which members were notified.
+      // Report `asked` as null: the timeout error doesn't say which members were notified.
       let text = "acknowledged by no member within \(Node.leaveTimeout.text)"
       return SessionLine("gone", text, ["asked": JSON.null, "acknowledged": JSON.array([])])
     }
@@ -157,7 +159,7 @@ extension NodeSession {
         pollfd(fd: mailbox.readEnd, events: Int16(POLLIN), revents: 0),
         // poll(2) ignores negative descriptors.
         pollfd(fd: isInputOpen ? STDIN_FILENO : -1, events: Int16(POLLIN), revents: 0),
-        // With no events requested, poll(2) reports only that the reader has gone away.
+        // Request no events, so that poll(2) reports only when the output's reader has gone away.
         pollfd(fd: isOutputOpen ? STDOUT_FILENO : -1, events: 0, revents: 0),
       ]
       poll(&files, nfds_t(files.count), -1)

@@ -37,8 +37,8 @@ struct NodeTopics: Sendable {
     }
   }
 
-  /// Starts a call on the current thread, so that calls are sent in the order in which they were
-  /// typed.
+  /// Starts `call` on the current thread, so that messages are sent in the order in which the user
+  /// typed the commands.
   private func startCall(_ call: @escaping @Sendable () async throws -> SessionLine) {
     Task.immediate {
       do {

@@ -4,7 +4,9 @@ internal import GrapevineCore
 
 // The output lines for startup, shutdown and the commands on standard input.
 extension SessionLine {
-  /// Creates the startup line, which shows how to join this node if it has no `--join` address.
+  /// Creates the startup line.
+  ///
+  /// If no `--join` address was given, the line also shows how to join this node.
   init(started node: Node, _ options: NodeOptions) {
     let label = options.label.map(\.trimmed)
     let labelText = label.map(ByteText.word)
@@ -68,7 +70,9 @@ extension SessionLine {
     details = entries.isEmpty ? ["no keys"] : table
   }
 
-  /// Creates the output of `metrics`: JSON has all counters, and text only the nonzero ones.
+  /// Creates the output of `metrics`.
+  ///
+  /// JSON output has all counters. Text output omits counters that are zero.
   init(metrics: GossipMetrics) {
     var counters: [(String, JSON)] = []
     for case let (name?, value as Int) in Mirror(reflecting: metrics).children {

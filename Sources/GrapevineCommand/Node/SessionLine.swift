@@ -81,7 +81,8 @@ extension SessionLine {
 
   init(error: any Error) { self.init("error", "\(error)", ["error": "\(error)"]) }
 
-  /// Creates a line that lists join failures between the `first` and `last` remarks.
+  /// Creates a line with the remarks in `first`, then the join failures, then the remarks in
+  /// `last`.
   init(_ eventName: String, _ failures: [AddressFailure], first: [String] = [], last: [String] = [])
   {
     let reasons = failures.map { "\($0)" }

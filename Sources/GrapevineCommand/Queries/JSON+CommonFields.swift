@@ -3,10 +3,10 @@ internal import GrapevineCommandLine
 
 /// Adds the fields that the `--json` output of all commands shares.
 extension JSON {
-  /// Returns the object with the fields that every `--json` line has.
+  /// Returns the object with the common fields of `--json` lines added.
   ///
-  /// These are `event`, `timestamp`, `member` if the line is about a member, and `base64` for each
-  /// value that isn't UTF-8.
+  /// Every line gets `event` and `timestamp`. A line about a member also gets `member`, and each
+  /// value that isn't UTF-8 gets `base64`.
   func withCommonFields(event: String, at time: LogTime = .now()) -> JSON {
     let common: JSON = ["event": event, "timestamp": "\(time)", "member": string("name")]
     let missing = common.members.filter { member($0.name) == nil && $0.value != .null }

@@ -26,15 +26,16 @@ extension JSON {
     return ByteText.word(string(name) ?? value.line)
   }
 
-  /// The value of a key, decoded from the `hex` field if it isn't UTF-8.
+  /// A key's value, read from the `value` field or, for a value that isn't UTF-8, from `hex`.
   var valueBytes: [UInt8] {
     guard let hex = string("hex") else { return Array((string("value") ?? "").utf8) }
     let digits = hex.compactMap(\.hexDigitValue)
     return (0..<digits.count / 2).map { UInt8(digits[2 * $0] << 4 | digits[2 * $0 + 1]) }
   }
 
-  /// The value on one line, with all unprintable characters escaped, even where JSON allows them
-  /// raw.
+  /// The JSON text on one line, with all unprintable characters escaped.
+  ///
+  /// This includes characters that JSON doesn't require to be escaped.
   var printableLine: String {
     line.unicodeScalars.reduce(into: "") { text, scalar in
       guard !ByteText.isPrintable(scalar) else { return text.unicodeScalars.append(scalar) }

@@ -12,7 +12,7 @@ struct PageClient: PageSource {
   private let timeout: Duration
   private let resolver = Resolver()
 
-  /// Creates a client from a `--join` style address, `:PORT` for this machine, or a URL.
+  /// Creates a client from an address as `--join` accepts it, such as a URL or `:PORT`.
   init(_ text: String, timeout: Duration) throws {
     do {
       addresses = try AddressArgument.candidates(AddressArgument.normalized(text))
@@ -46,8 +46,8 @@ extension PageClient {
   func request(_ path: String) throws -> (code: Int, body: ArraySlice<UInt8>) {
     let deadline = MachineClock.now + timeout
     let (connection, peer) = try connect(until: deadline)
-    // Send the IP address as `Host`, without an IPv6 zone: a node rejects unknown host names, and
-    // the zone is meaningless to it.
+    // Send the IP address as `Host`, because a node rejects unknown host names. Omit the IPv6 zone,
+    // which has a meaning only on this machine.
     let host = peer.isIPv6 ? Endpoint(ipv6: peer.high, peer.low, port: peer.port) : peer
     let request = "GET \(path) HTTP/1.1\r\nHost: \(host)\r\nConnection: close\r\n\r\n"
     connection.enqueue(Array(request.utf8))

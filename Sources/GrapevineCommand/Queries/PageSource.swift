@@ -16,7 +16,8 @@ extension PageSource {
 
   /// Fetches the object at a path that every node serves.
   ///
-  /// The object must have `field`, which distinguishes it from the responses of other HTTP servers.
+  /// The object must have `field`. This check distinguishes a Grapevine node from other HTTP
+  /// servers.
   func get(_ path: String, having field: String) throws -> JSON {
     guard let answer = try find(path, having: field) else { throw notGrapevineError }
     return answer

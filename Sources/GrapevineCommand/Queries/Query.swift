@@ -1,7 +1,7 @@
 internal import Grapevine
 internal import GrapevineCommandLine
 
-/// Runs the commands that read a status page, either from a running node or from a temporary one.
+/// Runs the commands that read the status page of a running node or of a temporary node.
 struct Query: Sendable {
   private let command: Subcommand
   private let options: CommandOptions
@@ -41,7 +41,8 @@ struct Query: Sendable {
     var options = options
     options.node.joinAddresses += address.map { [$0] } ?? []
     return try CommandSession.run(options) { session in
-      // This blocks a thread of the pool. Only `watch` runs for long, and it stops on cancellation.
+      // This blocks a thread of the cooperative pool. That is acceptable, because only `watch` runs
+      // for long, and `watch` stops on cancellation.
       try run(on: InProcessPage(node: session.node), to: .standard)
       return 0
     }
@@ -87,7 +88,7 @@ struct Query: Sendable {
     }
   }
 
-  /// Fetches a path that older releases don't serve, and reports such a node as outdated.
+  /// Fetches a path that only newer releases serve, and throws if the node runs an older release.
   private func getIfSupported(_ path: String, _ field: String, _ page: any PageSource) throws
     -> JSON
   {

@@ -45,9 +45,10 @@ package struct Argument: Sendable, Equatable, ExpressibleByStringLiteral {
   /// Whether this is `--help`, `-h` or `--version`, which every command accepts.
   package var isGlobalOption: Bool { isHelp || self == "--version" }
 
-  /// Whether the argument starts with a hyphen, or with a dash that an editor substituted for one.
+  /// Whether the argument starts with a hyphen or a Unicode dash.
   ///
-  /// A lone hyphen is not an option: by convention it means standard input.
+  /// Editors often turn hyphens into dashes. A lone hyphen is not an option: by convention it means
+  /// standard input.
   package var isOption: Bool {
     self != "-" && Suggestion.normalized(String(decoding: bytes, as: UTF8.self)).hasPrefix("-")
   }
@@ -60,7 +61,9 @@ extension Argument: CustomStringConvertible {
     return text.count > 100 ? "\(text.prefix(100))…" : text
   }
 
-  /// The bytes with all but printable ASCII escaped as `\xHH`, since their encoding is unknown.
+  /// The argument with each byte that isn't printable ASCII escaped as `\xHH`.
+  ///
+  /// Non-ASCII bytes can't be shown as text, because their encoding is unknown.
   private var escaped: String {
     bytes.map { 0x20..<0x7F ~= $0 ? "\(Unicode.Scalar($0))" : $0.escaped }.joined()
   }

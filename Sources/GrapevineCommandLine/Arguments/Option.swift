@@ -11,7 +11,7 @@ package struct Option<Target: OptionTarget>: Sendable {
   package let explanation: String
   /// A description of the valid values, which follows “it must be” in error messages.
   private(set) var rule = ""
-  /// Describes the default value for the help, given a target that has only default values.
+  /// Returns the default value as the help shows it, given a target with no options applied.
   package private(set) var defaultText: @Sendable (Target) -> String = { _ in "off" }
   /// The commands that accept the option; nil for all commands.
   package private(set) var scope: Target.Scope?
@@ -106,7 +106,7 @@ extension Option {
 
   package func limited(to scope: Target.Scope) -> Option { with { $0.scope = scope } }
 
-  /// Adapts the option to a larger target that contains this option's target at `part`.
+  /// Converts this option to an option of `Whole`, which stores a `Target` at the key path `part`.
   package func applied<Whole>(
     to part: any WritableKeyPath<Whole, Target> & Sendable
   ) -> Option<Whole> {

@@ -38,8 +38,9 @@ package enum Suggestion {
 
 // MARK: Pasted and reformatted input
 extension Suggestion {
-  /// Returns a “did you mean” suffix for an unknown option, which may contain pasted dashes or
-  /// spaces.
+  /// Returns a “did you mean” suffix for an unknown option.
+  ///
+  /// `name` may contain Unicode dashes or spaces from pasted text.
   package static func hint(ofOption name: String, among names: [String]) -> String {
     let word = normalized(name).drop { $0 == "-" }.prefix { $0 != " " }
     // Skip single letters, which would match any short option name.
@@ -54,8 +55,9 @@ extension Suggestion {
     }
   }
 
-  /// Returns valid alternatives to an invalid value, by removing whitespace and by removing commas
-  /// or replacing them with decimal points.
+  /// Returns valid values that the user may have meant by the invalid value `text`.
+  ///
+  /// It tries removing whitespace, replacing commas with decimal points, and removing commas.
   package static func values(like text: String, where isValid: (String) -> Bool) -> [String] {
     let trimmed = text.trimmed
     if trimmed != text, isValid(trimmed) { return [trimmed] }

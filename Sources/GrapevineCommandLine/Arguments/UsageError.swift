@@ -9,8 +9,9 @@ package struct UsageError: Error, Equatable, CustomStringConvertible {
     self.description = description.printable
   }
 
-  /// Creates the error for a `word` that is not in `names`; lists the names unless `advice` is
-  /// given.
+  /// Creates the error for a `word` that is not in `names`.
+  ///
+  /// The message ends with `advice` or, by default, with the list of names.
   package init(unknown kind: String, _ word: String, among names: [String], advice: String? = nil) {
     let advice = advice ?? "the \(kind)s are \(names.joined(separator: ", "))"
     self.init("there is no \(kind) “\(word)”\(Suggestion.hint(word, among: names)): \(advice)")

@@ -2,7 +2,9 @@ internal import GrapevineHashing
 
 /// Parses and formats command-line values: durations, sizes, counts, seeds and paths.
 package enum ValueText {
-  /// The duration units in nanoseconds, ordered so that the last matching suffix is the right one.
+  /// The duration units and their lengths in nanoseconds.
+  ///
+  /// `ms` and `us` must come after `s`, because the parser uses the last unit that matches.
   fileprivate static let units: [(name: String, scale: Int64)] = [
     ("h", 3_600_000_000_000), ("min", 60_000_000_000), ("s", 1_000_000_000), ("ms", 1_000_000),
     ("us", 1_000),
@@ -18,7 +20,9 @@ package enum ValueText {
     return nanoseconds < 1e18 ? .nanoseconds(Int64(nanoseconds)) : nil
   }
 
-  /// Parses a range of durations such as `1ms..5ms`; a single duration is both bounds.
+  /// Parses a range of durations such as `1ms..5ms`.
+  ///
+  /// A single duration such as `1ms` means `1ms..1ms`.
   package static func durations(_ text: String) -> ClosedRange<Duration>? {
     let parts = text.split(separator: "..", omittingEmptySubsequences: false)
     guard parts.count <= 2, let first = parts.first, let last = parts.last,
@@ -29,7 +33,7 @@ package enum ValueText {
 
   /// Parses a size in bytes such as `4096`, `64KiB` or `1MiB`.
   ///
-  /// - Throws: ``ValueProblem`` as ``count(_:)`` does.
+  /// - Throws: ``ValueProblem`` if a comma is not a thousands separator; see ``count(_:)``.
   package static func size(_ text: String) throws -> Int? {
     let units = [("KiB", 1_024), ("MiB", 1_048_576)]
     let (unit, scale) = units.first { text.hasSuffix($0.0) } ?? ("", 1)
@@ -70,9 +74,9 @@ package enum ValueText {
     return counts.count == parts.count && counts.count <= 100 ? counts : nil
   }
 
-  /// Parses a seed in decimal or as `0x…`, or derives one by hashing a 40-digit commit ID.
+  /// Parses a random seed, given in decimal, as `0x…`, or as a 40-digit commit ID to be hashed.
   ///
-  /// - Throws: ``ValueProblem`` as ``count(_:)`` does.
+  /// - Throws: ``ValueProblem`` if a comma is not a thousands separator; see ``count(_:)``.
   package static func seed(_ text: String) throws -> UInt64? {
     if text.utf8.count == 40, text.utf8.allSatisfy({ isDigit($0) || 0x61...0x66 ~= $0 }) {
       return XXH64.hash(text.utf8)

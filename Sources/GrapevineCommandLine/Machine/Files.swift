@@ -17,7 +17,8 @@ package struct OutputFile: ~Copyable {
 
   /// Opens or creates the file.
   ///
-  /// Truncating it keeps old content from being mistaken for the result of a run that fails.
+  /// By default the file is truncated, so that old content isn't mistaken for a result if the run
+  /// fails.
   package init(path: String, truncate: Bool = true, mode: UInt32 = 0o644) throws {
     let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | (truncate ? O_TRUNC : 0), mode)
     guard descriptor >= 0 else { throw CommandError(action: "open", path: path) }
@@ -31,7 +32,7 @@ package struct OutputFile: ~Copyable {
 
   /// Replaces the file's content with `bytes`.
   package func write(_ bytes: [UInt8]) throws {
-    // A pipe or a terminal can't be truncated, and doesn't need to be.
+    // Ignore a failure: a pipe or a terminal can't be truncated, and doesn't need to be.
     _ = ftruncate(descriptor, 0)
     if writeAll(descriptor, bytes) != nil { throw CommandError(action: "write", path: path) }
   }
@@ -81,7 +82,9 @@ package enum StandardInput {
     case end
   }
 
-  /// Reads the available bytes; it can block unless poll(2) has reported the input as readable.
+  /// Reads the available bytes.
+  ///
+  /// The call can block unless poll(2) has reported the input as readable.
   package static func read() -> Outcome {
     var buffer = [UInt8](repeating: 0, count: 65_536)
     let count = Glibc.read(STDIN_FILENO, &buffer, buffer.count)

@@ -1,8 +1,8 @@
 extension JSON {
   /// Parses a string that contains exactly one JSON value.
   ///
-  /// - Throws: ``CommandError`` with the line and column of the error. Duplicate names in an
-  ///   object, numbers out of range and nesting deeper than 64 levels are also errors.
+  /// - Throws: ``CommandError`` with a line and column if the text is invalid JSON. Duplicate names
+  ///   in an object, numbers out of range and nesting deeper than 64 levels count as invalid.
   package init(text: String) throws {
     var reader = JSONReader(text: Array(text.unicodeScalars))
     self = try reader.value(depth: 0)
@@ -145,13 +145,13 @@ private struct JSONReader {
     while accept(" ", "\t", "\n", "\r") {}
   }
 
-  /// Skips whitespace, then consumes `scalar` if it is next; returns whether it was.
+  /// Skips whitespace, then consumes `scalar`; returns false if `scalar` doesn't come next.
   private mutating func acceptToken(_ scalar: Unicode.Scalar) -> Bool {
     skipWhitespace()
     return accept(scalar)
   }
 
-  /// Consumes the next scalar if it is one of `scalars`; returns whether it was.
+  /// Consumes one of `scalars`; returns false if none of them comes next.
   private mutating func accept(_ scalars: Unicode.Scalar...) -> Bool {
     guard let next, scalars.contains(next) else { return false }
     offset += 1

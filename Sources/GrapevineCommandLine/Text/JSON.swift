@@ -58,8 +58,9 @@ package indirect enum JSON: Sendable, Equatable {
 
   private var memberLines: [String] { members.map { "\(JSON.quoted($0.name)): \($0.value.line)" } }
 
-  /// Formats a number with at most six decimals; infinity and NaN become `null`, as JSON lacks
-  /// them.
+  /// Formats a number with at most six decimals.
+  ///
+  /// Infinity and NaN become `null`, because JSON can't represent them.
   private static func text(of value: Double) -> String {
     guard value.isFinite else { return "null" }
     return value.magnitude < 1e12 ? NumberText.trimmed(value, 6) : "\(value)"

@@ -21,7 +21,9 @@ package enum NumberText {
     return text
   }
 
-  /// Formats milliseconds with three decimals below 10 ms, one below a second, and none above.
+  /// Formats a time in milliseconds.
+  ///
+  /// Times below 10 ms get three decimals, times below a second get one, and longer times get none.
   package static func milliseconds(_ value: Double) -> String {
     fixed(value, value < 10 ? 3 : value < 1_000 ? 1 : 0)
   }

@@ -6,8 +6,9 @@ struct AllocationCount: Equatable {
   var count: UInt64
   var size: UInt64
 
-  /// Returns the allocations of `body` on the calling thread, plus any that other threads credit
-  /// meanwhile.
+  /// Returns the allocations that `body` makes on the calling thread.
+  ///
+  /// The result includes allocations that other threads add with `credit(_:)` while `body` runs.
   static func measure(_ body: () throws -> Void) rethrows -> AllocationCount {
     let (count, size) = total
     try body()
@@ -20,7 +21,7 @@ struct AllocationCount: Equatable {
     return (count, own.size + creditedSize.load(ordering: .relaxed))
   }
 
-  /// Runs `body` on a thread that isn't otherwise counted, and adds its allocations to the total.
+  /// Runs `body`, and adds its allocations to the measurement that runs on another thread.
   static func credit(_ body: () -> Void) {
     let before = allocations_of_thread()
     body()
@@ -37,8 +38,7 @@ extension AllocationCount {
   /// Formats the counts as the line that a child process prints for its parent.
   func line(of name: String) -> String { "\(name): \(count) allocations, \(size) bytes" }
 
-  /// Parses the line for the benchmark `name` from a child's output, or returns nil if there is
-  /// none.
+  /// Parses the counts of the benchmark `name` from a child's output; nil if its line is missing.
   init?(in text: String, of name: String) {
     let words = text.split(separator: "\n").map { $0.split(separator: " ") }
     guard let line = words.first(where: { $0.first == "\(name):" }), line.count == 5,

@@ -5,7 +5,9 @@ internal import GrapevineCore
 
 /// The measured cost of one operation of a benchmark.
 struct BenchFigures: Sendable {
-  /// The names of the deterministic counts, where `bytes` are those requested from `malloc`.
+  /// The names of the deterministic counts.
+  ///
+  /// `bytes` is the total size requested from `malloc`.
   static let countNames = ["instructions", "allocations", "bytes"]
 
   let name: String
@@ -46,8 +48,8 @@ extension BenchFigures {
       try work(count)
       return Double(clock().since(begin).nanoseconds)
     }
-    // Aim for 5 ms per sample: long compared with reading the clock, short compared with a time
-    // slice.
+    // Aim for 5 ms per sample. That is long compared with a clock read, and short compared with a
+    // scheduler time slice.
     let batchSize = count * Int(max(1, min(5e6 / max(try nanoseconds(count), 1), 1_000_000)))
     time =
       Percentiles(try (0..<11).map { _ in try nanoseconds(batchSize) / Double(batchSize) })?.p50

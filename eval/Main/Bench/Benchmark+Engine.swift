@@ -7,7 +7,8 @@ extension Benchmark {
   static let engineBenchmarks: [Benchmark] = [
     Benchmark("engine.heartbeat.receive", times: 8_192, each: (1, "heartbeats"), heartbeats),
     Benchmark("engine.delta.apply-100", times: 256, each: (100, "entries")) { try delta { _ in } },
-    // Real nodes always emit per-key events. The difference from the benchmark above is their cost.
+    // The same without per-key events, which real nodes always emit. The difference from the
+    // benchmark above is the cost of those events.
     Benchmark("engine.delta.apply-100-untold", times: 256, each: (100, "entries")) {
       try delta { $0.reportsEntries = false }
     },
@@ -39,8 +40,8 @@ extension Benchmark {
       var pair = try EngineGroup.pair()
       return { count in pair.run(for: pair.interval * count) }
     },
-    // One engine changes a key. Heartbeats, digests and deltas are exchanged until the other has
-    // it.
+    // One engine changes a key. The two engines then exchange heartbeats, digests and deltas until
+    // the second engine has the change.
     Benchmark("engine.exchange.differ", times: 256, each: (1, "exchanges")) {
       var pair = try EngineGroup.pair()
       return { [changes] count in
@@ -58,7 +59,7 @@ extension Benchmark {
     Benchmark("engine.round.leave-100000", times: 256, each: (1, "intervals"), departures),
   ]
 
-  /// Changes that cycle through 64 keys, each setting a value that differs from the previous one.
+  /// Changes that cycle through 64 keys, so that each change gives its key a different value.
   private static let changes = (0..<128).map { [Change.set("key-\($0 % 64)", to: "value-\($0)")] }
 
   /// Receives four heartbeats per interval from each observed member, in a cluster of 64.
@@ -74,7 +75,8 @@ extension Benchmark {
       scheduled[source] += 1
       packets[source] = packet
     }
-    // Other members send a scheduled heartbeat only occasionally, not in every rotation.
+    // Keep only the members that member 0 observes. They send it a scheduled heartbeat in every
+    // rotation, whereas other members do so only occasionally.
     let observed = packets.indices.filter { scheduled[$0] >= 3 }
     guard !observed.isEmpty else { throw CommandError("a member observes no other") }
     var (engine, now) = (group[0], group.now)
@@ -106,7 +108,8 @@ extension Benchmark {
     adjust(&engine)
     return { [engine, delta] count in
       loop(count) { _ in
-        // Copying the engine is nearly free, and makes every entry new again.
+        // Use a fresh copy of the engine, so that every entry is new to it. The copy is nearly
+        // free.
         var engine = engine
         engine.receive(delta.span, from: Sample.endpoint(0), now: Sample.startTime)
         while engine.nextEvent() != nil {}
@@ -115,7 +118,9 @@ extension Benchmark {
     }
   }
 
-  /// Runs intervals in each of which one of 100,000 members leaves, and expires a minute later.
+  /// Runs gossip intervals in a cluster of 100,000 members, while one member leaves per interval.
+  ///
+  /// Each departed member expires a minute later.
   private static func departures() throws -> Work {
     var engine = try Sample.engine(0, of: 100_000)
     var (now, leaver) = (Sample.startTime, 1)
@@ -129,7 +134,7 @@ extension Benchmark {
       }
       now = end
     }
-    // The first rounds compute the node's observers.
+    // Run the first rounds before the measurement, because they compute the node's observers.
     for _ in 0..<4 { try runInterval() }
     return { count in
       for _ in 0..<count {
@@ -175,7 +180,7 @@ extension Benchmark {
     }
   }
 
-  /// Receives a push of one changed key, forwards it to the rest of the arc, and applies it.
+  /// Receives a push of one changed key, forwards the push along its arc, and applies the change.
   private static func push(_ memberCount: Int) throws -> Work {
     // Start high enough that all versions have the same encoded size.
     var version: Version = 1 << 21

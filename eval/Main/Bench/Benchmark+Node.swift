@@ -27,8 +27,8 @@ extension Benchmark {
     return { count in
       try onThreads(threadCount) { thread in
         for index in 0..<(count + threadCount - 1 - thread) / threadCount {
-          // Each call changes the value. Errors are ignored here, because the `set` below would
-          // throw too.
+          // Each call changes the value. Ignore errors here, because the `set` call below would
+          // throw the same error.
           _ = try? node.set(keys[thread][index % 8], values[index % 16])
         }
       }

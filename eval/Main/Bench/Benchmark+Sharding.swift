@@ -28,8 +28,8 @@ extension Benchmark {
 
   /// Returns the benchmarks for one algorithm.
   ///
-  /// Lookups cycle through as many keys as time allows. With only a few keys, caches and branch
-  /// prediction would make them unrealistically fast.
+  /// `keyCount` should be as large as the running time allows. With only a few keys, caches and
+  /// branch prediction would make lookups unrealistically fast.
   private static func sharderBenchmarks<Placed: Sharder<Shard.Peer>>(
     _ name: String,
     keyCount: Int,
@@ -45,7 +45,8 @@ extension Benchmark {
       Benchmark("shard.owner.\(name)", times: keyCount) {
         let (placed, keys) = (try place(), keys(keyCount))
         return { count in
-          // A lookup is so short that the overhead of `loop` would show in the instruction count.
+          // Don't use `loop`: a lookup is so short that the helper's overhead would show in the
+          // instruction count.
           var sum = 0
           for index in 0..<count {
             sum &+= try placed.owner(of: keys[index % keys.count], for: .readWrite).weight

@@ -1,8 +1,8 @@
 internal import Grapevine
 internal import GrapevineCore
 
-// Benchmarks of the index behind a live view, at two sizes. They are only timed, because
-// dictionaries are seeded randomly in each process and so the counts vary.
+// Benchmarks of the index behind a live view, at two sizes. Only their time is measured: each
+// process seeds its dictionaries randomly, so instruction and allocation counts vary.
 extension Benchmark {
   static let viewBenchmarks =
     view("small", memberCount: 64, keyCount: 1_000)
@@ -30,7 +30,7 @@ extension Benchmark {
         var index = makeIndex()
         return { count in
           loop(count) { step in
-            // A reader keeps the snapshot from before the change.
+            // Simulate a reader that holds on to the snapshot from before the change.
             let earlier = index.snapshot
             set(step, in: &index)
             return earlier.count

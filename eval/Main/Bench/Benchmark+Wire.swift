@@ -10,7 +10,7 @@ extension Benchmark {
       let fingerprint = 0x9E37_79B9_7F4A_7C15 &* UInt64(index)
       Heartbeat(fingerprint: fingerprint, memberCount: 1_000, isScheduled: true).write(to: &bytes)
     },
-    // Small clusters list their members in a digest; larger ones send sums.
+    // A digest lists the members in a small cluster, and has range sums in a large cluster.
     packet("digest", .digest, each: (entryCount, "members"), readDigest) { bytes, _ in
       DigestRange(lower: .lowest, upper: .highest, body: .entries(count: entries.count))
         .write(to: &bytes)

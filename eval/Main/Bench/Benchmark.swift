@@ -4,7 +4,9 @@ internal import Synchronization
 struct Benchmark: Sendable {
   /// A dot-separated name, from general to specific, such as `shard.owner.ring-256`.
   let name: String
-  /// The number of operations per measurement, which must cover all variants if operations differ.
+  /// The number of operations per measurement.
+  ///
+  /// If the operations differ from each other, this must be large enough to include every variant.
   let operationCount: Int
   /// The amount of work in one operation, used to print the throughput.
   let output: Output
@@ -19,7 +21,7 @@ struct Benchmark: Sendable {
   /// Performs the operation `operationCount` times.
   typealias Work = (_ operationCount: Int) throws -> Void
 
-  /// A count and its unit, in the plural.
+  /// A count and the plural name of its unit, such as `(100, "entries")`.
   typealias Output = (count: Int, unit: String)
 
   init(_ name: String, times: Int, each: Output = (1, ""), _ prepare: @escaping Preparation) {

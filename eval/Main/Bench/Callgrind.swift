@@ -6,9 +6,9 @@ internal import GrapevineCommandLine
 /// Each benchmark runs in two processes, and one of them performs a known number of extra
 /// operations. The difference is exactly the cost of those operations.
 ///
-/// That process also reports its own allocations. A fresh process has the same heap layout every
-/// time, so arrays that grow into adjacent free memory reallocate at the same operation in every
-/// run.
+/// The process with the extra operations also reports its allocations. They are reproducible: a
+/// fresh process has the same heap layout every time, so arrays that grow into adjacent free memory
+/// reallocate at the same operation in every run.
 struct Callgrind: ~Copyable {
   private let valgrind: String
   private let folder: TemporaryFolder
@@ -25,8 +25,8 @@ struct Callgrind: ~Copyable {
 
   /// Returns an ELF image with its section header table disabled.
   ///
-  /// Some valgrind releases can't read the symbol information that compilers emit, and counting
-  /// doesn't need it.
+  /// This hides the symbol information, which some valgrind releases can't read. Counting
+  /// instructions doesn't need symbols.
   static func withoutSections(_ image: [UInt8]) -> [UInt8] {
     var image = image
     // Zero `e_shoff`, `e_shnum` and `e_shstrndx` in the ELF header.

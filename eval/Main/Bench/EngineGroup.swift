@@ -73,7 +73,7 @@ struct EngineGroup {
     }
   }
 
-  /// Advances the clock to the next deadline, or returns false if that is after `end`.
+  /// Advances the clock to the next deadline, or returns false if that deadline is after `end`.
   private mutating func step(until end: Instant, _ tap: PacketTap) -> Bool {
     var next = 0
     for index in deadlines.indices where deadlines[index] < deadlines[next] { next = index }
@@ -132,7 +132,7 @@ struct EngineGroup {
     pendingEngines.append(far.engine)
   }
 
-  // These use `inout` to read the engine in place. Reading `engines[i].property` would copy it.
+  // These helpers use `inout` to read in place. `engines[i].property` would copy the engine.
 
   private static func deadline(of engine: inout Engine) -> Instant { engine.nextDeadline }
 

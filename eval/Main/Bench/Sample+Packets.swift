@@ -44,7 +44,9 @@ extension Sample {
     return bytes
   }
 
-  /// Appends the state field that brings a replica from `base` to `end`, with encoded entries.
+  /// Appends a state field that advances a replica from version `base` to version `end`.
+  ///
+  /// `entries` must already be encoded.
   static func writeState(_ entries: [UInt8], base: Version, end: Version, to bytes: inout [UInt8]) {
     let mark = Section.beginState(
       isSnapshot: false,

@@ -16,7 +16,7 @@ final class SocketPingPong {
   }
 
   deinit {
-    // The loop retains the client, so it must be removed explicitly.
+    // Remove the client explicitly, because the loop retains it.
     loop.remove(id)
   }
 

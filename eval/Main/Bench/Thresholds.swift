@@ -12,7 +12,7 @@ struct Thresholds: Sendable {
 
   /// Parses a file written by ``json(_:)``, which may since have been saved by a text editor.
   ///
-  /// - Throws: ``CommandError``, which describes the problem.
+  /// - Throws: ``CommandError`` if the file is malformed or is from another kind of build.
   init(file: [UInt8]) throws {
     let json = try JSON(text: TextEncoding.read(file))
     guard case .object = json else { throw CommandError("it isn't a JSON object") }
@@ -52,7 +52,7 @@ extension Thresholds {
   /// Compares benchmark results with their thresholds.
   ///
   /// A missing count is a failure, and so is a threshold for a benchmark that no longer exists.
-  /// Benchmarks that are only timed are skipped, but the check fails if all of them are.
+  /// Timed-only benchmarks are skipped. The check fails if that leaves nothing to compare.
   func check(_ results: [BenchFigures]) -> CheckResult {
     var result = CheckResult()
     for figures in results where figures.isChecked {
@@ -98,10 +98,10 @@ extension Thresholds {
     }
   }
 
-  /// Rounds a count up to two decimal places, beyond which it is noise from the rest of the
-  /// process.
+  /// Rounds a count upward, keeping two decimal places.
   ///
-  /// Rounding up keeps a few allocations in many operations from being recorded as zero.
+  /// Further digits are noise from the rest of the process. Rounding upward ensures that a rare
+  /// allocation isn't recorded as zero.
   private static func roundedUp(_ value: Double) -> Double { (value * 100).rounded(.up) / 100 }
 
   /// The build properties that affect the counts, apart from the source and the compiler.

@@ -14,8 +14,9 @@ internal import GrapevineCommandLine
     private let acceptor = LateAcceptor()
     private let serving: Task<Void, any Error>
 
-    /// Forwards streams to a node that is created after the server, because it needs the server's
-    /// port.
+    /// Forwards streams to a node that is set later.
+    ///
+    /// The node is created after the server, because the node needs the server's port.
     private struct LateAcceptor: StreamAcceptor {
       let node = Locked<Node?>(nil)
 

@@ -6,8 +6,9 @@ internal import GrapevineTransport
 
 /// A cluster of real nodes in this process, on UDP and TCP sockets of 127.0.0.1.
 ///
-/// Node state is polled rather than watched. A watcher would add a queue and a thread per loop to
-/// the measurement, and would fall behind when many keys arrive together.
+/// Node state is polled rather than watched. Watchers would need a queue and a thread per event
+/// loop, and their cost would be measured too. They would also fall behind when many keys arrive
+/// together.
 ///
 /// Polling a node costs one lock and one table lookup. With 64 nodes, polling uses less than 5 % of
 /// one processor, except in the first 20 ms of a wait. If a processor is available, measured times
@@ -24,12 +25,12 @@ final class LoopbackCluster: Cluster {
   private var tree: PacketTree?
   private(set) var pollingErrors: [Double] = []
 
-  /// The state of one node number across restarts.
+  /// The state of one node, which is kept across its restarts.
   private struct Slot {
-    /// The running instance, or a silenced one that still has its sockets open.
+    /// The running instance, or an instance that was killed with `.silence` and has open sockets.
     var node: Node?
     var isRunning = true
-    /// The ID of the last instance, used after it has stopped.
+    /// The ID of the last instance, for use after that instance has stopped.
     var id: MemberID
     let address: Endpoint
     var host: GRPCHost?
@@ -38,8 +39,9 @@ final class LoopbackCluster: Cluster {
   /// Starts the event loops, and raises the file descriptor limit to what the nodes need.
   init(_ options: Options, seed: UInt64) throws {
     // A node has two sockets, and occasionally a stream or two to other nodes. Without UDP, it also
-    // has one connection to and one from every other node. Its six liveness connections may use
-    // only a quarter of the limit.
+    // has two connections per peer, one in each direction. It also has six liveness connections.
+    // These may use only a quarter of the descriptor limit, so ask for four times as many
+    // descriptors.
     let tunnels = options.usesUDP ? 0 : 2 * min(options.nodes, 256)
     let count = options.nodes * (4 + tunnels) + options.loops * 8 + 256
     // With gRPC, each end of a connection uses three descriptors, but not all pairs are connected.
@@ -75,7 +77,7 @@ extension LoopbackCluster {
   func restart(_ node: Int, atSameAddress: Bool) throws {
     precondition(!slots[node].isRunning, "node \(node) runs")
     stop(node)
-    // Another socket may have taken the port in the meantime.
+    // Fall back to a new port if another socket has taken the old port in the meantime.
     let same = atSameAddress ? try? makeSlot(name(of: node), node, slots[node].address.port) : nil
     slots[node] = try same ?? makeSlot(name(of: node), node)
   }
@@ -122,7 +124,8 @@ extension LoopbackCluster {
         do throws(NodeError) {
           try await node.join([address])
         } catch {
-          // A node that leaves or closes as soon as it is known abandons the rest of its join.
+          // Ignore a join that ended because the node left or was closed. That can happen as soon
+          // as the other nodes know it, while its join is still running.
           guard error.code != .closed, error.code != .left else { return }
           failedJoins.withLock { $0.append("\(node.id.name) could not join: \(error)") }
         }
@@ -134,7 +137,7 @@ extension LoopbackCluster {
 
   func leave(_ node: Int) {
     let node = running(node)
-    // Callers check the result on the other nodes.
+    // Ignore errors: callers check whether the other nodes saw this node leave.
     Task { _ = try? await node.leave() }
   }
 
@@ -255,7 +258,9 @@ extension LoopbackCluster {
     }
   }
 
-  /// Returns how long to sleep after a poll that took `pollTime`, `elapsed` into the wait.
+  /// Returns how long to sleep before the next poll.
+  ///
+  /// `pollTime` is the duration of the last poll, and `elapsed` is the time since the wait began.
   ///
   /// Polls are slow when there are many nodes or a node's lock is contended. They are more frequent
   /// at the start of a wait, because an update can reach nearly all nodes within a millisecond.

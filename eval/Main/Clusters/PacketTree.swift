@@ -3,7 +3,9 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// Forwards one packet along a tree of raw sockets on one event loop, as a lower bound for a push.
+/// Forwards one packet along a tree of raw sockets on one event loop.
+///
+/// The time that this takes is a lower bound for the latency of a push.
 final class PacketTree {
   private let loop: EventLoop
   private let sockets: Sockets

@@ -2,8 +2,8 @@ internal import GrapevineCore
 
 /// Estimates each node's peak packets per second from periodic samples of its counter.
 ///
-/// Each window runs from one sample to a later one at most a second away. Samples are 50 ms apart,
-/// so the peak can be too low by 50 ms worth of packets.
+/// The peak is the largest increase between two samples that are at most a second apart. Samples
+/// are 50 ms apart, so the peak can be too low by 50 ms worth of packets.
 struct PeakMeter {
   private var samples: [(time: Instant, counts: [Int: Int])] = []
   private var peaks: [Int: Int] = [:]

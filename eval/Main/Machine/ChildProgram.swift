@@ -5,8 +5,8 @@ internal import GrapevineCommandLine
 /// A child process that is killed when this object is deinitialized.
 ///
 /// A child `eval` process with ``ParentProcess/environmentEntry`` in its environment also dies with
-/// this process, however this process exits. Strictly, it dies with the thread that started it, so
-/// that thread must outlive the child.
+/// this process, no matter how this process exits. More precisely, the child dies when the thread
+/// that started it exits, so that thread must outlive the child.
 final class ChildProgram {
   private let folder: TemporaryFolder
   private var process: pid_t = 0
@@ -26,7 +26,7 @@ final class ChildProgram {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
-    // Don't let the child inherit the mask of signals that this process blocks and waits for.
+    // Clear the child's signal mask. It would inherit the signals that this process has blocked.
     var blocked = sigset_t()
     sigemptyset(&blocked)
     posix_spawnattr_setsigmask(&attributes, &blocked)

@@ -12,7 +12,7 @@ final class Broadcasts: Sendable {
     private(set) var deliveryCount = 0
     /// The number of messages that arrived twice, out of order, or corrupted.
     private(set) var invalidCount = 0
-    /// Milliseconds until the last listener received it, for each fully delivered message.
+    /// For each fully delivered message, the milliseconds until the last listener received it.
     private(set) var latencies: [Double] = []
     /// For each listener, the lowest message number that it may still receive.
     private var expected: [Int]

@@ -129,9 +129,9 @@ extension MessageLoad {
     )
   }
 
-  /// Times another topic, a state update, `send`, `ask` and crash detection.
+  /// Times a broadcast on another topic, a state update, `send`, `ask` and crash detection.
   ///
-  /// All but the crashes start at the broadcasting node, where contention is highest.
+  /// All operations except the crashes start at the broadcasting node, where contention is highest.
   private func probe(_ phase: String) throws {
     experiment.phase = phase
     func sample(_ name: String, _ title: String, _ body: (Int) throws -> Double) throws {
@@ -219,7 +219,7 @@ extension MessageLoad {
     }
   }
 
-  /// Waits for outstanding deliveries as long as they make progress.
+  /// Waits until all deliveries have arrived, or until none has arrived for the timeout.
   ///
   /// Records a failure if any delivery is missing or invalid.
   private func drain(_ broadcasts: Broadcasts) -> Broadcasts.Ledger {

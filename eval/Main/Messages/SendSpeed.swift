@@ -3,10 +3,12 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineTransport
 
-/// Compares the rate of sequential sends between two processes with that of a plain TCP socket.
+/// Compares sequential `send` calls between two processes with messages over a plain TCP socket.
 enum SendSpeed {
   private static let sizes = [("1 KiB", 1_024), ("1 MiB", 1 << 20)]
-  /// The two transports alternate in rounds, so that a load spike on the machine affects both.
+  /// The number of rounds.
+  ///
+  /// The two transports alternate, so that a load spike on the machine affects both.
   private static let roundCount = 5
   private static let roundTime = Duration.milliseconds(400)
 
@@ -44,8 +46,7 @@ enum SendSpeed {
     return outcome
   }
 
-  /// Runs the second process, which receives the sends and acknowledges the plain socket's
-  /// messages.
+  /// Runs the second process, which receives the messages from both the node and the plain socket.
   static func receive(_ measurement: Measurement) throws -> Outcome {
     let (node, address) = (try makeNode("receiver"), measurement.options.speedSender ?? "")
     try node.receive("speed") { _ in }

@@ -26,7 +26,9 @@ struct Baseline: Sendable {
 }
 
 extension Baseline {
-  /// Milliseconds until all nodes have an update, from p50 to p99, by cluster size and packet loss.
+  /// Milliseconds until all nodes have an update, by cluster size and packet loss.
+  ///
+  /// Each range runs from p50 to p99.
   static let updates = [
     update(.kite, "100 ms", nodes: [16: 268...402, 64: 1_071...1_714, 151: 3_137...4_014]),
     update(.kite, "100 ms", loss: [0.1: 1_413...1_986, 0.25: 2_199...3_227]),

@@ -93,7 +93,8 @@ extension Findings {
       Findings.cumulativePoints(of: reach.nodeTimes, among: reach.total)
     }
     var plot = distribution(of: .propagate, trials, nodeShares)
-    // Scale the axis to the simulated series only, so that they are drawn identically every time.
+    // Fit the axis to the simulated series only, so that these series look the same in every
+    // report.
     plot.x = Plot.Axis(plot.x.title, .decades(of: [0.1] + plot.series.xValues))
     plot.y.title = "% of nodes"
     guard let realPropagation else { return plot }

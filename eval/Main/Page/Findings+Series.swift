@@ -55,7 +55,8 @@ extension Findings {
       set == .sizes
       ? Plot.Axis("nodes", Scale(.logarithmic, low / 1.15, high * 1.15), ticks: sizes)
       : Plot.Axis("% of packets lost", Scale(.linear, 0, 25), ticks: [0, 5, 10, 25])
-    // A logarithmic scale is needed only for other systems, which differ by orders of magnitude.
+    // Use a logarithmic scale only if the plot shows other systems, because their results differ by
+    // orders of magnitude.
     let scale: Scale = baselines.isEmpty ? .fromZero(series.yValues) : .decades(of: series.yValues)
     return Plot(x: x, y: Plot.Axis(quantity.title, scale), series: series, commands: [command(set)])
   }

@@ -2,7 +2,7 @@ internal import EvalScenarios
 
 /// All measurement results that the HTML report is rendered from.
 struct Findings: Sendable {
-  /// The options shared by all runs, apart from those that a configuration overrides.
+  /// The options that all runs start from; each configuration overrides some of them.
   let base: Options
   var sets: [(set: ComparisonSet, trials: [Trial])] = []
   /// The `idle` results on real sockets, with each cluster size measured in its own process.

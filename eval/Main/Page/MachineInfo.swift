@@ -29,7 +29,7 @@ enum MachineInfo {
     return "\(day) \(twoDigits(parts.tm_hour)):\(twoDigits(parts.tm_min)) UTC"
   }
 
-  /// The Git commit of the working directory, or nil if that isn't this package or Git fails.
+  /// The Git commit of the working directory; nil outside this package or if Git fails.
   private static var commit: String? {
     let words = ["describe", "--always", "--dirty", "--abbrev=12", "--exclude=*"]
     guard access("eval/thresholds.json", R_OK) == 0, let git = ChildProgram.find("git"),

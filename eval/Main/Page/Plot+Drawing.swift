@@ -77,10 +77,10 @@ extension Plot {
       + (series.shape == .steps ? [] : series.points.map { mark($0, series) }) + ["</g>"]
   }
 
-  /// Returns the vertices of a series' line, in a 1,000-unit square that is stretched over the
-  /// plot.
+  /// Returns the vertices of the line for `series`.
   ///
-  /// The y axis points down, as usual in SVG.
+  /// Coordinates refer to a square of 1,000 units that is stretched over the plot. The y axis
+  /// points down, as usual in SVG.
   private func vertices(of series: Series) -> [(x: Double, y: Double)] {
     let positions = series.points.map { point in
       (x: x.scale.position(point.x) * 1_000, y: (1 - y.scale.position(point.y)) * 1_000)
@@ -138,7 +138,7 @@ extension Plot.Series {
       + "\(shape == .steps ? "" : mark)</g></svg>\(PageText.escaped(name))</li>"
   }
 
-  /// The rows of the data table, which for a step line shows only selected percentiles.
+  /// The rows of the data table; a step line contributes only selected percentiles.
   fileprivate var rows: [[String]] {
     var shown = points
     if shape == .steps {

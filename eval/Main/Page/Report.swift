@@ -49,8 +49,9 @@ enum Report {
     return outcome(findings, page)
   }
 
-  /// Runs a scenario on real sockets, using a fresh process for `idle` so that its memory is
-  /// accurate.
+  /// Runs a scenario on real sockets.
+  ///
+  /// `idle` runs in a fresh process, so that its memory measurement is accurate.
   private static func runOnSockets(_ options: Options, _ progress: Progress) throws -> Outcome {
     guard options.scenario == .idle else { return try Program.measureNested(options, progress) }
     progress.report("measuring in a separate process")

@@ -69,7 +69,9 @@ struct Scale: Sendable, Equatable {
     }
   }
 
-  /// Returns a tick step of 1, 2 or 5 times a power of ten that divides `span` into 4 to 10 steps.
+  /// Returns a tick spacing that divides `span` into 4 to 10 steps.
+  ///
+  /// The spacing is 1, 2 or 5 times a power of ten.
   private static func step(_ span: Double) -> Double {
     let rough = span / 4
     let power = pow(10, floor(log10(rough) + 1e-9))

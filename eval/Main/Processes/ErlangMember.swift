@@ -4,8 +4,8 @@ internal import GrapevineTransport
 
 /// Launches Erlang nodes for a ``Mesh``.
 ///
-/// The nodes run without epmd, which would outlive them. Instead, they all listen on the same port,
-/// each on its own loopback address.
+/// The nodes don't use the port mapper epmd, because it would outlive them. Instead, they all
+/// listen on the same port, each on its own loopback address.
 enum ErlangMember {
   /// Returns a launcher for Erlang nodes, or nil if Erlang isn't installed.
   static func launcher() throws -> Mesh.Launcher? {
@@ -26,7 +26,9 @@ enum ErlangMember {
     }
   }
 
-  /// Returns the Erlang code that a node runs, which halts the node once this process has exited.
+  /// Returns the Erlang code that a node runs.
+  ///
+  /// The code halts the node once this process has exited.
   private static func script(joining seed: String?) -> String {
     """
     Say = fun(Format, Words) ->

@@ -9,7 +9,9 @@ enum ExitMember {
   static let growSignal = SIGUSR1
   static let trapSignal = SIGUSR2
 
-  /// Runs until the process is killed, after joining `seed` unless that is `none`.
+  /// Starts a node, and runs until the process is killed.
+  ///
+  /// The node joins the address `seed`, unless `seed` is `none`.
   static func run(joining seed: String) throws -> Never {
     var signals = sigset_t()
     sigemptyset(&signals)

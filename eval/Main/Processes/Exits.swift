@@ -2,8 +2,9 @@ internal import EvalScenarios
 internal import Glibc
 internal import GrapevineCommandLine
 
-/// Measures how fast a cluster detects that a process has died, for Grapevine and, if installed,
-/// Erlang.
+/// Measures how fast a cluster detects that a process has died.
+///
+/// If Erlang is installed, an Erlang cluster is measured too.
 enum Exits {
   private static let rows = [
     ("kill_ms", "kill -9, known to all"), ("leader_ms", "… of the leader, until the next leads"),

@@ -23,7 +23,9 @@ final class Mesh {
 
   private static let timeout = Duration.seconds(60)
 
-  /// Microseconds since 1970, from the only clock that Erlang processes can share.
+  /// The wall-clock time, in microseconds since 1970.
+  ///
+  /// This is the only clock that this process and the Erlang nodes have in common.
   static var now: Int {
     var time = timespec()
     clock_gettime(CLOCK_REALTIME, &time)
@@ -55,7 +57,7 @@ final class Mesh {
     killedNames.insert(victim.name)
     let begin = Self.now
     victim.program.send(signal)
-    // Don't poll yet: reading the members' output would compete with them for processors.
+    // Don't poll yet: reading the output would take processor time away from the members.
     MachineClock.sleep(.seconds(1))
     let times = try members.map {
       try wait(for: "down \(victim.name)", in: $0.program, after: begin).time
@@ -103,7 +105,7 @@ final class Mesh {
 
   private static func lines(of program: ChildProgram, _ text: String, after time: Int) -> [Line] {
     let start = text.split(separator: " ")
-    // The last line may be incomplete.
+    // Skip the last line, which may be incomplete.
     return program.output.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
       .compactMap { line in
         let words = line.split(separator: " ")

@@ -8,7 +8,7 @@ internal import GrapevineCore
 final class ProcessTrial {
   private let experiment: Experiment
   private var cluster: any Cluster { experiment.cluster }
-  /// The child processes, which run `eval node`, with the victim first.
+  /// The child processes, which run `eval node`; the first one is the victim.
   private(set) var processes: [(name: String, program: ChildProgram)] = []
 
   /// Starts the in-process nodes and then the child processes, and waits until they all know each
@@ -48,8 +48,8 @@ final class ProcessTrial {
     // The victim is still running, so any report about it so far is a false positive.
     var falseDown = reportedDown.joined().count { $0 == victim.name }
     let killed = cluster.now
-    // ckit detects a crash by silence, so use SIGSTOP. A killed process would be detected
-    // immediately.
+    // Use SIGSTOP for a fair comparison with ckit, which detects a crash by silence. Grapevine
+    // would detect a killed process immediately.
     victim.program.send(SIGSTOP)
     let times = try experiment.waitForDetection(of: [victim.name], since: killed)
     var isKnown: Bool { reportedDown.dropFirst().allSatisfy { $0.contains(victim.name) } }

@@ -8,8 +8,10 @@ internal import GrapevineCore
 /// The rest of the cluster runs in this process. Everything is measured twice: at the normal gossip
 /// interval and at a slow one.
 enum Processes {
-  /// ckit's claimed memory and traffic per node in a cluster of 151, and its measured detection
-  /// time.
+  /// The reference values for ckit.
+  ///
+  /// Memory and traffic per node are ckit's own claims for 151 nodes. The detection time was
+  /// measured.
   private static let claimedMemory = 20e6
   private static let claimedBytes = 50.0
   private static let ckitDetectionSeconds = 45.0...56.0
@@ -25,7 +27,7 @@ enum Processes {
     (Column("live members reported down", "false_down"), ""),
   ]
 
-  /// Runs the scenario, starting the child nodes with `program node`.
+  /// Runs the scenario, starting each child node as the `node` command of the executable `program`.
   static func run(_ measurement: Measurement, program: String = "/proc/self/exe") throws -> Outcome
   {
     let (normal, slow) = (measurement.options.interval, measurement.options.slowInterval)
@@ -74,8 +76,8 @@ enum Processes {
   static func ckitFailures(_ figures: JSON, at interval: Duration) -> [String] {
     guard isComparable(interval), let last = figures["detection_all_s"] else { return [] }
     var failures: [String] = []
-    // Depending on when it falls between heartbeats, a kill is detected up to half an interval
-    // early.
+    // Allow a margin of half an interval. Detection can be that much faster, depending on when the
+    // crash falls between two heartbeats.
     if last < ckitDetectionSeconds.lowerBound - interval.seconds / 2 {
       failures.append(
         "the slow interval finds a crash in \(last.fixed(1)) s, too soon to compare bytes"

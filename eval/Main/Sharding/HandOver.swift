@@ -8,7 +8,7 @@ internal import GrapevineTransport
 ///
 /// Each trial has its own loopback cluster, and all trials run concurrently.
 enum HandOver {
-  /// A pattern of nodes that join periodically and then stay, leave, crash or restart.
+  /// A churn pattern in which nodes join periodically and then stay, leave, crash or restart.
   ///
   /// Times are in seconds.
   private struct ChurnPattern {

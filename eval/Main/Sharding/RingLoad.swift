@@ -19,8 +19,9 @@ final class RingLoad: Sendable {
   private let record = Locked(Record())
   private let nodes = Locked<[Node]>([])
 
-  /// A ring has settled when no work has started for this long, which is longer than a grace
-  /// period.
+  /// The ring counts as settled after this much time without any work starting.
+  ///
+  /// The time is longer than a grace period.
   private static let quietTime = Duration.seconds(3)
   private static let timeout = Duration.seconds(300)
 
@@ -119,8 +120,8 @@ final class RingLoad: Sendable {
 
   /// Returns whether all keys are served and no work has started for ``quietTime``.
   ///
-  /// A change to a small ring may move no key. In a large ring the first move can take a long time,
-  /// so at least one is required.
+  /// A large ring must also have moved at least one key, because its first move can take a long
+  /// time. A small ring is exempt, because a change may move none of its keys.
   private func isSettled(_ record: Record, since begin: ContinuousClock.Instant) -> Bool {
     let mustMove = keys.count > LockRing.listedKeyLimit
     return record.servedCount >= keys.count && (record.startCount > 0 || !mustMove)

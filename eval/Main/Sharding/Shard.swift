@@ -15,7 +15,7 @@ enum Shard {
   static func run(_ measurement: Measurement) throws -> Outcome {
     let options = measurement.options
     let keys = (0..<options.keyCount).map { _ in ShardKey(rawValue: measurement.random.next()) }
-    // Sorted by name, as a node lists its members.
+    // The peers are sorted by name, like a node's member list.
     let peers = (0..<options.nodes).map { index in
       Peer(
         name: Measurement.nodeName(index, of: options.nodes),

@@ -14,7 +14,7 @@ struct ShardWorkload {
   /// Measures an algorithm, given an instance without peers.
   ///
   /// `difference` computes the exact difference between two placements. If it is nil, the
-  /// difference is counted over ``keys``.
+  /// difference is estimated by looking up all ``keys``.
   func measure<Placed: Sharder<Shard.Peer>>(
     _ empty: Placed,
     difference: ((_ before: Placed, _ after: Placed) -> OwnershipDifference)? = nil
@@ -22,8 +22,8 @@ struct ShardWorkload {
     var placed = empty
     placed.replacePeers(with: peers)
     let shares = try balance(placed)
-    // Measures the keys that move when `peer` is added or removed. Ideally only its own share
-    // moves.
+    // Measures the share of keys that move when `peer` is added or removed. Ideally, only that
+    // peer's share moves.
     func move(_ peer: Shard.Peer, leaving changed: [Shard.Peer], among all: [Shard.Peer]) -> JSON {
       var other = placed
       other.replacePeers(with: changed)

@@ -21,13 +21,15 @@ final class WorkerGroup: Sendable {
   private let record = Locked(Record())
   private let nodes = Locked<[Node]>([])
 
-  /// Creates a group whose `label` keeps it apart from other groups, even if a port is reused.
+  /// Creates a group.
+  ///
+  /// The cluster label `label` keeps different groups apart, even if a port is reused.
   init(label: String, keyCount: Int) {
     self.label = label
     keys = (0..<keyCount).map { "shard-\($0)" }
   }
 
-  /// Starts a node, which joins the first one.
+  /// Starts a node, and joins it to the group's first node.
   func start(_ name: String, bind: String = "127.0.0.1:0") async throws -> Node {
     var configuration = Node.Configuration()
     configuration.name = name

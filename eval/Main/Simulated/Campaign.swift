@@ -35,7 +35,9 @@ final class Campaign: Sendable {
     self.onFailure = onFailure
   }
 
-  /// Creates the simulation for a seed, which determines everything that the options leave open.
+  /// Creates the simulation for a seed.
+  ///
+  /// The seed determines every setting that the options don't specify.
   @Sendable static func swarm(_ seed: UInt64, _ options: Options) -> Swarm {
     let (nodes, duration) = (options.givenNodes, options.givenDuration)
     let chosen = Swarm.randomOptions(seed, nodeCount: nodes, safetyDuration: duration)

@@ -8,7 +8,10 @@ typealias ElapsedTime = (wall: Double, processor: Double)
 
 // Formats the results of `simulate` as text and as JSON.
 extension Simulate {
-  /// Returns the range of seeds or, for a single seed, all the settings that it generates.
+  /// Returns the heading of the report.
+  ///
+  /// With `--seeds`, the heading shows the range of seeds. Otherwise it shows all settings that the
+  /// single seed generates.
   static func heading(_ options: Options) -> [String] {
     let first = hex(options.seed)
     if let count = options.givenSeeds {

@@ -5,7 +5,7 @@ internal import GrapevineSimulation
 
 /// Runs `eval simulate`: randomized simulations in which a seed determines everything.
 enum Simulate {
-  /// The number of seeds that is expected to cover every rare path, whichever seeds they are.
+  /// Any set of this many seeds is expected to cover every rare path.
   static let coverageSeedCount = 200
 
   /// Runs the simulations that the options specify.

@@ -6,7 +6,7 @@ internal import GrapevineSimulation
 /// A cluster of production engines that runs in the simulator, on a virtual clock.
 ///
 /// A node's state changes only during its own steps, so conditions are checked after each step and
-/// never polled. Measured times are therefore exact and nearly free.
+/// never polled. Time measurements are therefore exact and cost almost nothing.
 final class SimulatedCluster: Cluster {
   let simulation: Simulation
   private let configuration: GossipConfiguration
@@ -35,7 +35,8 @@ final class SimulatedCluster: Cluster {
     }
     guard case .joinFinished(_, let outcome) = observed.event else { return }
     let name = name(of: observed.node)
-    // A node that leaves right after it becomes known abandons the rest of its join.
+    // Ignore `.closed`. A node can leave as soon as the other nodes know it, while its join is
+    // still running.
     if case .failed(let reason) = outcome, reason != .closed {
       problems.append("\(name) could not join: \(reason)")
     } else if case .full(let limit) = outcome {

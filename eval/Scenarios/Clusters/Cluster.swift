@@ -14,7 +14,7 @@ package protocol Cluster: AnyObject {
   func kill(_ node: Int, _ kind: KillMode)
   /// Starts a new instance of a killed node, without joining it to the cluster.
   func restart(_ node: Int, atSameAddress: Bool) throws
-  /// Starts a join through `member` on all of `nodes` simultaneously, and returns without waiting.
+  /// Makes all `nodes` join through `member` simultaneously, and returns without waiting.
   func join(_ nodes: [Int], through member: Int)
   /// Makes a node leave, and returns without waiting for the other nodes to notice.
   func leave(_ node: Int)
@@ -50,8 +50,8 @@ package protocol Cluster: AnyObject {
 
   /// The polling error of each call to ``measureTimes(of:since:limit:_:until:)``, in milliseconds.
   ///
-  /// Each value is an upper bound on the error of the call's last time. The array is empty if the
-  /// cluster measures exact times.
+  /// Each value is an upper bound on the error of the longest time that the call measured. The
+  /// array is empty if the cluster measures exact times.
   var pollingErrors: [Double] { get }
 
   /// Waits for `duration`, and calls `onProgress` periodically.

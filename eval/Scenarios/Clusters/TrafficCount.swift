@@ -8,7 +8,7 @@ package struct TrafficCount: Equatable {
   package var streamBytes = 0.0
   /// Streams opened.
   var streams = 0.0
-  /// Pushes started, for the node's own updates or forwarded ones.
+  /// Pushes started, for both the node's own updates and forwarded updates.
   var pushes = 0.0
   var pushPackets = 0.0
   var pulls = 0.0
@@ -19,7 +19,9 @@ package struct TrafficCount: Equatable {
   /// Packet bytes, including IP and UDP headers.
   package var wireBytes: Double { packetBytes + TrafficCount.headerSize * packets }
 
-  /// ``wireBytes`` plus stream bytes, which exclude TCP headers because their size is unknown.
+  /// The sum of ``wireBytes`` and the stream bytes.
+  ///
+  /// TCP headers aren't counted, because their size is unknown.
   var allBytes: Double { wireBytes + streamBytes }
 
   /// The JSON fields for a count that has been scaled to one node and one second.
@@ -30,7 +32,7 @@ package struct TrafficCount: Equatable {
     ]
   }
 
-  /// Returns whether the packet and packet byte counts lie between those of `earlier` and `later`.
+  /// Returns whether `packets` and `packetBytes` lie between their values in `earlier` and `later`.
   ///
   /// Counters only grow, so this must be true of any sample taken between the other two.
   func isBetween(_ earlier: TrafficCount, and later: TrafficCount) -> Bool {

@@ -147,14 +147,14 @@ extension Options {
     guard shape.sizes(of: nodes) != nil else {
       throw UsageError("the sides of --shape must add up to \(nodes), the value of --nodes")
     }
-    // This is half of the state that a node accepts from other members by default.
+    // The limit is half of the state size that a node accepts from other members by default.
     let (total, limit) = (keyCount * valueSize, 1 << 29)
     guard total <= limit else {
       throw UsageError("--keys × --value-size is \(total) bytes: it must be at most \(limit)")
     }
   }
 
-  /// The scenario's constraint on `--nodes` if it is violated, or nil otherwise.
+  /// A description of the scenario's limit on `--nodes` if the value violates it, or else nil.
   private var violatedNodeLimit: String? {
     switch scenario {
     // A run with 1,024 nodes takes about 20 s and 150 MB.

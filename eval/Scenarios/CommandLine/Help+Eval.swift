@@ -60,7 +60,7 @@ extension Help {
     return lines.joined(separator: "\n")
   }
 
-  /// The exit statuses of `eval`, apart from those that `eval node` documents separately.
+  /// The exit statuses of `eval`; `eval node` documents its own separately.
   private static let exitStatuses = [
     ("0", "Success."),
     (
@@ -105,7 +105,10 @@ extension Help {
     option.network.map { " Only with --network \($0.rawValue)." } ?? ""
   }
 
-  /// Formats an option's defaults, starting with that of its first scenario: `64; sync: 2`.
+  /// Formats an option's defaults for all its scenarios, such as `64; sync: 2`.
+  ///
+  /// The first value is the default of the first scenario. Each different default follows with the
+  /// names of its scenarios.
   private static func defaultsText(of option: Option<Options>) -> String {
     let defaults = option.scenarios.map { option.defaultText(Options(scenario: $0)) }
     var text = defaults[0]

@@ -22,9 +22,9 @@ package enum PartitionShape: Sendable, Equatable {
     }
   }
 
-  /// Returns the size of each side, at least one node, for a cluster of `count` nodes.
+  /// Returns the size of each side for a cluster of `count` nodes.
   ///
-  /// Returns nil if explicit sizes don't add up to `count`.
+  /// Each side has at least one node. Returns nil if explicit sizes don't add up to `count`.
   func sizes(of count: Int) -> [Int]? {
     switch self {
     case .sides(let sizes):

@@ -22,7 +22,9 @@ package enum Scenario: String, Sendable, CaseIterable {
   /// The help placeholder for the scenario's positional argument, or nil if it has none.
   var operand: String? { [Scenario.compare: "SET", .report: "FILE.html"][self] }
 
-  /// A one-line summary, and the defaults for `--nodes` and `--runs` (nil if it doesn't apply).
+  /// A one-line summary, and the defaults for `--nodes` and `--runs`.
+  ///
+  /// `runs` is nil if the scenario doesn't accept `--runs`.
   var outline: (summary: String, nodes: Int, runs: Int?) {
     switch self {
     case .propagate: ("time until all nodes have an update", 64, 30)

@@ -7,8 +7,9 @@ package enum ComparisonSet: String, Sendable, CaseIterable {
 
   package static let sizesCompared = [16, 64, 151, 512, 1_024]
 
-  /// The option that the set varies, which the user therefore can't pass, and a summary of its
-  /// values.
+  /// The option that the set varies, and a summary of its values.
+  ///
+  /// The user can't pass this option together with the set.
   package var variedOption: (option: String, summary: String) {
     switch self {
     case .push: ("--push", "push on and off")

@@ -1,15 +1,15 @@
 internal import GrapevineCore
 
-/// A model of kite's failure detector, phi accrual over random gossip, in synchronous rounds.
+/// A round-based model of kite's failure detector, which uses phi accrual over random gossip.
 ///
 /// The rules are those of piko, kite's descendant (`pkg/gossip`: `gossip.go`,
 /// `failuredetector.go`):
 ///
 /// - In each round, every node starts an exchange with one random peer that it considers live, and
-///   with one that it considers down, if any. An exchange is one direct contact for both sides.
-///   Only direct contact counts as a sign of life; reports from other nodes don't.
-/// - For each peer, a node stores the last 50 gaps between contacts. When it first learns of the
-///   peer, it stores an artificial gap of 2 rounds.
+///   with one peer that it considers down, if any. An exchange is one direct contact for both
+///   sides. Only direct contact counts as a sign of life; reports from other nodes don't.
+/// - For each peer, a node stores the last 50 gaps between contacts. When the node first learns
+///   of the peer, it stores an artificial gap of 2 rounds.
 /// - Phi is the time since the last contact divided by the mean gap. The peer is down while phi
 ///   exceeds 20, which is checked at the end of each round.
 ///
@@ -31,7 +31,9 @@ struct DirectContactModel: Sendable {
   private var pairs: [Pair]
   /// The most recent gaps, as one ring buffer of `window` elements per pair.
   private var gaps: [Int32]
-  /// For each node, a round before which none of its peers can be down, so the scan can be skipped.
+  /// For each node, a round before which none of its peers can be down.
+  ///
+  /// Until that round, `choosePeers` doesn't need to scan the node's peers.
   private var allLiveUntil: [Int]
 
   /// The contact history of two nodes.
@@ -126,7 +128,7 @@ extension DirectContactModel {
 }
 
 extension DirectContactModel {
-  /// For each pair, the rounds that one node would need to detect a crash of the other right now.
+  /// For each pair, the detection time in rounds if one of its nodes crashed now.
   ///
   /// Pairs that already consider each other down are omitted. Events after a crash can't change the
   /// contact history of the crashed node, so one cluster yields a sample for every possible crash.
@@ -144,7 +146,7 @@ extension DirectContactModel {
 
   /// The total number of false positives so far.
   ///
-  /// No node crashes in the model, so every transition to down is one.
+  /// No node crashes in the model, so every transition to down is a false positive.
   var falseDowns: Int {
     2 * pairs.reduce(0) { $0 + $1.recoveries + ($1.downAt <= round ? 1 : 0) }
   }

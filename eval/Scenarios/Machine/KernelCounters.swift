@@ -7,7 +7,7 @@ enum KernelCounters {
     guard let packets = try? udpPacketsOut(readFile("/proc/net/snmp")),
       let bytes = try? loopbackBytesOut(readFile("/proc/net/dev"))
     else { return nil }
-    // The interface counts the bytes of IP packets, headers included.
+    // Subtract the IP and UDP headers, which the interface's byte count includes.
     let headers = TrafficCount.headerSize * packets
     return TrafficCount(packets: packets, packetBytes: bytes - headers)
   }
@@ -19,7 +19,7 @@ enum KernelCounters {
     return zip(lines[0], lines[1]).first { $0.0 == "OutDatagrams" }.flatMap { Double($0.1) }
   }
 
-  /// Parses the bytes sent from `/proc/net/dev`, where they are the ninth number on the `lo:` line.
+  /// Parses the bytes sent over loopback: the ninth number on the `lo:` line of `/proc/net/dev`.
   static func loopbackBytesOut(_ text: String) -> Double? {
     procFields("lo", in: text).first?.dropFirst(8).first.flatMap { Double($0) }
   }

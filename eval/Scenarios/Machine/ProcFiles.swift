@@ -10,8 +10,9 @@ package func procFields(_ name: String, in text: String?) -> [[String]] {
   }
 }
 
-/// Returns the size in bytes from the `name: 123 kB` line of a `/proc` file, or zero if it has
-/// none.
+/// Returns the size in bytes from the `name: 123 kB` line of a `/proc` file.
+///
+/// Returns zero if the file has no such line.
 package func procSize(_ name: String, in path: String) -> Int {
   let kibibytes = procFields(name, in: try? readFile(path)).first?.first
   return (kibibytes.flatMap { Int($0) } ?? 0) * 1_024

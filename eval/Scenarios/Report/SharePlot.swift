@@ -8,8 +8,8 @@ package enum SharePlot {
 
   /// Plots the cumulative distribution of `times` as a percentage of `total`.
   ///
-  /// `times` contains the milliseconds of all runs. Nodes that were never reached have no time, so
-  /// they keep the plot below 100 %.
+  /// `times` has the milliseconds until each node was reached, over all runs. Nodes that were never
+  /// reached count only in `total`, so they keep the plot below 100 %.
   package static func lines(_ times: [Double], of total: Int) -> [String] {
     guard let last = times.max(), total > 0 else { return ["(no node was reached)"] }
     let end = Swift.max(last, 0.001)

@@ -101,7 +101,8 @@ extension Churn {
     case .restart:
       let node = stopped.remove(at: measurement.random.index(stopped.count))
       let keepsAddress = measurement.random.chance(1, outOf: 2)
-      // Every node should drop the previous instance as soon as it learns of the new one.
+      // Count the previous instance as gone from now on. Every node should drop it as soon as the
+      // node learns of the new instance.
       ghostDetector.recordGone(cluster.id(of: node), at: cluster.now)
       try cluster.restart(node, atSameAddress: keepsAddress)
       join(node)
@@ -136,9 +137,9 @@ extension Churn {
     cluster.join([node], through: pick(nodes))
   }
 
-  /// Promotes nodes that have joined, retries stalled joins, and stops nodes that have left.
+  /// Adds joined nodes to `nodes`, retries stalled joins, and stops nodes that have left.
   ///
-  /// A join stalls if the member that it contacted has died.
+  /// A join stalls if the contacted member has died.
   private func advanceJoinsAndLeaves() throws {
     let waiting = joining
     joining = []

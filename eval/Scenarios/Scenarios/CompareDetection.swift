@@ -4,13 +4,13 @@ internal import GrapevineCore
 /// Measures the crash detection time of kite's failure detector, using a model of it.
 ///
 /// The model is validated first: it must reproduce the documented results of an independent,
-/// equally simple model of the same detector. Its curve by cluster size can then be compared with
-/// Grapevine's.
+/// equally simple model of the same detector. The scenario then measures the model's detection time
+/// by cluster size, for comparison with Grapevine.
 final class CompareDetection: Experiment {
   /// The documented results for kite's defaults at an interval of 500 ms.
   ///
-  /// Each has the median detection time in seconds and the number of false positives in the first
-  /// 300 s.
+  /// Each row has the median detection time in seconds and the number of false positives in the
+  /// first 300 s.
   private static let documented: [(nodes: Int, detection: Double, falseDowns: Int?)] = [
     (3, 8.8, nil), (8, 37, nil), (32, 148, 88), (64, 283, 1278),
   ]
@@ -84,7 +84,8 @@ final class CompareDetection: Experiment {
   /// The results of the model for one cluster size.
   ///
   /// `times` are detection times in seconds. `falseDowns` is the mean number of false positives
-  /// within ``initialRounds``, and `falseShare` is the fraction of pairs that had one.
+  /// within ``initialRounds``, and `falseShare` is the fraction of pairs with a false positive in
+  /// those rounds.
   private typealias Sample = (times: Percentiles?, falseDowns: Double, falseShare: Double)
 
   private func sample(_ nodes: Int, interval: Double, crashRound: Int) -> Sample {

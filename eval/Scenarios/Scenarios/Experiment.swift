@@ -4,9 +4,11 @@ package import GrapevineCore
 /// The base class of cluster scenarios, which starts the cluster, waits for conditions, and
 /// collects results.
 ///
-/// Subclasses override ``measure()``. It blocks its thread, so that measured times include no
-/// executor queueing. On loopback it must not run on a thread of the cooperative pool, because the
-/// nodes' join tasks need those threads.
+/// Subclasses override ``measure()``. That method blocks its thread, so that measured times include
+/// no executor queueing.
+///
+/// On loopback, don't call it on a thread of the cooperative pool, because the nodes' join tasks
+/// need those threads.
 package class Experiment {
   let measurement: Measurement
   package let options: Options
@@ -143,7 +145,8 @@ extension Experiment {
   package func bootstrap() throws -> [Duration?] {
     let begin = cluster.now
     cluster.join(Array(nodes.dropFirst()), through: nodes[0])
-    // In a large cluster it takes minutes before any node knows all others, so show the mean.
+    // Show the mean number of known members as progress. In a large cluster, it takes minutes
+    // before any node knows all others.
     var mean: Int { nodes.reduce(0) { $0 + cluster.liveMemberCount(at: $1) } / nodes.count }
     return try wait(for: nodes, since: begin, "nodes know all others, \(mean) on average") {
       cluster.liveMemberCount(at: $0) == nodes.count
@@ -180,8 +183,9 @@ extension Experiment {
 
 // MARK: Waiting
 extension Experiment {
-  /// Waits until `isReached` is true for each node, and returns each node's time, or nil if it
-  /// timed out.
+  /// Waits until `isReached` is true for each node, and returns the time that each node took.
+  ///
+  /// The time is nil for a node that timed out.
   package func wait(
     for nodes: [Int],
     since begin: Instant,
@@ -312,7 +316,9 @@ extension Experiment {
     try settle()
   }
 
-  /// Verifies that each node that is up to date with the first node has the values that it wrote.
+  /// Verifies that `nodes` have the values that the first node wrote.
+  ///
+  /// Skips nodes that don't have the first node's latest version.
   func verifyValues(
     _ keys: Range<Int>,
     at nodes: [Int],

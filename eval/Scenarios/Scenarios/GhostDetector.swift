@@ -17,7 +17,7 @@ struct GhostDetector {
     goneSince[member] = min(goneSince[member] ?? time, time)
   }
 
-  /// Adds members that any of `nodes` lists past the grace period to ``found``.
+  /// Adds a member to ``found`` if any of `nodes` still lists it after the grace period.
   mutating func scan(_ nodes: [Int], of cluster: any Cluster, _ stopTimes: StopTimes) {
     let reports = cluster.downReports
     for report in reports.dropFirst(processedReportCount)

@@ -6,8 +6,8 @@ final class Idle: Experiment {
   override func measure() throws {
     let baselineMemory = ProcessMemory.resident
     try startAndSettle(recordingDownReports: true)
-    // Observers open their liveness connections up to three rounds after the last membership
-    // change.
+    // Wait until the observers have opened their liveness connections, which takes up to three
+    // rounds after the last membership change.
     try sleep(options.interval * 3, "waiting for the liveness connections")
     cluster.resetPacketPeaks()
     let kernelBefore = KernelCounters.current
@@ -29,7 +29,8 @@ final class Idle: Experiment {
     checkFalseDown(cluster.downReports.count)
     outcome.failures += Idle.streamFailures(traffic * scale, options)
 
-    // In a simulation, processor time and memory would measure the simulator instead of the nodes.
+    // Report processor time and memory only on loopback. In a simulation, they would measure the
+    // simulator instead of the nodes.
     let isReal = options.network == .loopback
     let usage = isReal ? (load: processor * scale, memory: memory, kernel: kernel) : nil
     outcome.add((traffic * scale).figures)
@@ -70,8 +71,9 @@ final class Idle: Experiment {
     Column("live members reported down", "false_down"),
   ]
 
-  /// Returns a failure if stream bytes exceed 1 % of packet bytes although no traffic needs a
-  /// stream.
+  /// Returns a failure if stream bytes exceed 1 % of packet bytes.
+  ///
+  /// The check applies only to lossless UDP, where no traffic needs a stream.
   static func streamFailures(_ traffic: TrafficCount, _ options: Options) -> [String] {
     guard options.usesUDP, options.loss == 0,
       traffic.streamBytes > traffic.wireBytes / 100

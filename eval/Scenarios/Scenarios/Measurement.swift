@@ -34,7 +34,7 @@ package final class Measurement {
     "node-" + String(index).rightAligned(to: String(count - 1).count, with: "0")
   }
 
-  /// Formats background errors that didn't prevent convergence as report lines.
+  /// Returns report lines for the background errors that didn't prevent convergence.
   static func problemLines(_ problems: [String]) -> [String] {
     guard !problems.isEmpty else { return [] }
     return TextLayout.wrapped("problems during the runs" + listSuffix(problems))

@@ -2,7 +2,7 @@ internal import GrapevineCommandLine
 
 /// Tracks the highest per-second packet count of any node, and compares it with the idle rate.
 struct PacketPeak {
-  /// The idle packet rate per node and second, for each cluster measured.
+  /// For each measured cluster, the packets that an idle node sends per second.
   var idleRates: [Double] = []
   private var peak: Int?
 

@@ -10,7 +10,9 @@ final class Propagate: Experiment {
   private var hops: [Double] = []
   /// The number of nodes that received an update by some means other than a push.
   private var pulledCount = 0
-  /// Milliseconds that raw packets took along a tree, measured after each run as a lower bound.
+  /// The milliseconds that a raw packet took to reach all sockets of a tree, after each run.
+  ///
+  /// These times are a lower bound for the propagation time.
   private var rawTreeTimes: [Double] = []
 
   override func measure() throws {

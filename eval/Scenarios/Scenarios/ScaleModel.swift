@@ -47,10 +47,11 @@ struct ScaleModel: Sendable {
 
   /// Returns the milliseconds from a crash until all nodes report it.
   ///
-  /// This is the sum of the silence that phi tolerates, the probes, the time allowed for a
-  /// refutation, and the propagation of the suspicion and of the down declaration. Half an interval
-  /// is subtracted, because on average that much of the silence has passed at the time of the
-  /// crash.
+  /// The time has five parts: the silence that phi tolerates, the probes, the wait for a
+  /// refutation, the propagation of the suspicion, and the propagation of the down declaration.
+  ///
+  /// Half an interval is subtracted, because on average that much of the silence has passed at the
+  /// time of the crash.
   private func detectionTime(_ hops: Int) -> Double {
     var statistics = HeartbeatSchedule(configuration)
     let (length, count) = (configuration.interval, configuration.observerCount)
@@ -60,7 +61,8 @@ struct ScaleModel: Sendable {
       now = now + length * count
       statistics.recordArrival(at: now)
     }
-    // The last heartbeat went to the observer that precedes this one in the rotation.
+    // Consider the observer that is next in the rotation. The crashed node sent `count - 1` more
+    // heartbeats to other observers after this observer last heard from it.
     let probeAt = statistics.deadlines(heardAt: now, phi: configuration.suspicionThreshold).probe
     let silence = probeAt.duration(since: now) / length - Double(count - 1)
     let intervals = silence - 0.5 + 1 + Double(configuration.suspicionGrace)

@@ -24,8 +24,8 @@ final class ScaleSweep: Experiment {
   ]
 
   override func measure() throws {
-    // Allocate large arrays with `mmap`, so that their old buffers go back to the system as they
-    // grow.
+    // Allocate large arrays with `mmap`, so that a growing array returns its old buffer to the
+    // system.
     allocations_set_mmap_threshold(131_072)
     let sizes = Self.sizes(upTo: options.nodes)
     let results = try sizes.map(measure)

@@ -71,7 +71,7 @@ final class Sync: Experiment {
       )
     }
     outcome.lines += problemLines
-    // In a simulation, this would measure the simulator's memory instead of the nodes'.
+    // Report memory only on loopback. In a simulation, it would be the simulator's memory.
     let ownMemory: Int? = isReal ? memoryPeak : nil
     outcome.add(["sync_ms": all, "bytes": mean, "rss_peak_bytes": ownMemory])
   }

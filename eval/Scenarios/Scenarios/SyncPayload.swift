@@ -18,8 +18,10 @@ struct SyncPayload {
 
   func entry(_ index: Int) -> (key: String, value: [UInt8]) { (key(index), value(index)) }
 
-  /// Returns the size of a value, placing the large one in the middle so that others precede and
-  /// follow it.
+  /// Returns the size of the value at `index`.
+  ///
+  /// The large value (`--big-value`) is in the middle, so that normal values come before and after
+  /// it.
   private func valueSize(_ index: Int) -> Int {
     index == keyCount / 2 ? options.bigValueSize ?? options.valueSize : options.valueSize
   }

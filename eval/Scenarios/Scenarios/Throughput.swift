@@ -53,7 +53,8 @@ final class Throughput: Experiment {
       try cluster.sleep(.milliseconds(1)) {}
     }
     let end = cluster.now
-    // Every update, including the last, accounts for one full period at the requested rate.
+    // Count at least one full period for each update, including the last update. Otherwise the
+    // measured rate could exceed the requested rate.
     let time = max(end.duration(since: begin).seconds, Double(total) / Double(options.rate))
     if let shortfall = Throughput.shortfall(run, total, in: time, of: options.rate) {
       fail(shortfall)
@@ -73,7 +74,9 @@ final class Throughput: Experiment {
     return "run \(run): only \(actual.fixed(0)) updates/s, less than 90 % of \(rate)"
   }
 
-  /// Returns the entry for an update, whose value repeats the run number and the update number.
+  /// Returns the entry for an update.
+  ///
+  /// The value is filled with repetitions of the run number and the update number.
   private func entry(_ count: Int, _ run: Int) -> (key: String, value: [UInt8]) {
     let text = Array("\(run).\(count) ".utf8)
     let value = (0..<options.valueSize).map { text[$0 % text.count] }

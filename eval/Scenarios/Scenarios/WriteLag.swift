@@ -45,7 +45,7 @@ struct WriteLag {
     }
   }
 
-  /// Stops waiting for a node that is gone, and abandons its own pending writes.
+  /// Stops waiting for a node that is gone, and abandons the pending writes that this node made.
   mutating func remove(_ node: Int) {
     for index in pending.indices { pending[index].missing.remove(node) }
     pending.removeAll(where: \.missing.isEmpty)
