@@ -15,7 +15,7 @@ extension Simulation {
     nodes[node].read { checks.didHandle(input, $0, at: node, in: self) }
   }
 
-  /// Schedules a wake-up at the engine's deadline, unless an earlier one is already scheduled.
+  /// Schedules a wake-up at the engine's deadline, unless an earlier wake-up is already scheduled.
   func scheduleWake(_ node: Int) {
     let deadline = nodes[node].deadline
     fingerprint.absorb(deadline.nanoseconds)

@@ -85,7 +85,7 @@ extension Simulation {
     faults.recordStart(node, as: id, at: time)
   }
 
-  /// Returns another member process that shares the identity that `node` had until now.
+  /// Returns another node that is still a member under the identity that `node` had until now.
   private func successor(of node: Int) -> Int? {
     let id = faults.identity(of: node)
     return nodes.indices.first { $0 != node && isMember($0) && faults.identity(of: $0) == id }

@@ -169,7 +169,7 @@ extension Simulation {
     return mutate(node) { engine, now in engine.join(endpoint, now: now) }
   }
 
-  /// Adds other nodes' addresses as seeds, which the node contacts periodically.
+  /// Gives a node the addresses of `others` as seed addresses, which it contacts periodically.
   package func addSeeds(_ node: Int, _ others: [Int]) {
     let endpoints = others.map { nodes[$0].endpoint }
     mutate(node) { engine, now in engine.addSeeds(endpoints, now: now) }
@@ -183,7 +183,9 @@ extension Simulation {
     mutate(node) { engine, now in engine.leave(now: now) }
   }
 
-  /// Schedules `body` to run at `time`, as a step of `node` if one is given.
+  /// Schedules `body` to run at `time`.
+  ///
+  /// If `node` is given, the step counts as a call to that node's engine.
   package func schedule(
     at time: Instant,
     for node: Int? = nil,

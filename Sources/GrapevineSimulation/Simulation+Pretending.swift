@@ -9,8 +9,8 @@ extension Simulation {
 
   /// Sends packets as if the node's engine had sent them.
   ///
-  /// They count as the answer to a packet of `kind` and `size` bytes from `target`. If `kind` is
-  /// nil, they count as the result of an API call.
+  /// The packets count as the answer to a packet from `target` with the given `kind` and `size`. If
+  /// `kind` is nil, they count as the result of an API call.
   package func pretend(
     sending packets: [[UInt8]],
     to target: Endpoint,
@@ -42,7 +42,7 @@ extension Simulation {
     drive(node, after: .deadline(next: deadline))
   }
 
-  /// Checks a node against `configuration`, while its engine keeps using its own.
+  /// Makes the checks assume `configuration` for a node, while the engine keeps its real settings.
   package func pretend(_ configuration: GossipConfiguration, at node: Int) {
     nodes[node].configuration = configuration
   }

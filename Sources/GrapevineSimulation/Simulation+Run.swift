@@ -29,9 +29,13 @@ extension Simulation {
     try run(until: now + duration)
   }
 
-  /// Runs while `condition` is true, evaluating it with the node's index after each engine call.
+  /// Runs while `condition` is true.
   ///
-  /// - Returns: The time at which it became false, or nil if it was still true at `deadline`.
+  /// The condition is evaluated after each engine call, and receives the index of that engine's
+  /// node.
+  ///
+  /// - Returns: The time at which the condition became false, or nil if it still held at
+  ///   `deadline`.
   package func run(
     deadline: Instant,
     while condition: (Simulation, Int) -> Bool
@@ -71,8 +75,9 @@ extension Simulation {
     return time
   }
 
-  /// Returns whether the nodes in `group`, or all live nodes, have the same fingerprint and member
-  /// count.
+  /// Returns whether the nodes in `group`, or all live nodes, have converged.
+  ///
+  /// Nodes have converged if they have the same fingerprint and member count.
   ///
   /// - Complexity: O(1) while the last divergent pair still differs, otherwise O(nodes).
   package func isConverged(among group: [Int]? = nil) -> Bool {

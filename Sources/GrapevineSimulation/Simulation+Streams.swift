@@ -2,7 +2,9 @@ import GrapevineCore
 
 // The sending side of simulated TCP streams: stream actions, flow control and delays.
 extension Simulation {
-  /// The maximum size of a chunk; each chunk gets a random size, so that frames arrive split.
+  /// The maximum size of a chunk.
+  ///
+  /// Each chunk gets a random size, so that frames arrive in pieces.
   private static var chunkSizeLimit: Int { 16_384 }
   /// The payload size of one TCP segment, in bytes.
   private static var segmentSize: Int { 1_448 }
@@ -61,7 +63,7 @@ extension Simulation {
     transmitChunk(.connect, handle, after: transitTime(from: node, to: acceptor, size: 0))
   }
 
-  /// Queues bytes and returns whether the engine was notified that some were written immediately.
+  /// Queues bytes on a stream, and returns whether the engine was notified of an immediate write.
   private func send(_ bytes: [UInt8], on id: StreamID, of node: Int) -> Bool {
     guard let handle = nodes[node].streams[id] else { return false }
     connections[handle.connection]?[handle.isForward].pending.append(contentsOf: bytes)

@@ -18,7 +18,9 @@ package final class Simulation {
   ///
   /// ``FalsePositiveCheck`` defines the limits. Runs that exceed them on purpose turn this off.
   package var checksFalsePositives: Bool
-  /// The nodes in the fault-free phase, where earlier faults no longer excuse a false positive.
+  /// The nodes that are in the fault-free phase.
+  ///
+  /// Between these nodes, earlier faults no longer excuse a false positive.
   package var faultFreeNodes: Set<Int> = []
   /// Whether the run fails if a lock has two holders.
   package var checksLocks = true
@@ -54,7 +56,8 @@ package final class Simulation {
   var inspectionCount = 0
 
   // Every packet accesses the properties below, and the properties of the nodes and the ledger.
-  // They opt out of runtime exclusivity checks, which took a third of the run time.
+  // These properties opt out of runtime exclusivity checks, which would take a third of the run
+  // time.
 
   @exclusivity(unchecked) var nodes: [SimulatedNode] = []
   /// The current network conditions.
@@ -86,7 +89,9 @@ package final class Simulation {
 
   /// Which checks a run enables.
   package enum CheckLevel: Sendable, Hashable {
-    /// Only the cheap checks, such as limits, deadlines and false positives, for measurement runs.
+    /// Only the cheap checks, such as limits and deadlines, for measurement runs.
+    ///
+    /// False positives are checked only if you turn on `checksFalsePositives`.
     case limits
     /// Every check in ``allChecks``.
     case everything

@@ -16,7 +16,7 @@ import GrapevineSimulation
 ///
 /// Use a cluster from one task at a time.
 public final class VirtualCluster {
-  /// The seed of all random choices, of the network as well as the nodes.
+  /// The seed for all random choices that the network and the nodes make.
   public let seed: UInt64
   let simulation: Simulation
   private let configuration: GossipConfiguration
@@ -30,8 +30,9 @@ public final class VirtualCluster {
   ///   - names: The nodes' names, each unique and 1 to 255 bytes long.
   ///   - seed: The seed of all random choices.
   ///   - network: The properties of the network.
-  ///   - configuration: The settings of all nodes that are started without their own.
-  /// - Throws: ``VirtualClusterError`` for an invalid name or value.
+  ///   - configuration: The default settings, for nodes that don't get their own configuration.
+  /// - Throws: ``VirtualClusterError`` with the code `nameInUse` if a name occurs twice, or
+  ///   `invalidValue` if a name, a setting or a network property is invalid.
   public init(
     _ names: [String] = [],
     seed: UInt64 = 1,
@@ -53,7 +54,7 @@ public final class VirtualCluster {
   /// The current properties of the network; change them with ``setNetwork(_:)``.
   public private(set) var network: VirtualNetwork
 
-  /// Changes the properties of the network; packets already sent arrive as before.
+  /// Changes the properties of the network, without affecting packets that are already in flight.
   ///
   /// - Throws: ``VirtualClusterError`` for an invalid value.
   public func setNetwork(_ network: VirtualNetwork) throws(VirtualClusterError) {
@@ -86,10 +87,13 @@ extension VirtualCluster {
   ///
   /// - Parameters:
   ///   - name: The node's name, which must be unique.
-  ///   - configuration: The node's settings; nil for those of the cluster.
-  ///   - seed: The name of another node to join; the new node keeps trying until that one answers.
+  ///   - configuration: The node's settings; nil for the cluster's default settings.
+  ///   - seed: The name of the node to join. The new node keeps trying until that node answers.
   /// - Returns: The node.
-  /// - Throws: ``VirtualClusterError`` for an invalid name or setting.
+  /// - Throws: ``VirtualClusterError`` with one of these codes:
+  ///   - `invalidValue` if the name or a setting is invalid.
+  ///   - `nameInUse` if a node with this name was already started.
+  ///   - `unknownNode` if `seed` names no node.
   @discardableResult
   public func start(
     _ name: String,
@@ -155,9 +159,9 @@ extension VirtualCluster {
   ///   - duration: The virtual time after which the call gives up.
   ///   - condition: The condition; an error that it throws ends the run.
   /// - Returns: The virtual time that it took.
-  /// - Throws: ``VirtualClusterError`` with the code `timeIsUp` if the condition did not hold in
-  ///   time; its reason lists any differences between the nodes' states. Rethrows errors from
-  ///   `condition`.
+  /// - Throws: ``VirtualClusterError`` with the code `timeIsUp` if the condition doesn't hold in
+  ///   time. The error's `reason` describes any difference between the nodes' states. Errors from
+  ///   `condition` are rethrown.
   @discardableResult
   public func run(
     atMost duration: Duration,
@@ -195,8 +199,8 @@ extension VirtualCluster {
   /// Nodes that have left do not count.
   ///
   /// - Returns: The virtual time that it took.
-  /// - Throws: ``VirtualClusterError`` with the code `timeIsUp`, whose reason lists the differences
-  ///   between the nodes' states.
+  /// - Throws: ``VirtualClusterError`` with the code `timeIsUp` if the nodes don't converge in
+  ///   time. The error's `reason` describes any difference between the nodes' states.
   @discardableResult
   public func converge(within duration: Duration = .seconds(60)) throws -> Duration {
     try run(atMost: duration) { cluster in

@@ -8,8 +8,9 @@ public struct VirtualNetwork: Sendable, Hashable {
   public var loss: Double
   /// The fraction of datagrams that arrive twice, 0 to 1.
   public var duplication: Double
-  /// The fraction of datagrams, 0 to 1, that are delayed by up to 20 ms so that later ones overtake
-  /// them.
+  /// The fraction of datagrams that are reordered, 0 to 1.
+  ///
+  /// Such a datagram is delayed by up to 20 ms, so that later datagrams can overtake it.
   public var reordering: Double
   /// The largest datagram that the network carries, 0 to 65,507 bytes; larger ones are lost.
   public var datagramSizeLimit: Int

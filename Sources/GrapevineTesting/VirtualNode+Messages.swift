@@ -1,7 +1,9 @@
 public import GrapevineCore
 import GrapevineSimulation
 
-/// A pending `send` or `ask` of a ``VirtualNode``, which collects responses as the cluster runs.
+/// A `send` or `ask` call that a ``VirtualNode`` has made.
+///
+/// The call collects responses as the cluster runs.
 public final class VirtualCall {
   /// The answers so far, in order of arrival; an acknowledged `send` has one empty answer.
   public fileprivate(set) var answers: [ClusterMessage] = []
@@ -23,8 +25,9 @@ final class VirtualHandlers {
   fileprivate var responders: [NameKey: (ClusterMessage) throws -> [UInt8]] = [:]
   fileprivate var calls: [CallID: VirtualCall] = [:]
 
-  /// Dispatches a message event, running handlers in a separate simulation step so that they can
-  /// use the cluster.
+  /// Dispatches a message event.
+  ///
+  /// Handlers run in a separate simulation step, so that they can use the cluster.
   func handle(_ event: MessageEvent, at node: Int, in simulation: Simulation) {
     let id = simulation.engine(at: node).localID
     func notify(_ notice: ClusterMessage.Notice, on topic: String) {
@@ -64,9 +67,10 @@ final class VirtualHandlers {
 }
 
 extension VirtualNode {
-  /// Calls `handler` with each message on `topic` from now on, also after a restart.
+  /// Calls `handler` with each message on `topic` from now on, even after a restart.
   ///
-  /// A handler that captures a node keeps its cluster in memory: capture the cluster as `unowned`.
+  /// A handler that captures a node creates a reference cycle with the cluster. Capture the cluster
+  /// as `unowned` instead.
   public func receive(
     _ topic: String,
     _ handler: @escaping (ClusterMessage) -> Void,
@@ -80,7 +84,7 @@ extension VirtualNode {
     }
   }
 
-  /// Answers the questions on `topic` from now on, also after a restart.
+  /// Answers the questions on `topic` from now on, even after a restart.
   public func answer(
     _ topic: String,
     _ handler: @escaping (ClusterMessage) throws -> some ClusterMessage.Payload
@@ -90,8 +94,8 @@ extension VirtualNode {
 
   /// Sends a message to all live members, this node included.
   ///
-  /// - Throws: ``VirtualClusterError`` if the node is not running, or with the code `invalidValue`
-  ///   if it refuses the message.
+  /// - Throws: ``VirtualClusterError`` with the code `notRunning` if the node has crashed or is
+  ///   paused, or `invalidValue` if the node refuses the message.
   public func broadcast(
     _ topic: String,
     _ payload: some ClusterMessage.Payload
@@ -124,7 +128,9 @@ extension VirtualNode {
     try call(.ask, topic, payload.payloadBytes, recipients.choose(from: members), timeout)
   }
 
-  /// The message counters of the node's current process, excluding the counters of receiver queues.
+  /// The message counters of the node's current process.
+  ///
+  /// A virtual node has no receiver queues, so it doesn't count `unheard` or `overflows`.
   public var messageMetrics: ClusterMessage.Metrics { simulation.engine(at: index).messageMetrics }
 
   private var handlers: VirtualHandlers { cluster.handlers[index] }

@@ -1,7 +1,9 @@
 public import GrapevineCore
 import GrapevineSimulation
 
-/// A node of a ``VirtualCluster``; it stays valid when the node crashes and restarts.
+/// A handle for a node of a ``VirtualCluster``.
+///
+/// The handle stays valid when the node crashes and restarts.
 public struct VirtualNode {
   /// The node's name.
   public let name: String
@@ -66,12 +68,12 @@ extension VirtualNode {
   /// Returns this node's view of the member `name`; nil if the member is unknown.
   public func member(named name: String) -> Member? { simulation.member(named: name, at: index) }
 
-  /// Returns the value of `key` of the member `name` as this node sees it; nil if there is none.
+  /// Returns the value that the member `name` has for `key`, as seen by this node, or nil.
   public func text(of key: String, member name: String) -> String? {
     simulation.engine(at: index).entry(key, of: name)?.text
   }
 
-  /// The node's latest 4,096 events about other members.
+  /// The node's most recent events about other members, at most 4,096.
   public var events: [Event] {
     simulation.events(of: index).compactMap { observed in
       if case .member(let event) = observed.event { event } else { nil }
@@ -106,7 +108,7 @@ extension VirtualNode {
 
   /// Restarts the node after a crash, with a higher generation and no state.
   ///
-  /// It joins a running node if there is one.
+  /// The node then joins another running node, if there is one.
   ///
   /// - Throws: ``VirtualClusterError`` if the process still exists.
   public func restart() throws(VirtualClusterError) {

@@ -7,9 +7,9 @@ import GrapevineCore
 /// violations with ``fail(_:_:)``. A check keeps its own state. The simulation's ``Ledger`` has the
 /// ground truth (writes, emitted events and status changes), and its ``FaultLog`` has the faults.
 ///
-/// Some facts are known only to the engine. Each check's comment lists the facts that it trusts,
-/// because the check can't find a bug that the engine reports consistently. Trust as little as you
-/// can.
+/// Some facts are known only to the engine, so a check has to trust them. If the engine is
+/// consistently wrong about such a fact, the check can't find the bug. Each check's comment
+/// therefore lists the facts that the check trusts. Trust as little as you can.
 ///
 /// Work after each input must be cheap, about a hundred instructions. Do more expensive work on a
 /// sample or in a full inspection. One node is inspected each second, round robin, and all nodes
@@ -19,7 +19,9 @@ package class Check {
   package class var name: String { preconditionFailure("\(self) has no name") }
   /// The guarantee, as a sentence.
   package class var guarantee: String { preconditionFailure("\(self) has no guarantee") }
-  /// Whether the check also runs at the `limits` level; if so, it must not need the ledger.
+  /// Whether the check also runs at the `limits` level.
+  ///
+  /// The ledger isn't kept at that level, so such a check must work without the ledger.
   package class var isAlwaysEnabled: Bool { false }
 
   /// The simulation that owns this check.
@@ -60,7 +62,7 @@ package class Check {
     unsubscribe(\.inputChecks)
   }
 
-  /// Called after an input with a random member and, if it has keys, a random key.
+  /// Called after an input, with a sample: a random member and possibly one of its keys.
   func didSample(_ sample: MemberSample, at node: Int) { unsubscribe(\.sampleChecks) }
 
   /// Inspects a node's full state, except at the `limits` level.
@@ -68,7 +70,7 @@ package class Check {
   /// `members` contains every member that the node lists.
   func inspect(_ members: [Member], _ engine: Engine, of node: Int) {}
 
-  /// Called when all nodes in a group report the same fingerprint in a fault-free phase.
+  /// Called when `verify` finds that all nodes in a group have converged.
   func didConverge(_ group: [Int]) {}
 }
 

@@ -3,8 +3,9 @@ import GrapevineCore
 /// Owns a run's checks and dispatches callbacks to them.
 final class Checks {
   private var all: [Check] = []
-  // The subscribers of the frequent callbacks, since calling every check took a fifth of the run
-  // time. A check that doesn't override a callback is unsubscribed on the first call.
+  // Each frequent callback has its own list of subscribers, because calling every check would take
+  // a fifth of the run time. A check that doesn't override a callback is unsubscribed on the first
+  // call.
   @exclusivity(unchecked) var packetChecks: [Check] = []
   @exclusivity(unchecked) var eventChecks: [Check] = []
   @exclusivity(unchecked) var inputChecks: [Check] = []

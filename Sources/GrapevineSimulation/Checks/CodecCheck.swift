@@ -75,7 +75,8 @@ package final class CodecCheck: Check {
     let label = PacketHeader.hash(label: simulation.nodes[node].configuration.label)
     let isMalformed = (try? reencoded(corrupted, label: label)) == nil
     var engine = simulation.nodes[node].engine
-    // A packet with the receiver's own key triggers a name conflict check, even if it is malformed.
+    // Skip a packet whose sender is the receiver's own member key. Such a packet triggers a name
+    // conflict check, even if it is malformed.
     let header = try? PacketHeader.read(corrupted.span, label: label)
     guard header?.sender != engine.ownKey else { return }
     let source = simulation.nodes[sender].endpoint
@@ -106,7 +107,7 @@ package final class CodecCheck: Check {
     while engine.nextEvent() != nil {}
   }
 
-  /// Describes a malformed packet's effect on an engine, or returns nil if it was only counted.
+  /// Describes a malformed packet's effect on an engine; nil if the engine only counted the drop.
   package static func sideEffect(_ before: Engine, _ after: inout Engine) -> String? {
     if after.isSuperseded { return nil }
     if after.metrics.drops.total != before.metrics.drops.total + 1 { return "did not count it" }

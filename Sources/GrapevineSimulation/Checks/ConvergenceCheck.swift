@@ -2,7 +2,7 @@ import GrapevineCore
 
 /// Checks that all live nodes converge to the same state once the faults end.
 ///
-/// If nodes lack the capacity for all state, it trusts an engine's count of refused state.
+/// If some nodes lack the capacity for all state, the check trusts their `stateRefused` counters.
 package final class ConvergenceCheck: Check {
   package override class var name: String { "convergence" }
   package override class var guarantee: String {

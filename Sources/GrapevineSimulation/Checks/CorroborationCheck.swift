@@ -19,14 +19,14 @@ package final class CorroborationCheck: Check {
   private struct TrackedSuspicion {
     let key: MemberKey
     let incarnation: UInt64
-    /// The local time at which the check first saw that the node knew of a suspecting observer.
+    /// When the node first knew of a suspecting observer, as seen by the check, in local time.
     let firstAt: Instant
-    /// The local time at which the check first saw that the node knew of a second one.
+    /// When the node first knew of a second suspecting observer, also in local time.
     var secondAt: Instant?
     /// The engine's own time for the first suspicion.
     ///
-    /// The engine's times are later if the node has since paused, been declared down or heard from
-    /// the member.
+    /// The engine's times can be later than the check's. That happens if the node has since been
+    /// paused, has been declared down, or has heard from the member.
     var engineFirstAt: Instant
     var engineSecondAt: Instant?
   }

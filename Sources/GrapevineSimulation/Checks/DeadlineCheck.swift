@@ -14,21 +14,25 @@ package final class DeadlineCheck: Check {
 
   /// The maximum number of wake-ups per engine and second, regardless of load.
   package static let wakeLimit = 20_000
-  /// The wake-ups per second allowed without any work, such as for stream and wait timeouts.
+  /// The wake-ups per second that an idle engine is allowed, for example to handle timeouts.
   ///
   /// The total allowance is more than twice the highest count seen in random runs.
   static let idleWakeLimit = 200
-  /// The wake-ups allowed per round, in addition to those allowed for work and members.
+  /// The wake-ups allowed per round, on top of one per member and one per unit of work.
   static let roundWakeLimit = 30
-  /// The maximum number of engine calls at one instant, which must cover the backlog after a pause.
+  /// The maximum number of engine calls at one instant.
+  ///
+  /// The limit must be high enough for the backlog after a pause.
   package static let callLimit = 1_000_000
 
   private struct State {
     /// The longest time from one round to the next.
     let roundSpan: TimeAmount
-    /// The wake-ups per second allowed in addition to those for work and members.
+    /// The wake-ups allowed per second, on top of one per member and one per unit of work.
     let idleWakeLimit: Int
-    /// The number of message packets sent and inputs other than wake-ups in the current second.
+    /// The units of work in the current second.
+    ///
+    /// Each message packet sent is one unit, and so is each input other than a wake-up.
     var workCount = 0
     var previousWorkCount = 0
     var callCount = 0

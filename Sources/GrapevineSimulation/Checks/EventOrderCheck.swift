@@ -3,7 +3,8 @@ import GrapevineCore
 /// Checks that each member's lifecycle events arrive in a valid order.
 ///
 /// The engine reports the incarnations at which a member goes down and comes back. The check trusts
-/// the first, and verifies that the member really reached the second.
+/// the incarnation at which the member went down. When the member comes back, the check verifies
+/// that the member really reached a higher incarnation.
 package final class EventOrderCheck: Check {
   package override class var name: String { "event order" }
   package override class var guarantee: String {
@@ -83,9 +84,9 @@ package final class EventOrderCheck: Check {
     }
   }
 
-  /// Requires that a member rejoins with a higher incarnation than it was declared down with.
+  /// Requires that a rejoining member's incarnation is higher than `downIncarnation`.
   ///
-  /// The member itself must also have reached such an incarnation.
+  /// This applies both to the incarnation that the node stores and to the member's own.
   private func verifyReturn(
     of identity: History.Identity,
     from downIncarnation: UInt64,
@@ -101,7 +102,7 @@ package final class EventOrderCheck: Check {
     )
   }
 
-  /// Records the incarnation that the node's member table has when it reports a member as down.
+  /// Records the incarnation at which a node reports a member as down, from the member table.
   private func recordDown(_ id: MemberID, at node: Int) {
     guard let index = simulation.ledger.history.identityIndex(of: id) else { return }
     let status = simulation.nodes[node].read { $0.status(of: MemberKey(id)) }

@@ -2,8 +2,9 @@ import GrapevineCore
 
 /// Checks that one input causes no more packets of each kind than the protocol needs.
 ///
-/// It trusts the engine's counts of pushes, observed and suspected members, replication waits and
-/// lock packets. It also trusts the round number and whether an address belongs to a member.
+/// It trusts the engine's counts of pushes, observed members, suspected members, replication waits
+/// and lock packets. It also trusts the engine to report the round number, and whether an address
+/// belongs to a member.
 package final class ExchangeCheck: Check {
   package override class var name: String { "exchanges" }
   package override class var guarantee: String {
@@ -11,7 +12,9 @@ package final class ExchangeCheck: Check {
       + "answered with at most eight times its bytes, or with one packet"
   }
 
-  /// Packets per kind since the last input; shared by all nodes, which are drained one at a time.
+  /// The number of packets of each kind sent since the last input.
+  ///
+  /// All nodes share these counts, because the simulation drains one node's outputs at a time.
   private var counts = [Int](repeating: 0, count: PacketKind.allCases.count + 1)
   private var packets: [(target: Endpoint, size: Int)] = []
   /// The members that joined during the last input.
@@ -27,8 +30,7 @@ package final class ExchangeCheck: Check {
     var observedCount = 0
     var takeoverCount = 0
 
-    /// Records the engine's current load, and returns this round's push count if it exceeds the
-    /// limit.
+    /// Records the engine's load, and returns this round's push count if that is over the limit.
     mutating func recordLoad(_ engine: Engine, _ newPushCount: Int) -> Int? {
       pushCount += newPushCount
       observedCount = engine.observedCount
@@ -47,7 +49,7 @@ package final class ExchangeCheck: Check {
     /// The number of pushes that the engine started for this input.
     var newPushCount: Int
     var observedCount: Int
-    /// The number of suspects that it may have pinged, round robin or to check for an exit.
+    /// The number of suspects that the engine may have pinged, round robin or in an exit check.
     var suspectedCount: Int
     var replicationWaitCount: Int
     var lockPacketLimit: Int
@@ -60,7 +62,7 @@ package final class ExchangeCheck: Check {
   }
 
   override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
-    // Messages are paced by their window and rate, not by inputs.
+    // Ignore message packets, which are paced by their window and rate, not by inputs.
     guard !packet.isChannelPacket else { return }
     counts[Int(packet.kind?.rawValue ?? 0)] += 1
     packets.append((target, packet.count))
@@ -136,18 +138,19 @@ extension ExchangeCheck {
     let burst: Int
     let pushLimit: Int
     let fanout: Int
-    /// The packets of one push, including the extra tree that is used under packet loss.
+    /// The number of packets in one push, including the extra tree used under packet loss.
     let push: Int
-    /// The pings that verify other nodes' reports that a member is down.
+    /// The number of pings sent to verify down reports from other nodes.
     let challenges: Int
-    /// The indirect probe requests for all members that can be probed at one time.
+    /// The number of `pingRequest` packets needed if all probe slots are in use.
     let relays: Int
     /// The number of relays for one request.
     let relayCount: Int
     /// The heartbeats per round.
     ///
-    /// Each observer and one random member may get a scheduled and an early heartbeat. One more
-    /// goes to a member heard from since a mass failure, and one to an unreachable member or seed.
+    /// Each observer may get two heartbeats, one scheduled and one early, and so may one random
+    /// member. After a mass failure, one more heartbeat goes to a member that has been heard from
+    /// since. The last one goes to an unreachable member or a seed address.
     let heartbeats: Int
 
     init(_ configuration: GossipConfiguration) {
@@ -228,7 +231,8 @@ extension ExchangeCheck {
       case (.request, .request): 1 + relayCount
       case (.reply, .reply): 1
       case (.pingRequest, .ping), (.pingRequest, .ack): 1
-      // If a member sends from an unexpected address, both that and its known address are pinged.
+      // If a member sends from an unexpected address, the node pings both the new and the known
+      // address.
       case (.heartbeat, .ping): 2
       // A relayed ack is forwarded. A member that refuted its tombstone is asked for its state.
       case (.ack, .ack), (.ack, .digest), (.ack, .ping): 1

@@ -6,12 +6,19 @@ import GrapevineCore
 ///
 /// - network-wide conditions that are worse than members must tolerate;
 /// - a pause of the member;
-/// - a partition that cuts off the member, or the reporting node, from a quarter of the nodes;
-/// - a second process with the member's name, or an earlier one with its identity.
+/// - a partition that cuts off the member or the reporting node from at least a quarter of the
+///   nodes;
+/// - too little bandwidth or too much clock drift at the member or the reporting node;
+/// - a second process with the member's name, or an earlier process with the member's identity.
 ///
-/// Faults of the suspecting observers explain nothing, because each node must probe the member
-/// itself. A new member may adopt a status from the member that it joins, whose own report was
-/// already checked. In the fault-free phase, only a latency above the limit explains a report.
+/// A fault that affects only the suspecting observers doesn't explain a report, because the
+/// reporting node must probe the member itself.
+///
+/// A node that has just joined may adopt a down status from the node that it joined through. The
+/// check has already verified that other node's report.
+///
+/// In the fault-free phase, past faults don't count. Only a current name conflict or a latency
+/// above the limit explains a report.
 package final class FalsePositiveCheck: Check {
   package override class var name: String { "verdicts" }
   package override class var guarantee: String {
@@ -19,15 +26,15 @@ package final class FalsePositiveCheck: Check {
   }
   package override class var isAlwaysEnabled: Bool { true }
 
-  /// How long after a fault it can still explain a report that a member is down.
+  /// How long a past fault can still explain a report that a member is down.
   ///
   /// This covers twice the slowest detection path, plus the time to disseminate and refute the
-  /// report. That path takes up to 20 intervals of silence, and 20 more until a single suspicion is
-  /// enough.
+  /// report. On that path, a member is suspected after up to 20 intervals of silence. A single
+  /// suspicion must then last 20 more intervals.
   package static let window = Duration.seconds(30)
   /// The minimum length of the window, in the member's intervals.
   static let windowIntervals: UInt64 = 60
-  /// The longest pause that explains nothing, in intervals.
+  /// The longest pause that doesn't explain a down report, in intervals.
   ///
   /// A member is suspected after 2.4 intervals of silence, and declared down three intervals later.
   static let pauseIntervals: UInt64 = 2
@@ -37,16 +44,17 @@ package final class FalsePositiveCheck: Check {
   static let lossLimit = 0.25
   /// Members must tolerate a latency of up to one interval divided by this number.
   static let latencyDivisor: UInt64 = 4
-  /// Paths with a lower size limit can't reliably carry down reports and refutations.
+  /// The datagram size that a path needs in order to reliably deliver down reports and refutations.
   static let datagramSizeMinimum = 512
   /// Below this bandwidth, in bytes per second, stream data can delay a heartbeat for too long.
   static let bandwidthMinimum: UInt64 = 2_000_000
-  /// The clock drift that members must tolerate, in parts per million, equal to the interval
-  /// jitter.
+  /// The clock drift that members must tolerate, in parts per million.
+  ///
+  /// The limit equals the jitter of the interval.
   static let driftLimit: Int64 = 100_000
   /// The maximum ratio between the intervals of any two nodes.
   static let intervalRatioLimit: UInt64 = 2
-  /// A member may be declared down if it is cut off from at least one in this many other nodes.
+  /// A member may be declared down if it is cut off from at least 1/`cutOffDivisor` of the others.
   ///
   /// If it is cut off from fewer, indirect probes must keep it alive.
   static let cutOffDivisor = 4
@@ -79,7 +87,8 @@ package final class FalsePositiveCheck: Check {
     _ faultWindow: UInt64
   ) -> Bool {
     let (faults, time) = (simulation.faults, simulation.time)
-    // A resumed node first reads packets that were sent before or during its pause.
+    // Extend the window for a node that has just resumed. It first reads packets that were sent
+    // before or during its pause.
     let interval = simulation.nodes[observer].configuration.interval.wholeNanoseconds
     let backlogStart = time - min(time, Self.backlogIntervals * interval)
     let faultWindow = faultWindow + faults.lengthOfPause(observer, endedSince: backlogStart)
@@ -96,9 +105,9 @@ package final class FalsePositiveCheck: Check {
 
   /// Returns whether a node that has just joined reports a previously unknown member as down.
   ///
-  /// A new member adopts the statuses of the node that it joined through. That node may reach
-  /// others only by stream, or be cut off from all but new members. That node's report was already
-  /// checked.
+  /// A new member adopts the statuses of the node that it joined through. That node may list live
+  /// members as down, for example if it reaches them only by stream, or is cut off from all but new
+  /// members. The check has already verified that node's reports.
   private func isAdoptedOnJoin(_ id: MemberID, _ observer: Int, _ isRecent: (UInt64?) -> Bool)
     -> Bool
   {

@@ -11,7 +11,9 @@ struct FaultLog {
     let startedAt: UInt64
     /// When the process died, left or changed its identity, or nil if it is still a member.
     var endedAt: UInt64?
-    /// Whether another process used the identity before, so that its status affects this one too.
+    /// Whether an earlier process used the same identity.
+    ///
+    /// If so, the member status of the earlier process also applies to this process.
     let isReused: Bool
   }
 
@@ -98,7 +100,9 @@ extension FaultLog {
     nodeFaults[node].pausedSince = time
   }
 
-  /// Records the end of a pause, unless it lasted at most `limit` and so excuses nothing.
+  /// Records the end of a pause.
+  ///
+  /// A pause no longer than `limit` is forgotten, because it can't explain a down report.
   mutating func recordResume(_ node: Int, at time: UInt64, limit: UInt64) {
     if let since = nodeFaults[node].pausedSince, time - since > limit {
       nodeFaults[node].pauseEnd = time

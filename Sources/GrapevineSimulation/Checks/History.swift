@@ -17,7 +17,7 @@ struct History {
     let instance: Int
     /// The index of the member's name, shared by all identities with that name.
     let nameIndex: Int
-    /// Whether two processes have used this identity, so that its state could belong to either.
+    /// Whether two processes have used this identity, so a replica may hold keys from either one.
     var isAmbiguous = false
   }
 
@@ -44,7 +44,9 @@ struct History {
 
   func identityIndex(of id: MemberID) -> Int? { identityIndices[id] }
 
-  /// Returns the index of an identity if only one process has used it, so its keys can be checked.
+  /// Returns an identity's index, or nil if the identity is unknown or ambiguous.
+  ///
+  /// The keys of an ambiguous identity can't be checked.
   func unambiguousIndex(_ id: MemberID) -> Int? {
     guard let index = identityIndices[id], !identities[index].isAmbiguous else { return nil }
     return index
@@ -118,7 +120,7 @@ struct InstanceHistory {
     /// The last version that wrote the key; zero if none did yet.
     var version: Version = 0
     var isLive = false
-    /// The versions that deleted it, ascending.
+    /// The versions that deleted the key, in ascending order.
     var deletions: [Version] = []
     /// When the key expires, on its owner's clock, or nil if it never does.
     var expiresAt: Instant?
@@ -148,7 +150,9 @@ struct InstanceHistory {
     return write.keyIndex == keyIndex && value.hasSameBytes(as: entry.value)
   }
 
-  /// Returns whether `version` wrote the same value again, which a snapshot need not report.
+  /// Returns whether `version` set the key to the value that it had at version `reported`.
+  ///
+  /// A node that applies a snapshot need not emit an event for such a write.
   func isRewrite(_ version: Version, of reported: Version, _ keyIndex: Int) -> Bool {
     guard version > reported, let earlier = write(at: reported), let later = write(at: version)
     else { return false }
@@ -156,8 +160,9 @@ struct InstanceHistory {
       && earlier.value == later.value
   }
 
-  /// Records an application's change by the engine's versioning rules, at `now` on the owner's
-  /// clock.
+  /// Records a change that the application made, and assigns versions as the engine does.
+  ///
+  /// `now` is the time on the owner's clock.
   mutating func apply(_ change: Change, now: Instant) {
     switch change {
     case .set(let name, let value, let timeToLive):
@@ -240,7 +245,7 @@ struct InstanceHistory {
 
   /// Returns the version of the key's value as of `version`.
   ///
-  /// Returns zero if the key wasn't live then, and nil if only its owner could know.
+  /// Returns zero if the key wasn't live then, and nil if an untracked deletion hides the answer.
   func liveVersion(of keyIndex: Int, asOf version: Version) -> Version? {
     let key = keyRecords[keyIndex]
     if key.version <= version { return key.isLive ? key.version : 0 }

@@ -2,8 +2,9 @@ import GrapevineCore
 
 /// The ground truth of a run: all writes, each node's events, and all member status changes.
 ///
-/// Checks compare engines against the ledger. Some facts come from an engine's own counters and
-/// state at the time: its suspicions, down declarations, refutations, leave and internal entries.
+/// Checks compare engines against the ledger. The ledger reads some facts from an engine's own
+/// counters and state as they happen: suspicions, down declarations, refutations, internal entries,
+/// and whether the node has left.
 final class Ledger {
   @exclusivity(unchecked) var history = History()
   /// For each node, the view built from its process's events.
@@ -76,7 +77,7 @@ final class Ledger {
     history[instances[node]].firstKey(dueBefore: time)
   }
 
-  /// Records an engine's suspicions, down declarations, refutations and leave since the last call.
+  /// Records an engine's new suspicions, down declarations and refutations, and whether it left.
   func recordStatusChanges(of node: Int, _ engine: Engine) {
     if engine.node.outbox.metrics.accusationsOut != counts[node].suspicions {
       var unobserved = engine.node.outbox.metrics.accusationsOut - counts[node].suspicions
@@ -105,7 +106,8 @@ final class Ledger {
 
   private func recordIncarnation(of node: Int, _ engine: Engine) {
     if engine.ownKey != counts[node].key {
-      // The input that changed its identity may first have made it refute under the previous one.
+      // Within one input, the node may have refuted under its previous identity and then changed
+      // identity.
       let previous = counts[node].key
       if engine.node.outbox.metrics.refutations != counts[node].refutations {
         statusLog.recordIncarnation(previous, to: statusLog.incarnation(of: previous) + 1)

@@ -11,7 +11,9 @@ package final class LimitCheck: Check {
 
   package static let heartbeatSizeLimit = 32
 
-  /// The packets sent since the last input; shared by all nodes, which are drained one at a time.
+  /// The number of packets sent since the last input.
+  ///
+  /// All nodes share this count, because the simulation drains one node's outputs at a time.
   private var packetCount = 0
 
   override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {

@@ -2,8 +2,9 @@ package import GrapevineCore
 
 /// Checks that a lock has at most one holder and that its epochs increase.
 ///
-/// During a partition two nodes may hold a lock. Runs that turn off ``Simulation/checksLocks`` only
-/// count such grants. The check trusts an engine to report whether it still holds a lock.
+/// During a partition, two nodes may hold the same lock. If ``Simulation/checksLocks`` is off, such
+/// a grant is counted but doesn't fail the run. The check trusts an engine to report whether it
+/// still holds a lock.
 package final class LockCheck: Check {
   package override class var name: String { "locks" }
   package override class var guarantee: String {

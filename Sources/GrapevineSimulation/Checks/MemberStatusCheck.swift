@@ -38,7 +38,7 @@ package final class MemberStatusCheck: Check {
     }
   }
 
-  /// Describes how `merge` depends on order or isn't idempotent, or returns nil if it is correct.
+  /// Tests that `merge` is idempotent and independent of order; returns a counterexample or nil.
   package static func mergeInconsistency(
     of statuses: [MemberStatus],
     merging merge: (inout MemberStatus, MemberStatus) -> Void

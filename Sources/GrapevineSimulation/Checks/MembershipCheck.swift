@@ -2,9 +2,9 @@ import GrapevineCore
 
 /// Checks that after the faults, every node lists exactly the live nodes.
 ///
-/// Scenarios and the swarm run it through ``Simulation/requireExactMembership(among:)``. It trusts
-/// an engine's fingerprint and, if nodes lack the capacity for all state, its count of refused
-/// state.
+/// Scenarios and the swarm run it through ``Simulation/requireExactMembership(among:)``. The check
+/// trusts each engine's fingerprint. If some nodes lack the capacity for all state, it also trusts
+/// their `stateRefused` counters.
 package final class MembershipCheck: Check {
   package override class var name: String { "accord" }
   package override class var guarantee: String {
@@ -45,7 +45,9 @@ extension Simulation {
     }
   }
 
-  /// Requires that each node that has refused no state has the latest version of every other node.
+  /// Requires that each node has the latest version of every other node's state.
+  ///
+  /// A node that has refused any state is exempt.
   ///
   /// - Throws: A ``Violation`` of ``MembershipCheck`` for the first node that doesn't.
   package func requireFullReplication(among group: [Int]) throws(Violation) {

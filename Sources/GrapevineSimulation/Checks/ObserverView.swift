@@ -46,8 +46,8 @@ struct ObserverView {
 
   mutating func hide(_ identity: Int, _ nameIndex: Int, _ phase: MemberView.Phase) {
     if self.listedIdentity(nameIndex) == identity { listedIdentities[nameIndex] = nil }
-    // Once a name has expired, a process whose clock stepped back may reuse it with a lower
-    // generation.
+    // Forget the generation of an expired name. A process whose clock stepped back may now reuse
+    // the name with a lower generation.
     if phase == .expired { generations[nameIndex] = 0 }
     self[identity].phase = phase
     if phase == .expired {
@@ -76,8 +76,7 @@ struct MemberView {
   /// Whether the member has left, in which case it must not return while its tombstone exists.
   var hasLeft = false
   private(set) var liveCount = 0
-  /// For each key index, the last reported version, shifted left, with a live flag in the lowest
-  /// bit.
+  /// For each key index, the last reported version and a live flag, as `version << 1 | isLive`.
   private var keys: [UInt64] = []
 
   var keyCount: Int { keys.count }

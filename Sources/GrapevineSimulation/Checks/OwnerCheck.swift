@@ -20,7 +20,7 @@ package final class OwnerCheck: Check {
     verifyDeadline(at: node)
   }
 
-  /// Imports the node's own writes into the ledger, and fails if any of them is unexpected.
+  /// Imports the writes that the node made without being asked, and fails if any is unexpected.
   private func verifyAutomaticWrites(after input: Input, _ engine: Engine, at node: Int) {
     // Only API calls can create internal entries.
     var mayHoldInternal = false

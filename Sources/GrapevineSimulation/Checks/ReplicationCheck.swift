@@ -1,6 +1,6 @@
 import GrapevineCore
 
-/// Checks that a successful wait for replication leaves no live member without the awaited version.
+/// Checks that every live member has the awaited version when a wait for replication succeeds.
 ///
 /// It trusts the waiting engine to report the version it waits for and the members it considers
 /// live.
@@ -49,7 +49,8 @@ package final class ReplicationCheck: Check {
       let index = states[node].waits.firstIndex { $0.ticket == ticket }
       let wait = index.map { states[node].waits.remove(at: $0) }
       guard missing.isEmpty else { return }
-      // A wait that finished within the call that started it had no members to ask.
+      // A wait with no members to ask finishes in the call that starts it, so it isn't in `waits`.
+      // Use the current version for such a wait.
       let engine = simulation.nodes[node].engine
       let version = engine.version(of: engine.ownKey) ?? 0
       verify(
@@ -68,16 +69,17 @@ package final class ReplicationCheck: Check {
 
   private func verify(_ wait: Wait, at node: Int) {
     let requester = simulation.nodes[node].engine
-    // The node has changed its identity since, so the wait was about its previous one.
+    // Skip a wait that the node started under a previous identity.
     guard requester.ownKey == wait.requester else { return }
     for other in simulation.nodes.indices where other != node && simulation.isMember(other) {
-      // Skip a node that has forgotten a member since, because it may be relearning the state. Also
-      // skip a node with a name conflict, because the requester knows only one of the two.
+      // Skip a node that has forgotten a member during the wait, because the node may be relearning
+      // the state. Also skip a node with a name conflict, because the requester knows only one of
+      // the two processes.
       guard states[other].forgotAt < wait.startedAt, !simulation.hasNameConflict(other) else {
         continue
       }
       let engine = simulation.nodes[other].engine
-      // If the identity was reused, the process that acknowledged the version may be gone.
+      // Skip a reused identity, because the process that acknowledged the version may be gone.
       guard simulation.faults.instance(of: engine.localID)?.isReused == false else { continue }
       guard requester.status(of: engine.ownKey)?.state == .alive else { continue }
       let version = engine.version(of: wait.requester) ?? 0

@@ -17,15 +17,15 @@ package final class StaleMemberCheck: Check {
 }
 
 extension Simulation {
-  /// Requires that no live node lists a dead member as live, or lists it at all, for too long.
+  /// Requires that every live node detects dead members in time, and forgets them in time.
   ///
   /// A member is dead once its process has died, left, given up its name or changed its identity.
-  /// The time counts from then or from the end of the last fault that affected the listing node,
-  /// whichever is later.
+  /// Both time limits start at the member's death or at the end of the node's last fault, whichever
+  /// is later.
   ///
   /// - Parameters:
   ///   - detection: The time after which no node may list a dead member as live.
-  ///   - removal: The time, in addition to a node's `memberExpiry`, after which it may not list it.
+  ///   - removal: The time, on top of `memberExpiry`, after which no node may list a dead member.
   /// - Throws: A ``Violation`` of ``StaleMemberCheck`` for the first stale member.
   package func requireNoStaleMembers(
     detection: Duration = StaleMemberCheck.detectionLimit,

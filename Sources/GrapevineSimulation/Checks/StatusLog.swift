@@ -31,7 +31,7 @@ struct StatusLog {
     return suspicions.insert(suspicion).inserted
   }
 
-  /// Records suspicions that an engine counted but that no longer appear in its member statuses.
+  /// Records unobserved suspicions, which an engine counted but which appear in no member status.
   ///
   /// A newer status superseded them in the same step, but the engine's packets may still carry
   /// them.
@@ -39,7 +39,9 @@ struct StatusLog {
     unobservedCounts[observer, default: 0] += count
   }
 
-  /// Returns whether a suspicion was recorded, or else can be matched to an unobserved one.
+  /// Returns whether the observer could have raised this suspicion.
+  ///
+  /// If the suspicion isn't recorded, it uses up one of the observer's unobserved suspicions.
   mutating func matchSuspicion(_ observer: MemberKey, _ member: MemberKey, _ incarnation: UInt64)
     -> Bool
   {

@@ -2,9 +2,10 @@ import GrapevineCore
 
 /// Checks that a node pings a member often and long enough before it suspects that member.
 ///
-/// A ping sent as a relay for an indirect probe counts too, because it looks the same.
+/// A ping that the node sends as a relay counts too, because it looks like any other ping.
 ///
-/// It trusts the engine's list of suspected members and the time it last heard from each member.
+/// The check trusts the engine to report which members it suspects, and when it last heard from
+/// each member.
 package final class SuspicionCheck: Check {
   package override class var name: String { "accusations" }
   package override class var guarantee: String {
@@ -25,7 +26,9 @@ package final class SuspicionCheck: Check {
     var suspected: [MemberKey: UInt64] = [:]
   }
 
-  /// The members pinged since the last input; shared by all nodes, which are drained one at a time.
+  /// The members pinged since the last input.
+  ///
+  /// All nodes share this list, because the simulation drains one node's outputs at a time.
   private var pinged: [MemberKey] = []
   private var states = PerNode<State>()
 
@@ -63,7 +66,7 @@ package final class SuspicionCheck: Check {
     for suspicion in engine.openSuspicions {
       let key = suspicion.key
       guard states[node].suspected[key] != suspicion.incarnation,
-        // A duplicate process with the same identity may have raised this suspicion.
+        // Skip a suspicion that a duplicate process with the same identity has raised.
         engine.suspects(key)
       else { continue }
       states[node].suspected[key] = suspicion.incarnation

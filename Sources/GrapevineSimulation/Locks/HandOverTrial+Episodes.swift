@@ -47,7 +47,7 @@ extension HandOverTrial {
 // MARK: Faults that must not move any lock
 
 extension HandOverTrial {
-  /// Disrupts nodes outside the ring, and pauses workers for less than every member's grace.
+  /// Disrupts nodes outside the ring, and pauses workers too briefly for them to lose their locks.
   private func runHarmlessFaults() throws(Violation) {
     for _ in 0...random.index(3) {
       if let node = randomElement(from: outsiders.filter(isRunning)), random.chance(2, outOf: 3) {
@@ -126,7 +126,8 @@ extension HandOverTrial {
     if workers.count < 2 || random.chance(2, outOf: 3) { for node in crashed { restart(node) } }
     try waitUntilSettled()
 
-    // Every key must be served, even with stuck work or members that serve no keys.
+    // The ring had to settle even with stuck work and with members that serve no keys. Now restore
+    // those workers.
     hasStuckWork = false
     for worker in workers where !worker.hasExited && simulation.isMember(worker.node) {
       worker.finishStuckWork()

@@ -181,7 +181,8 @@ extension HandOverTrial {
 
   /// Returns whether a node knows enough of the cluster to enter the ring.
   ///
-  /// Two clusters that haven't met yet are a partition, which only an episode may cause.
+  /// If a node entered the ring earlier, that would amount to a partition. Only an episode may
+  /// cause a partition.
   private func knowsCluster(_ node: Int) -> Bool {
     let knownCount = members.count { member in
       let key = simulation.read(member) { engine, _ in engine.ownKey }
@@ -210,7 +211,8 @@ extension HandOverTrial {
 
   /// Returns how long cancelled work takes to stop, or nil if it gets stuck.
   func randomStopTime() -> Duration? {
-    // Without a drain period, a node that stops serving waits for its work without limit.
+    // Let work get stuck only if there is a drain period. Otherwise, a node that stops serving
+    // would wait for the work forever.
     if hasStuckWork, drain != nil, random.chance(1, outOf: 3) { return nil }
     guard hasSlowWork, random.chance(1, outOf: 4) else { return randomStepTime() }
     return .milliseconds(random.below(4_500))

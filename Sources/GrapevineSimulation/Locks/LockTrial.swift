@@ -3,13 +3,14 @@ import GrapevineCore
 /// A seeded simulation of nodes that claim and release locks under crashes, pauses and partitions.
 ///
 /// Each node computes a lock's owner by rendezvous hashing over the members that it considers live:
-/// the lowest hash wins. It claims the locks that it owns and releases the rest.
+/// the lowest hash wins. A node claims the locks that it owns and releases the rest.
 package struct LockTrial {
   /// The parameters of a trial.
   package struct Options: Sendable {
     package var seed: UInt64
-    /// Whether partitions occur, in which case two holders of a lock are counted but are no
-    /// failure.
+    /// Whether partitions occur.
+    ///
+    /// If they do, a lock with two holders is counted but doesn't fail the trial.
     package var hasSplits: Bool
     /// Whether all nodes claim locks at random, regardless of ownership.
     package var isContended: Bool
@@ -36,7 +37,7 @@ package struct LockTrial {
     package var splits = 0
     /// How many times a lock was granted while another running node held it.
     package var sharedGrants = 0
-    /// How long after the faults ended each lock had exactly one holder.
+    /// The time from the end of the faults until each lock had exactly one holder.
     package var settledAfter = Duration.zero
     package var stepCount = 0
   }
@@ -129,7 +130,10 @@ package struct LockTrial {
     )
   }
 
-  /// Pauses a node for up to four seconds, which may be long enough to be skipped or declared down.
+  /// Pauses a node for up to four seconds.
+  ///
+  /// That may be long enough for other nodes to skip it when they claim a lock, or to declare it
+  /// down.
   private mutating func pauseOne() {
     let node = random.index(simulation.nodeIndices.count)
     guard simulation.nodeIndices.allSatisfy({ simulation.state(of: $0) == .running }) else {
@@ -167,7 +171,8 @@ package struct LockTrial {
       let names = simulation.read(node) { engine, now in
         engine.memberSummaries(now: now).filter(\.isLive).map(\.name)
       }
-      // A cluster that hasn't formed yet is effectively partitioned.
+      // Claim no locks until the node has seen a majority. A cluster that hasn't formed yet is
+      // effectively partitioned.
       if 2 * names.count > simulation.nodeIndices.count { hasSeenMajority[node] = true }
       guard hasSeenMajority[node] else { continue }
       guard !options.isContended else {
@@ -204,7 +209,7 @@ package struct LockTrial {
 
   // MARK: Settling
 
-  /// Ends all faults, waits until each lock has one holder, and checks that it never gets a second.
+  /// Ends all faults, waits until each lock has one holder, and checks that no lock gets a second.
   private mutating func settle() throws(Violation) {
     simulation.healAll()
     for node in simulation.nodeIndices where simulation.state(of: node) == .paused {

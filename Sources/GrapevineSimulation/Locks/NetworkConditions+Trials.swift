@@ -5,7 +5,8 @@ extension NetworkConditions {
   ///
   /// - Parameters:
   ///   - latencyLimit: The approximate upper limit of the mean latency, in microseconds.
-  ///   - lossOdds: The probability that the network loses packets, as numerator and denominator.
+  ///   - lossOdds: The probability that the trial has any packet loss, as numerator and
+  ///     denominator.
   ///   - random: The source of randomness.
   init(latencyLimit: UInt64, lossOdds: (UInt64, UInt64), _ random: inout Xoshiro256) {
     self.init()

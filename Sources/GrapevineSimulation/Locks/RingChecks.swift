@@ -7,7 +7,7 @@ import GrapevineHandOver
 final class RingChecks {
   /// The kind of disruption in progress, which determines the allowed behavior.
   enum Expectation: Equatable {
-    /// Every holder runs and reaches its ring, and no key has a reason to move.
+    /// Every holder is running and can reach the other ring members, so no key should move.
     case nothing
     /// Members join and leave gracefully, one at a time.
     case plan(members: Int, joins: Int, leaves: Int)
@@ -22,9 +22,9 @@ final class RingChecks {
     var witnesses: [Int]
   }
 
-  /// The longest time that a key lacks a holder while all nodes agree on the members.
+  /// How long a key may lack a holder while all nodes agree on the members.
   static let gapLimit = Duration.seconds(3)
-  /// The same limit while a member is in its grace period, or is in the ring but requests no keys.
+  /// Replaces `gapLimit` while a ring member is in its `lockGrace` period or requests no keys.
   static let longGapLimit = Duration.seconds(10)
   /// How long a holder may keep an outdated epoch after all nodes agree on the members.
   static let fencingLimit = Duration.seconds(2)
@@ -37,9 +37,11 @@ final class RingChecks {
   private var expectation = Expectation.faults
   private var grants: [LockID: [Grant]] = [:]
   private var gapBeganAt: [LockID: Instant] = [:]
-  /// The nodes that were paused for longer than some member's grace allows.
+  /// The nodes that were paused for longer than some member's `suspicionGrace` allows.
   private var pausedTooLong: Set<Int> = []
-  /// Since when no fault has been active and all nodes have agreed on the members, or nil.
+  /// When the cluster became stable, or nil if it isn't stable now.
+  ///
+  /// The cluster is stable while no fault is active and all nodes agree on the members.
   private var stableSince: Instant?
   private var allowsLongGapsUntil = Instant.zero
   private var changedAt = Instant.zero
@@ -80,7 +82,8 @@ final class RingChecks {
   func recordChange() { changedAt = simulation.now }
 
   func recordPause(_ node: Int, for time: Duration) {
-    // New or future members may not have announced their `suspicionGrace` yet.
+    // During a disruption, allow only the minimum pause of two intervals. New or future members may
+    // not have announced their `suspicionGrace` yet.
     let limit = expectation == .nothing ? harmlessPause : GossipConfiguration().interval * 2
     if time >= limit + .milliseconds(1) { pausedTooLong.insert(node) }
   }
@@ -141,7 +144,8 @@ extension RingChecks {
     guard trial.sharesEvenly else { return }
     func share(among count: Int) -> Int { (trial.ringKeys.count + count - 1) / count }
     let moveLimit = joins * share(among: members + 1) + leaves * share(among: members)
-    // A change that overlaps the previous change's drains can alter the plan while keys are moving.
+    // Allow some slack. If a change begins while the previous change is still draining, the plan
+    // can change while keys are moving.
     let shareLimit = share(among: min(members, members + joins - leaves)) * 11 / 10 + 1
     if moveCount > moveLimit {
       fail(.economy, worker.node, "\(moveCount) keys moved, where \(moveLimit) are enough")
@@ -219,7 +223,8 @@ extension RingChecks {
 
   /// Checks that a holder's epoch is the highest that any live process knows of.
   ///
-  /// A higher epoch without a live witness doesn't count, because the holder could not learn of it.
+  /// A higher epoch doesn't count if it has no live witness, because the holder can't learn of that
+  /// epoch.
   private func checkEpoch(_ epoch: LockEpoch, of lock: LockID, _ node: Int) {
     guard simulation.read(node, { engine, _ in engine.lockEpoch(of: lock) }) == epoch,
       let higher = grants[lock]?.last(where: { $0.epoch > epoch && !$0.witnesses.isEmpty })

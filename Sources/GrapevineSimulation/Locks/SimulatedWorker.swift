@@ -1,10 +1,10 @@
 import GrapevineCore
 import GrapevineHandOver
 
-/// A simulated process that serves a lock ring's keys, using a `HandOver` with its engine as the
-/// store.
+/// A simulated process that serves a lock ring's keys.
 ///
-/// It replaces the tasks of a real ring, so every step takes a short, random time.
+/// The worker drives a `HandOver`, and uses the node's engine as the lock store. To model the tasks
+/// of a real ring, every step takes a short, random time.
 final class SimulatedWorker {
   /// The work that runs under one lock.
   struct Work {
@@ -142,7 +142,7 @@ extension SimulatedWorker {
     case .lockGranted(let id, let epoch):
       guard let ticket = acquisitions[id], let key = trial.ringKeys.first(where: { $0.lock == id })
       else { return }
-      // A grant passes through a task, so other events can overtake it.
+      // Delay the grant. In a real ring it passes through a task, so other events can overtake it.
       return schedule(after: trial.randomStepTime()) { [self, entryCount] in
         guard self.entryCount == entryCount else { return }
         handOver?.handleAcquired(ticket, key: key.name, epoch: epoch, now: now)

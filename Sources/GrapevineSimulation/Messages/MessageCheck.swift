@@ -2,8 +2,8 @@ package import GrapevineCore
 
 /// Checks the messages that nodes receive against the messages that a ``MessageTrial`` sent.
 ///
-/// It identifies messages by payloads that it generates itself, so it isn't in ``allChecks``. It
-/// trusts an engine only for the time at which it first learned of another member.
+/// The check isn't in ``allChecks``, because it recognizes only the payloads that it generates
+/// itself. It trusts an engine only to report when the node first learned of another member.
 package final class MessageCheck: Check {
   package override class var name: String { "messages" }
   package override class var guarantee: String {
@@ -47,7 +47,7 @@ package final class MessageCheck: Check {
     processes.append(Process())
   }
 
-  /// Returns the payload for a node's next broadcast: its number, then `size` patterned bytes.
+  /// Returns the payload for a node's next broadcast: a sequence number and `size` patterned bytes.
   package func payload(of node: Int, topic: Int, size: Int) -> [UInt8] {
     let number = processes[current[node]].broadcasts[topic].count
     var bytes: [UInt8] = []
@@ -88,8 +88,10 @@ package final class MessageCheck: Check {
     }
   }
 
-  /// Finds a live node that neither received nor reported missing a broadcast that another
-  /// received.
+  /// Finds a live node that lags behind the others.
+  ///
+  /// A node lags if another node has received a broadcast that this node has neither received nor
+  /// reported as missed.
   package func firstLaggingNode() -> (node: Int, detail: String)? {
     for process in processes.indices {
       for topic in Self.topics.indices {

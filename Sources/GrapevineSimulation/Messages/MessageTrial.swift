@@ -201,7 +201,7 @@ extension MessageTrial {
   /// Ends all faults except loss, and requires that every broadcast is received or counted as
   /// missed.
   ///
-  /// Then it ends the loss too, and requires that every member answers a final call.
+  /// The method then ends the packet loss too, and requires that every member answers a final call.
   private func settle() throws(Violation) {
     simulation.healAll()
     for node in simulation.nodeIndices {

@@ -2,7 +2,7 @@ package import GrapevineCore
 
 /// Lets simulated applications respond to incoming calls.
 extension Simulation {
-  /// Schedules a node's response to a call for the next step, so that event handlers can use it.
+  /// Responds to a call in a separate simulation step, so that event handlers can use this method.
   package func respond(
     to call: IncomingCall,
     at node: Int,

@@ -22,15 +22,15 @@ struct Connection {
   /// The opener's address, with an ephemeral port.
   let source: Endpoint
   let openedAt: UInt64
-  /// The node that had the address when it was dialed, or nil if there was none.
+  /// The node that had the target address when the opener dialed, or nil if there was none.
   let acceptor: Int?
   /// Whether the connection goes through a proxy in front of the acceptor.
   let isProxied: Bool
   var openerStream: StreamID?
   var acceptorStream: StreamID?
-  /// Whether the opener may write, which it may once the handshake has completed.
+  /// Whether the handshake has completed, so that the opener may write.
   var openerIsConnected = false
-  /// Whether the acceptor may write, which it may once it has received the connection request.
+  /// Whether the acceptor has received the connection request, and so may write.
   var acceptorIsConnected = false
   /// When a partition or a dead host began to block the connection.
   var stalledSince: UInt64?

@@ -54,7 +54,7 @@ package struct Latency: Sendable, Hashable {
   /// Samples the exponential distribution with mean 1.
   ///
   /// This computes −ln of a uniform sample with a series that uses only basic arithmetic. Unlike a
-  /// math library's logarithm, it gives the same result on every machine.
+  /// math library's logarithm, the series gives the same result on every machine.
   private static func unitExponential(_ random: inout Xoshiro256) -> Double {
     let bits = random.next() | 1
     let halvings = bits.leadingZeroBitCount

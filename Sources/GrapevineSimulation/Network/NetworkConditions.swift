@@ -1,6 +1,6 @@
 import GrapevineCore
 
-/// The simulated network's latency, loss and limits, unless a ``LinkRule`` overrides them.
+/// The simulated network's latency, loss and limits, which a ``LinkRule`` can override per link.
 package struct NetworkConditions: Sendable, Hashable {
   /// The one-way latency of a packet.
   package var latency = Latency.fixed(.milliseconds(1))

@@ -1,6 +1,7 @@
 /// Counts the packets that a node sent in the last second.
 ///
-/// The window slides in steps of 100 ms, so a burst that crosses a second boundary counts as one.
+/// The window slides in steps of 100 ms, so a burst isn't split in two at the start of a new
+/// second.
 package struct PacketRate: Sendable {
   private var counts: [10 of UInt32] = .init(repeating: 0)
   /// The index of the current 100 ms bucket, counted from the start of the run.

@@ -24,7 +24,7 @@ package struct NodeClock {
     return Instant(nanoseconds: anchorReading + scaled)
   }
 
-  /// Returns the simulation time at which the clock reaches `reading`, or `UInt64.max` for never.
+  /// Returns the simulation time at which the clock reaches `reading`, or `.max` if it never does.
   package func time(of reading: Instant) -> UInt64 {
     guard reading != .never else { return .max }
     let span = reading.since(Instant(nanoseconds: anchorReading))

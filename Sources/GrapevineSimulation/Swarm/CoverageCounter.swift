@@ -1,8 +1,9 @@
 import GrapevineCore
 
-/// Counts a rare code path that at least one run in a batch of seeds must take.
+/// Counts how often a rare code path is taken.
 ///
-/// A batch that never takes the path proves nothing about it, and therefore fails.
+/// In a batch of runs, at least one run must take the path. Otherwise the batch proves nothing
+/// about the path, and therefore fails.
 package struct CoverageCounter: Sendable {
   package let name: String
   /// The counted condition, as a sentence without a final period.

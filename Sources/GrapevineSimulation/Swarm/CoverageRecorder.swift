@@ -82,7 +82,8 @@ final class CoverageRecorder {
     forgotten[node].append(id)
     tombstones[node].removeAll { $0 == id }
     tombstones[node].append(id)
-    // With a short tombstone lifetime, an eviction can't be distinguished from an expiry.
+    // Count evictions only with the default tombstone lifetime. With a short lifetime, an eviction
+    // can't be distinguished from an expiry.
     guard countsEvictions, tombstones[node].count > tombstoneLimit else { return }
     tombstones[node].removeFirst()
     coverage.evictedTombstones += 1

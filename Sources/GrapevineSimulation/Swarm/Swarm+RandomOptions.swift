@@ -40,13 +40,13 @@ extension Swarm {
     if random.chance(1, outOf: 3) { options.finalCrashCount = 1 + random.index(options.nodeCount) }
     setNameLimit(&options, more: random.index(3 + options.nodeCount / 2))
     // As in FoundationDB, each fault site is enabled in only some runs, because a fault that is
-    // always on could hide a bug forever. Both settings below produce partial replicas, which then
-    // pass on their incomplete state.
+    // always on could hide a bug forever. The hectic profile and large backlogs both produce
+    // partial replicas, which then pass on their incomplete state.
     let hasPartialReplicas =
       options.profile == .hectic || options.configuration.compactThreshold == 10_000
     options.injectedFaultSites = randomFaultSites(hasPartialReplicas, &random)
     if options.injectedFaultSites.contains(.spuriousSuspicion) {
-      // With a shorter grace than the default, injected suspicions might be refuted too late.
+      // Use the default graces. With shorter ones, injected suspicions might be refuted too late.
       let defaults = GossipConfiguration()
       options.configuration.suspicionGrace = defaults.suspicionGrace
       options.configuration.singleSuspicionGrace = defaults.singleSuspicionGrace
@@ -75,7 +75,7 @@ extension Swarm {
 
   /// Enables each fault injection site with a probability of 1 in 4.
   ///
-  /// In runs with partial replicas, it usually also enables the sites that cause snapshots.
+  /// Most runs with partial replicas also get the sites that cause snapshots.
   private static func randomFaultSites(
     _ hasPartialReplicas: Bool,
     _ random: inout Xoshiro256
@@ -87,7 +87,9 @@ extension Swarm {
     }
   }
 
-  /// Sets the name limit and, if the member limit was lowered, makes that exactly large enough.
+  /// Allows `more` names than there are nodes at the start.
+  ///
+  /// If the run has a lowered member limit, that limit is set to exactly the number of names.
   private static func setNameLimit(_ options: inout Options, more: Int) {
     options.nameLimit = options.nodeCount + more
     if options.configuration.memberLimit < 100_000 {
@@ -222,7 +224,8 @@ extension Swarm {
     if random.chance(1, outOf: 2) {
       configuration.arrivalWindow = Int(random.logUniform(in: 4...128))
       configuration.silenceLimit = 5 + random.index(16)
-      // With a shorter grace, 25% loss could keep a suspect from refuting in time.
+      // Use at least 10 intervals. With a shorter grace, 25% loss could keep a suspect from
+      // refuting in time.
       configuration.singleSuspicionGrace = 10 + random.index(11)
       configuration.suspicionGrace = 1 + random.index(4)
       configuration.flapPenaltySpan = random.index(200)
@@ -253,7 +256,7 @@ extension Swarm {
       configuration.outboundStreamLimit = 1 + random.index(8)
       configuration.joinLimit = Int(random.logUniform(in: 1...64))
       configuration.replicationWaitLimit = Int(random.logUniform(in: 1...64))
-      // Enough for the seeds that the harness adds, plus some that joins add.
+      // Leave room for the seed addresses that the harness adds, plus some that come from joins.
       configuration.seedLimit = 4 + random.index(20)
       configuration.nameCheckTimeout = .milliseconds(Int64(200 + random.below(3_000)))
     }
@@ -270,7 +273,7 @@ extension Swarm {
         Int64(random.logUniform(in: 1...60_000))
       )
     }
-    // Long enough for the key that distinguishes duplicate processes.
+    // Keep the limit high enough for the key that `distinguishDuplicates()` writes.
     if random.chance(1, outOf: 3) {
       configuration.keySizeLimit = Int(random.logUniform(in: 5...4_000))
     }
@@ -287,8 +290,8 @@ extension Swarm {
 extension Swarm {
   /// Reduces the workload of large clusters, where replicating every write would make the run slow.
   private static func reduceWorkload(_ options: inout Options) {
-    // A node at capacity is offered the same state in every exchange, which would dominate the run
-    // time.
+    // Use the default `remoteStateLimit`. A node at capacity is offered the same state in every
+    // exchange, which would dominate the run time.
     options.configuration.remoteStateLimit = GossipConfiguration().remoteStateLimit
     options.work.keyCount = min(options.work.keyCount, 30)
     options.work.batchSize = min(options.work.batchSize, 4)

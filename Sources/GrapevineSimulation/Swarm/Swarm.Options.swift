@@ -18,7 +18,7 @@ extension Swarm {
     case everyone
     /// All nodes with a live process; dead ones stay dead.
     case living
-    /// A subset of the live nodes; the others stay paused, crash or stay cut off from the core.
+    /// A subset of the live nodes; the others are cut off from the core, and some of them crash.
     case part
   }
 
@@ -34,7 +34,7 @@ extension Swarm {
     package var drift: UInt64 = 0
     /// How long the fault phase lasts.
     package var safetyDuration = Duration.seconds(60)
-    /// How long the core may then take to converge, in addition to the time for failure detection.
+    /// How long the core nodes may take to converge after the faults, on top of failure detection.
     package var convergenceDuration = Duration.seconds(60)
     package var core = Core.everyone
     /// How many core nodes crash together after convergence.
@@ -86,8 +86,7 @@ extension Swarm {
     /// A process starts with the name of another live process.
     package var nameConflict = Ratio.never
     package var partition = Ratio.never
-    /// The minimum duration of a partition, and the minimum delay after healing before the next
-    /// one.
+    /// The minimum duration of a partition, and the minimum time from a heal to the next partition.
     package var partitionStability = Duration.seconds(1)
     package var oneWay = Ratio.percent(33)
     /// A random set of nodes is cut off one by one, and reconnected in random order.
@@ -105,8 +104,9 @@ extension Swarm {
 }
 
 extension Swarm.Options {
-  /// The options as name-value pairs in a fixed order, omitting node settings that have their
-  /// default.
+  /// The options as name-value pairs in a fixed order.
+  ///
+  /// Node settings that have their default value are omitted.
   package var lines: [(name: String, value: String)] {
     var lines: [(name: String, value: String)] = []
     Self.list(self, "", &lines)

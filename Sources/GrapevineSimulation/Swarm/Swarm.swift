@@ -7,8 +7,8 @@ import GrapevineHashing
 /// partitioned, on a network that loses, duplicates and delays packets.
 ///
 /// The liveness phase follows. All faults end for a core set of nodes. Within a bounded time, these
-/// nodes must converge, list each other as live and forget dead members. Finally, some of them may
-/// crash together, and the others must detect it.
+/// nodes must converge, list each other as live and forget dead members. Finally, some core nodes
+/// may crash together, and the others must detect the crashes.
 package struct Swarm: Sendable {
   package let seed: UInt64
   package let options: Options
@@ -17,7 +17,7 @@ package struct Swarm: Sendable {
 
   /// The results of a successful run.
   package struct Report: Sendable, Hashable {
-    /// A hash of everything delivered, which is the same for the same seed.
+    /// A hash of everything delivered; the same seed always gives the same hash.
     package let fingerprint: UInt64
     /// Virtual time from the start to the end.
     package let duration: Duration

@@ -25,17 +25,19 @@ extension SwarmRun {
 
   /// Ends all faults, and requires that the core nodes converge and forget dead members.
   ///
-  /// - Returns: The time that they took to converge.
+  /// - Returns: The time that the core nodes took to converge.
   mutating func runFaultFreePhase() throws(Swarm.Failure) -> Duration {
     endFaults()
     let begin = simulation.now
-    // If an owner died with its state partly replicated, the survivors can't complete it. They
-    // converge only once that member expires.
+    // Allow extra time for dead members to expire. If a member died with its state partly
+    // replicated, the survivors can't complete their replicas. They converge only once that member
+    // expires.
     var limit = options.convergenceDuration
     if options.core != .everyone { limit += options.configuration.memberExpiry + detectionTimeout }
     let end = try converge(within: limit)
     try advance(options.configuration.interval * 4)
-    // Packets sent before the faults ended may still carry updates about dead members.
+    // Wait for packets that were sent before the faults ended. They may still carry updates about
+    // dead members.
     let drainedAt = begin + Self.drainTime
     if simulation.now < drainedAt {
       try advance(Duration(drainedAt.since(simulation.now)))
@@ -68,9 +70,10 @@ extension SwarmRun {
     refreshSeeds()
   }
 
-  /// Gives each member the current addresses of the first three members as seeds.
+  /// Gives each member the current addresses of the first three members as seed addresses.
   ///
-  /// This models resolving seed host names again, after the old seeds moved or gave up their names.
+  /// This models resolving seed host names again, after the old seed nodes moved or gave up their
+  /// names.
   private func refreshSeeds() {
     let first = Array(members.prefix(3))
     for node in members {
@@ -92,9 +95,10 @@ extension SwarmRun {
     simulation.partition(core, from: others)
   }
 
-  /// Makes one of two processes with the same identity write a key, unless their versions differ.
+  /// Makes a duplicate process write a key if another process has the same identity and version.
   ///
-  /// With equal versions they can detect each other only by address, which takes longer.
+  /// With equal versions, the two processes can detect each other only by address, which takes
+  /// longer.
   private mutating func distinguishDuplicates() {
     for duplicate in duplicates where members.contains(duplicate) {
       let name = simulation.engine(at: duplicate).localID.name
@@ -110,7 +114,7 @@ extension SwarmRun {
     }
   }
 
-  /// Crashes some core nodes together, and requires that the others detect it.
+  /// Crashes some core nodes together, and requires that the others detect the crashes.
   mutating func runFinalCrashes() throws(Swarm.Failure) {
     var victims = members
     guard options.finalCrashCount > 0, victims.count > 1 else { return }
@@ -207,7 +211,8 @@ extension SwarmRun {
   private mutating func requireExactMembership() throws(Swarm.Failure) {
     let group = members
     try requireLiveness { () throws(Violation) in try simulation.requireAllLive(among: group) }
-    // If all nodes are damped, each suspects only one dead member at a time.
+    // Allow extra time while all nodes are damped, because a damped node suspects only one dead
+    // member at a time.
     for _ in simulation.nodeIndices
     where !members.isEmpty && members.allSatisfy({ simulation.engine(at: $0).isDamped }) {
       try advance(options.configuration.interval * FlapDamping.suspicionDelay)
@@ -234,7 +239,8 @@ extension SwarmRun {
     try advance(options.configuration.interval * 2 + exchange)
     let before = engines().map(\.metrics)
     try advance(options.configuration.interval * 4)
-    // Expired keys and compacted tombstones cause legitimate updates.
+    // Skip the check if any state has changed. Expired keys and compacted tombstones cause
+    // legitimate updates.
     guard engines().map(\.fingerprint) == fingerprints, members == group else { return }
     recorder.coverage.idlePeriods += 1
     for (node, (old, new)) in zip(group, zip(before, engines().map(\.metrics))) {

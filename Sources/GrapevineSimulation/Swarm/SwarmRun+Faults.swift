@@ -132,7 +132,7 @@ extension SwarmRun {
 
   /// Starts a second process with a live node's name, as a misconfiguration would.
   private mutating func startDuplicate() {
-    // Allow only a few, since each one may force a node to give up its name.
+    // Allow only a few duplicates, since each may force a node to give up its name.
     guard duplicates.count < 3, let node = pick(where: { $0.state(of: $1).isAlive }) else { return }
     let id = simulation.engine(at: node).localID
     let generation =
@@ -154,7 +154,7 @@ extension SwarmRun {
       _ = try? simulation.mutate(node) { engine, now in try engine.beginLeaving(now: now) }
       return
     }
-    // Some nodes leave while isolated, so that no member hears it.
+    // Sometimes isolate the node first, so that no member hears that it has left.
     if random.chance(1, outOf: 4) { linkFaults.append(.cut(simulation.isolate([node]))) }
     recorder.coverage.leaves += 1
     simulation.leave(node)

@@ -2,8 +2,8 @@ import GrapevineCore
 
 /// Logs the events of a run, one aligned line per event.
 ///
-/// A line shows the virtual time in seconds, the node, the kind of event and its details. Each
-/// datagram gets one line, once its outcome is known. `CONTRIBUTING.md` explains how to read a
+/// A line shows the virtual time in seconds, the node, the kind of event and its details. A
+/// datagram is logged when it is delivered or dropped. `CONTRIBUTING.md` explains how to read a
 /// trace.
 package struct Trace: Sendable {
   private let write: @Sendable (String) -> Void

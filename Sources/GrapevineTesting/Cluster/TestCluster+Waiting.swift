@@ -3,15 +3,17 @@ import GrapevineCore
 
 /// Waits for conditions in a test, and describes each node's view on a timeout.
 extension TestCluster {
-  /// The polling interval; the cluster isn't notified when the test's own state changes.
+  /// The interval at which a condition is polled.
+  ///
+  /// Polling is needed because the cluster isn't notified when the test's own state changes.
   private static var checkInterval: Duration { .milliseconds(1) }
   /// The maximum number of keys that an error lists per node.
   private static var listedKeyLimit: Int { 10 }
 
   /// Waits until `condition` holds.
   ///
-  /// - Throws: ``TestClusterError`` with each node's view after `timeout`, or as soon as a program
-  ///   throws. Rethrows errors from `condition`.
+  /// - Throws: ``TestClusterError`` if `timeout` passes, or as soon as a program throws. After a
+  ///   timeout, the error describes each node's view. Errors from `condition` are rethrown.
   public func until(
     timeout: Duration = .seconds(10),
     file: String = #fileID,
@@ -24,8 +26,9 @@ extension TestCluster {
   /// Evaluates `value` repeatedly until it meets `condition`.
   ///
   /// - Returns: The value that met the condition.
-  /// - Throws: ``TestClusterError`` with the last value and each node's view after `timeout`, or as
-  ///   soon as a program throws. Rethrows errors from `value` and `condition`.
+  /// - Throws: ``TestClusterError`` if `timeout` passes, or as soon as a program throws. After a
+  ///   timeout, the error describes the last value and each node's view. Errors from `value` and
+  ///   `condition` are rethrown.
   @discardableResult
   public func until<Value>(
     _ value: @autoclosure () async throws -> Value,

@@ -2,7 +2,7 @@ public import Grapevine
 import GrapevineCore
 import GrapevineTransport
 
-/// Runs a test with a cluster of real nodes on a ``MemoryNetwork``, and closes them afterwards.
+/// Runs a test with a cluster of real nodes on a ``MemoryNetwork``, then closes the nodes.
 ///
 /// The nodes are named `node-1`, `node-2` and so on, and know each other when `body` begins. Their
 /// timeouts are short: a crash is detected within about 100 ms.
@@ -12,8 +12,10 @@ import GrapevineTransport
 ///   - configure: Changes the configuration of each node.
 ///   - body: The test.
 /// - Returns: The result of `body`.
-/// - Throws: The error from `body`, or else the first error from a program passed to
-///   ``TestCluster/run(_:)``.
+/// - Throws: The first of these errors that applies:
+///   - `NodeError` if a node can't start or join.
+///   - The error from `body`.
+///   - ``TestClusterError`` if a program that was passed to ``TestCluster/run(_:)`` has thrown.
 public func withTestCluster<Result>(
   size: Int,
   configure: @escaping @Sendable (inout Node.Configuration) -> Void = { _ in },
@@ -33,7 +35,9 @@ public func withTestCluster<Result>(
   return value
 }
 
-/// A cluster of real nodes on an in-memory network, which a test can add, crash and partition.
+/// A cluster of real nodes on an in-memory network.
+///
+/// A test can add nodes, crash them and partition the network.
 public final class TestCluster: Sendable {
   private typealias Program = @Sendable (Node) async throws -> Void
 
@@ -70,12 +74,14 @@ public final class TestCluster: Sendable {
 // MARK: Nodes and programs
 
 extension TestCluster {
-  /// Starts one more node, waits until it has joined, and runs the programs on it.
+  /// Starts one more node, and waits until it has joined.
   ///
-  /// - Parameter name: The node's name, by default the next `node-N`. Reusing the name of a crashed
-  ///   node restarts it.
+  /// Each program that was passed to ``run(_:)`` then starts on the new node.
+  ///
+  /// - Parameter name: The node's name, by default the next `node-N`. To restart a crashed node,
+  ///   pass its name.
   /// - Returns: The node.
-  /// - Throws: `NodeError` if it can't start or join.
+  /// - Throws: `NodeError` if the node can't start or join.
   @discardableResult
   public func add(named name: String? = nil) async throws -> Node {
     let number = state.withLock { state in
@@ -100,8 +106,8 @@ extension TestCluster {
 
   /// Runs `program` in a separate task on each node, including nodes that are added later.
   ///
-  /// The task is cancelled when its node crashes, or when the test ends. If it throws before that,
-  /// the test fails.
+  /// The task is cancelled when its node crashes, or when the test ends. If `program` throws before
+  /// then, the test fails.
   public func run(_ program: @escaping @Sendable (Node) async throws -> Void) {
     let nodes = nodes
     state.withLock { state in
@@ -145,7 +151,9 @@ extension TestCluster {
     for entry in state.withLock({ $0.tasks }) where entry.node === node { entry.task.cancel() }
   }
 
-  /// Cuts `nodes` off from all others, in both directions; they still reach each other.
+  /// Cuts `nodes` off from all other nodes, in both directions.
+  ///
+  /// The given nodes can still reach each other.
   public func cut(_ nodes: [Node]) {
     let addresses = Set(nodes.map(\.address))
     _ = network.base.cut(MemoryCut(near: addresses, far: nil, isOneWay: false))

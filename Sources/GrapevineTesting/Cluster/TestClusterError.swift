@@ -1,6 +1,6 @@
 /// Why a test with a ``TestCluster`` failed.
 public struct TestClusterError: Error, CustomStringConvertible {
-  /// A description of the failure, including each node's view of the cluster.
+  /// A description of the failure; after a timeout, it includes each node's view of the cluster.
   public let description: String
   /// The error that a program threw; nil for other failures.
   public let cause: (any Error)?

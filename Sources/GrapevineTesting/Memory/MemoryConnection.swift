@@ -3,9 +3,11 @@ import GrapevineTransport
 
 /// One end of a connection in memory, with a bounded buffer in each direction.
 ///
-/// Writing waits while the buffer is full, and reading waits while it is empty. Any number of tasks
-/// may read and write at the same time; each call completes before the next begins, so the bytes of
-/// one write stay together. The connection closes when it is released.
+/// Writing waits while the buffer is full, and reading waits while it is empty. The connection
+/// closes when it is released.
+///
+/// Any number of tasks may read and write at the same time. Reads run one at a time, and so do
+/// writes, so the bytes of one write stay together.
 public final class MemoryConnection: Sendable {
   private let end: MemoryEnd
   private let readers = Locked(MemoryCallQueue())
@@ -30,7 +32,7 @@ extension MemoryConnection {
   ///
   /// - Parameter bufferSize: How many unread bytes each direction holds; 1 or more.
   /// - Returns: The two ends.
-  /// - Throws: ``MemoryNetworkError`` with the code `invalidValue`.
+  /// - Throws: ``MemoryNetworkError`` with the code `invalidValue` if `bufferSize` is less than 1.
   public static func pipe(
     bufferSize: Int = 1_024
   ) throws(MemoryNetworkError) -> (MemoryConnection, MemoryConnection) {
@@ -70,8 +72,12 @@ extension MemoryConnection {
   ///   - timeout: How long to wait; nil if only ``readDeadline`` applies.
   /// - Returns: At least one byte; nil once the peer has closed the connection and everything is
   ///   read.
-  /// - Throws: ``MemoryNetworkError`` with the code `invalidValue`, `closed`, `reset`,
-  ///   `deadlineExceeded` or `cancelled`.
+  /// - Throws: ``MemoryNetworkError`` with one of these codes:
+  ///   - `invalidValue` if `limit` is less than 1.
+  ///   - `closed` if this end is closed.
+  ///   - `reset` if the peer has aborted the connection.
+  ///   - `deadlineExceeded` if the timeout or the deadline passes.
+  ///   - `cancelled` if the task is cancelled.
   public func read(
     atMost limit: Int = 65_536,
     timeout: Duration? = nil
@@ -93,7 +99,7 @@ extension MemoryConnection {
 
   /// The deadline for all reads, including those in progress; nil for none.
   ///
-  /// After it has passed, reads fail immediately until you set another deadline.
+  /// After the deadline has passed, reads fail immediately until you set another deadline.
   public var readDeadline: ContinuousClock.Instant? {
     get { readers.withLock { $0.deadline } }
     set { pipe.change { _ in readers.withLock { $0.deadline = newValue } } }
@@ -108,8 +114,11 @@ extension MemoryConnection {
   /// - Parameters:
   ///   - bytes: What to write.
   ///   - timeout: How long to wait; nil if only ``writeDeadline`` applies.
-  /// - Throws: ``MemoryNetworkError`` with the code `closed`, `deadlineExceeded` or `cancelled`;
-  ///   its `writtenCount` is the number of bytes written before that.
+  /// - Throws: ``MemoryNetworkError``, whose `writtenCount` is the number of bytes written before
+  ///   the failure. The error has one of these codes:
+  ///   - `closed` if either end is closed.
+  ///   - `deadlineExceeded` if the timeout or the deadline passes.
+  ///   - `cancelled` if the task is cancelled.
   public func write(
     _ bytes: [UInt8],
     timeout: Duration? = nil
@@ -135,7 +144,7 @@ extension MemoryConnection {
 
   /// The deadline for all writes, including those in progress; nil for none.
   ///
-  /// After it has passed, writes fail immediately until you set another deadline.
+  /// After the deadline has passed, writes fail immediately until you set another deadline.
   public var writeDeadline: ContinuousClock.Instant? {
     get { writers.withLock { $0.deadline } }
     set { pipe.change { _ in writers.withLock { $0.deadline = newValue } } }
@@ -147,8 +156,8 @@ extension MemoryConnection {
 extension MemoryConnection {
   /// Closes both directions; closing twice is harmless.
   ///
-  /// The peer reads its buffered bytes and then nil, and its writes fail. Reads and writes at this
-  /// end fail, including those in progress.
+  /// The peer can still read the buffered bytes, and then `read` returns nil. The peer's writes
+  /// fail. Reads and writes at this end fail, including those in progress.
   public func close() { end.close() }
 }
 
@@ -157,8 +166,8 @@ extension MemoryConnection {
 extension MemoryConnection {
   /// Waits for earlier calls in `queue` to finish, then runs `body` until it returns a result.
   ///
-  /// `body` is retried after each change to the connection. It also returns whether it changed the
-  /// connection's state.
+  /// `body` is retried after each change to the connection. Along with its result, `body` returns
+  /// whether it changed the connection's state.
   private func serialized<Success>(
     in queue: Locked<MemoryCallQueue>,
     _ timeout: Duration?,

@@ -25,14 +25,15 @@ public final class MemoryListener: Sendable {
 }
 
 extension MemoryListener {
-  /// The address on which it listens, with the actual port.
+  /// The listener's address, including the port that was actually bound.
   public var address: Endpoint { binding.backlog.endpoint }
 
-  /// Waits for a connection and accepts it, the oldest first.
+  /// Accepts the oldest pending connection, or waits for a connection if there is none.
   ///
   /// Several tasks may wait at the same time.
   ///
-  /// - Throws: ``MemoryNetworkError`` with the code `listenerClosed` or `cancelled`.
+  /// - Throws: ``MemoryNetworkError`` with the code `listenerClosed` if the listener is closed, or
+  ///   `cancelled` if the task is cancelled.
   public func accept() async throws(MemoryNetworkError) -> MemoryConnection {
     while true {
       let found: MemoryPipe?? = await binding.backlog.monitor.attempt { state in
@@ -52,12 +53,15 @@ extension MemoryListener {
     }
   }
 
-  /// Connects to this listener, and waits until it accepts.
+  /// Connects to this listener, and waits until the connection is accepted.
   ///
   /// - Parameter timeout: How long to wait; nil for no limit.
   /// - Returns: The dialling end of the connection.
-  /// - Throws: ``MemoryNetworkError`` with the code `serverClosed`, `deadlineExceeded` or
-  ///   `cancelled`.
+  /// - Throws: ``MemoryNetworkError`` with one of these codes:
+  ///   - `serverClosed` if the listener closes before it accepts the connection.
+  ///   - `refused` if too many connections are waiting to be accepted.
+  ///   - `deadlineExceeded` if the timeout passes.
+  ///   - `cancelled` if the task is cancelled.
   public func dial(timeout: Duration? = nil) async throws(MemoryNetworkError) -> MemoryConnection {
     guard !isClosed else { throw serverClosed }
     do {
@@ -84,7 +88,8 @@ extension MemoryListener {
   ///
   /// Pending `accept` and `dial` calls fail. Accepted connections stay open.
   ///
-  /// - Throws: ``MemoryNetworkError`` with the code `alreadyClosed` the second time.
+  /// - Throws: ``MemoryNetworkError`` with the code `alreadyClosed` if the listener is already
+  ///   closed.
   public func close() throws(MemoryNetworkError) {
     guard binding.close() else {
       throw MemoryNetworkError(

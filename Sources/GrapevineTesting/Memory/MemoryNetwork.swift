@@ -31,9 +31,13 @@ public final class MemoryNetwork: Sendable {
 extension Node.Configuration {
   /// Makes the node use `network` instead of the machine's network.
   ///
-  /// `bind` may be any address; the machine need not have it. With `:7000` each node gets its own
-  /// address, starting at 10.0.0.1, and with port 0 a free port. Nodes join each other by address:
-  /// host names are still resolved by the machine. `sockets` must be nil.
+  /// `bind` may be any address, even one that the machine doesn't have. If `bind` has only a port,
+  /// such as `:7000`, each node gets its own IP address, starting at 10.0.0.1. If the port is 0,
+  /// the node gets a free port.
+  ///
+  /// Join other nodes by IP address, because the machine still resolves host names.
+  ///
+  /// `sockets` must be nil.
   public mutating func use(_ network: MemoryNetwork) {
     memoryNetwork = network.base
   }
@@ -45,12 +49,14 @@ extension MemoryNetwork {
   /// Listens for connections.
   ///
   /// - Parameters:
-  ///   - address: The address to listen on, such as `10.0.0.9:80`. With `:80` the network chooses
-  ///     an address, and with port 0 a port.
+  ///   - address: The address to listen on, such as `10.0.0.9:80`. If you give only a port, such as
+  ///     `:80`, the network chooses the IP address. If the port is 0, the network chooses a port.
   ///   - bufferSize: How many unread bytes a connection holds in each direction; 1 or more.
   /// - Returns: The listener, which closes when it is released.
-  /// - Throws: ``MemoryNetworkError`` with the code `invalidAddress`, `invalidValue` or
-  ///   `addressInUse`.
+  /// - Throws: ``MemoryNetworkError`` with one of these codes:
+  ///   - `invalidAddress` if `address` isn't a valid address.
+  ///   - `invalidValue` if `bufferSize` is less than 1.
+  ///   - `addressInUse` if a listener or a node already uses the address.
   public func listen(
     on address: String,
     bufferSize: Int = 1_024
@@ -76,7 +82,7 @@ extension MemoryNetwork {
     }
   }
 
-  /// Connects to a listener or a node, and waits until it accepts.
+  /// Connects to a listener or a node, and waits until the connection is accepted.
   ///
   /// If the link between the two addresses is cut, the call waits, as it would under packet loss.
   ///
@@ -86,8 +92,12 @@ extension MemoryNetwork {
   ///     port.
   ///   - timeout: How long to wait; nil for no limit.
   /// - Returns: This end of the connection.
-  /// - Throws: ``MemoryNetworkError`` with the code `invalidAddress`, `refused`, `serverClosed`,
-  ///   `deadlineExceeded` or `cancelled`.
+  /// - Throws: ``MemoryNetworkError`` with one of these codes:
+  ///   - `invalidAddress` if `address` or `source` isn't a valid address.
+  ///   - `refused` if nothing listens at `address`, or too many connections are waiting there.
+  ///   - `serverClosed` if the listener closes before it accepts the connection.
+  ///   - `deadlineExceeded` if the timeout passes.
+  ///   - `cancelled` if the task is cancelled.
   public func dial(
     _ address: String,
     from source: String = "127.0.0.1:0",
@@ -112,7 +122,7 @@ extension MemoryNetwork {
     return MemoryConnection(end)
   }
 
-  /// Returns the result of a dial; nil while it is still pending.
+  /// Returns the result of a connection attempt, or nil while the attempt is pending.
   private static func outcome(
     of state: MemoryPipe.State,
     at address: String
@@ -169,12 +179,12 @@ extension MemoryNetwork {
   /// when the cut is healed.
   ///
   /// - Parameters:
-  ///   - addresses: The addresses on one side, each with a port, or without one for all ports of a
-  ///     host.
+  ///   - addresses: The addresses on one side. An address without a port stands for all ports of
+  ///     that host.
   ///   - others: The addresses on the other side; nil for all others.
   ///   - direction: Whether traffic from the other side still arrives.
   /// - Returns: The cut, to be passed to ``heal(_:)``.
-  /// - Throws: ``MemoryNetworkError`` with the code `invalidAddress`.
+  /// - Throws: ``MemoryNetworkError`` with the code `invalidAddress` if any address is invalid.
   @discardableResult
   public func cut(
     _ addresses: [String],

@@ -6,8 +6,9 @@ package final class MemoryListenerSocket: Sendable {
   package let network: MemorySwitch
   package let backlog: MemoryBacklog
 
-  /// Binds the address; pass a `signal` if an event loop accepts the connections, or nil if tasks
-  /// do.
+  /// Binds the address.
+  ///
+  /// Pass a `signal` if an event loop accepts the connections. Pass nil if tasks accept them.
   package init(
     bind endpoint: Endpoint,
     on network: MemorySwitch,

@@ -9,8 +9,9 @@ final class MemoryMailbox: Sendable {
 
   /// The queue's capacity in bytes, like a socket's receive buffer.
   private static let sizeLimit = 1 << 20
-  /// The bytes charged per datagram on top of its payload, which also bounds the number of
-  /// datagrams.
+  /// The bytes charged per datagram on top of its payload.
+  ///
+  /// This charge also bounds the number of queued datagrams.
   private static let overhead = 256
 
   struct Datagram {

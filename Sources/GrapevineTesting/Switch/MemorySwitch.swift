@@ -113,8 +113,9 @@ extension MemorySwitch {
 }
 
 extension MemorySwitch.State {
-  /// Returns the endpoint to bind, replacing a wildcard address with a new host and port 0 with a
-  /// free port.
+  /// Returns the endpoint to bind.
+  ///
+  /// A wildcard address becomes a new host address, and port 0 becomes a free port.
   fileprivate mutating func freeEndpoint(
     for requested: Endpoint,
     isTaken: (Self, Endpoint) -> Bool
@@ -155,7 +156,10 @@ extension MemorySwitch.State {
 
 // MARK: Traffic
 extension MemorySwitch {
-  /// Delivers a datagram, or drops and counts it if it is cut off or the target is unbound or full.
+  /// Delivers a datagram, and counts the outcome.
+  ///
+  /// The datagram is dropped if a cut blocks it, if nothing is bound to `target`, or if the
+  /// target's mailbox is full.
   package func send(_ bytes: [UInt8], from source: Endpoint, to target: Endpoint) {
     state.withLock { state in
       guard !state.isCut(source, target) else {
@@ -224,8 +228,9 @@ extension MemorySwitch.State {
     if backlogs[target]?.push(pipe) != true { pipe.refuse() }
   }
 
-  /// Applies the current cuts to all connections, under the lock so that two changes never
-  /// interleave.
+  /// Applies the current cuts to all connections.
+  ///
+  /// This runs under the switch's lock, so that two changes to the cuts never interleave.
   fileprivate mutating func applyCuts() {
     for connection in Array(connections.values) {
       if connection.isBlocked {

@@ -3,15 +3,18 @@ import GrapevineTransport
 
 /// Checks that a ``/Grapevine/StreamDialer`` and its server meet a node's requirements for streams.
 ///
-/// It checks that bytes arrive promptly and in order, that each side sees the other side close,
-/// that a slow reader applies backpressure only to its own stream, and that a cancelled or failed
-/// dial returns.
+/// The requirements are:
+///
+/// - Bytes arrive promptly and in order.
+/// - Each side sees the other side close.
+/// - A slow reader applies backpressure only to its own stream.
+/// - A dial that is cancelled or fails doesn't hang.
 ///
 /// - Parameters:
 ///   - dialer: The client half of your transport.
 ///   - timeout: How long each check may take.
-///   - withServer: Starts your server, which passes its streams to `acceptor`. It then calls
-///     `runChecks` with the server's address, and stops the server before it returns.
+///   - withServer: A closure that starts your server, calls `runChecks` with the server's address,
+///     and stops the server before returning. The server must pass its streams to `acceptor`.
 /// - Throws: ``TransportCheckError`` for the first failed check, or the error from `withServer`.
 public func checkTransport(
   _ dialer: some StreamDialer,
@@ -23,7 +26,7 @@ public func checkTransport(
   try await checks.finish()
 }
 
-/// The checks of ``checkTransport(_:timeout:withServer:)``; call it like a function.
+/// The checks of ``checkTransport(_:timeout:withServer:)``, as an object that you call.
 public final class TransportChecks: Sendable {
   let acceptor = TestAcceptor()
   private let dialer: any StreamDialer
