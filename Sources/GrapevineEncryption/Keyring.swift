@@ -27,7 +27,8 @@
 
     /// Creates a keyring that encrypts with `primary` and decrypts with `primary` and `others`.
     ///
-    /// - Throws: ``KeyringError``, `duplicate` or `tooManyKeys`.
+    /// - Throws: ``KeyringError`` with `duplicate` if two keys have the same ID, or with
+    ///   `tooManyKeys` if there are more than ``limit`` keys.
     public init(_ primary: SealingKey, others: [SealingKey] = []) throws(KeyringError) {
       state = Locked(State(keys: [primary], primary: primary.id))
       for key in others { try add(key) }
@@ -40,7 +41,8 @@
   extension Keyring {
     /// Adds a key, which the nodes can use to decrypt from then on.
     ///
-    /// - Throws: ``KeyringError``, `duplicate` or `tooManyKeys`; the keyring is then unchanged.
+    /// - Throws: ``KeyringError`` with `duplicate` if the keyring already has this key's ID, or
+    ///   with `tooManyKeys` if the keyring is full. In both cases the keyring is unchanged.
     public func add(_ key: SealingKey) throws(KeyringError) {
       try change { (state) throws(KeyringError) in
         guard !state.keys.contains(where: { $0.id == key.id }) else { throw .duplicate(key.id) }
@@ -61,10 +63,11 @@
 
     /// Removes the key with this ID.
     ///
-    /// Packets encrypted with it are refused from then on, and open streams that use it are closed.
+    /// From then on, nodes refuse packets that were encrypted with this key. An open stream that
+    /// uses the key is closed the next time it sends or receives.
     ///
-    /// - Throws: ``KeyringError``, `unknown`, or `isPrimary` for the primary key; the keyring is
-    ///   then unchanged.
+    /// - Throws: ``KeyringError`` with `unknown` if no key has this ID, or with `isPrimary` if the
+    ///   key is the primary key. In both cases the keyring is unchanged.
     public func remove(_ id: SealingKeyID) throws(KeyringError) {
       try change { (state) throws(KeyringError) in
         guard let index = state.keys.firstIndex(where: { $0.id == id }) else { throw .unknown(id) }
@@ -85,7 +88,8 @@
       state.withLock { state in state.observers.removeAll { ended.contains($0.number) } }
     }
 
-    /// Calls `body` after each change, on the thread that makes it, until `body` returns false.
+    /// Calls `body` after each change, on the thread that made the change, until `body` returns
+    /// false.
     public func observeKeys(_ body: @escaping @Sendable () -> Bool) {
       state.withLock { state in
         state.observers.append((state.nextObserver, body))

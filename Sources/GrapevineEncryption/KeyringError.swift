@@ -1,7 +1,9 @@
 #if Encryption
   public import Grapevine
 
-  /// Why a key can't be created or a keyring can't be changed; it reveals nothing about the key.
+  /// Why a key can't be created or a keyring can't be changed.
+  ///
+  /// An error never reveals the key's secret.
   public enum KeyringError: Error, Hashable, Sendable {
     /// The key does not have ``SealingKey/size`` bytes; the value is its actual size.
     case wrongSize(Int)

@@ -2,13 +2,13 @@
   internal import Crypto
   public import Grapevine
 
-  /// A secret of 32 bytes that all nodes of a cluster share, and the algorithm to use it with.
+  /// A 32-byte secret that all nodes of a cluster share, together with its encryption algorithm.
   ///
   /// ```swift
   /// let key = try SealingKey(hexadecimal: secret)  // from `openssl rand -hex 32`
   /// ```
   ///
-  /// Its ID is derived from the secret and therefore the same on all nodes.
+  /// The key's ID is derived from the secret, so the ID is the same on all nodes.
   public struct SealingKey: Sendable {
     /// The size of a key in bytes.
     public static let size = 32
@@ -30,7 +30,7 @@
 
     /// Creates a key from random bytes, such as the output of `openssl rand 32`.
     ///
-    /// - Throws: ``KeyringError``, `wrongSize`.
+    /// - Throws: ``KeyringError`` with `wrongSize` unless there are exactly 32 bytes.
     public init(
       bytes: some Collection<UInt8>,
       algorithm: Algorithm = .aes256GCM
@@ -43,7 +43,8 @@
     ///
     /// White space before and after the digits is ignored.
     ///
-    /// - Throws: ``KeyringError``, `notHexadecimal` or `wrongSize`.
+    /// - Throws: ``KeyringError`` with `notHexadecimal` if the text isn't made of pairs of
+    ///   hexadecimal digits, or with `wrongSize` if the digits don't make 32 bytes.
     public init(
       hexadecimal text: some StringProtocol,
       algorithm: Algorithm = .aes256GCM

@@ -2,9 +2,9 @@
   /// The mutex protocol for one claim: the oldest key in a queue holds the lock.
   ///
   /// A write whose response was lost may reach etcd after the claim has been deleted, and would
-  /// block the queue until the lease ends. To prevent that, each write is conditional on the
-  /// version of the lease's barrier key, and deleting a claim with an unanswered write increments
-  /// that version.
+  /// then block the queue until the lease ends. To prevent that, each write is conditional on the
+  /// version of the lease's barrier key. If a claim has an unanswered write, deleting the claim
+  /// also increments that version, so the late write fails.
   struct Acquisition: Sendable {
     private let session: Session
     private let lease: Lease

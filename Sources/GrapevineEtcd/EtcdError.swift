@@ -27,11 +27,11 @@
       public static let invalidConfiguration = Code(description: "invalidConfiguration")
       /// No endpoint granted a lease within ``EtcdLockStore/Configuration/connectTimeout``.
       public static let unavailable = Code(description: "unavailable")
-      /// At every endpoint, the store or etcd rejected the other's certificate or TLS handshake.
+      /// TLS failed at every endpoint: the store or etcd rejected a certificate or the handshake.
       public static let tlsFailed = Code(description: "tlsFailed")
-      /// The user or password is wrong, or etcd requires them and the store has none.
+      /// The user or password is wrong, or etcd requires credentials and the store has none.
       public static let authenticationFailed = Code(description: "authenticationFailed")
-      /// The user may not read and write all keys under the prefix.
+      /// The user lacks permission to read and write all keys under the prefix.
       public static let permissionDenied = Code(description: "permissionDenied")
       /// The key is longer than ``EtcdLockStore/keySizeLimit``.
       public static let invalidKey = Code(description: "invalidKey")

@@ -6,16 +6,19 @@
     public struct Configuration: Sendable {
       /// The client URLs of one etcd cluster, such as `https://etcd-1.internal:2379`.
       ///
-      /// All must use `http://`, or all `https://`; the default port is 2379. If none has a scheme,
-      /// the store uses TLS only if a certificate file is set. An endpoint can be etcd's gRPC
-      /// proxy. The store starts with the first endpoint, and moves to the next when one fails,
-      /// hangs or has no leader.
+      /// All URLs must use the same scheme, `http://` or `https://`. If no URL has a scheme, the
+      /// store uses TLS only if a certificate file is set. The default port is 2379. An endpoint
+      /// can be etcd's gRPC proxy.
+      ///
+      /// The store starts with the first endpoint, and moves to the next when one fails, hangs or
+      /// has no leader.
       public var endpoints: [String]
 
       /// The prefix of the store's keys in etcd; the store appends `/` if it is missing.
       ///
-      /// Use the same prefix on all members of a ring, and a different one for each ring, because
-      /// the store never sees the ring's own prefix. The character `#` is not allowed.
+      /// Use the same prefix on all members of a ring. Use a different prefix for each ring: the
+      /// store never sees the prefix passed to `withLocks`, so it can't tell rings apart. The
+      /// character `#` is not allowed.
       public var prefix: String
 
       /// The PEM file of the CAs that sign etcd's certificates; nil for the system's trust roots.
@@ -38,16 +41,18 @@
       /// How long etcd keeps the locks of a process that has crashed or is cut off.
       ///
       /// It must be whole seconds, from 2 seconds to an hour. The store renews the lease four times
-      /// per `leaseDuration - lossMargin`. etcd restarts the countdown when it elects a leader.
-      /// etcd grants at least 1.5 times its election timeout, and the store logs a warning if that
-      /// exceeds this value.
+      /// per `leaseDuration - lossMargin`.
+      ///
+      /// A lease can last longer than this value. etcd restarts the countdown when it elects a
+      /// leader. It also never grants a lease shorter than 1.5 times its election timeout. The
+      /// store logs a warning if etcd grants a longer lease than requested.
       public var leaseDuration = Duration.seconds(10)
 
-      /// The safety margin between reporting locks as lost and the earliest expiry of the lease in
-      /// etcd.
+      /// The safety margin: the store reports its locks as lost this long before etcd can free
+      /// them.
       ///
-      /// Guarded work must stop within this time, which also covers clock drift. It is at most half
-      /// of ``leaseDuration``.
+      /// Guarded work must stop within this time. The margin must also cover clock drift, and can
+      /// be at most half of ``leaseDuration``.
       public var lossMargin = Duration.seconds(2)
 
       /// How long the store waits for a response before it moves to the next endpoint.
@@ -70,7 +75,7 @@
       }
     }
 
-    /// An etcd user and its password, which neither `print` nor `dump` shows.
+    /// An etcd user and password; neither `print` nor `dump` shows the password.
     public struct Credentials: Sendable {
       /// The user's name.
       public let user: String

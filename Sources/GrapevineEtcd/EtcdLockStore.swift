@@ -15,16 +15,22 @@
   /// Callers get a lock in the order in which their requests reached etcd. The fencing epoch is the
   /// etcd revision at which the caller was queued.
   ///
-  /// **Loss.** All locks of a store depend on one lease. If the store can't renew it, holders lose
-  /// their locks ``Configuration/lossMargin`` before etcd can grant them to others, and the store
-  /// gets a new lease as soon as it can. Renewals and `onLoss` run on Swift's global executor, so
-  /// don't block all of its threads.
+  /// **Loss.** All locks of a store depend on one lease. If the store can't renew the lease, it
+  /// reports the locks as lost. Holders then have ``Configuration/lossMargin`` to stop before etcd
+  /// can grant the locks to others. The store gets a new lease as soon as it can.
   ///
-  /// **Exceptions.** If the lease is revoked or a key is deleted in etcd, the next holder can start
-  /// before the previous one notices. A process can also be paused right after it has checked its
-  /// lock. The guarded resource should therefore reject lower epochs. Restoring etcd from a
-  /// snapshot rolls epochs back, unless you bump its revision. An etcd leader that resumes after a
-  /// stall can revoke leases that were renewed, even in current etcd versions.
+  /// Renewals and `onLoss` run on Swift's global executor, so don't block all of its threads.
+  ///
+  /// **Exceptions.** Two holders can overlap in the following cases, so the guarded resource should
+  /// reject any epoch lower than the highest that it has seen:
+  ///
+  /// - The lease is revoked or a key is deleted in etcd. The next holder can then start before the
+  ///   previous holder notices.
+  /// - An etcd leader resumes after a stall, and revokes leases that were renewed. This can happen
+  ///   even in current etcd versions.
+  /// - A process is paused right after it has checked its lock.
+  ///
+  /// Restoring etcd from a snapshot rolls epochs back, unless you bump etcd's revision.
   public final class EtcdLockStore: Sendable {
     /// The maximum length of a key, and of the prefix, in UTF-8 bytes.
     public static var keySizeLimit: Int { 1_024 }
@@ -34,9 +40,13 @@
 
     /// Connects to etcd, checks the user's permissions, and gets a lease.
     ///
-    /// - Throws: ``EtcdError`` with the code `invalidConfiguration`, `tlsFailed`,
-    ///   `authenticationFailed` or `permissionDenied`, or `unavailable` after
-    ///   ``Configuration/connectTimeout``; `CancellationError` if the task is cancelled.
+    /// - Throws: `CancellationError` if the task is cancelled, or ``EtcdError`` with one of these
+    ///   codes:
+    ///   - `invalidConfiguration` if a setting is invalid or a certificate file can't be loaded.
+    ///   - `tlsFailed` if the TLS handshake fails at every endpoint.
+    ///   - `authenticationFailed` if the credentials are wrong or missing.
+    ///   - `permissionDenied` if the user can't read and write under the prefix.
+    ///   - `unavailable` if no endpoint grants a lease within ``Configuration/connectTimeout``.
     public init(_ configuration: Configuration) async throws {
       let session = try Session(configuration)
       self.session = session
@@ -56,9 +66,9 @@
 
     /// Revokes the lease, which frees all locks at once, and disconnects.
     ///
-    /// Call it after guarded work has stopped and before the process exits; it also works in a
-    /// cancelled task. If no endpoint responds, it gives up and the lease expires. A store that is
-    /// deinitialized closes in the background.
+    /// Call this method after guarded work has stopped and before the process exits. It also works
+    /// in a cancelled task. If no endpoint responds, the call gives up and the lease expires in
+    /// etcd. A store that is deinitialized closes in the background.
     public func close() async {
       session.close()
       await runner.value

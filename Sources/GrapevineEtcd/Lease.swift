@@ -1,6 +1,5 @@
 #if Etcd
-  /// Tracks one etcd lease locally: the deadline until which it is safe, and the claims that depend
-  /// on it.
+  /// Tracks one etcd lease locally: how long it can be trusted, and which claims depend on it.
   ///
   /// It uses `ContinuousClock`, which keeps running while the machine is suspended. An invalid
   /// lease stays invalid, even if a late response says that etcd has renewed it.
@@ -15,8 +14,9 @@
       var isValid: Bool { !hasEnded && .now < deadline }
     }
 
-    /// The longest sleep between clock checks, since timers may not advance while the machine is
-    /// suspended.
+    /// The longest sleep between clock checks.
+    ///
+    /// Sleeps are short because timers may not advance while the machine is suspended.
     private static let sleepLimit = Duration.milliseconds(500)
 
     let id: UInt64

@@ -112,7 +112,8 @@
         let previous = lease
         guard let lease = await grant() else { continue }
         await withDiscardingTaskGroup { group in
-          // If etcd was down, it still has the previous lease, whose keys block the queues.
+          // Revoke the previous lease. If etcd was down, that lease still exists, and its keys
+          // block the queues.
           if let previous { group.addTask { await self.revoke(previous) } }
           group.addTask { await self.keepRenewing(lease) }
           await lease.waitForExpiry()
@@ -145,7 +146,7 @@
       } catch {
         let isNew = state.update { state in
           defer { state.failure = error.isPermanent ? error : nil }
-          // Before the first lease, the initializer throws the error.
+          // Don't log before the first lease, because the initializer throws the error then.
           return error.isPermanent && state.failure != error && state.lease != nil
         }
         if isNew {
@@ -165,9 +166,9 @@
         do {
           let sent = ContinuousClock.now
           guard let term = try await client.send(.renewLease(lease.id)) else { return lease.end() }
-          // A leader renews without consulting a quorum, even if it has just been deposed, so
-          // confirm its term. If the term is still current, any successor restarts the countdown
-          // after `sent`.
+          // Confirm the leader's term before trusting the renewal. An etcd leader renews leases
+          // without consulting a quorum, even if it has just been deposed. If the term is still
+          // current, any new leader restarts the lease's countdown later than `sent`.
           if try await client.send(.currentTerm(reading: layout.prefix)) == term {
             lease.extend(to: sent + validity)
           }

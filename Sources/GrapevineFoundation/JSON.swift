@@ -20,7 +20,9 @@ extension ClusterQuestion where Request: Codable, Answer: Codable {
 }
 
 extension ClusterQuestion where Request == Void, Answer: Codable {
-  /// Creates a question whose request is `()`, and whose answers are JSON or a `ClusterValue`.
+  /// Creates a question whose request is `()`.
+  ///
+  /// Its answers are JSON, unless their type is a `ClusterValue`.
   @_disfavoredOverload
   public init(_ name: String) { self.init(name, request: .empty, answer: .preferred) }
 }
@@ -36,7 +38,8 @@ extension Data: ClusterValue {
 extension Codec where Value: Codable {
   /// The type's `ClusterValue` codec if it has one, and otherwise JSON.
   ///
-  /// This order keeps a value's bytes from depending on which modules a file imports.
+  /// Preferring `ClusterValue` ensures that a value's encoding doesn't depend on which modules a
+  /// file imports.
   fileprivate static var preferred: Codec {
     (Value.self as? any ClusterValue.Type).flatMap { $0.ownCodec as? Codec } ?? json
   }
@@ -44,7 +47,8 @@ extension Codec where Value: Codable {
   private static var json: Codec {
     Codec { value in
       let encoder = JSONEncoder()
-      // Equal values must encode to equal bytes, so that setting one again replicates nothing.
+      // Sort the keys so that equal values encode to equal bytes. Setting an unchanged value then
+      // replicates nothing.
       encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
       return Array(try encoder.encode(value))
     } decode: { bytes in

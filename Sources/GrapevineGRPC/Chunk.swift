@@ -2,7 +2,7 @@
   import GRPCCore
 
   extension MethodDescriptor {
-    /// `rpc Stream(stream Chunk) returns (stream Chunk)`; one call carries one stream of a node.
+    /// `rpc Stream(stream Chunk) returns (stream Chunk)`; each call carries one gossip stream.
     static let gossip = MethodDescriptor(
       fullyQualifiedService: "grapevine.v1.Gossip",
       method: "Stream"
@@ -18,7 +18,7 @@
     func deserialize(_ message: some GRPCContiguousBytes) throws -> [UInt8] {
       try message.withUnsafeBytes { bytes in
         guard !bytes.isEmpty else { return [] }
-        // The length ends with the first byte whose high bit is clear.
+        // Skip the tag and the varint length, which ends at the first byte whose high bit is clear.
         let data = bytes.dropFirst().drop { $0 >= 0x80 }.dropFirst()
         guard bytes[..<data.startIndex].elementsEqual(Self.head(size: data.count)) else {
           throw RPCError(code: .invalidArgument, message: "a message is not a Chunk")

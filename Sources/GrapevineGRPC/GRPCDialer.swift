@@ -6,7 +6,8 @@
   /// Opens a node's streams as gRPC calls to the ``GossipService`` of other nodes.
   ///
   /// Each stream has its own connection, so a large transfer or a stalled peer delays no other
-  /// stream. The node decides when to retry, and waits at most five seconds.
+  /// stream. After a failure, the node waits up to five seconds before it dials the same address
+  /// again.
   public struct GRPCDialer: StreamDialer {
     /// The HTTP/2 flow-control window: how many unread bytes a server may send.
     private static let windowSize = 1 << 20
@@ -17,9 +18,10 @@
     /// Creates a dialer.
     ///
     /// - Parameters:
-    ///   - security: Your client's TLS settings. Each new connection reads their files again.
-    ///   - serverName: The name that the other nodes' certificates must have; nil for the IP
-    ///     address that is dialed.
+    ///   - security: Your client's TLS settings. The certificate and key files are reread for each
+    ///     new connection.
+    ///   - serverName: The name that the other nodes' certificates must have. If nil, a certificate
+    ///     must match the IP address that is dialed.
     ///   - configure: Changes the settings of gRPC's client transport.
     public init(
       security: HTTP2ClientTransport.Posix.TransportSecurity,
@@ -64,7 +66,8 @@
       carrying stream: ByteStream
     ) async throws {
       let request = StreamingClientRequest<[UInt8]> { writer in
-        // A write fails once the server has ended the call; ignore that to read its last bytes.
+        // Ignore write errors. A write fails once the server has ended the call, but the server's
+        // last bytes must still be read.
         do { for try await bytes in stream { try await writer.write(bytes) } } catch {}
       }
       try await client.bidirectionalStreaming(

@@ -4,10 +4,12 @@
   public import Grapevine
   public import X509
 
-  /// The gRPC service that accepts a node's streams; register it on your server next to your own.
+  /// The gRPC service that accepts a node's streams.
   ///
-  /// Any client that can call it can join the cluster and read its state. Require client
-  /// certificates on the server.
+  /// Register it on your server, next to your own services.
+  ///
+  /// Any client that can call this service can join the cluster and read the cluster's state.
+  /// Require client certificates on the server.
   public struct GossipService: RegistrableRPCService {
     private let acceptor: any StreamAcceptor
     private let admits: (@Sendable (Certificate) -> Bool)?
@@ -17,8 +19,8 @@
     /// - Parameters:
     ///   - node: A node whose dialer is a ``GRPCDialer``.
     ///   - admits: Returns whether the client with this TLS-verified certificate may open a stream.
-    ///     Clients without a certificate are refused. If nil, the service accepts all of the
-    ///     server's clients.
+    ///     If `admits` is set, clients without a certificate are refused. If it is nil, the service
+    ///     accepts all of the server's clients.
     public init(_ node: any StreamAcceptor, admits: (@Sendable (Certificate) -> Bool)? = nil) {
       acceptor = node
       self.admits = admits
@@ -54,7 +56,9 @@
       }
     }
 
-    /// Serves the stream until it ends or the call is cancelled, so that it can't block a shutdown.
+    /// Serves the stream until it ends or the call is cancelled.
+    ///
+    /// Stopping on cancellation keeps the stream from blocking the server's shutdown.
     private func accept(_ stream: ByteStream, _ context: ServerContext) async throws {
       // The peer is given as `ipv4:10.0.0.1:7000` or `ipv6:[::1]:7000`.
       let source = Grapevine.Endpoint(String(context.remotePeer.dropFirst("ipv4:".count)))

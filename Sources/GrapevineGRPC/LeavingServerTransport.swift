@@ -6,16 +6,17 @@
   extension ServerTransport {
     /// Makes the server stop gracefully, and only after `node` has left the cluster.
     ///
-    /// This applies to `beginGracefulShutdown()` and to cancellation of the server's task, which
-    /// `withNode` triggers on a signal. The server accepts calls until the node has left, so peers
-    /// don't see a crash.
+    /// The node leaves first when you call `beginGracefulShutdown()`, and also when the server's
+    /// task is cancelled, as `withNode` does on a signal. The server accepts calls until the node
+    /// has left, so peers don't see a crash.
     ///
     /// - Parameters:
     ///   - node: The node whose ``GossipService`` the server hosts.
     ///   - drain: How long `beginGracefulShutdown()` keeps the node running after announcing its
     ///     leave.
-    ///   - timeout: How long running calls can continue after the task is cancelled. It also limits
-    ///     the wait for connections without calls, such as those of dead peers.
+    ///   - timeout: How long calls in progress may continue after the task is cancelled. The
+    ///     timeout also limits how long the server waits for idle connections to close, such as
+    ///     connections to dead peers.
     /// - Returns: The transport to give to the server.
     public func leavingFirst(
       _ node: Node,
@@ -49,7 +50,7 @@
       streamHandler:
         @escaping @Sendable @concurrent (RPCStream<Inbound, Outbound>, ServerContext) async -> Void
     ) async throws {
-      // Unstructured tasks don't inherit cancellation, which would abort all calls immediately.
+      // Listen in an unstructured task, so that cancellation doesn't abort all calls immediately.
       let listening = Task {
         do {
           try await base.listen { [self] stream, context in

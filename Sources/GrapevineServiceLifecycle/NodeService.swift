@@ -17,7 +17,8 @@
   /// ```
   ///
   /// A group shuts its services down one by one, in reverse order. List the node after the servers,
-  /// so that it has left before they stop and other members send them nothing more.
+  /// so that the node leaves first. Other members then stop sending requests before the servers
+  /// stop.
   public struct NodeService: Service {
     private let start: @Sendable () throws -> Node
     private let addresses: [String]
@@ -32,8 +33,9 @@
     ///     there are none, the service starts immediately and the node keeps retrying its
     ///     ``/Grapevine/Node/Configuration/seeds``.
     ///   - timeout: How long joining may take, as in `join`.
-    ///   - handOver: How long a participant is terminating before it leaves. A viewer leaves
-    ///     immediately. The group's `maximumGracefulShutdownDuration` can cut this short.
+    ///   - handOver: How long a participant stays in the `terminating` state before it leaves. A
+    ///     viewer leaves immediately. The group's `maximumGracefulShutdownDuration` can shorten the
+    ///     hand-over.
     public init(
       _ node: Node,
       joining addresses: [String] = [],
@@ -54,8 +56,9 @@
     ///     there are none, the service starts immediately and the node keeps retrying its
     ///     ``/Grapevine/Node/Configuration/seeds``.
     ///   - timeout: How long joining may take, as in `join`.
-    ///   - handOver: How long a participant is terminating before it leaves. A viewer leaves
-    ///     immediately. The group's `maximumGracefulShutdownDuration` can cut this short.
+    ///   - handOver: How long a participant stays in the `terminating` state before it leaves. A
+    ///     viewer leaves immediately. The group's `maximumGracefulShutdownDuration` can shorten the
+    ///     hand-over.
     ///   - prepare: Called with the node after it starts and before it joins, to set keys and start
     ///     watching. An error that it throws ends the service.
     public init(
@@ -83,12 +86,13 @@
     /// Joins, waits for the group's graceful shutdown, leaves, and closes the node.
     ///
     /// If the shutdown begins while the node is joining, the node stops joining and leaves. Members
-    /// that it does not know yet may miss the leave and declare it down instead.
+    /// that the node doesn't know yet may miss the leave, and then declare the node down.
     ///
     /// If the group's `maximumGracefulShutdownDuration` expires during the hand-over, the node
-    /// leaves immediately and waits up to half a second for acknowledgements. If the task is
-    /// cancelled before the shutdown reaches the node, the node is closed without leaving, and the
-    /// other members declare it down.
+    /// leaves immediately and waits up to half a second for acknowledgements.
+    ///
+    /// If the task is cancelled before the shutdown reaches the node, the node is closed without
+    /// leaving, and the other members declare it down.
     ///
     /// Once the shutdown has begun or the task was cancelled, this method doesn't throw, because
     /// the group would then cancel its other services instead of letting them finish. It logs a
@@ -115,8 +119,9 @@
       }
     }
 
-    /// Leaves within half a second, in a new task, because cancellation aborts every wait in this
-    /// one.
+    /// Leaves within half a second, although the current task is cancelled.
+    ///
+    /// The leave runs in a new task, because cancellation aborts every wait in the current task.
     private func leaveAfterCancellation(_ node: Node) async {
       let closeTimer = Task {
         try await Task.sleep(for: .milliseconds(500))
@@ -131,7 +136,8 @@
       let (nameErrors, continuation) = AsyncStream.makeStream(of: NodeError.self)
       let checkName: @Sendable () -> Void = {
         do throws(NodeError) {
-          // An empty update, which fails like any other if the node has lost its name.
+          // Check the name with an empty update: every update fails once the node has lost its
+          // name.
           try node.update([])
         } catch {
           if error.code == .nameTaken { continuation.yield(error) }

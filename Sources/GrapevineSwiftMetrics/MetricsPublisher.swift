@@ -12,15 +12,17 @@
   ///
   /// Counters are incremented by what the node counted since the last publication, and gauges are
   /// published as meters. The publisher destroys a meter once its value no longer exists, for
-  /// example because a member expired. After the node is closed, the next publication publishes the
-  /// last values and then destroys all of the node's metrics.
+  /// example because a member expired. After the node is closed, the publisher publishes the final
+  /// values once and then destroys all of the node's metrics.
   ///
-  /// Some backends do not escape label values, and other nodes choose their own names. So `"`, `\`,
-  /// `%` and control characters in label values are percent-encoded, such as `%22`.
+  /// In label values, `"`, `\`, `%` and control characters are percent-encoded, such as `%22`. This
+  /// is necessary because other nodes choose their own names, and some backends don't escape label
+  /// values.
   ///
-  /// The publisher keeps its node alive until it has destroyed the metrics. Before you publish a
-  /// new node with the same labels, wait for that: many backends identify metrics by name and
-  /// labels, so destroying the old ones would destroy the new ones.
+  /// The publisher keeps its node alive until it has destroyed the metrics. Wait until the old
+  /// node's metrics are destroyed before you publish a new node with the same labels. Many backends
+  /// identify metrics by name and labels, so destroying the old metrics would also destroy the new
+  /// ones.
   public actor MetricsPublisher {
     private struct Key: Hashable {
       let name: String
@@ -40,13 +42,13 @@
     ///
     /// - Parameters:
     ///   - node: The node whose metrics to publish.
-    ///   - labels: Labels to add to all metrics, renamed as
-    ///     ``/Grapevine/NodeMetrics/prometheusText(labels:)`` does. Several nodes in one process
-    ///     need a label that differs.
+    ///   - labels: Labels to add to all metrics. Their names are adjusted as in
+    ///     ``/Grapevine/NodeMetrics/prometheusText(labels:)``. If a process has several nodes, give
+    ///     each node a different label value.
     ///   - factory: The factory for counters and meters.
     ///   - isWanted: Returns whether to publish the metric with this name; by default all are
-    ///     published. Leave out `grapevine_peer_…` in large clusters, where each node has about
-    ///     eight of them for every member.
+    ///     published. In large clusters, leave out the `grapevine_peer_…` metrics: each node has
+    ///     about eight of these metrics for every member.
     public init(
       _ node: Node,
       labels: KeyValuePairs<String, String> = [:],
@@ -59,7 +61,9 @@
       self.isWanted = isWanted
     }
 
-    /// Publishes the current values; for a closed node, for the last time.
+    /// Publishes the current values.
+    ///
+    /// If the node is closed, this call publishes the final values and then destroys the metrics.
     ///
     /// - Complexity: O(members).
     public func publish() {
@@ -91,9 +95,9 @@
     /// continues from them. To destroy the metrics, close the node before you cancel the task, or
     /// call ``publish()`` after closing it.
     ///
-    /// The call does not return when the node is closed: it destroys the metrics within one
-    /// `interval` and waits to be cancelled. So it can be a service of a `ServiceGroup`, which
-    /// would shut down if a service returned early.
+    /// Closing the node doesn't end the call. The call destroys the metrics within one `interval`,
+    /// and then waits to be cancelled. You can therefore run it in a `ServiceGroup`, which shuts
+    /// down if a service returns early.
     ///
     /// - Parameter interval: The time between two publications.
     public func run(every interval: Duration = .seconds(10)) async {

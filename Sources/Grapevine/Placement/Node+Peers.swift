@@ -28,10 +28,14 @@ extension Node {
 
   /// Changes the node's role in placement, and waits until all live members know.
   ///
-  /// A viewer can become a participant, which owns keys. A participant can become terminating, to
-  /// hand its keys over before it leaves; that is the same as ``announceLeaving()``. These
-  /// transitions can't be reversed, but a restarted node is a viewer again. A participant can also
-  /// change its weight.
+  /// These changes are allowed:
+  ///
+  /// - A viewer can become a participant, which owns keys.
+  /// - A participant can change its weight.
+  /// - A participant can become terminating, to hand its keys over before it leaves. This is the
+  ///   same as calling ``announceLeaving()``.
+  ///
+  /// A change of role can't be reversed, but a restarted node is a viewer again.
   ///
   /// The change takes effect on this node immediately. It remains in effect even if waiting for the
   /// other members fails or is cancelled.
@@ -41,10 +45,11 @@ extension Node {
   ///   - weight: The node's share of the keys as a participant, in percent of the usual share: 1 to
   ///     ``/GrapevineCore/Member/weightLimit``.
   ///   - timeout: The maximum time to wait for the other members.
-  /// - Throws: ``NodeError`` with the code `invalidTransition`, whose cause is a
-  ///   ``/GrapevineSharding/StateTransitionError``, or with `invalidChange` for an invalid weight.
-  ///   In both cases nothing has changed. Also any error that ``waitForReplication(of:timeout:)``
-  ///   throws.
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `invalidTransition` if the change of role isn't allowed. The cause is a
+  ///     ``/GrapevineSharding/StateTransitionError``, and nothing has changed.
+  ///   - `invalidChange` if the weight is out of range. Nothing has changed.
+  ///   - Any code that ``waitForReplication(of:timeout:)`` throws, if the wait fails.
   public func changeShardState(
     to state: PeerState,
     weight: Int = 100,
@@ -104,8 +109,11 @@ extension Node {
   /// would acquire all of them.
   ///
   /// - Returns: The live members, as in ``shardMembers``.
-  /// - Throws: ``NodeError`` with the code `sizeNotReached` if the timeout expired; its reason says
-  ///   how many members were live. Or `nameTaken`, `closed` or `cancelled`.
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `sizeNotReached` if the timeout expires. The error's reason says how many members were
+  ///     live.
+  ///   - `nameTaken` or `closed` if the node has lost its name or been closed.
+  ///   - `cancelled` if the task is cancelled.
   @discardableResult
   public func waitForSize(
     _ count: Int,

@@ -36,7 +36,7 @@ public struct PeerLists: AsyncSequence, Sendable {
     ) async -> [Peer]? {
       while !Task.isCancelled, !lists.hasEnded {
         let current = lists.peerPublisher.snapshot()
-        // If the node ended in the meantime, its snapshot is empty although the peers still exist.
+        // Discard the snapshot if the node has just stopped: it may be empty although peers exist.
         guard !lists.hasEnded else { return nil }
         if current.peers != last {
           last = current.peers

@@ -1,13 +1,15 @@
 import GrapevineTransport
 
-/// An observer of the members that can own keys, ``Node/shardMembers``.
+/// An observer that is called when ``Node/shardMembers`` changes.
 public protocol PeerObserver: Sendable {
   /// Called with the new list, sorted by name, after a change.
   ///
   /// Observers run sequentially, in the order in which they were added, on the thread that all
-  /// watchers of a ``Node/Loop`` share. They may call the node. A slow observer delays other
-  /// observers, but never gossip. Its next call gets the latest list and skips intermediate ones.
-  /// An observer never gets the same list twice in a row.
+  /// watchers of a ``Node/Loop`` share. They may call the node.
+  ///
+  /// A slow observer delays other observers, but never delays gossip. If the list changes several
+  /// times during a call, the next call gets only the latest list. An observer never gets the same
+  /// list twice in a row.
   ///
   /// - Returns: Whether to keep calling this observer.
   func peersChanged(_ peers: [Peer]) -> Bool
@@ -15,8 +17,9 @@ public protocol PeerObserver: Sendable {
 
 /// Calls another observer only when the participants change.
 ///
-/// It ignores changes of viewers and terminating members, and a first list without participants.
-/// The other observer gets the list of all peers.
+/// Changes that affect only viewers or terminating members are ignored. The first list is also
+/// ignored if it has no participants. The wrapped observer gets the full list of peers, not just
+/// the participants.
 public final class ParticipantObserver: PeerObserver {
   private let next: any PeerObserver
   /// The participants of the previous list.
@@ -51,8 +54,8 @@ private struct ClosureObserver: PeerObserver {
 
 /// A token that removes a peer observer.
 ///
-/// You don't need to keep it. Unless you call ``cancel()``, the observer stays registered until it
-/// returns false or the node is closed.
+/// You don't need to keep the token. Unless you call ``cancel()``, the observer stays registered
+/// until it returns false or the node is closed.
 public struct PeerObservation: Sendable {
   private weak let subscriber: PeerSubscriber?
   private weak let peerPublisher: PeerPublisher?

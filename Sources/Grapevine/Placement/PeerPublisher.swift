@@ -4,9 +4,9 @@ import Synchronization
 
 /// Publishes a node's peer list, and notifies observers and waiting tasks when it changes.
 ///
-/// A change increments a counter under the engine's lock, and readers compare that counter to
-/// detect it. A sharder refreshes itself on its next call, so an observer never sees a sharder that
-/// predates the change.
+/// Each change increments a counter under the engine's lock. A sharder checks the counter on every
+/// call and refreshes itself if needed, so an observer never sees a sharder that predates the
+/// change.
 final class PeerPublisher: Sendable {
   /// The peers, and the change count at which they were read.
   struct Snapshot: Sendable {
@@ -86,7 +86,7 @@ final class PeerPublisher: Sendable {
     withExtendedLifetime(observers) { waiters.wake() }
   }
 
-  /// Waits until no observer is running, after all have been removed.
+  /// Waits until no observer is running; call this after `end` has removed all observers.
   ///
   /// An observer may call this too, and doesn't wait for itself.
   func waitForObservers() {
@@ -113,7 +113,7 @@ extension PeerPublisher {
     let current = snapshot()
     state.withLock { state in
       guard !state.isClosed else { return }
-      // The first observer is notified only of changes from now on.
+      // Reset the baseline for the first observer, so that it is notified only of later changes.
       if state.observers.isEmpty, state.notifyingThread == nil { state.lastDelivered = current }
       state.observers.append(observer)
     }
@@ -131,7 +131,7 @@ extension PeerPublisher {
     }
   }
 
-  /// Calls all observers with the current peers, if they differ from the last delivered list.
+  /// Calls all observers with the current peers, if the peers have changed since the last delivery.
   private func notifyObservers() -> Bool {
     guard hasPendingUpdate else { return false }
     let current = snapshot()

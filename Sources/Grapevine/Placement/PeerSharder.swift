@@ -28,7 +28,7 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
     refresh()
   }
 
-  /// A copy of the sharder with the current members, which isn't updated afterward.
+  /// A snapshot of the sharder with the current members; it doesn't track later changes.
   public var current: Algorithm {
     refresh()
     return state.withLock { $0.sharder }
@@ -53,8 +53,9 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
 
   /// The `count` distinct peers that own `key`, starting with the primary owner.
   ///
-  /// - Throws: ``/GrapevineSharding/ShardingError/notEnoughNodes(needed:available:)`` if fewer
-  ///   peers own keys, or ``/GrapevineSharding/ShardingError/negativeCount(_:)``.
+  /// - Throws: ``/GrapevineSharding/ShardingError/notEnoughNodes(needed:available:)`` if fewer than
+  ///   `count` peers own keys, or ``/GrapevineSharding/ShardingError/negativeCount(_:)`` if `count`
+  ///   is negative.
   public func owners(
     of key: ShardKey,
     count: Int,

@@ -4,8 +4,8 @@ import GrapevineTransport
 /// Chooses and updates the address that a node advertises when the user has not configured one.
 ///
 /// While the node is alone, it prefers the local address of a working connection. Once peers are
-/// known, it uses the source address of the system's routes to them. With neither, it uses the
-/// machine's preferred interface address.
+/// known, it uses the source address of the system's routes to them. If it has neither a connection
+/// nor a route, it uses the machine's preferred interface address.
 package struct AddressSelector: Sendable {
   /// The interfaces whose addresses may be advertised; empty for all.
   let interfaces: [String]
@@ -38,7 +38,7 @@ extension AddressSelector {
   /// Returns the address to advertise at startup: the machine's preferred address, or else
   /// loopback.
   ///
-  /// - Throws: ``NoUsableAddress`` if interfaces are named and none has an address.
+  /// - Throws: ``NoUsableAddress`` if `interfaces` isn't empty and none of them has an address.
   func initialAddress() throws -> Endpoint {
     let addresses = try machineAddresses()
     guard interfaces.isEmpty else {
@@ -72,7 +72,8 @@ extension AddressSelector {
   /// Returns the source address of the route to `peer`; nil if there is no usable one.
   ///
   /// A peer may advertise an address that this machine has too, such as a container bridge's. The
-  /// route then leads to this machine itself and has that address as its source, so it is ignored.
+  /// route to that address leads back to this machine, and its source is the same address. Such a
+  /// route is ignored.
   private func source(towards peer: Endpoint) -> Endpoint? {
     guard let source = Route.source(towards: peer), source != peer.with(port: 0),
       isAdvertisable(source)

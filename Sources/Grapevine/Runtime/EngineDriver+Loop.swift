@@ -85,7 +85,9 @@ extension EngineDriver {
     state.withLock { MonotonicClock.now().since($0.scheduledDeadline) >= Self.latenessThreshold }
   }
 
-  /// Ten milliseconds in nanoseconds, shorter than any timeout that treats silence as a failure.
+  /// The delay at which the loop counts as late.
+  ///
+  /// It is shorter than any timeout that treats silence as a failure.
   private static let latenessThreshold = TimeAmount.milliseconds(10)
 
   private func runTurn(in context: EventLoop.Context, _ body: (inout LoopTurn) -> Void) {

@@ -31,7 +31,7 @@ extension EngineDriver {
     var socket: DatagramSocket?
     /// The delegate to call `deliver` on; nil if it collected nothing.
     var delegate: (any NodeRuntimeDelegate)?
-    /// The loop client to wake for stream actions or an earlier deadline; nil if there is no need.
+    /// The loop client to wake; nil unless there are stream actions or the deadline moved earlier.
     var clientToWake: ClientID?
     /// The driver's ID on the event loop.
     var client: ClientID?

@@ -3,7 +3,7 @@ internal import GrapevineTransport
 
 /// Drives an engine: feeds it input from the sockets and performs the I/O that it requests.
 ///
-/// There are two locks, always acquired in the order `table`, `state`. The loop's thread holds
+/// There are two locks, and `table` is always acquired before `state`. The loop's thread holds
 /// `table` for a whole turn. `state` is the engine's lock; it is held for at most one batch, and
 /// never during a system call. The thread that produced packets sends them after unlocking. Stream
 /// actions are queued in order for the loop.
@@ -50,7 +50,8 @@ final class EngineDriver: Sendable {
 extension EngineDriver {
   func start(on loop: EventLoop) throws(SystemError) {
     let id = try loop.add(self)
-    // A concurrent `end` may have run before the driver had an ID, and so removed nothing.
+    // If a concurrent `end()` ran before the driver had an ID, that call couldn't remove the driver
+    // from the loop. Remove it now.
     if state.withLock({ $0.hasEnded }) { loop.remove(id) }
   }
 

@@ -3,7 +3,8 @@ internal import GrapevineTransport
 
 // Updates the advertised address at run time when the user has not configured one.
 extension LoopTurn {
-  /// Periodically checks whether peers reach this node at another address, and switches to it.
+  /// Periodically checks whether peers reach this node at another address, and if so advertises
+  /// that address.
   mutating func refreshAddress(at now: Instant) {
     guard table.addressSelector?.isDue(at: now) == true, let selector = table.addressSelector else {
       return
@@ -45,7 +46,8 @@ extension LoopTurn {
   private mutating func advertise(_ address: Endpoint) {
     feed { engine, now in engine.move(to: address, now: now) }
     table.tunnels.advertised = address
-    // These tunnels announced the old address in their preambles. The next packet reopens them.
+    // Close the outbound tunnels, whose preambles announced the old address. Each tunnel reopens
+    // with its next packet.
     for tunnel in table.tunnels.outbound.values { close(tunnel) }
   }
 }

@@ -2,7 +2,7 @@ internal import GrapevineCore
 internal import GrapevineTransport
 
 // Classifies inbound connections as tunnel, stream or HTTP by their first bytes, and reads inbound
-// tunnels. Only a node without a UDP socket or with a status page needs this.
+// tunnels. A node needs this only if it has no UDP socket or serves a status page.
 extension LoopTurn {
   /// The maximum number of bytes read from a tunnel in one turn.
   ///
@@ -106,7 +106,7 @@ extension LoopTurn {
     return true
   }
 
-  /// Writes to the sender, and resets the tunnel if the write is short; returns whether it is open.
+  /// Writes a reply to the sender; if the write is incomplete, resets the tunnel and returns false.
   private mutating func reply(_ tunnel: InboundTunnel, _ bytes: [UInt8]) -> Bool {
     tunnel.connection.enqueue(bytes)
     guard (try? tunnel.connection.flush()) != bytes.count else { return true }

@@ -10,7 +10,7 @@ extension LoopTurn {
   /// The minimum time between two attempts to restore a socket.
   private static let retryInterval = Duration.seconds(1)
 
-  /// Records that a ready socket returned an error, or no data if `error` is nil.
+  /// Records a failure on a socket that was reported ready; a nil `error` means an empty read.
   ///
   /// A healthy socket can fail occasionally, for example on an aborted connection, so its outage
   /// begins only after `failureLimit` failures in a row.
@@ -37,7 +37,9 @@ extension LoopTurn {
     }
   }
 
-  /// Deregisters a socket and schedules a retry, which is immediate unless the last one was recent.
+  /// Deregisters a socket and schedules an attempt to restore it.
+  ///
+  /// The attempt is immediate, unless the previous attempt was less than `retryInterval` ago.
   private mutating func beginOutage(of role: SocketOutages.Role, _ error: SystemError) {
     guard let sockets = table.sockets, let registrations = table.registrations else { return }
     switch role {
@@ -63,11 +65,14 @@ extension LoopTurn {
     }
   }
 
-  /// Begins an outage if sends have failed because the UDP socket was shut down.
+  /// Begins an outage if sending has failed because the UDP socket was shut down.
   ///
-  /// If a socket is shut down only for sending, or destroyed during a send, only the sender sees
-  /// the error. The current socket may still be healthy: a destroyed socket keeps working if the
-  /// user chose its port, and the failed send may have used a socket that has since been replaced.
+  /// If a socket is shut down only for sending, or is destroyed while it sends, only the sending
+  /// thread sees the error.
+  ///
+  /// Such an error doesn't prove that the current socket is broken, so this method checks the
+  /// socket first. A destroyed socket keeps working if the user chose its port. The error may also
+  /// have come from a socket that has since been replaced.
   private mutating func checkForSendShutdown() {
     let count = driver.metrics.withLock { $0.sendsAfterShutdown }
     guard count > table.outages.lastShutdownSendCount else { return }

@@ -77,7 +77,7 @@ extension LoopTurn {
     readReply(tunnel)
   }
 
-  /// Reads the peer's acceptance, and after that its confirmations of checks.
+  /// Reads the peer's replies: first its acceptance, then confirmations of keep-alive checks.
   private mutating func readReply(_ tunnel: OutboundTunnel) {
     let acceptance = TunnelFormat.acceptance
     let buffer = UnsafeMutableBufferPointer(rebasing: context.streamBuffer[..<16])
@@ -141,8 +141,8 @@ extension LoopTurn {
 
   /// Handles a tunnel that the peer closed or reset.
   ///
-  /// If the tunnel was open long enough, the peer evicted it or exited. That is not a failure, so
-  /// the next packet opens a new tunnel without back-off.
+  /// If the tunnel was open for at least `minimumLifetime`, the peer has evicted it or has exited.
+  /// Neither is a failure, so the next packet opens a new tunnel without back-off.
   private mutating func handlePeerClose(_ tunnel: OutboundTunnel) {
     if case .open(let since) = tunnel.stage, since + Self.minimumLifetime <= MonotonicClock.now() {
       close(tunnel)
@@ -151,7 +151,9 @@ extension LoopTurn {
     }
   }
 
-  /// Handles a socket error; a timeout is a failure, since the kernel enforces the stall limit too.
+  /// Handles a socket error as a close by the peer, unless it is a timeout.
+  ///
+  /// A timeout fails the tunnel, because it means that the kernel has enforced the stall limit.
   private mutating func handleError(_ tunnel: OutboundTunnel, _ error: SystemError) {
     if StreamClosure(error) == .timedOut { fail(tunnel) } else { handlePeerClose(tunnel) }
   }

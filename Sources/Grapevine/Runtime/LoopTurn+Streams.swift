@@ -18,8 +18,8 @@ extension LoopTurn {
         guard let accepted else { return }
         handleAccepted(accepted.connection, from: accepted.source)
       } catch {
-        // When descriptors run out, a shut-down listener reports exhaustion too, so check its
-        // health.
+        // Check the listener's health too: when descriptors run out, even a listener that was shut
+        // down reports exhaustion.
         guard error.isExhaustion, sockets.listener.isUsable else {
           recordFailure(of: .listener, error)
           guard table.registrations?.listener != nil else { return }
@@ -31,7 +31,8 @@ extension LoopTurn {
     }
   }
 
-  /// Passes a new connection to the engine, unless it must first be identified by its first bytes.
+  /// Passes a new connection to the engine, or waits for its first bytes if it may be a tunnel or
+  /// HTTP.
   mutating func handleAccepted(_ connection: StreamConnection, from source: Endpoint) {
     if driver.mailbox == nil, table.statusServer == nil {
       adopt(connection, from: source)
@@ -136,8 +137,7 @@ extension LoopTurn {
     feed { engine, now in engine.streamClosed(id, closure, now: now) }
   }
 
-  /// Closes the connection and notifies the engine, unless the engine has already finished the
-  /// stream.
+  /// Closes the connection, and notifies the engine if the engine still uses the stream.
   mutating func close(_ stream: OpenStream, _ closure: StreamClosure) {
     remove(stream)
     guard stream.shutdown == .none else { return }
@@ -225,7 +225,7 @@ extension LoopTurn {
     feed { engine, now in engine.streamReceived(stream.id, plain, now: now) }
   }
 
-  /// Flushes each stream that has queued bytes once.
+  /// Makes one attempt to flush each stream that has queued bytes.
   mutating func flushStreams() {
     var waiting: [StreamID] = []
     swap(&waiting, &table.unflushed)

@@ -20,7 +20,9 @@ struct LoopTurn {
 }
 
 extension LoopTurn {
-  /// The maximum number of flush rounds per turn, since a flush can make the engine write more.
+  /// The maximum number of flush rounds per turn.
+  ///
+  /// A turn can need several rounds, because a flush can make the engine write more.
   private static let roundLimit = 4
 
   /// Runs `body` on the engine and sends the resulting packets; stream actions wait for
@@ -82,7 +84,7 @@ extension LoopTurn {
     while remaining > 0, let count = receiveDatagrams(), count > 0 { remaining -= count }
   }
 
-  /// The maximum number of datagrams that a late loop receives before it runs the engine's timers.
+  /// The maximum number of datagrams to receive before running the engine's overdue timers.
   private static let lateDatagramLimit = 16 * DatagramInbox.capacity
 
   /// Receives one batch of datagrams; returns their number, or nil if the socket failed.

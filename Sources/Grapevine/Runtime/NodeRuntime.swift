@@ -97,7 +97,9 @@ extension NodeRuntime {
   /// Runs `body` under the engine's lock, and then processes the engine's outputs.
   ///
   /// Before this returns, events have reached the delegate and UDP packets have reached the kernel.
-  /// Stream actions are left to the loop, which is woken only for those or for an earlier deadline.
+  /// Stream actions are left to the loop. The loop is woken if there are stream actions, or if the
+  /// engine's deadline has moved earlier.
+  ///
   /// After `close` the engine can still be read, but its outputs are ignored.
   package func withEngine<Result, Failure: Error>(
     _ body: (inout Engine, Instant) throws(Failure) -> Result

@@ -3,7 +3,7 @@ package import GrapevineTransport
 
 /// Receives the engine events and socket failures of a `NodeRuntime`.
 package protocol NodeRuntimeDelegate: AnyObject, Sendable {
-  /// Receives each event in order, under the engine's lock; it must do no more than enqueue it.
+  /// Receives each event in order, under the engine's lock, and must only enqueue the event.
   func collect(_ event: EngineEvent, now: Instant)
   /// Called under the engine's lock when the node's own state has changed after `version`.
   ///

@@ -22,7 +22,7 @@ struct SocketOutages {
 
   private var datagrams = Outage()
   private var listener = Outage()
-  /// The count of sends on a shut-down socket at the last check, to detect new ones.
+  /// The `sendsAfterShutdown` counter at the last check; an increase means new failures.
   var lastShutdownSendCount = 0
 
   subscript(_ role: Role) -> Outage {

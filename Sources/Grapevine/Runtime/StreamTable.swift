@@ -102,13 +102,14 @@ final class OpenStream {
   var hasCheckedHello = false
   /// The stream's encryption state; unused on a node without keys.
   var seal: SealedStream
-  /// The error of a failed write; the stream closes with it once all received bytes are read.
+  /// The error of a failed write; the stream closes with this error after reading what has arrived.
   var writeError: SystemError?
   /// The stream's share of the descriptor budget; set only for a liveness connection.
   var share: DescriptorPermit?
   var shutdown = ShutdownStage.none
-  /// The shutdown deadline of a finished stream; `never` for others, whose timeouts the engine
-  /// handles.
+  /// The shutdown deadline of a finished stream.
+  ///
+  /// It is `never` while the engine still uses the stream, because the engine handles that timeout.
   var expiry = Instant.never
 
   /// The progress of the graceful shutdown that begins when the engine finishes a stream.

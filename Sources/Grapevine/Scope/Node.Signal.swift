@@ -2,7 +2,7 @@ import Glibc
 import GrapevineTransport
 
 extension Node {
-  /// A signal on which ``withNode(_:leavingOn:drain:_:)`` can leave.
+  /// A signal that ``withNode(_:leavingOn:drain:_:)`` can handle by leaving the cluster.
   public struct Signal: Hashable, Sendable {
     private let number: CInt
 

@@ -1,12 +1,13 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Owns the node of a `withNode` call, and drains, leaves and closes it when the body ends.
+/// Owns the node of a `withNode` call, and shuts the node down gracefully when the body ends.
 final class NodeScope: Sendable {
   let node: Node
   private let drainPeriod: Duration
-  /// The task that runs the drain period, once started; it is unstructured, so it ignores
-  /// cancellation.
+  /// The task that runs the drain period; nil until draining starts.
+  ///
+  /// The task is unstructured, so it doesn't inherit the caller's cancellation.
   private let drainTask = Locked<Task<Void, Never>?>(nil)
 
   init(_ configuration: Node.Configuration, drain: Duration) throws(NodeError) {
@@ -24,13 +25,15 @@ final class NodeScope: Sendable {
       result = .failure(error)
     }
     await Task { await shutDown() }.value
-    // Losing the name ends views and sequences without an error, so report it here.
+    // Report a lost name here, because views and sequences end without an error in that case.
     if let reason = node.hub.endReason(node.name), reason.code == .nameTaken { throw reason }
     return try result.get()
   }
 
-  /// Waits for `work`, cancelling it one drain period after a signal or when the node loses its
-  /// name.
+  /// Waits for `work`, and cancels it if the node must stop.
+  ///
+  /// After a signal, `work` is cancelled when the drain period ends. If the node loses its name,
+  /// `work` is cancelled immediately.
   func supervise(_ work: Task<Void, any Error>, until signaled: Promise<Bool>) async throws {
     let signalTask = Task {
       guard await signaled.value(onCancel: { signaled.fulfill(false) }) else { return false }

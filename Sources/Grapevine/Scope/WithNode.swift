@@ -1,6 +1,6 @@
 import GrapevineTransport
 
-/// Runs `body` with a new node, and then drains, leaves and closes it, however `body` ends.
+/// Runs `body` with a new node, and then shuts the node down gracefully, even if `body` throws.
 ///
 /// ```swift
 /// try await withNode(.init(seedAddresses: ["gossip.internal:7000"])) { node in
@@ -8,17 +8,21 @@ import GrapevineTransport
 /// }
 /// ```
 ///
-/// The node leaves even if the task is cancelled. If no member acknowledges the leave, as when all
-/// nodes stop together, it logs a warning. The call then cancels the node's message handlers and
-/// waits for them.
+/// The node drains, leaves the cluster and closes, even if the task is cancelled. Finally, the call
+/// cancels the node's message handlers and waits for them.
+///
+/// The node logs a warning if no member acknowledges the leave, for example because all nodes stop
+/// together.
 ///
 /// - Parameters:
 ///   - configuration: The node's settings.
-///   - drain: How long the node stays after announcing its leave, unless it is alone.
+///   - drain: How long the node stays after announcing its leave. A node that is alone doesn't
+///     wait.
 ///   - body: Uses the node.
 /// - Returns: The result of `body`.
-/// - Throws: Any error from ``Node/init(_:)`` or `body`; ``NodeError`` with the code `nameTaken` if
-///   another process has taken the node's name.
+/// - Throws: Any error from ``Node/init(_:)`` or `body`, or ``NodeError`` with one of these codes:
+///   - `invalidChange` if `drain` is negative.
+///   - `nameTaken` if another process has taken the node's name.
 public func withNode<Result>(
   _ configuration: Node.Configuration = Node.Configuration(),
   drain: Duration = .seconds(1),
@@ -36,19 +40,21 @@ public func withNode<Result>(
 /// }
 /// ```
 ///
-/// On a signal the node announces its leave, which removes it from all views. `body` keeps running
-/// for the drain period, and is then cancelled. When `body` has ended, the node leaves as in
-/// ``withNode(_:drain:_:)``, and the call returns. A second SIGINT ends the process immediately.
+/// On a signal, the node announces its leave, which removes the node from every ``LiveView``.
+/// `body` keeps running for the drain period, and is then cancelled. When `body` has ended, the
+/// node leaves as in ``withNode(_:drain:_:)``, and the call returns. A second SIGINT ends the
+/// process immediately.
 ///
 /// `body` is also cancelled if another process takes the node's name.
 ///
 /// - Parameters:
 ///   - configuration: The node's settings.
 ///   - signals: The signals to handle. Their earlier handlers are restored at the end.
-///   - drain: How long the node stays after announcing its leave, unless it is alone.
+///   - drain: How long the node stays after announcing its leave. A node that is alone doesn't
+///     wait.
 ///   - body: Uses the node.
-/// - Throws: The same errors as ``withNode(_:drain:_:)``, except for the cancellation after a
-///   signal.
+/// - Throws: The same errors as ``withNode(_:drain:_:)``. If `body` throws a cancellation error
+///   after a signal, the call returns normally.
 public func withNode(
   _ configuration: Node.Configuration = Node.Configuration(),
   leavingOn signals: Set<Node.Signal>,

@@ -2,7 +2,7 @@ package import GrapevineCore
 import Glibc
 package import GrapevineTransport
 
-/// A node's encryption state (mode, keys, session and metrics), which seals its outgoing packets.
+/// Holds a node's encryption mode, keys, session and metrics, and seals its outgoing packets.
 ///
 /// Any thread may use it. The sessions of peers are in `PacketOpener`, which is confined to the
 /// loop's thread.
@@ -40,7 +40,7 @@ package final class NodeSealing: Sendable {
 
   /// Counts refused packets or streams.
   ///
-  /// To prevent log flooding, it logs a reason only when its count reaches another power of two.
+  /// To prevent log flooding, a fault is logged only when its count reaches the next power of two.
   func recordRefusal(_ kind: RefusedInput, _ fault: SealFault, count: Int = 1) {
     let (before, after) = metrics.withLock { metrics in
       let before = metrics[kind][fault]

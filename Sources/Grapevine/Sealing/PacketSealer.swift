@@ -2,10 +2,12 @@ public import GrapevineCore
 
 /// The keys with which nodes encrypt and authenticate their packets and streams.
 ///
-/// The trait `Encryption` adds `Keyring`, which is all that most programs need. Write a sealer of
-/// your own to use another cipher or key store: it derives a cipher for each context, and the node
-/// does the rest, such as nonces and replay protection. Several nodes can share a sealer. Nodes
-/// call it on any thread and while they hold locks, so it must neither block nor call a node.
+/// The trait `Encryption` adds `Keyring`, which is all that most programs need. To use another
+/// cipher or key store, write your own sealer. A sealer derives a cipher for each context. The node
+/// handles everything else, such as nonces and replay protection.
+///
+/// Several nodes can share a sealer. Nodes call the sealer on any thread and while they hold locks,
+/// so its methods must neither block nor call a node.
 public protocol PacketSealer: Sendable {
   /// The current keys, which are never empty; observers are called after every change.
   var keys: SealingKeys { get }
@@ -16,8 +18,9 @@ public protocol PacketSealer: Sendable {
   /// Only one sender encrypts in a context.
   func makeCipher(for key: SealingKeyID, context: [UInt8]) -> (any PacketCipher)?
 
-  /// Registers `body` to be called after each change of ``keys``, outside every lock, until it
-  /// returns false.
+  /// Calls `body` after each change of ``keys``, until `body` returns false.
+  ///
+  /// The sealer must not hold any lock while it calls `body`.
   func observeKeys(_ body: @escaping @Sendable () -> Bool)
 }
 
@@ -42,9 +45,10 @@ public struct SealingKeys: Sendable, Hashable {
 ///
 /// Its tag has ``tagSize`` bytes. Several threads use it at the same time.
 public protocol PacketCipher: Sendable {
-  /// Encrypts `plain` and appends the ciphertext, which has the same size, and the tag to `bytes`.
+  /// Encrypts `plain`, and appends the ciphertext followed by the tag to `bytes`.
   ///
-  /// The tag also authenticates `head`. The node never uses the same number twice with a cipher.
+  /// The ciphertext has the same size as `plain`. The tag also authenticates `head`. The node never
+  /// passes the same `number` to a cipher twice.
   ///
   /// - Returns: False if encryption failed, in which case nothing is sent.
   func seal(

@@ -2,8 +2,8 @@ package import GrapevineCore
 
 /// A bounded cache of authenticated peer sessions, each with its replay windows.
 ///
-/// It stores at most ``limit`` sessions in two generations. A session can be evicted once it has
-/// been idle while half that many others were active.
+/// It stores at most ``limit`` sessions in two generations. An idle session can be evicted once
+/// `limit / 2` other sessions have been active.
 package struct PeerSessions {
   package static let limit = 8_192
 
@@ -19,7 +19,10 @@ package struct PeerSessions {
 
   /// The receiver's state for one peer session.
   package final class Session {
-    /// Packets and streams have separate windows, so that packets can't make a slow stream too old.
+    /// The replay window for packets.
+    ///
+    /// Streams have a separate window, so that a burst of packets can't make a slow stream look
+    /// like a replay.
     var packets = ReplayWindow()
     var streams = ReplayWindow()
     /// The cached packet ciphers by key; there is rarely more than one.
@@ -37,7 +40,7 @@ package struct PeerSessions {
 
   /// Returns the session with this ID; nil if it was never authenticated or has been evicted.
   ///
-  /// A lookup does not refresh the session, because any unauthenticated packet can cause one.
+  /// A lookup does not refresh the session, because any unauthenticated packet can cause a lookup.
   package func find(_ id: SessionID) -> Session? { recent[id] ?? older[id] }
 
   /// Inserts or refreshes a session that has just sent authenticated data.
@@ -58,7 +61,7 @@ extension PeerSessions.Session {
     ciphers.first { $0.key == key }?.cipher
   }
 
-  /// Caches a cipher, and evicts those whose keys have been removed.
+  /// Caches a cipher, and evicts the ciphers of keys that have been removed.
   func cacheCipher(_ cipher: any PacketCipher, _ key: SealingKeyID, _ keys: SealingKeys) {
     ciphers.removeAll { $0.key == key || !keys.all.contains($0.key) }
     ciphers.append((key, cipher))

@@ -30,7 +30,7 @@ package enum Seal {
     case answerer = 4
   }
 
-  /// Builds the key derivation context from the key's use, the cluster's label and the heads.
+  /// Builds the key derivation context from the key's purpose, the cluster's label and `heads`.
   package static func context(_ use: Use, label: [UInt8], _ heads: [SealHead]) -> [UInt8] {
     var bytes = Array("grapevine sealed 1".utf8)
     bytes.append(use.rawValue)

@@ -3,11 +3,13 @@ import GrapevineTransport
 
 /// The encryption layer of one stream: its handshake and records, or pass-through if it is plain.
 ///
-/// The opener's first byte shows whether the stream is encrypted, and the acceptor replies the same
-/// way. Each direction has its own key, derived from the random session IDs of both sides. The
-/// exception is the opener's first record, its hello, which is sent before the acceptor has
-/// replied. So an attacker can replay only the hello, and only once to a node that doesn't remember
-/// it.
+/// The opener's first byte shows whether the stream is encrypted. The acceptor encrypts its replies
+/// only if the opener encrypts.
+///
+/// Each direction has its own key, derived from the random session IDs of both sides, so records
+/// can't be replayed on another stream. The exception is the hello, the opener's first record,
+/// which is sent before the acceptor has replied. An attacker can replay a hello, but only to a
+/// node that doesn't remember that hello, and only once.
 package struct SealedStream {
   let isOpener: Bool
   private(set) var state: State
@@ -77,7 +79,8 @@ extension SealedStream {
     _ sealing: NodeSealing
   ) throws(SealFault) -> [[UInt8]] {
     guard frame.count <= Seal.firstRecordLimit else { throw .malformed }
-    // The head must match the hello, even if this node has a new member key by now.
+    // Use the sender that the hello names. The head must match the hello, even if this node's
+    // member key has changed since.
     let sender = Self.helloSender(frame.span) ?? sender
     let head = sealing.nextStreamHead(.opening, sealing.sealer.keys.primary, sender)
     var direction = try StreamKeys.Direction(.opening, head, [head], sealing)
@@ -323,12 +326,14 @@ struct PayloadWriteTracker {
   /// The number of bytes of the first record that were already written.
   private var written = 0
 
-  /// Records a queued record of `before` header bytes, `plain` payload bytes and a tag.
+  /// Tracks a queued record that has `before` header bytes, `plain` payload bytes and a tag.
   mutating func append(before: Int, _ plain: Int) {
     records.append((before, plain))
   }
 
-  /// Returns how many of the next `count` written bytes are payload; all, if no record is queued.
+  /// Returns how many of the next `count` written bytes are payload.
+  ///
+  /// If no record is queued, all bytes count as payload.
   mutating func recordWritten(_ count: Int) -> Int {
     var rest = count
     var plain = 0

@@ -2,17 +2,17 @@
 public enum SealFault: String, Error, Sendable, Hashable, CaseIterable, Codable,
   CodingKeyRepresentable
 {
-  /// This node doesn't have the key that encrypted it.
+  /// The data was encrypted with a key that this node doesn't have.
   case unknownKey
-  /// Its authentication tag is invalid: it was forged or modified in transit.
+  /// The authentication tag is invalid: the data was forged or modified in transit.
   case badTag
-  /// It was received before, or is too old to tell.
+  /// The data was received before, or is too old for the replay check.
   case replayed
-  /// It wasn't encrypted, and this node requires encryption.
+  /// The data wasn't encrypted, and this node requires encryption.
   case plain
-  /// The packet inside names a different sender than the one that encrypted it.
+  /// The decrypted data names a sender other than the node that encrypted it.
   case senderMismatch
-  /// It violates the wire format.
+  /// The data violates the wire format.
   case malformed
 }
 

@@ -14,7 +14,9 @@ final class ChangeJournal: Sendable {
 
   private struct State {
     var lastNumber = 0
-    /// Separate ring buffers for member and key changes, so that a busy key can't evict a crash.
+    /// The ring buffers for member changes and for key changes.
+    ///
+    /// They are separate so that a frequently changing key can't evict the record of a crash.
     var buffers: [[ChangeRecord]] = [[], []]
     var counts = [0, 0]
   }

@@ -13,7 +13,9 @@ struct ClusterView {
   let rings: [RingMonitor.Ring]
   let date = WallClock.millisecondsSince1970()
 
-  /// Generations from 2020 onward are treated as start times, which they are by default.
+  /// The start of 2020 in Unix milliseconds, the lowest generation that is shown as a start time.
+  ///
+  /// By default, a member's generation is the time at which it started.
   private static var earliestStart: UInt64 { 1_577_836_800_000 }
 
   init(of node: Node) {
@@ -61,7 +63,9 @@ struct ClusterView {
     return peers[member.id]?.isAccused == true ? "suspected" : member.isLeaving ? "leaving" : "live"
   }
 
-  /// Writes a member with its first `keyLimit` keys and `entry`, truncated to `sizeLimit` bytes.
+  /// Writes a member with its first `keyLimit` entries, plus `entry` if one is given.
+  ///
+  /// Each key and value is truncated to `sizeLimit` bytes.
   func write(
     _ member: Member,
     keyLimit: Int,

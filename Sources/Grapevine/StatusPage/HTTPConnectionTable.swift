@@ -1,7 +1,9 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// The status page's open HTTP connections, one request each, with their limits and rate limiting.
+/// Tracks the status page's open HTTP connections, and enforces its limits and throttling.
+///
+/// Each connection carries one request.
 struct HTTPConnectionTable {
   /// One HTTP connection, with the state of its single request and response.
   private final class HTTPExchange {
@@ -52,7 +54,7 @@ struct HTTPConnectionTable {
   /// The host that was served last; other hosts go first.
   private var lastHost: Endpoint?
 
-  /// The delay after each response, as a multiple of the time it took to produce.
+  /// The delay after each response, as a multiple of the time spent producing that response.
   ///
   /// This limits the server to a quarter of one core.
   private static var throttleFactor: Int { 3 }
@@ -85,7 +87,7 @@ extension HTTPConnectionTable {
     lastID += 1
     guard let id = try? context.register(incoming.connection, .readable, as: lastID, for: client)
     else { return }
-    // Otherwise the kernel would buffer megabytes for a client that never reads.
+    // Limit the send buffer, or the kernel would buffer megabytes for a client that never reads.
     incoming.connection.limitSending(bufferSize: 131_072, stallLimit: page.timeout)
     let exchange = HTTPExchange(lastID, incoming, id, until: MonotonicClock.now() + page.timeout)
     exchanges.append(exchange)
@@ -215,7 +217,9 @@ extension HTTPConnectionTable {
     exchanges.removeAll { $0 === exchange }
   }
 
-  /// The oldest connection of the host with the most connections, preferably one not being served.
+  /// The connection to evict: the oldest one from the host that has the most connections.
+  ///
+  /// That host's connections that aren't being served are evicted first.
   private var evictionCandidate: HTTPExchange? {
     let host = exchanges.map(\.host).mostFrequent
     return exchanges.first { $0.host == host && !$0.isBeingServed }

@@ -15,12 +15,13 @@ struct HTTPRequest {
   var route: String { path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path }
   var isProbe: Bool { route == "/live" || route == "/ready" }
 
-  /// Returns whether a connection starts like HTTP, with an empty line or a method; gossip never
-  /// does.
+  /// Returns whether a connection starts with an empty line or an HTTP method.
+  ///
+  /// Gossip connections never start that way.
   static func looksLikeHTTP(_ bytes: Span<UInt8>) -> Bool {
     func isCapital(_ index: Int) -> Bool { index < bytes.count && 0x41...0x5A ~= bytes[index] }
-    // Tunnels and sealed streams also start with a capital letter, but a small version number
-    // follows.
+    // Tunnels and sealed streams also start with a capital letter. For those two letters, check the
+    // second byte: gossip has a small version number there.
     let isAmbiguous = bytes[0] == TunnelFormat.magic || bytes[0] == SealHead.magic
     return isLineEnd(bytes[0]) || isCapital(isAmbiguous ? 1 : 0)
   }
@@ -58,7 +59,9 @@ struct HTTPRequest {
     host = authority ?? headers["host"]
   }
 
-  /// Splits a request target (RFC 9112, 3.2) into authority and path; nil if it is no path or URL.
+  /// Splits a request target (RFC 9112, 3.2) into authority and path.
+  ///
+  /// Returns nil if the target is neither a path nor an HTTP URL.
   private static func parts(ofTarget target: ArraySlice<UInt8>) -> (String?, ArraySlice<UInt8>)? {
     if target.starts(with: "/".utf8) { return (nil, target) }
     let scheme = "http://"

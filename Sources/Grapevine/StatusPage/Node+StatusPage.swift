@@ -15,8 +15,10 @@ extension Node.StatusPage {
 extension Node {
   /// Answers a GET request for the status page that has reached the program's own HTTP server.
   ///
-  /// It shows all keys and values and does no access control, so authenticate the client first. The
-  /// page's links are relative, so it works under any path that ends with a slash. If
+  /// The page shows all keys and values, and this method does no access control, so authenticate
+  /// the client first.
+  ///
+  /// The page's links are relative, so you can serve it under any path that ends with a slash. If
   /// ``Configuration/statusPage`` is off, the status is 404.
   ///
   /// - Parameter target: The percent-encoded path and query, relative to the page's root, such as
@@ -32,7 +34,9 @@ extension Node {
     return .init(status: response.status.code, headers: response.headers, body: response.body)
   }
 
-  /// Returns how the member's latest failure was detected; nil if the status page is off.
+  /// Returns how the member's latest failure was detected.
+  ///
+  /// Returns nil if the status page is off, or its journal has no such failure.
   package func detection(of member: MemberID) -> Detection? {
     statusRoutes?.journal.detection(of: member)
   }

@@ -3,10 +3,14 @@ import GrapevineCore
 extension Node {
   /// The access rules and limits of a node's HTTP status page, which shares the TCP gossip port.
   ///
-  /// `/` shows the cluster in a browser; `/members`, `/members/NAME`, `/locks`, `/topics`,
-  /// `/status` and `/changes` return JSON, `/metrics` the Prometheus text; `/live` and `/ready`
-  /// answer probes. Nothing can be changed this way, but all keys and values can be read, without a
-  /// password or encryption.
+  /// The page has these paths:
+  ///
+  /// - `/` shows the cluster in a browser.
+  /// - `/members`, `/members/NAME`, `/locks`, `/topics`, `/status` and `/changes` return JSON.
+  /// - `/metrics` returns the metrics in the Prometheus text format.
+  /// - `/live` and `/ready` answer health probes.
+  ///
+  /// The page is read-only, but it exposes all keys and values without a password or encryption.
   public struct StatusPage: Sendable, Hashable {
     private enum Audience {
       case nobody
@@ -20,15 +24,17 @@ extension Node {
     /// The host names under which clients can reach a ``network`` page, such as `web-1.internal`.
     ///
     /// IP addresses and `localhost` always work. Other names are refused, because a web site could
-    /// point its own name at the node and read it through a visitor's browser.
+    /// point its own name at the node and read the page through a visitor's browser.
     public var hosts: [String] = []
 
-    /// Whether an encrypting node serves its cluster's state over plain HTTP; if not, only probes
-    /// work.
+    /// Whether a node that uses encryption still serves the cluster's state over plain HTTP.
+    ///
+    /// If false, such a node answers only `/live` and `/ready`.
     public var showsEncryptedCluster = false
 
-    /// The maximum number of HTTP connections, 1 to 65,536; at the limit, a new one evicts an old
-    /// one.
+    /// The maximum number of HTTP connections, 1 to 65,536.
+    ///
+    /// At the limit, each new connection evicts an old connection.
     public var connectionLimit = 64
 
     /// The maximum size in bytes of a request's line and headers, 1 KiB to 1 MiB.
@@ -36,7 +42,8 @@ extension Node {
 
     /// The maximum total size in bytes of unsent responses, 64 KiB to 1 TiB.
     ///
-    /// Above the limit, the oldest responses are aborted. A single response is always allowed.
+    /// Above the limit, the oldest responses are aborted. The newest response is always sent, even
+    /// if it alone exceeds the limit.
     public var responseByteLimit = 16_777_216
 
     /// How long a request and its response may take together, 100 ms to 10 min.
@@ -60,7 +67,8 @@ extension Node.StatusPage {
 
   /// Returns why the request is forbidden; nil if it is allowed.
   func denialReason(for request: HTTPRequest, from source: Endpoint, isEncrypted: Bool) -> String? {
-    // Browsers always send a host, so a request without one can't be a cross-site request.
+    // Treat a missing host as `localhost`. Browsers always send a host, so such a request can't be
+    // a cross-site request.
     let host: AddressText.Host? =
       request.host.map { try? AddressText($0).host } ?? .name("localhost")
     if audience != .network {

@@ -2,11 +2,11 @@ import GrapevineCore
 import GrapevineHandOver
 import GrapevineTransport
 
-/// Tracks all lock rings of the cluster for the status page, including those this node isn't in.
+/// Tracks all lock rings of the cluster for the status page, even rings that this node isn't in.
 ///
-/// `add` runs under the engine's lock, so it only uses `announced`, a leaf in the lock order.
+/// `add` runs under the engine's lock, so it locks only `announced`, a leaf in the lock order.
 final class RingMonitor: Sendable {
-  /// The details of a ring that this node knows only if it is a member.
+  /// The details that are available only for rings that this node has joined.
   struct Membership: Sendable {
     let prefix: String
     /// The keys that this node holds, serves or waits for.
@@ -39,7 +39,7 @@ final class RingMonitor: Sendable {
     announced.withLock { if $0.count < Self.ringLimit { $0.insert(scope) } }
   }
 
-  /// Records that this node has joined a ring, or left it if `membership` is nil.
+  /// Records this node's membership in a ring; nil means that the node has left the ring.
   func set(_ membership: Membership?, in scope: LockScope) {
     state.withLock { state in
       state.rings[scope, default: Ring(scope: scope)].membership = membership

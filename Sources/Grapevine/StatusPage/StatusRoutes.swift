@@ -14,7 +14,7 @@ struct StatusRoutes: Sendable {
     case "/page.css": return .text(PageFiles.style, type: "text/css")
     case "/page.js": return .text(PageFiles.script, type: "text/javascript")
     case "/live":
-      // A node that has left is about to exit, so the liveness probe must not trigger a restart.
+      // Report a node that has left as live: it is about to exit, and must not be restarted.
       return [.active, .left].contains(node.status)
         ? .text("live\n") : .text("not live: the node has stopped for good\n", .unavailable)
     case "/ready":

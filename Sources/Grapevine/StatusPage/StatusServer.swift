@@ -28,7 +28,7 @@ final class StatusServer: EventLoopClient {
     )
   }
 
-  /// Queues a connection for this server's loop; it must not be registered with any loop.
+  /// Queues a connection for this server's loop; the connection must not be registered with a loop.
   func enqueue(_ incoming: IncomingConnection) {
     let client = self.handoff.withLock { handoff in
       let isFirst = handoff.arrivals.isEmpty

@@ -36,7 +36,7 @@ final class TopicTable: Sendable {
     var unheard = 0
   }
 
-  /// The maximum number of topics counted separately; all others are counted under the key nil.
+  /// The maximum number of topics counted separately; all other topics share the `nil` key.
   private static let topicLimit = 512
   /// A lower limit for topics that only other members use, so that peers can't fill the table.
   private static let foreignTopicLimit = 256

@@ -4,7 +4,9 @@ extension [UInt8] {
     bytes.withUnsafeBufferPointer { append(contentsOf: $0) }
   }
 
-  /// Appends from `bytes` at `offset` until the array has `size` bytes; returns whether it does.
+  /// Appends from `bytes` at `offset` until the array has `size` bytes.
+  ///
+  /// Returns whether the array has reached that size.
   mutating func fill(to size: Int, _ bytes: Span<UInt8>, _ offset: inout Int) -> Bool {
     let added = Swift.min(size - count, bytes.count - offset)
     if added > 0 {

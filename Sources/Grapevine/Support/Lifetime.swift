@@ -1,4 +1,4 @@
-/// Calls a closure when its last reference is released.
+/// Calls a closure when this object is deinitialized.
 final class Lifetime: Sendable {
   private let end: @Sendable () -> Void
 

@@ -18,7 +18,9 @@ package final class Sleepers: EventLoopClient {
 
   package var count: Int { state.withLock { $0.promises.count } }
 
-  /// Schedules `promise` to be fulfilled at `deadline`; `isFirst` is true if that is the earliest.
+  /// Schedules `promise` to be fulfilled at `deadline`.
+  ///
+  /// `isFirst` is true if `deadline` is earlier than all other deadlines.
   func add(_ promise: Promise<Void>, until deadline: Instant) -> (id: ClientID, isFirst: Bool) {
     state.withLock { state in
       state.lastNumber += 1
@@ -73,7 +75,7 @@ extension Node.Loop {
     await wait(for: Promise(), until: MonotonicClock.now() + duration)
   }
 
-  /// Waits for `promise`, and fulfills it at `deadline` or on cancellation if it is still pending.
+  /// Waits for `promise`; fulfills the promise if `deadline` passes or the task is cancelled.
   func wait(for promise: Promise<Void>, until deadline: Instant) async {
     let (id, isFirst) = sleepers.add(promise, until: deadline)
     if isFirst { eventLoop.poke(sleepersID) }

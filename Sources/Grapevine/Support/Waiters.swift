@@ -2,8 +2,7 @@ import GrapevineTransport
 
 /// An async condition variable: tasks wait on it until a change wakes them all.
 final class Waiters: Sendable {
-  /// The waiters' promises; already fulfilled ones are purged whenever the list has doubled in
-  /// size.
+  /// The waiters' promises; fulfilled promises are purged whenever the list has doubled in size.
   private let state = Locked((promises: [Promise<Void>](), purgeCount: 16))
 
   /// Wakes all waiters; call this after each change, outside all locks.

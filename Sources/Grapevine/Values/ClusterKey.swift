@@ -18,7 +18,7 @@ public struct ClusterKey<Value: Sendable>: Sendable {
     self.codec = codec
   }
 
-  /// Creates a key; its name is checked when you set it.
+  /// Creates a key; the name is validated when you set a value.
   public init(_ name: String) where Value: ClusterValue { self.init(name, codec: Codec()) }
 
   /// The key whose name is this key's name plus `suffix`, for use with ``Node/view(withPrefix:)``.
@@ -31,8 +31,10 @@ extension Node {
   /// With a `timeToLive` the node deletes the key after that time.
   ///
   /// - Returns: The version of the node's state after the change.
-  /// - Throws: ``NodeError`` with the code `invalidValue`, `invalidChange`, `left`, `nameTaken` or
-  ///   `closed`; nothing has changed then.
+  /// - Throws: ``NodeError``, in which case nothing has changed. The code is one of these:
+  ///   - `invalidValue` if the value can't be encoded.
+  ///   - `invalidChange` if the key or value is invalid or exceeds a limit.
+  ///   - `left`, `nameTaken` or `closed` if the node has left, lost its name or been closed.
   @discardableResult
   public func set<Value>(
     _ key: ClusterKey<Value>,
@@ -45,7 +47,9 @@ extension Node {
   /// Deletes this node's value of `key`, if it has one.
   ///
   /// - Returns: The version of the node's state after the change.
-  /// - Throws: ``NodeError`` with the code `invalidChange`, `left`, `nameTaken` or `closed`.
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `invalidChange` if the key is invalid.
+  ///   - `left`, `nameTaken` or `closed` if the node has left, lost its name or been closed.
   @discardableResult
   public func delete<Value>(_ key: ClusterKey<Value>) throws(NodeError) -> Version {
     try delete(key.name)

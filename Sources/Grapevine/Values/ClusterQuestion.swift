@@ -33,9 +33,16 @@ public struct ClusterQuestion<Request: Sendable, Answer: Sendable>: Sendable {
 extension Node {
   /// Asks one member, and returns its answer.
   ///
-  /// - Throws: ``NodeError`` with the code `sendFailed` if no answer arrived or it didn't decode;
-  ///   its cause is a ``/GrapevineCore/ClusterMessage/Failure``. Or `unknownMember`, `queueFull`,
-  ///   `invalidValue`, `invalidMessage`, `left`, `nameTaken`, `closed` or `cancelled`.
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `sendFailed` if no answer arrived, or the answer can't be decoded. The cause is a
+  ///     ``/GrapevineCore/ClusterMessage/Failure``.
+  ///   - `unknownMember` if the node knows no member with this name.
+  ///   - `queueFull` if the send queue is full and `whenFull` is `.fail`, or if the queue stays
+  ///     full until the timeout.
+  ///   - `invalidValue` if the request can't be encoded.
+  ///   - `invalidMessage` if the topic is empty or too long, or the encoded request is too large.
+  ///   - `left`, `nameTaken` or `closed` if the node has left, lost its name or been closed.
+  ///   - `cancelled` if the task is cancelled.
   public func ask<Request, Answer>(
     _ question: ClusterQuestion<Request, Answer>,
     _ request: Request,
@@ -56,9 +63,14 @@ extension Node {
 
   /// Asks several members, and returns their answers as they arrive.
   ///
-  /// - Throws: ``NodeError`` with the code `unknownMember`, `queueFull`, `invalidValue`,
-  ///   `invalidMessage`, `left`, `nameTaken`, `closed` or `cancelled`. In that case no member was
-  ///   asked.
+  /// - Throws: ``NodeError``, in which case no member was asked. The code is one of these:
+  ///   - `unknownMember` if `recipients` names a member that the node doesn't know.
+  ///   - `queueFull` if the send queue is full and `whenFull` is `.fail`, or if the queue stays
+  ///     full until the timeout.
+  ///   - `invalidValue` if the request can't be encoded.
+  ///   - `invalidMessage` if the topic is empty or too long, or the encoded request is too large.
+  ///   - `left`, `nameTaken` or `closed` if the node has left, lost its name or been closed.
+  ///   - `cancelled` if the task is cancelled.
   public func ask<Request, Answer>(
     _ question: ClusterQuestion<Request, Answer>,
     _ request: Request,

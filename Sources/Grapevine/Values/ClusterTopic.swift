@@ -1,6 +1,6 @@
 public import GrapevineCore
 
-/// A typed topic for broadcasts and sends: its name together with the type of its messages.
+/// A typed topic for `broadcast` and `send`: a name together with the type of its messages.
 ///
 /// ```swift
 /// let invalidations = ClusterTopic<String>("invalidate")
@@ -24,8 +24,11 @@ public struct ClusterTopic<Value: Sendable>: Sendable {
 extension Node {
   /// Sends a value to all live members, this node included; it doesn't wait for the network.
   ///
-  /// - Throws: ``NodeError`` with the code `queueFull`, `invalidValue`, `invalidMessage`, `left`,
-  ///   `nameTaken` or `closed`. Then nothing was sent.
+  /// - Throws: ``NodeError``, in which case nothing was sent. The code is one of these:
+  ///   - `queueFull` if this node sends faster than the cluster receives.
+  ///   - `invalidValue` if the value can't be encoded.
+  ///   - `invalidMessage` if the topic is empty or too long, or the encoded value is too large.
+  ///   - `left`, `nameTaken` or `closed` if the node has left, lost its name or been closed.
   public func broadcast<Value>(_ topic: ClusterTopic<Value>, _ value: Value) throws(NodeError) {
     try broadcast(topic.name, try topic.codec.encode(value, for: topic.name))
   }
@@ -33,8 +36,12 @@ extension Node {
   /// Broadcasts a value, waiting for queue capacity if this node sends faster than the cluster
   /// receives.
   ///
-  /// - Throws: ``NodeError`` with the code `queueFull` after `timeout`, `invalidValue`,
-  ///   `invalidMessage`, `left`, `nameTaken`, `closed` or `cancelled`. Then nothing was sent.
+  /// - Throws: ``NodeError``, in which case nothing was sent. The code is one of these:
+  ///   - `queueFull` if the queue is still full after `timeout`.
+  ///   - `invalidValue` if the value can't be encoded.
+  ///   - `invalidMessage` if the topic is empty or too long, or the encoded value is too large.
+  ///   - `left`, `nameTaken` or `closed` if the node has left, lost its name or been closed.
+  ///   - `cancelled` if the task is cancelled.
   public func broadcast<Value>(
     _ topic: ClusterTopic<Value>,
     _ value: Value,
@@ -44,14 +51,21 @@ extension Node {
     try await broadcast(topic.name, bytes, timeout: timeout)
   }
 
-  /// Sends a value to one member, and returns when a receiver in its program has accepted it.
+  /// Sends a value to one member, and returns once a receiver on that member has accepted it.
   ///
   /// The call succeeds even if the receiver can't decode the value. To detect that, use a
   /// ``ClusterQuestion`` instead.
   ///
-  /// - Throws: ``NodeError`` with the code `sendFailed`, whose cause is a
-  ///   ``/GrapevineCore/ClusterMessage/Failure``; `unknownMember`, `queueFull`, `invalidValue`,
-  ///   `invalidMessage`, `left`, `nameTaken`, `closed` or `cancelled`.
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `sendFailed` if the member didn't accept the message. The cause is a
+  ///     ``/GrapevineCore/ClusterMessage/Failure``.
+  ///   - `unknownMember` if the node knows no member with this name.
+  ///   - `queueFull` if the send queue is full and `whenFull` is `.fail`, or if the queue stays
+  ///     full until the timeout.
+  ///   - `invalidValue` if the value can't be encoded.
+  ///   - `invalidMessage` if the topic is empty or too long, or the encoded value is too large.
+  ///   - `left`, `nameTaken` or `closed` if the node has left, lost its name or been closed.
+  ///   - `cancelled` if the task is cancelled.
   public func send<Value>(
     _ topic: ClusterTopic<Value>,
     _ value: Value,
@@ -63,10 +77,12 @@ extension Node {
     try await send(topic.name, bytes, to: member, timeout: timeout, whenFull: whenFull)
   }
 
-  /// Calls `handler` with each value on `topic` and its sender from now on, one value at a time.
+  /// Calls `handler` with each new value on `topic` and the value's sender, one value at a time.
   ///
-  /// A message that doesn't decode is skipped and reported. `onMissed` gets the number of messages
-  /// missing at that point in the sequence; without it, the node logs a warning.
+  /// A message that can't be decoded is skipped, and reported in the log and the metrics.
+  ///
+  /// If messages were missed, `onMissed` is called in their place with their number. If `onMissed`
+  /// is nil, the node logs a warning instead.
   ///
   /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   @discardableResult

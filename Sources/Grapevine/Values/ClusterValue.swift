@@ -9,7 +9,8 @@ import GrapevineCore
 /// enum Role: String, ClusterValue { case web, database }
 /// ```
 ///
-/// With `import GrapevineFoundation`, any `Codable` type works without conforming, as JSON.
+/// With `import GrapevineFoundation`, any `Codable` type works without this conformance and is
+/// encoded as JSON.
 public protocol ClusterValue: Sendable {
   /// Decodes a value; the bytes come from another process, and can be anything.
   init(clusterBytes: [UInt8]) throws

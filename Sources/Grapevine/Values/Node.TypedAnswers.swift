@@ -25,7 +25,7 @@ extension Node {
       (answers.unanswered + invalid.withLock { $0 }).sorted { $0.member < $1.member }
     }
 
-    /// Creates an iterator; each answer goes to only one of a sequence's iterators.
+    /// Creates an iterator; if there are several iterators, each answer goes to only one of them.
     public func makeAsyncIterator() -> Iterator {
       Iterator(answers: self, messages: answers.makeAsyncIterator())
     }

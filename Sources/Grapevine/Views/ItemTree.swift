@@ -59,8 +59,9 @@ struct ItemTree: Sendable {
 // MARK: Changes
 
 extension ItemTree {
-  /// Returns `tree` with the item at `position` set, or removed if `item` is nil; nil if that
-  /// empties it.
+  /// Returns a copy of `tree` with `item` at `position`; a nil `item` removes the existing item.
+  ///
+  /// Returns nil if the resulting tree is empty.
   static func replacing(_ position: ItemPosition, with item: Item?, in tree: ItemTree?) -> ItemTree?
   {
     let leaf = item.map { ItemTree(leaf: $0, at: position) }
@@ -70,7 +71,7 @@ extension ItemTree {
     return root
   }
 
-  /// Returns the replacement for this subtree: no subtree, one, or two after a split.
+  /// Returns the subtrees that replace this one: usually one, none if emptied, or two if split.
   private func replacing(_ position: ItemPosition, with leaf: ItemTree?) -> [ItemTree] {
     guard !isLeaf else {
       let new = leaf.map { [$0] } ?? []

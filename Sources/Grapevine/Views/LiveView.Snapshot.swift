@@ -38,7 +38,7 @@ extension LiveView {
       return Item(root.item(at: index))
     }
 
-    /// The items of one key, one for each member that has it.
+    /// The items for `key`: one item for each member that has the key.
     ///
     /// - Parameter key: The key, as in ``LiveView/Item/key``.
     /// - Complexity: O(log n + the number of these items).

@@ -1,7 +1,7 @@
 /// A typed view of the values of a key, or of all keys with a prefix, across the available members.
 ///
-/// A member is available if it is live and isn't about to leave; that includes this node. Read
-/// ``current`` for each request, or loop over the view to follow it:
+/// A member, including this node, is available if it is live and isn't about to leave. Read
+/// ``current`` whenever you need the values, or loop over the view to follow changes:
 ///
 /// ```swift
 /// let servers = node.view(of: ClusterKey<String>("service/web"))
@@ -10,11 +10,12 @@
 /// ```
 ///
 /// A loop gets the current snapshot first, and then a new one after each change. A slow loop skips
-/// to the latest. It ends when the node is closed or loses its name, or when its task is cancelled.
-/// Any number of loops can share a view.
+/// to the latest snapshot. A loop ends when the node is closed or loses its name, or when its task
+/// is cancelled. Any number of loops can share a view.
 ///
-/// Create a view once and keep it. Its first read decodes all its values; later ones decode only
-/// what has changed. A value that doesn't decode is left out and reported.
+/// Create a view once and keep it. The first read decodes all values, and later reads decode only
+/// the values that have changed. A value that can't be decoded is left out, and reported in the log
+/// and the metrics.
 public struct LiveView<Value: Sendable>: AsyncSequence, Sendable {
   fileprivate let source: ViewSource<Value>
 

@@ -4,7 +4,8 @@ import GrapevineTransport
 /// Tracks which members and keys have changed since a view was last read.
 ///
 /// Changes are recorded under the engine's lock, without their values. The view's next reader
-/// fetches and decodes them, so a view that nobody reads costs little, and no queue can overflow.
+/// fetches and decodes the values, so a view that nobody reads costs little, and no queue can
+/// overflow.
 final class ViewFeed: Sendable {
   /// The key or key prefix that the view was created for.
   enum Selection {
@@ -32,7 +33,9 @@ final class ViewFeed: Sendable {
 
   var hasChanges: Bool { changes.withLock { $0?.isEmpty != true } }
 
-  /// Records a change to `key`, or to the whole member if nil; returns whether to wake the readers.
+  /// Records a change to `key`, or to the whole member if `key` is nil.
+  ///
+  /// Returns whether the readers must be woken.
   func record(_ key: String?, of member: String) -> Bool {
     changes.withLock { changes in
       guard let count = changes?.count else { return false }
@@ -45,8 +48,9 @@ final class ViewFeed: Sendable {
     }
   }
 
-  /// Removes and returns the changes, or nil to reload all members; call it under the engine's
-  /// lock.
+  /// Removes and returns the changes; nil means that all members must be reloaded.
+  ///
+  /// Call this under the engine's lock.
   func drainChanges() -> [NameKey: Change]? { changes.withLock { exchange(&$0, with: [:]) } }
 }
 

@@ -57,7 +57,7 @@ final class ViewRouter: Sendable {
     }
   }
 
-  /// Records a change in a member's status, which may add it to or remove it from every view.
+  /// Records a change in a member's status, which can affect every view.
   func collectStatus(of member: String) {
     state.withLock { $0.record(nil, of: member, in: $0.all) }
   }

@@ -22,7 +22,7 @@ final class EventQueue: Sendable {
     /// The source of the snapshot after missed events; released once nothing is left to deliver.
     var runtime: NodeRuntime?
 
-    /// Detaches the runtime if it is no longer needed, so that the caller can release it unlocked.
+    /// Detaches the runtime if it is no longer needed, for the caller to release outside the lock.
     mutating func detachRuntimeIfDone() -> NodeRuntime? {
       isFinished && !events.hasPending ? runtime.take() : nil
     }
@@ -78,7 +78,7 @@ final class EventQueue: Sendable {
   /// Whether there is something to deliver.
   var hasPending: Bool { state.withLock { $0.events.hasPending } }
 
-  /// Whether `next` has a notice or the end of the queue to return.
+  /// Whether `next` would return a notice or `.finish`, rather than `.wait`.
   var isReady: Bool { state.withLock { $0.events.hasPending || $0.isFinished } }
 
   /// Returns the consumer's next action, dequeuing a notice if there is one; call this outside all

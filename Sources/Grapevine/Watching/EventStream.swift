@@ -1,9 +1,11 @@
-/// The events of a node as an asynchronous sequence, as ``Node/events()`` returns it.
+/// The events of a node as an asynchronous sequence, as returned by ``Node/events()``.
 ///
 /// Its queue is bounded by ``Node/Configuration/watcherQueueLimit`` and
 /// ``Node/Configuration/watcherQueueByteLimit``. A reader that is too slow gets
-/// ``Notice/missed(count:members:)`` with a fresh snapshot. The sequence ends when the node is
-/// closed or loses its name; ``endReason`` says which. Earlier events still arrive.
+/// ``Notice/missed(count:members:)`` with a fresh snapshot.
+///
+/// The sequence ends when the node is closed or loses its name, and ``endReason`` gives the reason.
+/// Events that were already queued are delivered first.
 ///
 /// The iterators of one sequence share its queue, and each notice goes to only one of them. Call
 /// ``Node/events()`` once for each reader.
@@ -21,7 +23,7 @@ public struct EventStream: AsyncSequence, Sendable {
 
   /// Why the sequence has ended; nil while it is still running.
   ///
-  /// The code is `nameTaken` if another process keeps the node's name, otherwise `closed`.
+  /// The code is `nameTaken` if the node lost its name to another process, and otherwise `closed`.
   public var endReason: NodeError? {
     guard let hub = subscription.hub else { return .closed(node) }
     return hub.endReason(node)
@@ -44,7 +46,7 @@ public struct EventStream: AsyncSequence, Sendable {
   }
 }
 
-/// Unsubscribes when the last sequence or iterator that retains it is released.
+/// Unsubscribes once the sequence and all of its iterators have been released.
 private final class Subscription: Sendable {
   let subscriber: Subscriber
   fileprivate weak let hub: NodeHub?

@@ -8,7 +8,7 @@ public struct KeyChange: Sendable, Hashable {
   public let key: String
   /// The new value; nil if the key was deleted.
   public let value: [UInt8]?
-  /// The version of the member's state with this change.
+  /// The version of the member's state after this change.
   public let version: Version
 
   /// The new value, read as UTF-8; nil if the key was deleted.
@@ -18,8 +18,9 @@ public struct KeyChange: Sendable, Hashable {
 extension EventKind where Payload == KeyChange {
   /// A key that begins with `prefix` was set or deleted, on any member.
   ///
-  /// When a member leaves, goes down or is replaced, there is no event for each of its keys. Watch
-  /// ``EventKind/left``, ``EventKind/down``, ``EventKind/replaced`` and ``EventKind/expired`` too.
+  /// When a member leaves, goes down or is replaced, its keys produce no deletion events. To notice
+  /// those cases, watch ``EventKind/left``, ``EventKind/down``, ``EventKind/replaced`` and
+  /// ``EventKind/expired`` too.
   ///
   /// - Parameter prefix: The prefix, compared byte by byte; an empty one matches all keys.
   /// - Returns: A kind for ``Node/watch(_:_:onMissed:)``.

@@ -15,13 +15,15 @@ extension Node {
   /// Waits until the member `name` is live and has a value for each of `keys`.
   ///
   /// - Parameters:
-  ///   - keys: The keys; without any, the member only has to be live.
-  ///   - name: The name of a member, which the node needn't know yet. For this node itself, the
-  ///     call checks once and doesn't wait.
+  ///   - keys: The required keys. If the set is empty, the member only has to be live.
+  ///   - name: The member's name; the node doesn't have to know the member yet. If this is the
+  ///     node's own name, the call checks once and doesn't wait.
   ///   - timeout: The longest time to wait.
   /// - Returns: The member with its entries.
-  /// - Throws: ``NodeError`` with the code `keysMissing` if the timeout expired; its reason says
-  ///   what was missing. Or `left`, `nameTaken`, `closed` or `cancelled`.
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `keysMissing` if the timeout expires. The error's reason says what was missing.
+  ///   - `left`, `nameTaken` or `closed` if the node has left, lost its name or been closed.
+  ///   - `cancelled` if the task is cancelled.
   @discardableResult
   public func waitForKeys(
     _ keys: Set<String>,

@@ -1,6 +1,7 @@
 /// A token for removing a watcher or a message handler.
 ///
-/// You needn't keep it: without ``cancel()`` the watcher stays registered for the node's lifetime.
+/// You don't need to keep the token. Unless you call ``cancel()``, the watcher stays registered for
+/// the node's lifetime.
 public struct WatchToken: Sendable {
   private let end: @Sendable () -> Void
 
@@ -18,7 +19,9 @@ public struct WatchToken: Sendable {
 
   /// Removes the watcher and drops its queued events; further calls do nothing.
   ///
-  /// A callback that is already running on another thread completes, and one more event that was
-  /// already dequeued can follow. A handler's task is cancelled.
+  /// A callback that is already running on another thread runs to completion. The watcher may also
+  /// get one more event, if that event was already dequeued.
+  ///
+  /// For a message handler, this method cancels the handler's task.
   public func cancel() { end() }
 }

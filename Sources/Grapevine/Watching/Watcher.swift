@@ -1,9 +1,11 @@
 /// A receiver of events about other members; implement the methods that you need.
 ///
 /// The methods are called one at a time, in the order of the events, on a thread that all watchers
-/// of a ``Node/Loop`` share. They can call the node. A slow watcher delays the others of its loop,
-/// but never gossip. A watcher that holds a reference to the node keeps it running until the
-/// watcher is removed or the node closed.
+/// of a ``Node/Loop`` share. They may call the node. A slow watcher delays the loop's other
+/// watchers, but never delays gossip.
+///
+/// A watcher that holds a reference to the node keeps the node running, until you remove the
+/// watcher or close the node.
 public protocol Watcher: Sendable {
   /// A member became known; its keys follow in calls of ``didSet(_:of:)``.
   func didJoin(_ member: MemberID)

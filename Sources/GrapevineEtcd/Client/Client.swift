@@ -2,10 +2,10 @@
   import Grapevine
   import GrapevineTransport
 
-  /// Sends requests to one member of an etcd cluster, and moves to the next when that one fails.
+  /// Sends requests to one member of an etcd cluster, and fails over to the next member.
   ///
-  /// All calls share one connection. A renewal that times out therefore also ends the watch, which
-  /// on its own can't distinguish a hung member from an idle one.
+  /// All calls share one connection. A lease renewal that times out therefore also ends the watch.
+  /// The watch relies on this, because it can't distinguish a hung member from an idle one.
   final class Client: Sendable {
     private struct State {
       var connection: Connection?
@@ -147,8 +147,9 @@
       connection.close()
     }
 
-    /// Records an endpoint's failure (by default the current endpoint's), and logs it if its code
-    /// changed.
+    /// Records a failure of the endpoint at `index`, by default the current endpoint.
+    ///
+    /// The failure is logged only if its code differs from that of the endpoint's previous failure.
     private func recordFailure(_ error: EtcdError, of index: Int? = nil) {
       let previous = state.withLock { $0.failures.updateValue(error, forKey: index ?? $0.urlIndex) }
       guard previous?.code != error.code else { return }

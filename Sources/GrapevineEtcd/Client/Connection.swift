@@ -12,7 +12,7 @@
 
     /// The maximum size of a response in bytes.
     ///
-    /// Only a watch response can exceed it, and the store then restarts the watch.
+    /// Only a watch response can exceed this limit, and the store then restarts the watch.
     private static let responseSizeLimit = 4 << 20
 
     let url: ClientURL
@@ -81,7 +81,8 @@
       let isRead = Watched(false)
       let requests = StreamingClientRequest(metadata: Self.metadata(token: token)) { writer in
         try await writer.write(request)
-        // Keep the request stream open: etcd's gRPC proxy ends a watch or renewal when it closes.
+        // Keep the request stream open: etcd's gRPC proxy ends a watch or renewal as soon as that
+        // stream closes.
         if method.isBidirectional { await isRead.wait { $0 } }
       }
       return try await client.bidirectionalStreaming(
@@ -108,7 +109,7 @@
       var options = CallOptions.defaults
       options.timeout = timeout
       options.maxResponseMessageBytes = responseSizeLimit
-      // The NIO transport applies the request limit to responses as well.
+      // Set the request limit too, because the NIO transport also applies it to responses.
       options.maxRequestMessageBytes = responseSizeLimit
       return options
     }
@@ -117,8 +118,7 @@
   // MARK: Authentication
 
   extension Connection {
-    /// Calls `body` with the auth token, and retries once with a new token if it is expired or
-    /// missing.
+    /// Calls `body` with the auth token, and retries once if the token was expired or missing.
     private func authenticated<Result>(_ body: (String?) async throws -> Result) async throws
       -> Result
     {

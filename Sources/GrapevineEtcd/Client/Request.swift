@@ -28,8 +28,7 @@
   }
 
   extension MethodDescriptor {
-    /// Whether the method is a bidirectional stream, although the store sends only one request on
-    /// it.
+    /// Whether the method is a bidirectional stream; the store still sends only one request.
     var isBidirectional: Bool { method == "Watch" || method == "LeaseKeepAlive" }
   }
 
@@ -64,8 +63,9 @@
       }
     }
 
-    /// Renews the lease, and returns the Raft term in which etcd received the request; nil if the
-    /// lease has ended.
+    /// Renews the lease, and returns the Raft term in which etcd received the request.
+    ///
+    /// The response is nil if the lease has ended.
     static func renewLease(_ id: UInt64) -> Self where Response == UInt64? {
       Self("Lease", "LeaseKeepAlive", [1: .integer(id)]) { response in
         let secondsLeft = Int64(bitPattern: response.integer(3))
@@ -94,14 +94,14 @@
 
   enum EnqueueResult {
     case queued(Position)
-    /// Nothing was written, because the barrier key has a different version, which is attached.
+    /// Nothing was written, because the barrier key's version has changed to `barrierVersion`.
     case refused(barrierVersion: UInt64)
   }
 
   extension Request {
     /// Writes `key` if `barrier` has `version`.
     ///
-    /// Writing it again doesn't change its position.
+    /// Writing the same key again doesn't change its position in the queue.
     static func enqueue(
       _ key: Key,
       in queue: Key,

@@ -21,7 +21,7 @@ final class OutboundTunnel {
   var lastProgress: Instant
   /// Whether the tunnel is in `TunnelTable.unflushed`.
   var isUnflushed = false
-  /// When the last check was sent, and the numbers of checks sent and confirmed.
+  /// When the last keep-alive check was sent, and how many checks were sent and confirmed.
   private var checks = (sentAt: Instant.zero, count: 0, confirmedCount: 0)
 
   enum Stage: Hashable {
@@ -78,8 +78,7 @@ extension OutboundTunnel {
     connection.enqueue(TunnelFormat.frame([TunnelFormat.check].span))
   }
 
-  /// Handles a byte received after the acceptance; returns false unless it confirms a pending
-  /// check.
+  /// Handles a byte received on an open tunnel; returns whether it confirms a pending check.
   func confirm(by byte: UInt8) -> Bool {
     checks.confirmedCount += 1
     return byte == TunnelFormat.confirmation && checks.confirmedCount == checks.count

@@ -16,8 +16,7 @@ package enum TunnelFormat {
   /// The maximum packet size, equal to the largest UDP payload over IPv4.
   package static let packetLimit = 65_507
 
-  /// Returns the first bytes that a sender writes: the magic, the version and its advertised
-  /// address.
+  /// Returns a tunnel's first bytes: the magic, the version and the sender's advertised address.
   package static func preamble(of sender: Endpoint) -> [UInt8] {
     var bytes = [magic, version]
     Section.write(sender, to: &bytes)

@@ -16,7 +16,7 @@ package struct TunnelLimits: Sendable {
   package var openTimeout = Duration.seconds(3)
   /// The minimum time between two keep-alive checks of a tunnel that is in use.
   package var checkInterval = Duration.seconds(2)
-  /// The timeout for confirming a check; it applies once the peer has confirmed its first one.
+  /// How long the peer has to confirm a keep-alive check; a tunnel's first check has no timeout.
   package var checkTimeout = Duration.seconds(4)
   /// The timeout for an inbound connection to identify itself.
   package var preambleTimeout = Duration.seconds(5)

@@ -21,7 +21,7 @@ extension TunnelReader {
   /// The number of buffered bytes of a partial preamble or packet.
   package var partialByteCount: Int { partial.count }
 
-  /// Parses `bytes` from `offset` on, and appends packets to the inbox until it is full.
+  /// Parses `bytes` from `offset` on, and appends packets until the inbox is full.
   ///
   /// Packets parsed before an error stay in the inbox.
   package mutating func read(
@@ -58,7 +58,7 @@ extension TunnelReader {
     }
   }
 
-  /// Appends a packet to the inbox unless it is a check; returns whether it is a check.
+  /// Returns true for a keep-alive check; appends any other packet to the inbox and returns false.
   private static func handlePacket(
     _ packet: Span<UInt8>,
     from sender: Endpoint,

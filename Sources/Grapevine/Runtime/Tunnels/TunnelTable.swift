@@ -107,8 +107,8 @@ extension TunnelTable {
 extension TunnelTable {
   /// The tunnel to evict before opening another; nil if no limit is reached.
   ///
-  /// Tunnels that are still opening have a separate limit. A peer that makes the node reply to dead
-  /// addresses therefore can't evict the tunnels in use.
+  /// Tunnels that are still opening have a separate limit. Otherwise a peer could evict the tunnels
+  /// in use by making this node reply to many dead addresses.
   var outboundToEvict: OutboundTunnel? {
     let opening = outbound.values.lazy.filter { !$0.isOpen }
     if opening.count >= limits.openingLimit { return opening.min { $0.createdAt < $1.createdAt } }
@@ -133,7 +133,7 @@ extension TunnelTable {
     }
   }
 
-  /// The tunnel with the largest partial packet, if the total is over the limit; otherwise nil.
+  /// The tunnel with the largest partial packet, or nil if partial packets are within their limit.
   var inboundToEvictForMemory: InboundTunnel? {
     guard partialByteCount > limits.partialByteLimit else { return nil }
     return inbound.values.max { $0.reader.partialByteCount < $1.reader.partialByteCount }
@@ -146,7 +146,7 @@ extension TunnelTable {
     backoffs[endpoint].map { now < $0.end } ?? false
   }
 
-  /// Starts a back-off for the endpoint, twice as long as the last one if that was recent.
+  /// Starts a back-off for the endpoint; the length doubles if the previous back-off was recent.
   mutating func backOff(_ endpoint: Endpoint, at now: Instant) {
     var length = limits.initialBackoff
     if let last = backoffs[endpoint], now < last.end + limits.maximumBackoff {
