@@ -26,7 +26,9 @@ struct Announcer: Sendable {
   private static let minimumInterval = TimeAmount.milliseconds(25)
   /// The extra delay per byte and recipient, which limits announcements to 2 MB/s.
   private static let delayPerCopiedByte = TimeAmount.nanoseconds(500)
-  /// The maximum number of recipients counted, since other members forward to the rest.
+  /// The maximum number of recipients that add to the delay.
+  ///
+  /// In a larger cluster, other members forward the announcement to the remaining recipients.
   private static let copyLimit = 40
 
   init(_ header: RingAnnouncement.Header, ringName: String, sizeLimit: Int) {

@@ -1,20 +1,20 @@
 /// Gives each member its fair share of keys, rounded up or down, with as few moves as possible.
 ///
-/// The result doesn't change while keys move to the owners that it names. Nodes therefore agree on
-/// it even if they have seen different parts of those moves. Keys and members are identified by
-/// indexes, which must be the same on all nodes.
+/// The assignment doesn't change while keys move to their assigned owners. Nodes therefore agree on
+/// the assignment even if they have seen different parts of those moves. Keys and members are
+/// identified by indexes, which must be the same on all nodes.
 package struct EvenShares {
   /// For each member, how many more keys it may get, and whether its share may still be rounded up.
   private var shares: [(room: Int, mayRoundUp: Bool)] = []
   /// The number of keys that remain after all shares are rounded down.
   private var spareCount: Int
 
-  /// Computes the owner of each key; nil if all weights are zero.
+  /// Computes the owner of each key; every owner is nil if all weights are zero.
   ///
   /// - Parameters:
   ///   - keyCount: The number of keys.
-  ///   - weights: The weight of each member; zero if it owns nothing.
-  ///   - firstHolder: Returns the first holder of a key that the predicate accepts.
+  ///   - weights: The weight of each member; zero for a member that owns no keys.
+  ///   - firstHolder: Returns the first of a key's holders that the predicate accepts.
   ///   - firstCandidate: Returns the first accepted member in a key's preference order.
   /// - Returns: The owner of each key.
   package static func owners(

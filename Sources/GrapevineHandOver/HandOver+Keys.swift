@@ -3,12 +3,14 @@ import GrapevineCore
 // Decides when a key moves: when this node acquires its lock, and when it drains and releases it.
 // `evaluate` applies these rules after every change to the key's entry.
 extension HandOver {
-  /// The number of members that try an abandoned key one at a time; the rest wait much longer.
+  /// The number of members that take turns trying to acquire an abandoned key.
+  ///
+  /// All other members wait much longer.
   private static let staggeredMemberLimit = 8
   /// The maximum number of keys that a node acquires concurrently.
   ///
   /// Additional acquisitions would only delay each other while their keys have no holder. A slow
-  /// acquisition stops counting after one gossip interval.
+  /// acquisition stops counting against the limit after one gossip interval.
   static let acquisitionLimit = 1_024
 
   mutating func change(_ lock: LockID, _ body: (inout KeyEntry, inout Self) -> Void) {
@@ -76,8 +78,8 @@ extension HandOver {
 
   /// Returns whether this node must give up a key that it holds.
   ///
-  /// It must once the designated holder is queued for the key, or once waiting for that has timed
-  /// out.
+  /// The node gives up the key once the designated holder is queued for it, or once the wait for
+  /// that member has timed out.
   private mutating func mustHandOver(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
     let designated = view.designatedHolder(of: entry.key, isHeld: true, waitsForStart: false)
     guard designated != view.ownIndex else {
@@ -86,7 +88,8 @@ extension HandOver {
     }
     guard !view.isHandOverDue(entry.key, to: designated), let designated else { return true }
     if view.directory.state(of: entry.key.lock, at: designated) == .held {
-      // With two holders, such as after a partition, the store may still decide for this node.
+      // There are two holders, such as after a partition. Wait briefly, since the store may still
+      // decide in favor of this node.
       return hasWaited(timing.gossipInterval, &entry, &alarm)
     }
     // Without a placement, a lock acquired with `lock` rather than `serve` goes to its owner even
@@ -120,7 +123,7 @@ extension HandOver {
       return designated == view.ownIndex && view.mayAcquire
     }
     // Restart the wait if the designated holder is still working through a backlog, or if this node
-    // stalled and may have missed its announcements.
+    // stalled and may have missed that member's announcements.
     let busyAt = max(stalledAt, designated.flatMap { view.lastBulkGain(of: $0) } ?? .zero)
     entry.waitingSince = max(entry.waitingSince ?? now, busyAt)
     guard hasWaited(timing.takeoverTimeout, &entry, &alarm) else { return false }

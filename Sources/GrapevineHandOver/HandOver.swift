@@ -22,7 +22,9 @@ package struct HandOver: Sendable {
   private(set) var phase = RingPhase.active
   /// The time from which the store can grant locks.
   private var readyAt: Instant
-  /// The time until which served keys that never had a holder wait for owners that are starting.
+  /// The end of the startup period.
+  ///
+  /// Until then, a served key that never had a holder waits for its owner to finish starting.
   private(set) var startupEndsAt = Instant.never
   /// Whether the node has stopped serving some keys, and hasn't requested any key since.
   private var hasStopped = false
@@ -111,13 +113,13 @@ extension HandOver {
 // MARK: Inputs from the user
 
 extension HandOver {
-  /// Returns the name of a different key in use whose lock ID collides with that of `key`.
+  /// Returns the name of another key that is in use and has the same lock ID as `key`.
   package func collision(with key: RingKey) -> String? {
     guard let name = entries[key.lock]?.key.name else { return nil }
     return name.utf8.elementsEqual(key.name.utf8) ? nil : name
   }
 
-  /// Sets whether any caller is waiting for a key; a grant resets this.
+  /// Sets whether any caller is waiting for a key; a grant clears the flag.
   package mutating func setAwaited(_ isAwaited: Bool, for key: RingKey, now: Instant) {
     withInput(now) { ring in
       if isAwaited { ring.hasStopped = false }
@@ -332,7 +334,8 @@ extension HandOver {
     }
     var header = announcer.header
     header.isWithdrawn = isWithdrawn
-    // Earlier releases stand in only for a member that isn't ready.
+    // Earlier releases stand in only for a member that isn't ready. If the ring includes such a
+    // release, announce *not ready* while declining any key.
     header.isReady =
       canGrant && !isWithdrawn && (view.allAreExtended || announcer.declinedCount == 0)
     announcer.header = header

@@ -26,7 +26,7 @@ package enum HandOverAction: Sendable {
 
 /// The timeouts of a ring member, for its own work and for other members.
 package struct HandOverTiming: Sendable {
-  /// How long cancelled work keeps its lock while another member waits for it.
+  /// How long cancelled work keeps its lock while another member waits for the key.
   let drain: TimeAmount
   /// How long cancelled work keeps its lock when this node stops serving.
   ///
@@ -34,9 +34,10 @@ package struct HandOverTiming: Sendable {
   let stopDrain: TimeAmount
   /// How long cancelled work may run before it counts as stuck and other members stand in.
   let stuckThreshold: TimeAmount
-  /// How long to wait for another member to acquire a key, since it may be new or have crashed.
+  /// How long to wait for another member to acquire a key; that member may be new or have crashed.
   let takeoverTimeout: TimeAmount
-  /// How much later than this node the members that started along with it may become ready.
+  /// How long this node, once ready, waits for members that started at the same time to become
+  /// ready.
   let startupGrace: TimeAmount
   /// The gossip interval, which also staggers the members that try to acquire an abandoned key.
   let gossipInterval: TimeAmount
@@ -52,6 +53,8 @@ package struct HandOverTiming: Sendable {
     gossipInterval = TimeAmount(interval)
   }
 
-  /// How long cancelled work may run before it is reported, once its lock has ended.
+  /// How long cancelled work may run before it is reported as an overrun.
+  ///
+  /// Work is reported only after its lock has ended.
   var overrunThreshold: TimeAmount { drain > .zero ? drain : stuckThreshold }
 }

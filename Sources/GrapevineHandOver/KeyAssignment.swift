@@ -11,7 +11,7 @@ struct KeyAssignment: Sendable {
   /// The weight of each ring member, or zero if it owns no keys in this assignment.
   private var weights: [Int] = []
   private var evenOwners: [Int?] = []
-  /// Whether an even key that its owner declines is reassigned to another member.
+  /// Whether an evenly distributed key goes to another member if its owner declines the key.
   var reassignsDeclinedKeys = false
 
   init(sharder: any RingSharder, evenKeys: EvenKeys) {
@@ -30,9 +30,10 @@ struct KeyAssignment: Sendable {
     evenOwners = shareEvenly(directory)
   }
 
-  /// Applies changes of holders, and returns the locks whose owner changed as a result.
+  /// Applies changes in the announced lock states, and returns the locks whose owner changed as a
+  /// result.
   ///
-  /// - Complexity: O(changes) while keys only move to their owners, else O(even keys).
+  /// - Complexity: O(changes) if keys only move to their owners, and otherwise O(`evenKeys`).
   mutating func apply(_ changes: [RingDirectory.Change], _ directory: RingDirectory) -> [LockID] {
     let altersShares = changes.contains { change in
       guard let key = evenKeys.indexes[change.lock] else { return false }
@@ -79,8 +80,8 @@ struct KeyAssignment: Sendable {
     return reassignsDeclinedKeys ? reassigningDeclinedKeys(among: owners, directory) : owners
   }
 
-  /// Reassigns each declined key to its holder, or else to a member with the fewest reassigned
-  /// keys.
+  /// Reassigns each declined key to its holder, or else to the member that has received the fewest
+  /// reassigned keys.
   private func reassigningDeclinedKeys(among owners: [Int?], _ directory: RingDirectory) -> [Int?] {
     func declines(_ key: Int, _ member: Int) -> Bool {
       directory.state(of: evenKeys.locks[key], at: member) == .declined

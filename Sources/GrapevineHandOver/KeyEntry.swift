@@ -24,16 +24,17 @@ struct KeyEntry: Sendable {
   var isAwaited = false
   /// The number of `serve` calls that include the key.
   var serverCount = 0
-  /// Whether the key's last `serve` call ended recently, so that the node declines the key.
+  /// Whether the key's last `serve` call ended recently, in which case the node declines the key.
   var isRecentlyStopped = false
-  /// The number of tasks running under the current lock, or nil if it never had any.
+  /// The number of tasks running under the current lock, or nil if no task has ever run under it.
   var workCount: Int?
   var stragglers: [Straggler] = []
   /// Whether the node has seen a holder of the key.
   var hasHadHolder = false
   /// When this node started waiting for another member to acquire the key.
   var waitingSince: Instant?
-  /// When the current acquisition started, as long as it counts against the acquisition limit.
+  /// When the current acquisition started, or nil if it doesn't count against the acquisition
+  /// limit.
   var acquiringSince: Instant?
   var isInBacklog = false
   /// The time of the earliest timer for this key.

@@ -155,7 +155,7 @@ private struct LockList: Sendable {
 
 /// Maps each lock to the members that list it as held.
 ///
-/// Multiple holders are rare, so the first is stored without an array.
+/// Multiple holders are rare, so the first holder is stored without an array.
 private struct HolderIndex: Sendable {
   private(set) var first: [LockID: MemberKey] = [:]
   private(set) var others: [LockID: [MemberKey]] = [:]

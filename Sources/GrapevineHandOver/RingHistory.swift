@@ -20,7 +20,7 @@ package struct RingHistory: Sendable {
 
   private var directory = RingDirectory()
   private var tenures: [LockID: Tenure] = [:]
-  /// The number of tenures above which expired vacancies are next removed.
+  /// The size of `tenures` that triggers the next removal of expired vacancies.
   private var pruningThreshold = 0
   /// The ring's name, if a member has announced it.
   package private(set) var name: String?
@@ -48,7 +48,8 @@ package struct RingHistory: Sendable {
     let known = Set(previousIDs)
     for lock in changed {
       let last = tenures[lock]?.holder
-      // The new holder's announcement can overtake the previous holder's.
+      // Keep the previous holder while it still lists the lock, since the new holder's announcement
+      // can arrive first.
       if let index = last.flatMap(directory.index(of:)), isHeld(lock, by: index) { continue }
       let holder = directory.firstHolder(of: lock) { _ in true }.map { members[$0].id }
       guard holder != last else { continue }

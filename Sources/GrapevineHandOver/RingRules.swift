@@ -8,7 +8,9 @@ package struct RingRules: Sendable {
   let fallback: any RingSharder
   let placement: (any RingSharder)?
   let evenKeys: EvenKeys
-  /// Whether roles and weights apply once the ring has a participant, so that viewers own nothing.
+  /// Whether roles and weights apply, so that viewers own no keys.
+  ///
+  /// They take effect once the ring has a participant.
   let usesRoles: Bool
   /// A hash of the placement and the even keys, or zero without a placement.
   let fingerprint: UInt64

@@ -79,7 +79,7 @@ extension RingView {
     }
   }
 
-  /// The number of new keys in one update that shows that a member is working through a backlog.
+  /// How many keys a member must gain in one update to count as working through a backlog.
   private static let bulkGainThreshold = 16
 
   /// The flags that affect every key, regardless of its owner.
@@ -103,7 +103,8 @@ extension RingView {
       needsNewAssignment = true
     }
 
-    // A member without a placement ignores roles and readiness, so all other members must too.
+    // A member without a placement ignores roles and readiness, so all other members must ignore
+    // them too.
     let allHavePlacements = allHavePlacements
     let hasRoles =
       rules.usesRoles && allHavePlacements && members.contains { $0.weight != nil && !$0.isLeaving }
@@ -143,10 +144,11 @@ extension RingView {
     return owners.owner(of: key.lock, at: { shardKey(for: key) }, directory)
   }
 
-  /// Returns the member that should hold a key now: its owner, or another while the owner can't.
+  /// Returns the member that should hold a key now: its owner, or a stand-in for the owner.
   ///
-  /// A held key moves only to its owner, so that it moves only once. A stand-in gets a key that has
-  /// no holder. It also gets the key of a leaving holder, unless the owner is merely starting.
+  /// A held key moves only to its owner, so that the key moves only once. While the owner can't
+  /// hold the key, a stand-in gets it if the key has no holder. The stand-in also gets the key from
+  /// a leaving holder, unless the owner is merely starting.
   ///
   /// - Parameters:
   ///   - key: The key.
@@ -199,13 +201,15 @@ extension RingView {
 extension RingView {
   var isLeaving: Bool { ownIndex.map { members[$0].isLeaving } ?? false }
 
-  /// Whether this node should request locks from its store: it is available, or no participant is.
+  /// Whether this node should request locks from its store.
+  ///
+  /// This is true if the node is available, or if no participant is available.
   var mayAcquire: Bool { ownIndex.map { isAvailable[$0] || !hasAvailableParticipant } ?? false }
 
   /// Returns whether a held key should be released without further waiting.
   ///
-  /// This is the case if the designated holder is queued for the key, runs a release that can't
-  /// announce that, or doesn't exist.
+  /// This is the case if there is no designated holder, or if that member is queued for the key. It
+  /// is also the case if that member runs a release that can't announce queued keys.
   func isHandOverDue(_ key: RingKey, to designated: Int?) -> Bool {
     guard let designated, members[designated].header != nil else { return true }
     return directory.state(of: key.lock, at: designated) == .queued
@@ -213,8 +217,8 @@ extension RingView {
 
   /// Returns whether a key is abandoned, and this node is able to acquire it.
   ///
-  /// A key is abandoned if it has no holder or only a leaving one, and its designated holder isn't
-  /// queued for it.
+  /// A key is abandoned if its designated holder isn't queued for it, and the key has no holder
+  /// other than a leaving member.
   func isAbandoned(_ key: RingKey, by designated: Int?) -> Bool {
     guard allListsAreComplete, let ownIndex, owners.includes(ownIndex),
       members[ownIndex].header?.isReady == true,
@@ -237,8 +241,10 @@ extension RingView {
     return rank
   }
 
-  /// Returns another member that holds `key`, or else a likely holder whose list of held keys is
-  /// incomplete.
+  /// Returns another member that holds `key`.
+  ///
+  /// If no member lists the key, this returns the designated holder, provided that its list of held
+  /// keys is incomplete.
   mutating func otherHolder(of key: RingKey) -> Int? {
     // Prefer the owner, since the new holder's announcement can overtake the previous holder's.
     let owner = owner(of: key)

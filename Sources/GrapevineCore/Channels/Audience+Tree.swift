@@ -2,8 +2,8 @@
 extension Audience {
   /// Returns the top-level branches of a push tree that skips the excluded members.
   ///
-  /// An inner node forwards to every member on its arc, so the arcs are split around each excluded
-  /// member and each leaf.
+  /// An inner node forwards to every member on its arc, so the arcs are split to leave out the
+  /// members in `excluded` and `leaves`.
   func tree(withLeaves: Bool, avoiding used: [Int], _ node: inout LocalNode) -> [TreePush.Branch] {
     let avoided = used + leaves.compactMap { node.members.slot(of: $0) }
     return node.branches(of: Arc(excluding: node.key), avoiding: avoided)

@@ -1,15 +1,17 @@
-/// Decides which recipients pace a broadcast channel, and which slow ones its push trees bypass.
+/// Decides which recipients set the pace of a broadcast channel, and which are too slow to forward.
 struct Audience {
   /// The indices of the recipients that the sender waits for.
   private(set) var indices: [Int] = []
   /// The detached members, which the push trees leave out.
   private(set) var excluded: [MemberKey] = []
-  /// The members that are starting to fall behind, which get a direct copy and forward nothing.
+  /// The members that are starting to fall behind; each gets a direct copy and forwards nothing.
   private(set) var leaves: [MemberKey] = []
   /// The lowest offset that the recipients in `indices` have acknowledged.
   private(set) var acknowledged: UInt64
 
-  /// The maximum list lengths, since each listed member costs one or two extra copies per segment.
+  /// The maximum lengths of `excluded` and `leaves`.
+  ///
+  /// Each listed member costs one or two extra copies per segment.
   private static var limits: (excluded: Int, leaves: Int) { (64, 8) }
 
   /// Selects the audience from the recipients, and detaches any that have fallen behind.
@@ -40,7 +42,8 @@ struct Audience {
         !recipient.isStalled(pollInterval: pollInterval, at: now),
         recipient.position + 2 * window > leadingOffset
       {
-        // Its repairs are queued on this node's own link, and a direct copy would add to the load.
+        // Don't count the recipient as lagging. Its repairs are queued on this node's own link, and
+        // a direct copy would add to the load.
         recipients[index].lag = Lag()
       } else {
         recipients[index].lag.update(isBehind: isBehind, sent: sent, grace: grace, at: now)

@@ -3,8 +3,8 @@ struct Channel: Sendable {
   var header: ChannelHeader
   var log = MessageLog()
 
-  /// Returns a segment record of at most `size` bytes from the start of `range`, and its end
-  /// offset.
+  /// Returns the first segment of `range` as a record of at most `size` bytes, and the offset at
+  /// which the segment ends.
   func segment(of range: Range<UInt64>, size: Int) -> (record: ChannelRecord, end: UInt64) {
     let part = range.prefix(size - header.segmentOverhead)
     return (.segment(header, offset: part.lowerBound, log.bytes(in: part)), part.upperBound)

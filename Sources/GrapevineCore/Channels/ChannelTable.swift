@@ -20,7 +20,7 @@ struct ChannelTable<Element: ScheduledChannel>: Sendable {
   /// The channel IDs, oldest first.
   private(set) var ids: [ChannelID] = []
   private var channels: [ChannelID: Element] = [:]
-  /// The channels' deadlines, including stale ones that are skipped when they fire.
+  /// The channels' deadlines, including stale deadlines that are ignored when they come due.
   private var timers = Heap<Timer>()
 
   var count: Int { ids.count }

@@ -1,4 +1,5 @@
-// Opens and closes the streams that carry large messages, or replace packets that don't arrive.
+// Opens and closes message streams. They carry large messages, and serve as a fallback when packets
+// don't arrive.
 extension Courier {
   /// Returns whether a message stream to a member has completed its handshake.
   static func hasStream(to key: MemberKey, _ node: inout LocalNode) -> Bool {
@@ -7,7 +8,8 @@ extension Courier {
 
   /// Chooses the route for sending `size` bytes to a member.
   ///
-  /// A large amount goes over a stream as soon as one is open.
+  /// Data that exceeds one packet goes over a stream if a stream is open. Data that exceeds the
+  /// window also opens a stream.
   mutating func chooseRoute(to key: MemberKey, for size: Int, _ node: inout LocalNode) -> Peer {
     var peer = peer(key)
     if case .relay = peer.route { return peer }
@@ -17,8 +19,9 @@ extension Courier {
     return peer
   }
 
-  /// Opens a stream to a member, unless one exists, one failed recently, or a limit is reached.
+  /// Opens a message stream to a member.
   ///
+  /// Does nothing if such a stream exists, if a recent attempt failed, or if a limit is reached.
   /// Messages use at most a quarter of the outbound streams.
   mutating func openStream(to key: MemberKey, _ node: inout LocalNode) {
     guard !node.streams.contains(where: { $0.purpose == .messages && $0.peer == key }),
@@ -34,7 +37,10 @@ extension Courier {
     node.open(.messages, to: slot, for: .courier)
   }
 
-  /// Returns whether the inbound message streams leave enough streams for state exchange and joins.
+  /// Returns whether an inbound message stream may be accepted.
+  ///
+  /// Messages use at most a quarter of the inbound streams, which leaves enough for state exchange
+  /// and joins.
   static func mayAcceptStream(_ node: inout LocalNode) -> Bool {
     let count = node.streams.count { $0.purpose == .messages && $0.isInbound }
     return count <= node.configuration.inboundStreamLimit / 4

@@ -22,8 +22,9 @@ struct Courier: Sendable {
   private(set) var busyUntil = Instant.zero
   /// The routes to members whose last reply arrived through a relay or a stream.
   private var indirectRoutes: [MemberKey: Route] = [:]
-  /// When a stream to each member was last opened, cleared when the stream is closed for being
-  /// idle.
+  /// When this node last opened a stream to each member.
+  ///
+  /// Closing an idle stream removes the member's entry.
   var streamOpenedAt: [MemberKey: Instant] = [:]
 
   /// How far the sender may run ahead of the rate limit.
@@ -45,8 +46,8 @@ struct Courier: Sendable {
 
   /// Returns whether a channel may send a segment to a peer now.
   ///
-  /// If it may not, the channel is queued on the peer's path. On a stream route it isn't queued,
-  /// and the caller must retry.
+  /// On a packet route, a channel that may not send is queued on the peer's path. On a stream
+  /// route, the channel isn't queued, and the caller must retry.
   mutating func admit(_ id: ChannelID, to peer: Peer, _ node: inout LocalNode) -> Bool {
     guard peer.route == .stream else {
       return paths.admit(id, to: .member(peer.key), at: node.clock)
@@ -176,7 +177,8 @@ extension Courier {
     section.reserveCapacity(128)
     ChannelSection(origin: node.key, record: record).write(to: &section)
     push(section, along: branches, hops: 1, &node)
-    // Replies aren't paced, so charging them would delay this node's own messages.
+    // Don't charge replies to the congestion window or the rate limit. Replies aren't paced, so the
+    // charge would only delay this node's own messages.
     guard record.header != nil else { return }
     let size = PacketHeader.size + PushHeader.size + section.count
     paths.recordPackets(copyCount, ofSize: size, to: destination, at: node.clock)

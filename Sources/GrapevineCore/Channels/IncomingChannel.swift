@@ -1,8 +1,8 @@
-/// The receiving end of a channel, which delivers each message once and in order or counts it
-/// missed.
+/// The receiving end of a channel, which delivers messages once and in order, and counts the
+/// messages that it missed.
 ///
 /// If the sender of a broadcast channel is gone, this node acts as a stand-in and retransmits the
-/// latest messages. A message that reached one member then reaches all of them.
+/// latest messages. A message that reached one member then reaches all members.
 struct IncomingChannel: Sendable, ScheduledChannel {
   /// The messages that a record completed, and the number of messages that were missed before them.
   struct Output {
@@ -15,10 +15,10 @@ struct IncomingChannel: Sendable, ScheduledChannel {
   private var reassembly = Reassembly()
   /// Whether this node knows its starting position in the channel.
   private var hasStarted: Bool
-  /// Whether the channel has delivered or missed a message, so that this node can be a stand-in.
+  /// Whether the channel has delivered or missed a message; only then can this node be a stand-in.
   private var hasDelivered = false
   private var standIn: Transmitter?
-  /// The number of immediate successors that this node serves as a stand-in.
+  /// The number of immediate successors on the key circle to which the stand-in retransmits.
   private var successorCount = 0
   /// The node's running time since the channel last made progress.
   private var idleTime = TimeAmount.zero
@@ -97,8 +97,8 @@ extension IncomingChannel {
 
   /// Returns whether to trust a peer's report that messages are no longer available.
   ///
-  /// A stand-in retains less than the sender, so it isn't trusted while the sender may still return
-  /// within the retention period.
+  /// A stand-in retains fewer messages than the sender. Its report is therefore ignored while the
+  /// sender may still return within the retention period.
   private func trustsLossReport(_ key: MemberKey, _ node: inout LocalNode) -> Bool {
     guard key != sender else { return true }
     guard let slot = node.members.slot(of: sender) else {
@@ -130,7 +130,8 @@ extension IncomingChannel {
     }
     guard output.missed > 0 || !output.messages.isEmpty else { return }
     hasDelivered = true
-    // Members that keep up are at most one window apart, so a stand-in needs no more than two.
+    // Members that keep up are at most one window apart, so a stand-in needs to retain only two
+    // windows.
     let retainedSize = isBroadcast ? 2 * UInt64(node.configuration.messages.window) : 0
     let end = channel.log.end.offset
     channel.log.drop(upTo: end - min(end, retainedSize))
@@ -180,12 +181,13 @@ extension IncomingChannel {
 
   /// Drops expired data, and returns whether the channel itself should be kept.
   ///
-  /// A broadcast channel is kept unless the table is crowded, because its position shows how many
-  /// messages were missed when the sender becomes reachable again.
+  /// An idle broadcast channel is kept unless the table is crowded. If the sender becomes reachable
+  /// again, the channel's position shows how many messages were missed.
   mutating func expire(isCrowded: Bool, _ node: inout LocalNode) -> Bool {
     idleTime += min(node.interval, .seconds(1))
     channel.log.drop(until: node.retentionStart)
-    // The rest of an incomplete message may be stuck in a stalled stream.
+    // Wait at least for the stream timeout, since the rest of an incomplete message may be stuck in
+    // a stalled stream.
     let limit = max(node.configuration.messages.retention, node.configuration.streamTimeout)
     if size > 0, idleTime > TimeAmount(limit) { shrink(to: 0) }
     guard idleTime >= Self.idleLifetime else { return true }
@@ -201,9 +203,10 @@ extension IncomingChannel {
   struct Budget {
     private var counts = [8, 8]
 
-    /// Consumes one unit of the budget, and returns whether one was left.
+    /// Consumes one unit of the budget, or returns false if the budget is exhausted.
     ///
-    /// Urgent channels have their own budget. They store messages but have no stand-in yet.
+    /// A channel is urgent if it stores messages but has no stand-in yet. Urgent channels have a
+    /// separate budget.
     fileprivate mutating func consume(isUrgent: Bool) -> Bool {
       counts[isUrgent ? 0 : 1] -= 1
       return counts[isUrgent ? 0 : 1] >= 0
@@ -245,7 +248,7 @@ extension IncomingChannel {
     standIn?.resume(key, channel, &courier, &node)
   }
 
-  /// Returns the next live members on the key circle, plus further ones at doubling distances.
+  /// Returns the next live members on the key circle, plus more members at doubling distances.
   private func successors(_ node: inout LocalNode) -> [MemberKey] {
     let slots = LiveSlots(on: Arc(excluding: node.key), in: node.members)
     return sequence(first: 1) { $0 < successorCount ? $0 + 1 : 2 * $0 }.prefix { $0 <= slots.count }

@@ -1,14 +1,15 @@
 /// Decides when a recipient of broadcasts has fallen so far behind that it is detached.
 ///
-/// The push trees skip a *detached* recipient, and the sender doesn't wait for it. It receives the
-/// messages through repairs, at its own pace.
+/// The push trees skip a *detached* recipient, and the sender doesn't wait for it. The recipient
+/// gets the messages through repairs, at its own pace.
 struct Lag: Sendable {
   /// Whether the recipient's last reply was delayed by a queue that other members don't share.
   var isCongested = false
   /// When the recipient fell behind, and the channel's send offset at that time.
   private var behindSince: (time: Instant, sent: UInt64)?
   private var detachedUntil = Instant.zero
-  /// Whether messages that the recipient lacks have been given up since it fell behind.
+  /// Whether a full channel may drop messages that the recipient lacks; reset when the recipient
+  /// catches up.
   private var isOverrun = false
 
   /// How long a detached recipient must keep up before it rejoins the push trees.
@@ -33,8 +34,9 @@ struct Lag: Sendable {
 
   /// Returns whether a full channel may drop messages that the recipient lacks.
   ///
-  /// It may not while the recipient sustains three quarters of the send rate. Waiting then costs
-  /// the others little, and under heavy load some member is always the slowest.
+  /// The channel keeps the messages while the recipient sustains three quarters of the send rate.
+  /// Waiting then costs the other recipients little, and under heavy load some member is always the
+  /// slowest.
   mutating func allowsDropping(lacking: UInt64, sent: UInt64, isStalled: Bool, at now: Instant)
     -> Bool
   {

@@ -16,9 +16,10 @@ struct MessageLog: Sendable {
   private var items: [Item] = []
   /// The index of the first item that hasn't been dropped.
   private var head = 0
-  /// Samples of dropped messages: the time of each, and the message count up to it.
+  /// A sample of the dropped messages, each with its time and the number of messages up to that
+  /// point.
   ///
-  /// The last sample is always the most recently dropped message.
+  /// The last entry is always the most recently dropped message.
   private var dropSamples: [(time: Instant, count: UInt64)] = []
 
   static var lengthSize: Int { 3 }

@@ -1,6 +1,7 @@
 /// The sending end of a channel, which applies flow control, congestion control and the rate limit.
 ///
-/// A segment goes out only when all three allow it. The channel retains its messages for repairs.
+/// A segment goes out only when all three limits allow it. The channel retains its messages for
+/// repairs.
 struct OutgoingChannel: Sendable, ScheduledChannel {
   let target: Destination
   private(set) var channel: Channel
@@ -10,13 +11,14 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
   private var rateLimitedUntil = Instant.zero
   /// The time until which a partly filled packet waits for more messages.
   private var coalesceUntil = Instant.zero
-  /// When a message was last added to the empty channel, or its target last made progress.
+  /// When the channel last became non-empty, or its target last acknowledged new bytes.
   private(set) var lastActiveAt = Instant.zero
 
   private static var coalescingDelay: TimeAmount { .milliseconds(5) }
   /// How long an empty unicast channel is kept.
   ///
-  /// Reusing it is cheaper for the receiver, which has to remember every new channel.
+  /// Reusing a channel is cheaper than creating one, because the receiver has to remember every
+  /// channel.
   private static var idleLimit: TimeAmount { .seconds(300) }
 
   init(_ header: ChannelHeader, to target: Destination, _ courier: borrowing Courier) {
@@ -185,7 +187,8 @@ extension OutgoingChannel {
 
   /// Drops the oldest messages for as long as `isNeeded` returns true.
   ///
-  /// It drops only messages that are acknowledged, or that only very slow members still lack.
+  /// A message is dropped only if every live member has acknowledged it. Very slow members don't
+  /// count.
   mutating func evictMessages(_ node: inout LocalNode, while isNeeded: (MessageLog) -> Bool) {
     guard isNeeded(channel.log) else { return }
     refreshRecipients(&node)
@@ -215,8 +218,8 @@ extension OutgoingChannel {
 
   /// Returns whether messages must be retained for a live recipient.
   ///
-  /// A recipient that has never acknowledged a broadcast gets less time, since it may run a release
-  /// without messages.
+  /// The sender gives up sooner on a recipient that has never acknowledged a broadcast, since that
+  /// recipient may run a release without message support.
   private func isAwaited(_ recipient: Recipient, _ node: inout LocalNode) -> Bool {
     let retention = TimeAmount(node.configuration.messages.retention)
     let limit = recipient.offset == nil ? min(retention, .seconds(5)) : retention

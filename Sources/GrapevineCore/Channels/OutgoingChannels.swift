@@ -11,12 +11,12 @@ struct OutgoingChannels: Sendable {
   private var ids: [Address: ChannelID] = [:]
   private var topicCount = 0
   private var shared = SharedMessages()
-  /// The earliest time for the next eviction pass, after one that couldn't free enough memory.
+  /// The earliest time for the next eviction pass, set when a pass can't free enough memory.
   private(set) var nextEvictionAt = Instant.zero
 
   /// The bytes that each channel may always use, regardless of the other channels.
   private static var channelReserve: Int { 4_096 }
-  /// The extra bytes that responses without a payload may use beyond the limits, across all
+  /// The bytes by which responses without a payload may exceed the limits, in total across all
   /// channels.
   private static var responseReserve: Int { 1 << 20 }
 
@@ -40,7 +40,8 @@ struct OutgoingChannels: Sendable {
       let address = Address(topic: NameKey(name: topic), target: target)
       channels.append(try channel(at: address, courier, &node))
     }
-    // A bare response may exceed the limits: nothing would retry it, so the caller would time out.
+    // Let a response without a payload exceed the limits. A refused response is never retried, so
+    // the caller would time out.
     let limit = node.configuration.messages.sendByteLimit + Self.responseReserve
     if !isBareResponse || !fits(within: limit) {
       let size = bytes.count + MessageLog.overhead

@@ -1,4 +1,5 @@
-/// Tracks one member's progress in a channel, and polls it and resends the bytes that it lacks.
+/// Tracks one member's progress in a channel, polls the member, and resends the bytes that it
+/// lacks.
 struct Recipient: Sendable {
   let key: MemberKey
   let addedAt: Instant
@@ -7,7 +8,7 @@ struct Recipient: Sendable {
   private(set) var isLive = true
   /// The offset up to which the member has acknowledged all bytes.
   ///
-  /// It is nil until the member replies, which releases without messages never do.
+  /// The offset is nil until the member replies. A release without message support never replies.
   private(set) var offset: UInt64?
   private(set) var nextPollAt = Instant.zero
   /// Whether a poll is waiting for capacity on the member's path.
@@ -22,7 +23,7 @@ struct Recipient: Sendable {
   /// The time of the last repair; replies to earlier polls can't show whether it arrived.
   private var repairedAt = Instant.zero
   private var repairedUpTo: UInt64 = 0
-  /// The missing ranges from the member's last receipt, until its path has capacity to repair them.
+  /// The missing ranges from the member's last receipt, kept until the path has room for a repair.
   private var gaps: [Range<UInt64>] = []
   /// The number of repairs since the member last made progress.
   private var repairCount = 0
@@ -100,14 +101,14 @@ extension Recipient {
       return courier.send(record, to: Courier.Peer(key: key, route: .stream), &node)
     }
     let (stall, roundTrip) = (stallDuration(at: now), courier.paths[key].delay.average ?? .zero)
-    // A member that still hasn't replied at all probably runs a release without messages.
+    // A member that still hasn't replied at all probably runs a release without message support.
     let isUnsupported = offset == nil && stalledAt < node.retentionStart
     let backOff = isUnsupported ? stall / 2 : min(stall / 16, Self.maximumBackOff)
     nextPollAt = now.advanced(by: max(backOff, 2 * roundTrip))
     courier.poll(key, with: record, clock: clock, &node)
   }
 
-  /// Handles a receipt, and returns whether it answers a newer poll than any receipt before it.
+  /// Handles a receipt, and returns whether it answers a newer poll than all earlier receipts did.
   mutating func handleReceipt(offset reported: UInt64, poll: Instant) -> Bool {
     let isProgress = offset.map { $0 < reported } ?? true
     let isLatest = poll > lastAnsweredPoll
@@ -137,7 +138,7 @@ extension Recipient {
   ) {
     guard lastAnsweredPoll > repairedAt else { return }
     self.gaps = gaps
-    // For a detached member, bytes that were never sent to it don't indicate loss.
+    // Don't report a loss for bytes that were never sent to a detached member.
     let isAttached = !lag.isDetached(at: now)
     guard let first = gaps.first, isAttached || first.lowerBound < repairedUpTo else { return }
     // A broadcast that was lost on this node's full link says nothing about the member's own path.

@@ -9,7 +9,7 @@ struct Transmitter: Sendable {
   private(set) var lateJoinerCount = 0
   /// The earliest time for the next round of polls.
   private var earliestRoundAt = Instant.zero
-  /// The send offset one poll interval ago, up to which all bytes should have arrived by now.
+  /// The send offset of one poll interval ago; all earlier bytes should have arrived by now.
   private var expected: UInt64 = 0
   /// The value that `expected` will have at `dueAt`.
   private var nextExpected: UInt64 = 0
@@ -72,7 +72,8 @@ struct Transmitter: Sendable {
     recipients.reduce(sent) { $1.isLive && $1.position < $0 && isAwaited($1) ? $1.position : $0 }
   }
 
-  /// Returns the sorted keys of the detached recipients whose messages a full channel may drop.
+  /// Returns the sorted keys of the detached recipients for which a full channel needn't keep
+  /// messages.
   mutating func overrunRecipients(at now: Instant) -> [MemberKey] {
     recipients.indices.compactMap { index in
       let recipient = recipients[index]
@@ -121,7 +122,8 @@ struct Transmitter: Sendable {
     guard let index = index(of: peer.key) else { return }
     switch record {
     case .startRequest(let id, var since):
-      // This node may have learned of the new member before that member recorded its join time.
+      // Use the earlier time, since this node may have learned of the new member before that member
+      // recorded its join time.
       if recipients[index].offset == nil { since = min(since, recipients[index].addedAt) }
       let (position, missed) = channel.log.firstPosition(since: since)
       if missed == 0, position == channel.log.end { lateJoinerCount += 1 }
@@ -145,7 +147,7 @@ struct Transmitter: Sendable {
     }
   }
 
-  /// Polls a member immediately; its reply shows that all earlier bytes have left the network.
+  /// Polls a member immediately; the reply will show that all earlier bytes have left the network.
   mutating func pollNow(
     _ key: MemberKey,
     _ channel: Channel,

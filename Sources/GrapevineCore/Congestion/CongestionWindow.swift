@@ -1,9 +1,9 @@
-/// Decides how fast the network lets a sender send on a path, from queueing delay and loss.
+/// Adapts the send rate on a path to the observed queueing delay and packet loss.
 ///
 /// The window limits the bytes in flight. The reply to a poll shows that all bytes sent before the
 /// poll have left the network, whether delivered or lost. The window therefore needs no per-packet
-/// acknowledgements, and all channels can share it. Like TCP Vegas, it aims for a small backlog in
-/// the queue of the bottleneck link.
+/// acknowledgements, and all channels can share it. Like TCP Vegas, the algorithm aims for a small
+/// backlog in the queue of the bottleneck link.
 struct CongestionWindow: Sendable {
   private var size = Self.initialSize
   private var sent: UInt64 = 0
@@ -12,7 +12,7 @@ struct CongestionWindow: Sendable {
   private var polls: [(clock: Instant, sent: UInt64)] = []
   /// The latest round-trip samples.
   ///
-  /// Only the least delayed one is used, since a single late reply doesn't indicate a queue.
+  /// Only the least delayed sample is used, since a single late reply doesn't indicate a queue.
   private var samples = [PathDelay.Sample]()
   private var isInSlowStart = true
   /// The window size at which a queue last overflowed.
@@ -27,10 +27,11 @@ struct CongestionWindow: Sendable {
   private static var packetSize: UInt64 { 1_400 }
   private static var initialSize: UInt64 { 10 * packetSize }
   private static var sizeLimit: UInt64 { 16 << 20 }
-  /// The target backlog in bytes, which is large enough to fill a link and small enough to share
-  /// it.
+  /// The target backlog in bytes: enough to keep a link busy, but leaving room for other traffic.
   private static var backlogLimit: UInt64 { 18_000 }
-  /// The minimum size charged per packet, since a small packet costs the receiver almost as much.
+  /// The minimum number of bytes charged per packet.
+  ///
+  /// A small packet costs the receiver almost as much as a large packet.
   private static var minimumCharge: Int { 256 }
   private static var pollLimit: Int { 64 }
   private static var sampleCount: Int { 3 }
@@ -89,8 +90,8 @@ struct CongestionWindow: Sendable {
 
   /// Shrinks the window after a loss.
   ///
-  /// Loss without queueing delay may be random, so it normally doesn't shrink the window below its
-  /// initial size.
+  /// A loss without queueing delay may be random. After such a loss, the window normally doesn't
+  /// shrink below its initial size.
   mutating func handleLoss(at now: Instant, recoveryTime: TimeAmount) {
     guard now >= recoveryEnd else { return }
     let isLong = { (sample: PathDelay.Sample) in sample.total >= Self.queueingThreshold }
@@ -100,7 +101,8 @@ struct CongestionWindow: Sendable {
     } else if now < baselineEnd || samples.count(where: isLong) < Self.sampleCount {
       size = max(size * 7 / 10, min(2 * size, Self.initialSize))
     } else {
-      // A permanently full queue looks like a long path. Drain it once to measure the baseline.
+      // A permanently full queue looks like a long path. Drain the queue once to measure the
+      // baseline.
       (size, baselineEnd) = (Self.packetSize, now.advanced(by: 2 * PathDelay.period))
     }
   }

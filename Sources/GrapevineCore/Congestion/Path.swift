@@ -1,5 +1,4 @@
-/// The congestion state for one member or for this node's own link, with the channels waiting on
-/// it.
+/// The congestion state and the waiting channels for one member, or for this node's own link.
 struct Path: Sendable {
   /// A channel that is waiting to send to `destination`.
   struct Waiter: Hashable {
@@ -49,7 +48,7 @@ struct Path: Sendable {
     )
   }
 
-  /// Records a poll, and returns the number of unanswered rounds if the poll starts a new round.
+  /// Records a poll, and returns the number of unanswered rounds, or nil unless a new round starts.
   @discardableResult
   mutating func recordPoll(_ clock: Instant, roundTime: TimeAmount) -> Int? {
     window.recordPoll(clock)

@@ -1,4 +1,4 @@
-/// Decides which channel may send next, using one congestion window per peer and one shared by all.
+/// Decides which channel may send next, using a congestion window per peer and a shared window.
 ///
 /// The shared ``Path`` makes the node behave as a single flow on its own link, regardless of the
 /// number of peers. A reply from any peer frees shared capacity, so a slow peer fills only its own
@@ -15,9 +15,11 @@ struct Paths: Sendable {
   }
 
   private var paths: [Destination: Path] = [:]
-  /// The next check of each path that has waiting channels; timers with other times are stale.
+  /// When to next check each path that has waiting channels.
+  ///
+  /// An entry in `timers` is stale if its time doesn't match.
   private var dueTimes: [Destination: Instant] = [:]
-  /// The waiter that was just dequeued from the shared path, and may bypass its queue.
+  /// The waiter that was just dequeued from the shared path, and needn't queue there again.
   private var activeSharedWaiter: Path.Waiter?
   private var timers = Heap<Timer>()
   /// The average round-trip time of all members that aren't detached.
@@ -63,7 +65,8 @@ struct Paths: Sendable {
 
   /// Returns whether a member's replies are delayed by a queue that other members don't share.
   ///
-  /// On a full link every round trip is long, so the member's must exceed twice the average.
+  /// On a full link every round trip is long, so the member's round trip must also exceed twice the
+  /// average.
   func hasOwnQueue(_ member: MemberKey, at now: Instant) -> Bool {
     self[member].window.isLastSampleDelayed && !self[.everyone].window.isQueueing
       && (!isLinkFull(at: now) || self[member].delay.average ?? .zero > 2 * roundTrip)
@@ -75,7 +78,7 @@ struct Paths: Sendable {
 
   /// Returns whether a channel may send to `destination` now.
   ///
-  /// If it may not, the channel is queued until the path has capacity.
+  /// A channel that may not send is queued until the path has capacity.
   mutating func admit(_ id: ChannelID, to destination: Destination, at now: Instant) -> Bool {
     var key = destination
     if case .member(let member) = destination, self[member].canSend(at: now) {
@@ -123,7 +126,7 @@ struct Paths: Sendable {
     self[.everyone].recordPackets(count, ofSize: size, at: now)
   }
 
-  /// Records a poll, and returns the member's unanswered rounds if the poll starts a new round.
+  /// Records a poll, and returns the number of unanswered rounds, or nil unless a new round starts.
   mutating func recordPoll(_ clock: Instant, to member: MemberKey) -> Int? {
     let roundTime = max(pollInterval, 2 * (self[member].delay.average ?? .zero))
     if !isSilent(member, at: clock) { self[.everyone].recordPoll(clock, roundTime: roundTime) }
@@ -141,7 +144,7 @@ struct Paths: Sendable {
   ) {
     let now = node.clock
     self[peer.key].recordReply()
-    // A stream has its own congestion control, and its own queue.
+    // Take no delay sample from a stream, which has its own congestion control and queue.
     let time = peer.route == .stream ? nil : min(now.since(poll), node.responseTimeout)
     let sample = time.map { self[peer.key].delay.add($0, at: now) }
     self[peer.key].window.handleReply(to: poll, sample, at: now)

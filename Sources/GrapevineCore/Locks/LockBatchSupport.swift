@@ -8,7 +8,7 @@ struct LockBatchSupport: Sendable {
   private(set) var pauseLimit: TimeAmount?
   /// Whether the member must be sent a batch, even if there are no lock requests for it.
   var needsHandshake = false
-  /// Whether the member still has to be asked to confirm its locks with this node.
+  /// Whether this node still has to ask the member to reconfirm the locks that the member holds.
   var requestsConfirmation = false
 
   /// The number of rounds since the member last replied to a batch.

@@ -1,4 +1,4 @@
-/// The state of a lock that this node holds or is acquiring, with the members yet to agree.
+/// The state of a lock that this node holds or is acquiring, including the pending replies.
 struct LockClaim: Sendable {
   /// The state of the request to one member.
   enum Stage: Sendable {
@@ -17,7 +17,8 @@ struct LockClaim: Sendable {
   var epoch: LockEpoch = 0
   var isHeld = false
   var pendingReplies: [PendingReply] = []
-  /// The sequence number after which requests belong to this claim; older replies are ignored.
+  /// The sequence number that precedes this claim's requests; replies to older requests are
+  /// ignored.
   var sequence: SequenceNumber = 0
   /// The ``Locks/activeTime(_:)`` at which the node sent its first request.
   var requestedAt = TimeAmount.zero
@@ -27,10 +28,10 @@ struct LockClaim: Sendable {
   var holder: MemberKey?
   /// Whether the user has been notified that only ``holder`` blocks the claim.
   var isQueued = false
-  /// The members that requested the lock while it was held, and are notified of its release.
+  /// The members that requested the lock while this node held it; they are notified of the release.
   private(set) var contenders: [MemberKey] = []
-  /// Higher epochs that other members claimed while the lock was held, and that are known to have
-  /// failed.
+  /// The epochs of higher claims that other members made while the lock was held, and that are
+  /// known to have failed.
   private(set) var voidEpochs: [LockEpoch] = []
   /// A higher claim by another member whose outcome is unknown.
   ///
@@ -68,8 +69,8 @@ struct LockClaim: Sendable {
 
   /// Records that this node, as the holder, has refused a member's claim.
   ///
-  /// If the member has agreed to this node's lock, the refused epoch can never be granted. Any
-  /// other member may be unable to hear this node, so its claim remains unresolved.
+  /// If the member has agreed to this node's lock, the refused epoch can never be granted. A member
+  /// that hasn't agreed may be unable to hear this node, so its claim remains unresolved.
   mutating func recordRefusal(of epoch: LockEpoch, to member: MemberKey) {
     guard epoch > self.epoch, !voidEpochs.contains(epoch) else { return }
     if stage(of: member) == nil {
@@ -79,7 +80,7 @@ struct LockClaim: Sendable {
     }
   }
 
-  /// Records a void epoch, and returns whether it was new and didn't evict an older one.
+  /// Records a void epoch; returns false if the epoch was already known or evicted an older epoch.
   @discardableResult
   mutating func addVoidEpoch(_ epoch: LockEpoch) -> Bool {
     guard !voidEpochs.contains(epoch) else { return false }

@@ -1,4 +1,4 @@
-/// Remembers the promised and granted epochs of each lock, and answers requests from them.
+/// Remembers the promised and granted epochs of each lock, and uses them to answer requests.
 struct LockMemory: Sendable {
   private typealias Promise = (epoch: LockEpoch, owner: MemberKey)
 
@@ -10,12 +10,12 @@ struct LockMemory: Sendable {
     var granted: LockEpoch = 0
     /// The previous promise, made to a different member that may have crashed unnoticed.
     var previous: Promise?
-    /// The most recent older promise whose owner was no longer live when it was replaced.
+    /// The last promise that was pushed out of `previous` while its owner was no longer live.
     var orphaned: Promise?
   }
 
   private var records: [LockID: Record] = [:]
-  /// The assumed epoch of locks without a record, which is at least that of any forgotten lock.
+  /// The epoch assumed for a lock without a record; no forgotten lock had a higher epoch.
   private var floor: LockEpoch = 0
   private var highest: LockEpoch = 0
   private let limit: Int
@@ -81,7 +81,10 @@ extension LockMemory {
     return LockReply(id: id, epoch: epoch, answer: .free)
   }
 
-  /// Replies to a holder, reporting whether another node has acquired its lock since, or may have.
+  /// Replies to a member that holds a lock.
+  ///
+  /// The reply says whether another node has acquired the lock in the meantime, or may have done
+  /// so.
   mutating func answerHolder(
     _ request: LockRequest,
     _ peer: MemberKey,
@@ -111,7 +114,7 @@ extension LockMemory {
       .map { LockPromise(epoch: $0.epoch, owner: node.members.isLive($0.owner) ? $0.owner : nil) }
     let others =
       competing.filter { $0.owner == nil } + competing.filter { ($0.owner ?? node.key) != node.key }
-    // Report this node's own claim only if there is no other, since it can't have succeeded.
+    // This node's own claim can't have succeeded, so report it only if there is no other promise.
     return others.isEmpty ? Array(competing.prefix(1)) : others
   }
 }

@@ -53,7 +53,7 @@ package struct RingSnapshot: Sendable {
   package let members: [Entries]
   /// Whether this node may announce only its changes instead of its full list.
   ///
-  /// All members must support that, and the node must have capacity for another entry.
+  /// All members must support change lists, and the node must have capacity for another entry.
   package let acceptsChanges: Bool
   /// The number of live members of the cluster.
   package let clusterSize: Int
@@ -64,8 +64,10 @@ package struct RingSnapshot: Sendable {
 extension Engine {
   /// Joins a scope, and publishes this node's first announcement.
   ///
-  /// - Throws: ``StateError`` if this node is already a member or has reached the scope limit, or
-  ///   any error that ``update(_:now:)`` throws.
+  /// - Throws: A ``StateError``:
+  ///   - `reservedKey` if this node has already joined the scope.
+  ///   - `tooManyEntries` if this node has reached the scope limit.
+  ///   - The error that ``update(_:now:)`` would throw, if the announcement can't be stored.
   package mutating func open(
     _ scope: LockScope,
     announcing value: [UInt8],
@@ -94,8 +96,8 @@ extension Engine {
       tick(now)
       let previousVersion = ownVersion
       guard (try? state.set(reserved: scope.key, bytes, &node)) != nil else { return }
-      // Delete the changes explicitly: an unchanged announcement keeps its version, so it wouldn't
-      // supersede them.
+      // Delete the changes entry explicitly. An unchanged announcement keeps its version, so it
+      // wouldn't supersede that entry.
       state.delete(scope.changesKey, &node)
       pushOwnState(since: previousVersion)
     case .changes(let bytes):
@@ -141,7 +143,7 @@ extension Engine {
   /// Returns whether the changes entry exists already or fits within the entry limit.
   ///
   /// Replicas allow only ``ReservedKeys/count`` entries beyond the limit, and that allowance
-  /// doesn't cover this entry.
+  /// doesn't cover the changes entry.
   private func canStoreChanges(in scope: LockScope) -> Bool {
     let state = node.members.state(node.slot)
     return state.liveCount < node.configuration.entryLimit

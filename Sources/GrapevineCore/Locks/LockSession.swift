@@ -1,8 +1,8 @@
 /// Queues this node's lock requests to one member, and paces and retries them in rounds.
 ///
 /// The number of unanswered packets is limited to a window. When a round ends, unanswered requests
-/// are sent again. The lists may contain locks that no longer wait for the member; the
-/// ``LockClaim`` is authoritative.
+/// are sent again. `unasked`, `asked` and `refused` may list locks that no longer wait for the
+/// member; the ``LockClaim`` is authoritative.
 struct LockSession: Sendable {
   var unasked = Queue<LockID>()
   var asked: [LockID] = []
@@ -12,7 +12,8 @@ struct LockSession: Sendable {
   var batchSupport = LockBatchSupport()
   /// Whether the member may be unable to hear this node.
   ///
-  /// This is the case if it has suspected this node, and hasn't replied to a lock request since.
+  /// This is true if the member has suspected this node, and hasn't replied to a lock request
+  /// since.
   var mayNotHearUs = false
   /// The time until which the member is treated as paused, so that its refutation can propagate.
   var presumedPausedUntil = Instant.zero
@@ -36,7 +37,8 @@ struct LockSession: Sendable {
     !released.isEmpty || batchSupport.isHandshakeDue || (hasCapacity && !unasked.isEmpty)
   }
 
-  /// Whether more requests are queued than fit in one packet, so retries could overload the member.
+  /// Whether the queued requests exceed one packet, in which case retries could overload the
+  /// member.
   private var isCongested: Bool { unasked.count > LockFormat.batchLimit }
 
   /// Resets the back-off for a new request, unless the session is congested.
@@ -77,8 +79,8 @@ struct LockSession: Sendable {
     (asked, hasReply, roundEndsAt) = ([], false, .never)
     batchSupport.endRound()
     guard node.clock >= retriesRefusedAt, !refused.isEmpty else { return (unanswered, []) }
-    // A holder announces its releases, so these retries only cover a lost announcement. Retry long
-    // lists less often.
+    // Retry less often if many requests were refused. A holder sends a notification when it
+    // releases a lock, so these retries matter only if that notification is lost.
     let rounds = refused.count / LockFormat.batchLimit
     retriesRefusedAt = node.clock.advanced(by: min(rounds * roundLength, node.interval))
     defer { refused = [] }

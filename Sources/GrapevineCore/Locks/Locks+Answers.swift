@@ -28,8 +28,9 @@ extension Locks {
       updateBatchSupport(of: peer, &node) { $0.record(batch) }
       if batch.requestsConfirmation, !claims.isEmpty { confirm(with: [peer], &node) }
     }
-    // The seed's requests can overtake its reply to the join. Replying *wait* would mark this node
-    // as a possible holder, and a crash of this node would then stall the claim.
+    // Reply with an empty batch while joining, since a seed node's requests can overtake its reply
+    // to the join. Replying *wait* would mark this node as a possible holder, and a crash of this
+    // node would then stall the claim.
     guard !isNew else { return node.lockBatch([]) }
     let paused = possiblyPausedMembers(for: peer, &node)
     var remainingSize = node.configuration.maximumPacketSize - LockFormat.headerSize
@@ -81,7 +82,8 @@ extension Locks {
       request.isHeld
       ? memory.answerHolder(request, peer, &node) : memory.answerClaim(request, of: peer, &node)
     guard let claim = claims[id] else { return reply }
-    // A claim that still waits for the holder's reply can't succeed without it, so it may continue.
+    // Let this node's claim continue if it still waits for the holder, since the claim can't
+    // succeed without the holder's reply.
     let isOutbid =
       request.isHeld
       ? claim.stage(of: peer) == nil || claim.epoch <= request.epoch : reply.answer == .free
@@ -92,11 +94,10 @@ extension Locks {
     return reply
   }
 
-  /// Returns the suspected members that may keep their locks through a longer pause than `peer`
-  /// waits.
+  /// Returns the suspected members that may still hold locks after `peer` has declared them down.
   ///
-  /// Such a member has checked the pause limits of all members that it knows, but `peer` may have
-  /// joined since then.
+  /// Such a member has a longer pause limit than `peer`. It has checked the pause limits of all
+  /// members that it knows, but `peer` may have joined since that check.
   private mutating func possiblyPausedMembers(for peer: MemberKey, _ node: inout LocalNode)
     -> [MemberKey]
   {
@@ -217,7 +218,7 @@ extension Locks {
     if sessions[peer].hasPacketsToSend { nextDue = min(nextDue, node.clock) }
   }
 
-  /// Keeps one reply per lock: the first whose promise isn't void, or otherwise the last.
+  /// Keeps one reply per lock: the first reply whose promise isn't void, or else the last reply.
   private func decisiveReplies(among replies: [LockReply]) -> [LockReply] {
     var kept: [LockReply] = []
     kept.reserveCapacity(replies.count)
@@ -233,7 +234,9 @@ extension Locks {
     return kept
   }
 
-  /// Returns the state of a claim that waits for `peer`, and whether `sequence` belongs to it.
+  /// Returns the state of a claim that waits for `peer`.
+  ///
+  /// `isRecent` says whether `sequence` belongs to one of the claim's requests.
   private func status(
     of id: LockID,
     with peer: MemberKey,
@@ -287,7 +290,7 @@ extension Locks {
       claims[id]?.voidEpochs.contains(promise.epoch) == false
     else { return true }
     guard let owner = promise.owner else {
-      // There is no way left to find out whether that claim succeeded.
+      // Give up the lock, since there is no way left to find out whether that claim succeeded.
       concede(id, &node)
       return false
     }
@@ -303,8 +306,8 @@ extension Locks {
 
   /// Records that a member has given up its claim to a lock that this node holds.
   ///
-  /// The other members are asked again. They may have promised epochs to earlier claims, which can
-  /// be resolved only while their owners are live.
+  /// The other members are asked again. They may have promised epochs to earlier claims, and such a
+  /// claim can be resolved only while its owner is live.
   private mutating func markVoid(_ claim: LockPromise, about id: LockID, _ node: inout LocalNode) {
     if claims[id]?.unresolvedClaim == claim { claims[id]?.unresolvedClaim = nil }
     guard claims[id]?.addVoidEpoch(claim.epoch) == true else { return }

@@ -84,7 +84,7 @@ extension Locks {
   }
 
   mutating func askAgain(_ members: [MemberKey], about id: LockID, _ node: inout LocalNode) {
-    // A reply that is already in flight may predate a grant on the other side.
+    // Ignore replies that are already in flight, since they may predate a grant to another node.
     if epoch(of: id) != nil { ignoreEarlierReplies(about: id, &node) }
     for member in members where claims[id]?.stage(of: member) != .unasked {
       claims[id]?.setStage(.unasked, of: member)
@@ -96,14 +96,16 @@ extension Locks {
   mutating func stopWaiting(for member: MemberKey, _ node: inout LocalNode) {
     if sessions[member].mayNotHearUs, !claims.isEmpty { confirm(with: node.livePeers, &node) }
     let locks = sessions[member].removeAll()
-    // Members that know it as a holder may have agreed to a claim before they suspected it.
+    // The member may be a paused holder. Peers that know it as a holder may have agreed to a claim
+    // before they suspected the member, so such claims must restart.
     let mayBePaused = !locks.isEmpty && mayMissPausedHolder(node)
     for id in locks where claims[id]?.stage(of: member) != nil {
       if claims[id]?.unresolvedClaim?.owner == member {
-        // There is no way left to find out whether the member's claim succeeded.
+        // Give up the lock, since there is no way left to find out whether the member's claim
+        // succeeded.
         concede(id, &node)
       } else if epoch(of: id) == nil, mayBePaused || possibleHolders.mayHold(member, id) {
-        // The member may have refused this epoch, so restart the claim with a new one.
+        // The member may have refused this epoch, so restart the claim with a new epoch.
         startClaim(id, &node)
       } else {
         claims[id]?.setStage(nil, of: member)
@@ -153,8 +155,8 @@ extension Locks {
     }
     let isHandshake = requests.isEmpty && packetBudget > 0 && support.isHandshakeDue
     guard isHandshake || !requests.isEmpty else { return }
-    // Every release replies to a version request, which distinguishes an earlier release from a
-    // silent member.
+    // Add a version request to distinguish an earlier release from a silent member. Every release
+    // replies to that request.
     if isHandshake, support.usesSingleRequests { requests.append(.version) }
     // The batch goes last, because an earlier release closes a stream that carries a batch.
     if isHandshake

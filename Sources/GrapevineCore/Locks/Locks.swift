@@ -14,7 +14,7 @@ struct Locks: Sendable {
   var nextDue = Instant.never
   /// The sequence number of the latest request.
   var lastSequence: SequenceNumber = 0
-  /// The total time by which this process has run late for ``nextDue``.
+  /// The sum of the delays between ``nextDue`` and the time at which the timers actually ran.
   var totalLateness = TimeAmount.zero
 
   /// The end of the grace period, after which locks may be acquired.
@@ -28,11 +28,11 @@ struct Locks: Sendable {
 
   /// The members with which the node is about to reconfirm its locks.
   ///
-  /// A confirmation touches every lock, so requests for one are coalesced for a round.
+  /// A confirmation touches every lock, so all confirmation requests in a round are coalesced.
   struct Confirmation: Sendable {
     var members: Set<MemberKey> = []
     var dueAt = Instant.never
-    /// The lowest incarnation at which a report that this node is down is still new.
+    /// The lowest incarnation for which this node hasn't yet handled a report that it is down.
     var incarnation: UInt64 = 0
   }
 
@@ -72,7 +72,7 @@ extension LocalNode {
   /// How long any node can be paused without losing its locks, regardless of settings.
   var minimumPauseLimit: TimeAmount { 2 * interval }
 
-  /// How long a member can be paused before this node could declare it down, less one interval.
+  /// How long a member can be paused before this node could declare it down, minus one interval.
   ///
   /// A node adopts another member's down report after three quarters of its own suspicion grace.
   var pauseLimit: TimeAmount {
@@ -110,9 +110,9 @@ extension Locks {
 
   /// Returns the lowest epoch for a new claim, built from the time and 12 bits of this node's key.
   ///
-  /// The time is the generation, by default the start time in milliseconds, plus the uptime. An
-  /// epoch is therefore higher than earlier epochs that no live member remembers, and differs from
-  /// the epochs on the other side of a partition.
+  /// The time is the generation plus the uptime; by default, the generation is the start time in
+  /// milliseconds. A new epoch therefore exceeds earlier epochs even if no live member remembers
+  /// them. It also differs from the epochs on the other side of a partition.
   private static func minimumEpoch(_ node: LocalNode) -> LockEpoch {
     let elapsed = node.clock.since(node.startedAt).wholeMilliseconds
     let (time, overflow) = node.id.generation.addingReportingOverflow(elapsed)
@@ -133,7 +133,8 @@ extension Locks {
     nextDue = min(nextDue, time)
   }
 
-  /// Grants the lock if no member blocks it, or notifies the user if only the holder does.
+  /// Grants the lock if no member blocks the claim, or notifies the user if only the holder blocks
+  /// it.
   mutating func tryGrant(_ id: LockID, _ node: inout LocalNode) {
     guard let claim = claims[id], claim.epoch > 0, !claim.isHeld else { return }
     let silenceEnd = claim.requestedAt + node.lockSilenceLimit
@@ -166,7 +167,9 @@ extension Locks {
       && hasListened(for: longestPauseLimit(node), node)
   }
 
-  /// Returns whether every holder has either contacted this node or been paused for `pauseLimit`.
+  /// Returns whether this node has listened for long enough to have heard from every holder.
+  ///
+  /// A holder that is still silent must have been paused for at least `pauseLimit`.
   private func hasListened(for pauseLimit: TimeAmount, _ node: LocalNode) -> Bool {
     node.clock >= listeningSince.advanced(by: pauseLimit).advanced(by: 2 * node.interval)
   }
@@ -198,17 +201,17 @@ extension Locks {
     isJoining: Bool,
     _ node: inout LocalNode
   ) {
-    // This node may have joined a cluster in which locks are already held.
+    // Start a grace period, since this node may have joined a cluster in which locks are held.
     if isNew { beginGrace(&node) }
     if isJoining, node.livePeerCount <= 1 { listeningSince = node.clock }
     isNew = false
     if hasRings { scheduleHandshake(member, &node) }
-    // The member's locks may have been granted to others, and it may never learn that it was
-    // declared down.
+    // Ask a returning member to reconfirm its locks. They may have been granted to others, and the
+    // member may never learn that it was declared down.
     if isReturning, memory.count > 0 { requestConfirmation(of: member, &node) }
     guard !claims.isEmpty else { return }
-    // The member is normally in its grace period. A longer wait would let a crash loop starve
-    // claims.
+    // Wait only two rounds for the member, which is normally still in its grace period. With a
+    // longer wait, a member in a crash loop could starve claims.
     possibleHolders.wait(for: member, until: node.clock.advanced(by: 2 * node.lockRoundLength))
     askAgain([member], &node)
   }
@@ -236,10 +239,10 @@ extension Locks {
     node.livePeers.contains { sessions[$0].batchSupport.isEarlierRelease }
   }
 
-  /// Handles a report that this node is down, since the reporter may have acquired this node's
-  /// locks.
+  /// Reconfirms this node's locks after a report that this node is down.
   ///
-  /// This applies even if the node has refuted the suspicion that led to the report.
+  /// The reporter may have acquired those locks, even if this node has refuted the suspicion that
+  /// led to the report.
   mutating func handleDownReport(at incarnation: UInt64, _ node: inout LocalNode) {
     guard incarnation >= confirmation.incarnation else { return }
     confirmation.incarnation = incarnation + 1
@@ -248,7 +251,7 @@ extension Locks {
     if !claims.isEmpty { confirm(with: node.livePeers, &node) }
   }
 
-  /// Handles a suspicion of this node by checking whether the suspecting member can hear it.
+  /// Handles a suspicion of this node by checking whether the suspecting member hears this node.
   ///
   /// A member that can't hear this node may acquire this node's locks. If that member then dies,
   /// only the peers that granted its requests know that the locks changed hands.
@@ -287,7 +290,8 @@ extension Locks {
 
   mutating func handlePause(lateness: TimeAmount, _ node: inout LocalNode) {
     guard lateness >= node.minimumPauseLimit else { return }
-    // The operating system may have dropped requests during the pause.
+    // Restart the listening period: the operating system may have dropped requests during the
+    // pause.
     listeningSince = node.clock
     guard !survivesPause(lateness, node) else { return }
     // A node without other members has no updates to wait for, so it needs no grace period.
@@ -309,8 +313,8 @@ extension Locks {
   /// Releases a lock, or abandons the claim to it.
   mutating func release(_ id: LockID, _ node: inout LocalNode) {
     guard let claim = claims.removeValue(forKey: id) else { return }
-    // A holder that missed the claim must learn that it failed, and only this node can confirm
-    // that.
+    // Request a confirmation from each possible holder that may have missed the abandoned claim. A
+    // holder must learn that the claim failed, and only this node can confirm the failure.
     for pending in claim.pendingReplies where !claim.isHeld && pending.member != claim.holder {
       if possibleHolders.mayHold(pending.member, id) {
         requestConfirmation(of: pending.member, &node)
@@ -352,7 +356,9 @@ extension Locks {
 }
 
 extension Locks: SelfVerifying {
-  /// Throws if a claim lacks a promise, or waits for a member without an active session; O(claims).
+  /// Throws if a claim lacks a promise, or waits for a member that has no active session.
+  ///
+  /// - Complexity: O(claims).
   func verifyInvariants() throws(BrokenInvariant) {
     let active = Set(sessions.active)
     for id in sortedLocks {

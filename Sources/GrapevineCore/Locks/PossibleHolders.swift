@@ -1,11 +1,12 @@
 /// Tracks which members may hold each lock, to decide whether a claim can skip a silent member.
 ///
-/// A node asks every member before it acquires a lock, and keeps asking any that don't reply. So a
-/// member that has never requested a lock from this node doesn't hold it, unless the network is
-/// partitioned.
+/// A node asks every member before it acquires a lock, and keeps asking the members that don't
+/// reply. So a member can't hold a lock that it never requested from this node, unless the network
+/// is partitioned.
 struct PossibleHolders: Sendable {
   private struct Entry: Sendable {
-    /// The locks that the member may hold, or nil for any lock once the limit has been exceeded.
+    /// The locks that the member may hold, or nil if the limit was exceeded and it may hold any
+    /// lock.
     var locks: Set<LockID>? = []
     /// The time until which claims wait for the member, even if it can't hold the lock.
     var awaitedUntil = Instant.zero
@@ -32,7 +33,7 @@ struct PossibleHolders: Sendable {
     entries[member] = entry
   }
 
-  /// Makes all claims wait for a member until at least `time`.
+  /// Makes all claims wait for a member until `time`, replacing any previous deadline.
   mutating func wait(for member: MemberKey, until time: Instant) {
     entries[member, default: Entry()].awaitedUntil = time
   }

@@ -30,7 +30,8 @@ package struct RingAnnouncement: Hashable, Sendable {
     package var isReady: Bool
     /// Whether the member has stopped serving, and accepts no more keys.
     package var isWithdrawn = false
-    /// Whether the value has the extension section, so the member supports all hand-over rules.
+    /// Whether the value has the extension section, which means that the member supports all
+    /// hand-over rules.
     package var isExtended = true
     /// Whether the member holds more locks than it lists.
     package var isTruncated = false
@@ -47,7 +48,7 @@ package struct RingAnnouncement: Hashable, Sendable {
   /// The ring's name for diagnostics, which is omitted if it doesn't fit.
   package var name: String?
 
-  /// The maximum number of locks in each list before the extension section.
+  /// The maximum number of locks in each of the two lists that precede the extension section.
   package static let lockLimit = 4_096
   /// The size of the flags, the rules hash and two counts.
   private static let headerSize = 13
@@ -63,7 +64,8 @@ package struct RingAnnouncement: Hashable, Sendable {
     self.name = name
   }
 
-  /// Returns how many locks fit in each list before the extension, in a value of `size` bytes.
+  /// Returns how many locks fit in each list that precedes the extension, if the value may have
+  /// `size` bytes.
   package static func capacity(in size: Int) -> Int {
     max(0, min(lockLimit, (size - headerSize) / 16))
   }
@@ -115,7 +117,7 @@ extension RingAnnouncement {
     return value
   }
 
-  /// Writes up to `limit` locks, removes them from `locks`, and returns their number.
+  /// Writes up to `limit` locks, removes them from `locks`, and returns how many it wrote.
   @discardableResult
   private static func write(
     _ locks: inout ArraySlice<LockID>,

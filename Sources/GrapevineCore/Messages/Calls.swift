@@ -36,7 +36,7 @@ struct Calls: Sendable {
   /// Returns whether a lane may start another call.
   ///
   /// A lane may use at most half of the capacity that other lanes leave free, so a stuck lane can't
-  /// block them.
+  /// block the other lanes.
   func hasCapacity(in lane: Lane, limit: Int) -> Bool {
     count + laneCounts[lane, default: 0] < limit
   }

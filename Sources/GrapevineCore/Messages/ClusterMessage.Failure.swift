@@ -5,8 +5,9 @@ extension ClusterMessage {
     public let member: MemberID
     /// The kind of failure; include a `default` case when you switch over it.
     public let reason: Reason
-    /// The start of the error's description for ``Reason/handlerFailed`` and
-    /// ``Reason/invalidAnswer``, and otherwise empty.
+    /// The beginning of the underlying error's description.
+    ///
+    /// This is empty unless the reason is ``Reason/handlerFailed`` or ``Reason/invalidAnswer``.
     public let detail: String
 
     package init(_ member: MemberID, _ reason: Reason, detail: String = "") {
@@ -26,7 +27,8 @@ extension ClusterMessage {
       public static let busy = Reason(description: "has no room in its queue for the topic")
       /// The member's handler threw an error, or its answer was too large.
       public static let handlerFailed = Reason(description: "failed to answer")
-      /// The member answered, but this node dropped the answer because too many bytes were unread.
+      /// The member answered, but this node dropped the answer because its buffer of unread answers
+      /// was full.
       public static let answerDropped = Reason(description: "answered, but too much was unread")
       /// The member answered, but its answer doesn't decode.
       public static let invalidAnswer = Reason(description: "gave an answer that does not decode")
@@ -49,7 +51,7 @@ extension ClusterMessage.Failure: CustomStringConvertible {
   }
 }
 
-/// The reason why the engine refused to send a message, in which case nothing was sent.
+/// The reason why the engine refused a message; no recipient gets a refused message.
 package enum MessageRefusal: Error, Sendable, Hashable, CustomStringConvertible {
   case invalidTopic(size: Int)
   case tooLarge(size: Int)

@@ -5,7 +5,7 @@ extension ClusterMessage {
     public var broadcastsOut = 0
     /// Broadcasts received, this node's own included.
     public var broadcastsIn = 0
-    /// Broadcasts that had already been discarded when this node requested them.
+    /// Broadcasts that this node missed because they were discarded before it requested them.
     public var broadcastsMissed = 0
     /// Outgoing `send` and `ask` calls, counted once per recipient.
     public var callsOut = 0

@@ -1,6 +1,6 @@
 /// A message that a member sent with `broadcast`, `send` or `ask`.
 public struct ClusterMessage: Sendable, Hashable, Codable {
-  /// The member that sent it, which can be this node.
+  /// The member that sent the message, which can be this node.
   public let sender: MemberID
   /// The topic, 1 to ``topicSizeLimit`` bytes of UTF-8.
   public let topic: String
@@ -39,7 +39,8 @@ extension ClusterMessage {
   public enum Notice: Sendable, Hashable, Codable {
     /// The next message.
     case message(ClusterMessage)
-    /// Messages were missed at this point, because the node was cut off or the receiver too slow.
+    /// Messages were missed at this point, because the node was cut off or the receiver was too
+    /// slow.
     case missed(count: Int)
   }
 

@@ -1,7 +1,8 @@
 extension GossipConfiguration {
   /// The limits on message queues, calls and send rate.
   ///
-  /// A *channel* carries one sender's messages on one topic, to all members or to one.
+  /// A *channel* carries one sender's messages on one topic, either to all members or to a single
+  /// member.
   public struct Messages: Sendable, Hashable {
     /// How long a sender keeps a message for members that it can't reach, 1 s to 5 min.
     public var retention: Duration = .seconds(30)
@@ -17,15 +18,17 @@ extension GossipConfiguration {
 
     /// The maximum number of bytes that a sender keeps across all channels, 2 MiB to 1 TiB.
     ///
-    /// Each channel can always keep 4 KiB, so that busy topics don't starve quiet ones. Responses
-    /// without a payload get an extra 1 MiB, and are exempt from the per-channel limits.
+    /// Each channel can always keep 4 KiB, so that busy topics don't starve quiet ones.
+    ///
+    /// Responses without a payload get an extra 1 MiB, and are exempt from the per-channel limits.
     public var sendByteLimit = 67_108_864
 
     /// The maximum number of bytes that a node buffers for incoming channels, 2 MiB to 1 TiB.
     ///
     /// The buffers contain incomplete messages, and recent broadcasts in case their sender crashes.
-    /// A single message can exceed the limit. Once it is reached, senders of large messages have to
-    /// wait.
+    ///
+    /// Once the limit is reached, senders of large messages have to wait. The buffers can exceed
+    /// the limit by one message.
     public var receiveByteLimit = 67_108_864
 
     /// The maximum number of channels in each direction, 1 to 16,777,216.
@@ -36,8 +39,10 @@ extension GossipConfiguration {
 
     /// The maximum number of outstanding `send` and `ask` calls, 1 to 65,536.
     ///
-    /// Calls on one topic to the same members can use at most half of the capacity that other calls
-    /// leave free. Calls made by an `answer` handler are exempt from the limit.
+    /// Calls that share a topic and a set of recipients can use at most half of the capacity that
+    /// other calls leave free.
+    ///
+    /// Calls made by an `answer` handler are exempt from the limit.
     public var callLimit = 1_024
 
     /// The maximum number of requests that one handler answers concurrently, 1 to 65,536.

@@ -1,7 +1,7 @@
 /// An event about messages that the engine reports to its driver.
 package enum MessageEvent: Sendable, Hashable {
   case broadcast(ClusterMessage)
-  /// This many broadcasts from a sender were lost and won't be delivered.
+  /// The given number of broadcasts from a sender were lost and won't be delivered.
   case missed(Int, topic: String, sender: MemberID)
   /// A `send` or an `ask` has arrived, and the driver must respond to it.
   case call(IncomingCall)

@@ -1,7 +1,7 @@
 /// The engine's entry point for messages, which sends and delivers broadcasts, calls and responses.
 ///
-/// All of them travel in channels, which deliver once and in order. Channels are independent of
-/// replicated state and of each other, so none blocks another.
+/// All messages travel in channels, which deliver once and in order. Channels are independent of
+/// replicated state and of each other, so no channel blocks another.
 struct Messaging: Sendable {
   private var outgoing = OutgoingChannels()
   private var incoming = ChannelTable<IncomingChannel>()
@@ -54,7 +54,8 @@ struct Messaging: Sendable {
     )
   }
 
-  /// Schedules a progress event if the driver waits for one; it covers a whole batch of packets.
+  /// Schedules a progress event if the driver is waiting; one event covers a whole batch of
+  /// packets.
   private mutating func recordProgress(at now: Instant) {
     guard isProgressAwaited else { return }
     (isProgressAwaited, progressAt) = (false, max(now, outgoing.nextEvictionAt))
@@ -81,11 +82,10 @@ extension Messaging {
     deliver(ClusterMessage(sender: node.id, topic: topic, payload: payload), &node)
   }
 
-  /// Starts a `send` or an `ask`, and returns its ID and the members that will each have an
-  /// outcome.
+  /// Starts a `send` or an `ask`, and returns the call's ID and its recipients.
   ///
-  /// A nested call is exempt from `callLimit`, because the calls that wait for its handler may have
-  /// exhausted that limit.
+  /// Each recipient gets one outcome event. A nested call, which a handler makes, is exempt from
+  /// `callLimit`. The calls that wait for that handler may have exhausted the limit.
   mutating func call(
     _ kind: CallMessage.Kind,
     _ payload: [UInt8],

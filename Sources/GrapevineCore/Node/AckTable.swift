@@ -7,7 +7,7 @@ struct AckTable: Sendable {
     case timedPing
     /// Flap damping is checking whether members can reach this node.
     case damping
-    /// A member is being pinged about a report that it is down.
+    /// This node is pinging a member that was reported as down.
     case challenge
     /// This node is pinging a member on behalf of another member.
     case relay
@@ -15,12 +15,14 @@ struct AckTable: Sendable {
     case reach
     /// The user requested round-trip measurements.
     case roundTrips
-    /// A new member wants the name of the pinged member.
+    /// A new instance claims the name of the pinged member.
     case takeover
     /// A member's packets come from an unexpected address.
     case addressCheck
 
-    /// Whether the owner removes its own entries, because peers or users control its ping rate.
+    /// Whether the owner removes its entries itself, instead of letting them expire.
+    ///
+    /// An owner must do so if peers or users control how often it pings.
     fileprivate var removesOwnEntries: Bool {
       switch self {
       case .challenge, .relay, .reach, .takeover: true

@@ -1,6 +1,6 @@
 // Builds and sends pings, indirect ping requests and acks.
 extension LocalNode {
-  /// Pings a member, and includes `claim`, a status of that member, if one is given.
+  /// Pings a member, optionally with a `claim` about that member's status.
   ///
   /// The ping goes to `source` if given, and otherwise to the member's advertised address. Returns
   /// whether the packet was queued.
@@ -33,10 +33,10 @@ extension LocalNode {
     ping(slot, nextSequence(), claim: claim)
   }
 
-  /// Sends a member the highest version of its state that this node has heard of.
+  /// Tells a member the highest version of the member's state that this node has heard of.
   ///
-  /// If the member never wrote that version, another process with the same identity did. No
-  /// exchange can complete such a replica, so the member raises its generation.
+  /// If the member never wrote that version, another process with the same identity wrote it. No
+  /// state exchange could then complete this node's replica, so the member raises its generation.
   mutating func verifyHighestVersion(_ slot: Int) {
     let ping = Ping(sequence: nextSequence(), target: members.key(inSlot: slot))
     let version = members.state(slot).highestKnownVersion
@@ -46,8 +46,8 @@ extension LocalNode {
     if start != nil { metrics.pingsOut += 1 }
   }
 
-  /// Pings an expired member with the status from its tombstone, so that a live member can refute
-  /// that status.
+  /// Pings an expired member with the status from its tombstone, so that the member can refute that
+  /// status if it is still running.
   ///
   /// The ping goes to the tombstone's address, or to `source` if the member itself is the sender. A
   /// replaced instance can't refute the status, and raises its generation instead.

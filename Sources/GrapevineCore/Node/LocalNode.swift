@@ -53,7 +53,8 @@ package struct LocalNode: Sendable {
     acks = AckTable(after: SequenceNumber(truncatingIfNeeded: random.next()))
     tombstones = MemberTombstones(
       limit: configuration.memberTombstoneLimit,
-      // Other nodes may list an expired member for up to about `memberExpiry` longer.
+      // Keep tombstones for at least `memberExpiry`, since other nodes may list an expired member
+      // for about that much longer.
       lifetime: max(configuration.memberTombstoneLifetime, configuration.memberExpiry)
     )
     streams = Streams(configuration)
@@ -130,7 +131,7 @@ extension LocalNode {
     if let slot = members.slot(of: peer) { members.recordRoundTrip(slot, elapsed) }
   }
 
-  /// How long the holder of a name has to answer.
+  /// How long to wait for an answer from the current holder of a name.
   ///
   /// This is the configured `nameCheckTimeout`, or longer if connecting and the handshake take more
   /// time. A raised `suspicionGrace` lets a paused process keep its locks, so the timeout also

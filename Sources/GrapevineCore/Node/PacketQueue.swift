@@ -3,7 +3,7 @@ package struct PacketQueue: Sendable {
   private var bytes: [UInt8] = []
   private var items: [Item] = []
   private var head = 0
-  /// How many times in a row the queue drained after holding no more than `alwaysFullSize` bytes.
+  /// How many times in a row the queue drained after holding no more than `smallSize` bytes.
   private var smallDrainCount = 0
   private let limit: Int
   /// The number of packets dropped because the queue was full.

@@ -4,7 +4,7 @@ public struct Reachability: Sendable, Hashable, Codable {
   public let id: MemberID
   /// The round-trip time of a ping; nil if no answer came in time.
   public internal(set) var packets: Duration?
-  /// The time until a stream was open and the member had answered on it; nil if that failed.
+  /// The time to open a stream and get the member's answer on it; nil if the attempt failed.
   public internal(set) var stream: Duration?
   /// The members that were asked for an indirect probe.
   public internal(set) var relays: [MemberID]
@@ -12,7 +12,8 @@ public struct Reachability: Sendable, Hashable, Codable {
   public internal(set) var reachedBy: [MemberID] = []
   /// The time since the last packet from the member; nil if there was none.
   ///
-  /// If this is short and ``packets`` is nil, packets arrive from the member but do not reach it.
+  /// If this is short and ``packets`` is nil, the member's packets reach this node, but this node's
+  /// packets don't reach the member.
   public internal(set) var silence: Duration?
 
   /// Whether the member answered both a packet and a stream.

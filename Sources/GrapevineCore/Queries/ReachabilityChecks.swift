@@ -6,8 +6,10 @@ struct ReachabilityChecks: Sendable {
 
   /// Starts probing a member by packet, by stream and through relays.
   ///
-  /// The check ends when all probes are answered, or at `deadline`. Returns nil if the name is
-  /// unknown or this node's own, if a limit is reached, or if this node has given up its name.
+  /// The check ends when all probes are answered, or at `deadline`.
+  ///
+  /// Returns nil if `name` isn't the name of another known member, if a limit is reached, or if
+  /// this node has given up its own name.
   mutating func begin(
     _ name: String,
     deadline: Instant,
@@ -126,7 +128,8 @@ struct ReachabilityChecks: Sendable {
 extension GossipConfiguration {
   /// The maximum number of concurrent reachability checks.
   ///
-  /// The other half of the outbound streams is reserved for the protocol itself.
+  /// Checks may use half of the outbound streams. The other half is reserved for the protocol
+  /// itself.
   @inline(__always)
   var reachabilityCheckLimit: Int { max(1, outboundStreamLimit / 2) }
 }

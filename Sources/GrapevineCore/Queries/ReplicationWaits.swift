@@ -1,5 +1,5 @@
-/// Tracks waits for replication, which end when all live members have a version of this node's
-/// state.
+/// Tracks waits for replication, which end when all live members have a given version of this
+/// node's state.
 struct ReplicationWaits: Sendable {
   private(set) var waits: [ReplicationWait] = []
 
@@ -25,7 +25,7 @@ struct ReplicationWaits: Sendable {
         deadline: deadline,
         unconfirmed: peers,
         sequence: node.nextSequence(),
-        // Give the push of the latest change time to arrive before asking.
+        // Delay the first request, so that the push of the latest change can arrive first.
         dueAt: min(node.clock.advanced(by: Question.batchDelay), deadline)
       )
     )
@@ -44,8 +44,8 @@ struct ReplicationWaits: Sendable {
     }
   }
 
-  /// Finishes the waits that are complete or timed out, and returns the requests due for the
-  /// others.
+  /// Finishes the waits that are complete or timed out, and returns the requests that the remaining
+  /// waits must send now.
   mutating func advance(_ node: inout LocalNode) -> [Question] {
     var requests: [Question] = []
     var index = 0
@@ -92,8 +92,8 @@ struct ReplicationWaits: Sendable {
 
   /// Records that `peer` has `version`, and finishes the waits that needed only this confirmation.
   ///
-  /// A reply passes its `sequence`, and counts only for the wait that sent the request. A
-  /// confirmation from a digest passes nil, and counts for all waits.
+  /// For a reply, pass its `sequence`; the reply counts only for the wait that sent the request.
+  /// For a digest, pass nil; the digest counts for all waits.
   mutating func confirm(
     by peer: MemberKey,
     version: Version,
@@ -129,7 +129,7 @@ struct ReplicationWaits: Sendable {
   }
 }
 
-/// A wait until all live members have a version of this node's state.
+/// A wait until all live members have a given version of this node's state.
 struct ReplicationWait: Sendable {
   let ticket: ReplicationTicket
   let version: Version

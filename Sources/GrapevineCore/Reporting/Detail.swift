@@ -1,4 +1,4 @@
-/// A diagnostic event for people who monitor a cluster, as opposed to an ``Event`` for programs.
+/// A diagnostic event for operators, whereas an ``Event`` is meant for programs.
 package enum Detail: Sendable, Hashable {
   case suspected(MemberID)
   case refuted(MemberID)
@@ -33,7 +33,7 @@ extension LocalNode {
   }
 }
 
-/// A key with a prefix of its value, so that the cost doesn't depend on the value's size.
+/// A key and the first bytes of its value, so that previewing a large value stays cheap.
 package struct EntryPreview: Sendable {
   package let key: String
   package let value: [UInt8]
@@ -62,8 +62,8 @@ extension Engine {
   /// Returns a member's key count and its first `limit` entries, with values cut to `sizeLimit`
   /// bytes.
   ///
-  /// For a large state the count is not found by iterating. It is the live entry count minus the
-  /// reserved keys, including those of `rings`.
+  /// For a large state, the count is computed without iterating: it is the number of live entries
+  /// minus the reserved keys, including the keys of `rings`.
   package func preview(
     of member: MemberID,
     limit: Int,

@@ -6,7 +6,7 @@ public struct PeerReport: Sendable, Hashable, Codable {
   public let address: Endpoint
   /// Whether the node considers the member live: neither left nor down.
   public let isLive: Bool
-  /// Whether an observer suspects the member, and the member has not refuted it.
+  /// Whether an observer suspects the member, and the member has not refuted the suspicion.
   public let isAccused: Bool
   /// The member's suspicion level by phi accrual, 0 to 128; nil unless this node observes the
   /// member.
@@ -19,8 +19,8 @@ public struct PeerReport: Sendable, Hashable, Codable {
   public let silence: Duration?
   /// The round-trip time of the last ping that the member answered; nil if there was none.
   ///
-  /// A node pings silent members, random members occasionally, and members whose reachability is
-  /// requested.
+  /// A node pings a member when the member is silent or its reachability is checked. It also pings
+  /// a random member occasionally.
   public let roundTrip: Duration?
   /// The version of this node's replica of the member's state.
   public let version: Version
@@ -28,9 +28,9 @@ public struct PeerReport: Sendable, Hashable, Codable {
   public let versionLag: UInt64
   /// How many versions of this node's own state the member has not confirmed.
   ///
-  /// Only heartbeats and digests that the member sends directly to this node confirm versions.
-  /// These are rare in a large cluster, so the number stays high for a while after a change has
-  /// arrived.
+  /// Only heartbeats and digests that the member sends directly to this node confirm versions. Such
+  /// packets are rare in a large cluster, so the number stays high for a while after a change has
+  /// reached the member.
   public let unconfirmedVersions: UInt64
   /// The bytes of keys and values in the unconfirmed versions.
   public let unconfirmedBytes: Int
@@ -54,15 +54,18 @@ public struct MemberCounts: Sendable, Hashable, Codable {
   public internal(set) var down = 0
   /// Members that left and have not expired yet.
   public internal(set) var left = 0
-  /// Member tombstones, which keep outdated state from bringing back expired members and previous
-  /// instances.
+  /// The number of member tombstones.
+  ///
+  /// A tombstone prevents outdated state from bringing back an expired member or a previous
+  /// instance.
   public internal(set) var buried = 0
 }
 
 /// The amount of state that a node stores.
 public struct StateCounts: Sendable, Hashable, Codable {
-  /// The number of keys of all members, including this node's and a few that the library uses
-  /// itself.
+  /// The total number of keys across all members, including this node.
+  ///
+  /// The count includes a few keys that the library uses internally.
   public internal(set) var entries = 0
   /// Deleted keys that are not compacted yet.
   public internal(set) var tombstones = 0

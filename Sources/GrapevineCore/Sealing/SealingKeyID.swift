@@ -17,7 +17,7 @@ extension SealingKeyID: Comparable {
 }
 
 extension SealingKeyID: LosslessStringConvertible {
-  /// Parses eight hexadecimal digits; nil for anything else.
+  /// Parses eight lowercase hexadecimal digits; returns nil for anything else.
   public init?(_ text: String) {
     guard text.utf8.count == 8, text.utf8.allSatisfy(Self.isDigit),
       let number = UInt32(text, radix: 16)

@@ -11,7 +11,7 @@ package struct StreamID: Hashable, Comparable, Sendable {
   }
 }
 
-/// A stream operation that the engine requests; the driver must perform them in order.
+/// A stream operation that the engine requests; the driver must perform the operations in order.
 package enum StreamAction: Sendable, Hashable {
   /// Connect; then call `streamOpened`, or `streamClosed` with the reason.
   case open(StreamID, Endpoint)
@@ -73,18 +73,20 @@ public enum JoinFailure: Error, Sendable, Hashable {
   case refused
   /// There is no route to the address.
   case unreachable
-  /// No answer, or an incomplete one, came within ``GossipConfiguration/streamTimeout``.
+  /// No complete answer came within ``GossipConfiguration/streamTimeout``.
   case timedOut
   /// The connection ended before the exchange was complete.
   case interrupted
-  /// The answer was not in this protocol.
+  /// The process at the address doesn't speak the Grapevine protocol.
   case notGrapevine
   /// The other node belongs to a cluster with another label.
   case wrongLabel
   /// The two nodes have no protocol version in common.
   case versionMismatch(lowest: Int, highest: Int)
-  /// The other node stayed busy, this node has too many joins in progress, or one of the two is at
-  /// its member limit.
+  /// One of the two nodes has no capacity for the join.
+  ///
+  /// The other node stayed busy, this node has too many joins in progress, or either node has
+  /// reached its member limit.
   case busy
   /// A live member already has this node's name.
   case nameTaken(by: MemberID, at: Endpoint)
@@ -138,11 +140,12 @@ package enum EngineEvent: Sendable, Hashable {
   case wasPaused(Duration)
   /// Another process has taken over this node's name; this engine is silent from now on.
   case superseded(by: MemberID, at: Endpoint)
-  /// The node's own generation was raised above an earlier instance's.
+  /// The node's own generation was raised above that of a previous instance.
   case generationRaised(MemberID)
   /// A member's state was refused because a limit was reached.
   ///
-  /// This is emitted once per member. For `memberLimit`, it is emitted once until a member expires.
+  /// The event is emitted once per member. For `memberLimit`, it is emitted only once, and not
+  /// again until a member expires.
   case stateRefused(MemberID, limit: String)
   /// A member's address, shard ownership or participation in lock rings has changed.
   ///

@@ -22,7 +22,8 @@ struct OutgoingMessages: Sendable {
   /// Whether the stream has more to send, but must wait for other streams to free memory.
   var isThrottled = false
 
-  /// The memory that unsent data uses; a message counts in full until all of it is handed over.
+  /// The memory that unsent data uses; a message counts in full until the driver has its last
+  /// frame.
   var unsentSize: Int { messages.reduce(queuedSize) { $0 + $1.payload.count } }
 
   /// Queues the `Hello` ahead of all other messages.

@@ -21,8 +21,9 @@ enum StreamOwner: Sendable, Hashable {
   /// The stream's hello only announces this node to the peer; no component waits for the reply.
   case announcement
 
-  /// Whether the owner's streams count against `outboundStreamLimit`; the others have limits of
-  /// their own.
+  /// Whether the owner's streams count against `outboundStreamLimit`.
+  ///
+  /// The streams of the other owners have separate limits.
   var sharesOutboundLimit: Bool {
     switch self {
     case .peer, .liveness, .exitCheck: false

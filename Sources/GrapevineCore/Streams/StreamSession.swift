@@ -14,7 +14,7 @@ struct StreamSession: Sendable {
   let id: StreamID
   let owner: StreamOwner
   let endpoint: Endpoint
-  /// The stream's purpose; an inbound stream has `sync` until its hello arrives.
+  /// The stream's purpose, which is `sync` for an inbound stream until the hello arrives.
   var purpose: StreamPurpose
   var phase: Phase
   /// The member that the stream is meant for; after the handshake, the sender of the hello.

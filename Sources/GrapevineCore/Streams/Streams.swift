@@ -29,7 +29,7 @@ struct Streams: Sendable {
   /// The maximum size of a message in a state exchange; all other messages fit in one frame.
   private let messageLimit: Int
 
-  /// The number of bytes that counts as progress even if no message completes.
+  /// How many bytes a stream must transfer to extend its deadline without completing a message.
   private static let progressSize = 16_384
 
   init(_ configuration: GossipConfiguration) {
@@ -180,8 +180,8 @@ extension Streams {
     let start = offset
     let message = try entries[index].incoming.assembler.next(bytes, &offset)
     entries[index].incoming.readSinceProgress += offset - start
-    // A trickle of bytes doesn't extend the deadline. Neither does a peer that writes but never
-    // reads, because its queue uses memory that other streams need.
+    // Don't extend the deadline for a trickle of bytes, or for a peer that writes but never reads.
+    // The data queued for such a peer uses memory that other streams need.
     let outgoing = entries[index].outgoing
     if outgoing.queuedSize == 0 || outgoing.writtenSinceProgress > 0,
       message != nil || entries[index].incoming.readSinceProgress >= Self.progressSize
@@ -194,8 +194,8 @@ extension Streams {
     return message
   }
 
-  /// Starts timing a stream's incomplete message if it exceeds a frame, and returns whether it
-  /// does.
+  /// Returns whether a stream's incomplete message is larger than a frame, and if so, records when
+  /// that first happened.
   mutating func recordIncomplete(on id: StreamID, now: Instant) -> Bool {
     guard let index = index(of: id),
       entries[index].incoming.assembler.bufferedSize > FrameKind.sizeLimit
@@ -204,7 +204,8 @@ extension Streams {
     return true
   }
 
-  /// The stream with the oldest large incomplete message, or nil while within the memory limit.
+  /// The stream whose large message has been incomplete the longest, or nil if the buffers are
+  /// within the memory limit.
   var evictionCandidate: StreamID? {
     guard bufferedSize > Swift.max(memoryLimit, messageLimit) else { return nil }
     let oldest = entries.min {
@@ -250,8 +251,9 @@ extension Streams {
     }
   }
 
-  /// Hands queued messages to the driver, up to the queue limit; returns whether it can accept
-  /// more.
+  /// Hands queued messages to the driver, up to the queue limit.
+  ///
+  /// Returns whether the driver's queue can accept more.
   mutating func flush(_ id: StreamID, _ metrics: inout GossipMetrics) -> Bool {
     guard let index = index(of: id), entries[index].session.phase != .connecting else {
       return false

@@ -1,12 +1,12 @@
 /// Injects unusual but legal engine behavior during simulations, to exercise rare paths and repair
 /// code.
 ///
-/// A real node could show the behavior of every ``Site`` because of timing, different limits or a
-/// different order of events. As in FoundationDB's BUGGIFY, each run enables some of the sites, and
-/// each enabled site fires at random.
+/// Every ``Site`` injects behavior that a real node could also show, given different timing,
+/// different limits or a different order of events. As in FoundationDB's BUGGIFY, each run enables
+/// some of the sites, and each enabled site fires at random.
 package struct InjectedFaults: Sendable {
   package enum Site: String, CaseIterable, Sendable {
-    /// A delta packet gives each member only the minimum share of its space.
+    /// Each member gets only the minimum share of the space in a delta packet.
     case shortShares = "short-shares"
     /// A reply is limited to one packet, however much the peer lacks.
     case singlePacket = "single-packet"
@@ -38,7 +38,7 @@ package struct InjectedFaults: Sendable {
     case earlyCompaction = "hasty-compaction"
     /// A wait for replication asks members that it has already asked.
     case repeatedVersionRequest = "forgetful-spread"
-    /// A difference of a single member triggers a catch-up stream, as a large difference would.
+    /// A catch-up stream starts although only one member's state differs.
     case eagerCatchUp = "eager-catch-up"
 
     /// The site fires once in this many calls on average; more disruptive sites fire less often.
