@@ -9,29 +9,33 @@ extension Node {
   /// Joins the nodes at `addresses` and returns their names.
   ///
   /// An address is an IPv4 address, an IPv6 address or a host name, with or without a port. The
-  /// port defaults to the one that this node has bound. White space around an address is ignored.
-  /// All addresses are tried concurrently, including all addresses of a host name; this node's own
+  /// port defaults to this node's bound port. White space around an address is ignored. All
+  /// addresses are tried concurrently, including all addresses of a host name; this node's own
   /// address is skipped.
   ///
-  /// The call returns within 500 ms of its first success, with the nodes joined by then. The node
-  /// keeps trying the other addresses in the background until it leaves or is closed. Until the
-  /// first success the call waits for every address, for up to `timeout`; without a timeout,
-  /// `streamTimeout` and the resolver's timeouts apply. Each address that fails is logged.
+  /// The call waits until one address succeeds or all have failed, for up to `timeout`. Without a
+  /// timeout, `streamTimeout` and the resolver's timeouts apply. Each address that fails is logged.
+  ///
+  /// After the first success, the call returns within 500 ms, with the nodes joined by then. The
+  /// node keeps trying the other addresses in the background until it leaves or is closed.
   ///
   /// You can give all nodes of a cluster the same addresses. The first node finds its own address
   /// in the list and gets no answer from the others, so it logs a warning and returns an empty
-  /// list. The call still throws if a node answers and refuses this one, or if an address is
+  /// list. The call still throws if another node answers and refuses the join, or if an address is
   /// malformed.
   ///
   /// The node remembers the addresses, so that a split cluster can merge. It contacts them
-  /// periodically, and resolves host names every 30 s, sooner while no other member is live. It
-  /// forgets an address once the name no longer resolves to it. You can call this method at any
-  /// time, even while another call waits.
+  /// periodically, and resolves host names every 30 s, or more often while no other member is live.
+  /// When a host name no longer resolves to an IP address, the node forgets that IP address.
+  ///
+  /// You can call this method at any time, even while another call waits.
   ///
   /// - Returns: The names of the nodes joined, in the order of the addresses. Empty if `addresses`
   ///   is empty, or if this node is the first.
-  /// - Throws: ``NodeError`` with the code `joinFailed` if no address could be joined, with the
-  ///   reason for each; or `left`, `closed` or `cancelled`.
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `joinFailed` if no address could be joined. The error gives the reason for each address.
+  ///   - `left` or `closed` if the node has left or was closed.
+  ///   - `cancelled` if the task was cancelled.
   @discardableResult
   public func join(
     _ addresses: [String],

@@ -24,23 +24,31 @@ extension Node {
 
   /// Leaves the cluster, notifying live members until three have acknowledged the leave.
   ///
-  /// With a `handOver` the node first calls ``announceLeaving()`` and waits for that long, unless
-  /// no other member is live. The state can change only until this drain period ends. After
-  /// leaving, the node still forwards updates until you close it. A further call waits for the same
-  /// outcome; a call without a `handOver` ends the drain period immediately.
+  /// If you pass `handOver`, the node first calls ``announceLeaving()`` and then waits for that
+  /// drain period. It skips the wait if no other member is live. You can change the node's state
+  /// only until the drain period ends. After leaving, the node still forwards updates until you
+  /// close it.
+  ///
+  /// If you call this method again, both calls get the same outcome. A call without `handOver`
+  /// immediately ends a drain period that is in progress.
   ///
   /// One gossip interval into the drain period, or halfway through if that is sooner, the node
-  /// begins to refuse sends and questions. After the drain period, it allows two seconds to finish
-  /// the ones it has accepted, and two more to deliver its own messages. It also waits for
-  /// receivers to read the sends that it has acknowledged. It stops waiting if they read nothing
-  /// for ten seconds, or for `handOver` if that is longer.
+  /// begins to refuse incoming `send` and `ask` calls. After the drain period, it allows two
+  /// seconds to finish the calls that it has accepted, and two more to deliver its own messages.
+  ///
+  /// The node also waits for its receivers to read the `send` messages that it has acknowledged. It
+  /// stops waiting if the receivers read nothing for ten seconds, or for `handOver` if that is
+  /// longer.
   ///
   /// - Parameter handOver: The drain period: the time between the announcement and the leave.
   /// - Returns: The members that were notified, and which of them acknowledged the leave.
-  /// - Throws: ``NodeError`` with the code `leaveFailed` if live members were notified and none
-  ///   acknowledged, `closed` or `cancelled`. The node has left anyway, unless the task was
-  ///   cancelled during the drain period: then it is still a member that is about to leave. With a
-  ///   `handOver`, `nameTaken` if another process has taken the node's name.
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `leaveFailed` if live members were notified and none acknowledged. The node has left
+  ///     anyway.
+  ///   - `cancelled` if the task was cancelled. If that happens during the drain period, the node
+  ///     remains a member that is about to leave. Otherwise it has left anyway.
+  ///   - `nameTaken` if you pass `handOver` and another process has taken the node's name.
+  ///   - `closed` if the node was closed.
   @discardableResult
   public func leave(handOver: Duration = .zero) async throws(NodeError) -> LeaveReport {
     guard !hub.isClosed else { throw .closed(name) }
@@ -96,9 +104,11 @@ extension Node {
   /// Stops the node immediately.
   ///
   /// Call ``leave(handOver:)`` first, or the other members declare the node down. Watchers and
-  /// event streams still get their queued events; then the streams end. Peer observers aren't
-  /// called after this method returns. It waits for a running observer, so don't hold a lock that
-  /// an observer acquires. Closing a node twice does nothing.
+  /// event streams still get their queued events; then the streams end. Closing a node twice does
+  /// nothing.
+  ///
+  /// Peer observers aren't called after this method returns. The method waits for any running
+  /// observer, so don't call it while you hold a lock that an observer acquires.
   public func close() {
     guard stop() else { return }
     peerPublisher.waitForObservers()

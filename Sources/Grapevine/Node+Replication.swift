@@ -4,10 +4,10 @@ public import GrapevineCore
 extension Node {
   /// Waits until every live member holds this node's state up to `version`.
   ///
-  /// Use it for a change that others must have before the next step, not after every change: the
-  /// node asks each member for its version. The call returns immediately if no other member is
-  /// live. It doesn't wait for members that leave or go down meanwhile; it does wait for members
-  /// that join or come up again.
+  /// Call this method when other members must have a change before your next step. Don't call it
+  /// after every change, because the node queries every member. The call returns immediately if no
+  /// other member is live. It doesn't wait for members that leave or go down meanwhile; it does
+  /// wait for members that join or come up again.
   ///
   /// ```swift
   /// let version = try node.set("shard-7", "closed")
@@ -18,10 +18,14 @@ extension Node {
   ///   - version: The version that a change returned; nil for all changes so far.
   ///   - timeout: The longest time to wait.
   /// - Returns: The version that all live members hold.
-  /// - Throws: ``NodeError`` with the code `replicationIncomplete` if the timeout expired, with the
-  ///   ``NodeError/members`` that didn't confirm the version; `busy` if the number of waiting calls
-  ///   has reached ``/GrapevineCore/GossipConfiguration/replicationWaitLimit``; `invalidChange` for
-  ///   a version that the state hasn't reached; or `left`, `nameTaken`, `closed` or `cancelled`.
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `replicationIncomplete` if the timeout expired. ``NodeError/members`` lists the members
+  ///     that didn't confirm the version.
+  ///   - `busy` if the number of waiting calls has reached
+  ///     ``/GrapevineCore/GossipConfiguration/replicationWaitLimit``.
+  ///   - `invalidChange` if the node's state hasn't reached `version`.
+  ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
+  ///   - `cancelled` if the task was cancelled.
   @discardableResult
   public func waitForReplication(
     of version: Version? = nil,

@@ -3,23 +3,26 @@ import GrapevineTransport
 
 /// Changes a node's encryption mode, and publishes its encryption status to the cluster.
 extension Node {
-  /// Whether the node encrypts and what it accepts; nil if it has no ``Configuration/sealer``.
+  /// Whether the node encrypts, and whether it accepts unencrypted traffic; nil if it has no
+  /// ``Configuration/sealer``.
   public var sealingMode: SealingMode? { sealing?.mode }
 
   /// Counts of packets and streams encrypted, decrypted and refused since the node started; nil if
   /// it has no ``Configuration/sealer``.
   public var sealingMetrics: SealingMetrics? { sealing?.metrics.withLock { $0 } }
 
-  /// Changes whether the node encrypts and what it accepts, from the next packet on.
+  /// Changes whether the node encrypts, and whether it accepts unencrypted traffic.
+  ///
+  /// The new mode applies from the next packet on.
   ///
   /// To turn encryption on in a running cluster, set ``/GrapevineCore/SealingMode/accept`` on all
   /// nodes, then ``/GrapevineCore/SealingMode/seal`` on all, then
   /// ``/GrapevineCore/SealingMode/require``. Before each step, check that all members have
-  /// completed the previous one: ``/GrapevineCore/Member/sealing`` has a member's mode. The last
-  /// step closes unencrypted streams, which are then reopened.
+  /// completed the previous step: ``/GrapevineCore/Member/sealing`` shows each member's mode. The
+  /// last step closes unencrypted streams, which are then reopened.
   ///
   /// - Throws: ``NodeError`` with the code `invalidConfiguration` if the node has no
-  ///   ``Configuration/sealer``, or `closed`.
+  ///   ``Configuration/sealer``, or `closed` if the node was closed.
   public func setSealingMode(_ mode: SealingMode) throws(NodeError) {
     guard let sealing else {
       throw NodeError(
@@ -34,16 +37,16 @@ extension Node {
     log.write(.info, "changed sealing", ["to": mode.rawValue])
   }
 
-  /// Republishes the sealing status whenever the keys change, until the node is closed.
+  /// Republishes the sealing status whenever the encryption keys change, until the node is closed.
   func observeSealingKeys() {
     guard let sealing else { return }
-    // The sealer may outlive the node, so it must not retain the node.
+    // Capture weakly: the sealer may outlive the node, and must not retain it.
     sealing.sealer.observeKeys { [weak runtime, weak hub, weak sealing] in
       guard let runtime, let hub, let sealing, !hub.isClosed else { return false }
       Self.publish(sealing, runtime)
       return true
     }
-    // The keys may have changed since the engine was created.
+    // Publish once now, because the keys may have changed since the engine was created.
     Self.publish(sealing, runtime)
   }
 

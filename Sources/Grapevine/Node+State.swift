@@ -5,12 +5,12 @@ extension Node {
   /// Sets `key` to the UTF-8 bytes of `value`.
   ///
   /// With a `timeToLive` the node deletes the key after that time; without one the key stays until
-  /// you delete it. Each call replaces the key's earlier time to live. A value that the key already
-  /// has is not sent again and doesn't change the version.
+  /// you delete it. Each call replaces the key's earlier time to live. If the key already has this
+  /// value, the value isn't sent again and the version doesn't change.
   ///
   /// - Returns: The version of the node's state after the change.
-  /// - Throws: ``NodeError`` with the code `invalidChange`, `left`, `nameTaken` or `closed`;
-  ///   nothing has changed then.
+  /// - Throws: ``NodeError`` with the code `invalidChange`, `left`, `nameTaken` or `closed`; in
+  ///   each case the state is unchanged.
   @discardableResult
   public func set(
     _ key: String,
@@ -30,8 +30,8 @@ extension Node {
   /// With a `timeToLive` the node deletes the key after that time.
   ///
   /// - Returns: The version of the node's state after the change.
-  /// - Throws: ``NodeError`` with the code `invalidChange`, `left`, `nameTaken` or `closed`;
-  ///   nothing has changed then.
+  /// - Throws: ``NodeError`` with the code `invalidChange`, `left`, `nameTaken` or `closed`; in
+  ///   each case the state is unchanged.
   @discardableResult
   public func set(
     _ key: String,
@@ -46,8 +46,8 @@ extension Node {
   /// With a `timeToLive` the node deletes the key after that time.
   ///
   /// - Returns: The version of the node's state after the change.
-  /// - Throws: ``NodeError`` with the code `invalidChange`, `left`, `nameTaken` or `closed`;
-  ///   nothing has changed then.
+  /// - Throws: ``NodeError`` with the code `invalidChange`, `left`, `nameTaken` or `closed`; in
+  ///   each case the state is unchanged.
   @discardableResult
   public func set(
     _ key: String,
@@ -60,8 +60,8 @@ extension Node {
   /// Deletes `key`, if the node has it.
   ///
   /// - Returns: The version of the node's state after the change.
-  /// - Throws: ``NodeError`` with the code `invalidChange`, `left`, `nameTaken` or `closed`;
-  ///   nothing has changed then.
+  /// - Throws: ``NodeError`` with the code `invalidChange`, `left`, `nameTaken` or `closed`; in
+  ///   each case the state is unchanged.
   @discardableResult
   public func delete(_ key: String) throws(NodeError) -> Version {
     try update([.delete(key: key)])
@@ -73,8 +73,8 @@ extension Node {
   ///
   /// - Complexity: O(number of changes and their bytes).
   /// - Returns: The version of the node's state after the changes.
-  /// - Throws: ``NodeError`` with the code `invalidChange`, `left`, `nameTaken` or `closed`;
-  ///   nothing has changed then.
+  /// - Throws: ``NodeError`` with the code `invalidChange`, `left`, `nameTaken` or `closed`; in
+  ///   each case the state is unchanged.
   @discardableResult
   public func update(_ changes: [Change]) throws(NodeError) -> Version {
     guard !hub.isClosed else { throw .closed(name) }
@@ -91,8 +91,8 @@ extension Node {
 extension Node {
   /// The node's identity.
   ///
-  /// The node raises its generation if the cluster remembers a stopped instance with the same name
-  /// and a later generation.
+  /// The node raises its generation if the cluster remembers a stopped instance that had the same
+  /// name and a higher generation.
   public var id: MemberID { runtime.inspectEngine { engine, _ in engine.localID } }
 
   /// This node as a member, with its own entries.
@@ -127,19 +127,19 @@ extension Node {
       ?? name.retryTrimmed { member(named: $0) }
   }
 
-  /// The value of a member's key; nil if the member or the key is unknown, or the key deleted.
+  /// The value of a member's key; nil if the member or the key is unknown, or the key was deleted.
   public func value(of key: String, member name: String) -> [UInt8]? {
     entry(of: key, member: name)?.value
   }
 
   /// The value of a member's key, read as UTF-8; nil if the member or the key is unknown, or the
-  /// key deleted.
+  /// key was deleted.
   public func text(of key: String, member name: String) -> String? {
     entry(of: key, member: name)?.text
   }
 
   /// The entry of a member's key, with its version; nil if the member or the key is unknown, or the
-  /// key deleted.
+  /// key was deleted.
   public func entry(of key: String, member name: String) -> Entry? {
     runtime.inspectEngine { engine, _ in engine.entry(key, of: name) }
       ?? name.retryTrimmed { entry(of: key, member: $0) }
@@ -147,7 +147,8 @@ extension Node {
 
   /// The version of a member's state that this node holds; nil if it doesn't know the member.
   ///
-  /// A change has arrived once this is at least the version that the write returned on that member.
+  /// A write on that member returns a version. The write has reached this node once the result of
+  /// this method is at least that version.
   public func stateVersion(ofMember name: String) -> Version? {
     runtime.inspectEngine { engine, _ in engine.version(of: name) }
       ?? name.retryTrimmed { stateVersion(ofMember: $0) }
@@ -168,8 +169,9 @@ extension Node {
 extension String {
   /// Retries a lookup with this name trimmed; returns nil if there is no white space to trim.
   ///
-  /// Nodes trim their names, so an untrimmed name read from the same file must still find its
-  /// member. Older releases don't trim, so callers try the untrimmed name first.
+  /// A node trims its own name. A program may read the same name from a file, with a trailing
+  /// newline, and must still find the member. Callers try the untrimmed name first, because older
+  /// releases don't trim.
   fileprivate func retryTrimmed<Found>(_ find: (String) -> Found?) -> Found? {
     let name = trimmed
     return name.hasSameBytes(as: self) ? nil : find(name)

@@ -7,7 +7,7 @@ extension Node {
     case active
     /// The node has left, or is notifying the other members of its leave.
     case left
-    /// Another live process keeps the node's name, so this node has stopped permanently.
+    /// Another live process has taken the node's name, so this node has stopped permanently.
     ///
     /// Start a new node under another name.
     case nameTaken(by: MemberID)

@@ -18,8 +18,9 @@ extension Node {
   /// Calls `body` with each event of one kind from now on.
   ///
   /// `body` runs on the same thread as the methods of a ``Watcher``. Events of other kinds don't
-  /// count toward its queue limit. If `body` is so slow that the queue fills up, `onMissed` gets
-  /// the number of missed events and a snapshot of all members; events resume from that snapshot.
+  /// count toward the subscription's queue limit. If `body` is so slow that the queue fills up,
+  /// `onMissed` gets the number of missed events and a snapshot of all members; events resume from
+  /// that snapshot.
   @discardableResult
   public func watch<Payload>(
     _ kind: EventKind<Payload>,

@@ -4,8 +4,8 @@ extension Node {
   /// An event loop that several nodes of a process can share.
   ///
   /// One thread serves the sockets and the protocol of all its nodes. A second thread, started on
-  /// demand, calls watchers, observers and log sinks; a third serves status pages. The loop stops
-  /// when its last reference is released; each of its nodes retains it.
+  /// demand, calls watchers, observers and log sinks; a third serves status pages. Each node
+  /// retains its loop, and the loop stops when the last reference to it is released.
   public final class Loop: Sendable {
     package let eventLoop: EventLoop
     let delivery = DeliveryThread()

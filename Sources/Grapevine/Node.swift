@@ -8,12 +8,14 @@ import GrapevineTransport
 /// Call its methods from any thread, including from watchers. Those that aren't `async` return
 /// quickly and never wait for the network. A value that you set can be read back immediately.
 ///
-/// ``withNode(_:drain:_:)`` starts and stops a node for you. Without it, keep a reference to the
-/// node for as long as it should run. When the last reference is released, the node stops without
-/// leaving, and the others declare it down. Views, watchers and event streams don't retain it. In
-/// an optimized build a local variable is released after its last use, not at the end of its scope:
-/// end the scope with ``leave(handOver:)`` or begin it with `defer { node.close() }`. A watcher's
-/// closure should capture the node weakly.
+/// ``withNode(_:drain:_:)`` starts and stops a node for you. If you create a node yourself, keep a
+/// reference to it for as long as it should run. When the last reference is released, the node
+/// stops without leaving, and the others declare it down. Views, watchers and event streams don't
+/// retain the node. A watcher's closure should capture the node weakly.
+///
+/// In an optimized build, a local variable is released after its last use, not at the end of its
+/// scope. To keep the node running, end the scope with ``leave(handOver:)`` or begin the scope with
+/// `defer { node.close() }`.
 ///
 /// ```swift
 /// let node = try Node()
@@ -24,8 +26,8 @@ import GrapevineTransport
 public final class Node: Sendable {
   /// The address that the node advertises to other members.
   ///
-  /// It may change while the node runs, unless ``Configuration/advertise`` sets it or
-  /// ``Configuration/bind`` names an address.
+  /// The address may change while the node runs, unless ``Configuration/advertise`` is set or
+  /// ``Configuration/bind`` names a specific address.
   public var address: Endpoint { runtime.advertisedEndpoint }
   /// The node's name.
   public let name: String
@@ -47,7 +49,8 @@ public final class Node: Sendable {
   /// Starts a node, which is alone until it joins others or they join it.
   ///
   /// - Throws: ``NodeError`` with the code `invalidConfiguration`, `addressInUse`,
-  ///   `addressUnavailable`, `permissionDenied` or `systemFailure`; it names the value.
+  ///   `addressUnavailable`, `permissionDenied` or `systemFailure`. The error names the offending
+  ///   value.
   public init(_ configuration: Configuration = Configuration()) throws(NodeError) {
     let (configuration, trimmedSettings) = try configuration.validated()
     loop = if let shared = configuration.loop { shared } else { try Loop() }

@@ -4,7 +4,7 @@ public import GrapevineCore
 public struct NodeError: Error, Sendable {
   /// The kind of failure.
   ///
-  /// Give a `switch` over it a `default` case: later versions may add kinds.
+  /// When you switch over the code, include a `default` case: later versions may add codes.
   public let code: Code
   /// The value that can't be used, such as an address, a key or a setting.
   public let value: String
@@ -13,7 +13,7 @@ public struct NodeError: Error, Sendable {
   /// For ``Code/joinFailed``, why each address failed; otherwise empty.
   public let failures: [AddressFailure]
   /// For ``Code/leaveFailed``, ``Code/replicationIncomplete`` and ``Code/sendFailed``, the members
-  /// that didn't acknowledge it; otherwise empty.
+  /// that didn't acknowledge the leave, the version or the message; otherwise empty.
   public let members: [MemberID]
   /// The underlying error, such as a ``/GrapevineCore/StateError`` or an
   /// ``/GrapevineCore/InvalidConfiguration``; nil if there is none.
@@ -70,7 +70,7 @@ extension NodeError {
 
     private let kind: Kind
 
-    /// A setting is invalid; the cause is an ``/GrapevineCore/InvalidConfiguration``.
+    /// A setting is invalid; the cause, if any, is an ``/GrapevineCore/InvalidConfiguration``.
     public static let invalidConfiguration = Code(kind: .invalidConfiguration)
     /// Another socket already uses the port.
     public static let addressInUse = Code(kind: .addressInUse)
@@ -80,7 +80,9 @@ extension NodeError {
     public static let permissionDenied = Code(kind: .permissionDenied)
     /// Another system call failed; the cause has its error number.
     public static let systemFailure = Code(kind: .systemFailure)
-    /// A key or value is invalid or exceeds a limit; the cause is a ``/GrapevineCore/StateError``.
+    /// A key, a value or another argument is invalid or exceeds a limit.
+    ///
+    /// The cause, if any, is a ``/GrapevineCore/StateError``.
     public static let invalidChange = Code(kind: .invalidChange)
     /// No address could be joined; ``NodeError/failures`` says why each one failed.
     public static let joinFailed = Code(kind: .joinFailed)
@@ -93,7 +95,7 @@ extension NodeError {
     public static let invalidTransition = Code(kind: .invalidTransition)
     /// The timeout expired before enough members were live.
     public static let sizeNotReached = Code(kind: .sizeNotReached)
-    /// The timeout expired before the member was live and had the keys.
+    /// The timeout expired before the awaited member was live and had the requested keys.
     public static let keysMissing = Code(kind: .keysMissing)
     /// The timeout expired before the node held the lock.
     public static let lockNotHeld = Code(kind: .lockNotHeld)
@@ -110,7 +112,7 @@ extension NodeError {
     public static let sendFailed = Code(kind: .sendFailed)
     /// Too many calls of this kind are in progress.
     public static let busy = Code(kind: .busy)
-    /// Another live process keeps the node's name, so this node has stopped permanently.
+    /// Another live process has taken the node's name, so this node has stopped permanently.
     public static let nameTaken = Code(kind: .nameTaken)
     /// The node has left its cluster.
     public static let left = Code(kind: .left)
@@ -169,7 +171,7 @@ extension NodeError {
     )
   }
 
-  /// Wraps the error with which the engine of the node `name` rejected a change.
+  /// Wraps the engine's error for a rejected change; `name` is the node's name.
   init(_ error: StateError, name: String) {
     let code: Code
     let value: String

@@ -39,9 +39,9 @@ final class NodeHub: Sendable {
   let messages: MessageRouter
   let views = ViewRouter()
   let decodingFailures: DecodingFailures
-  /// Recent changes, for the status page; nil without one.
+  /// Recent changes, for the status page; nil if the page is off.
   let journal: ChangeJournal?
-  /// The state of lock rings, for the status page; nil without one.
+  /// The state of lock rings, for the status page; nil if the page is off.
   let rings: RingMonitor?
   /// Tasks that wait for the drain period to end.
   let drainWaiters = Waiters()
@@ -214,10 +214,11 @@ extension NodeHub {
     state.withLock { $0.subscribers.remove(subscriber) }
   }
 
-  /// Registers `promise` to receive the leave report, or nil if the node is closed first.
+  /// Registers `promise` to receive the leave report.
   ///
-  /// Returns true for the first request only. The caller must then start the engine's leave,
-  /// without releasing the engine's lock in between.
+  /// The promise receives nil if the node is closed before the leave finishes. This method returns
+  /// true for the first request only. The caller must then start the engine's leave, without
+  /// releasing the engine's lock in between.
   func expectLeaveReport(_ promise: Promise<LeaveReport?>) -> Bool {
     state.withLock { state in
       defer { needsDelivery.store(true, ordering: .sequentiallyConsistent) }

@@ -14,7 +14,9 @@ enum EngineRequest: Hashable, Sendable {
 /// `register` and `report` run under the engine's lock and call no handler. `deliver` calls the
 /// handlers after unlocking.
 final class RequestTable: Sendable {
-  /// A callback that receives a request's events, or nil if the node closes or it is replaced.
+  /// A callback that receives a request's events.
+  ///
+  /// It receives nil if the node closes, or if another handler replaces it.
   final class Handler: Sendable {
     fileprivate let callback: @Sendable (EngineEvent?) -> Void
 
@@ -65,7 +67,7 @@ extension RequestTable {
     deliver()
     let result = await promise.value { [name] in promise.fulfill(.failure(.cancelled(name))) }
     if Task.isCancelled {
-      // A granted lock stays in the table, so it is released here too.
+      // This also releases a lock that was already granted, since its request stays in the table.
       let isCancelled = runtime.withEngine { engine, now in
         guard unregister(request, handler) else { return false }
         engine.cancel(request, now: now)
@@ -104,7 +106,7 @@ extension RequestTable {
       guard let handler = state.handlers[request] else { return }
       state.reports.append((handler, event))
       if case .lockQueued = event { return }
-      // A lock that was granted can still be lost.
+      // Keep the handler, because a granted lock can still be lost.
       if case .lockGranted = event { return }
       state.handlers[request] = nil
     }

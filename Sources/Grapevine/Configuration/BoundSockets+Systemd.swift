@@ -11,8 +11,8 @@ extension BoundSockets {
   /// `ListenStream=` is enough.
   ///
   /// If no unit has that name, the call uses sockets without a `FileDescriptorName=`, provided the
-  /// choice is unambiguous: a UDP socket and the listener on its address and port, or a listener
-  /// that is the only socket passed.
+  /// choice is unambiguous. Either exactly one UDP socket must share its address and port with a
+  /// TCP listener, or a TCP listener must be the only socket passed.
   ///
   /// Every call returns the same sockets, so only one node can use them. Child processes don't
   /// inherit the passed sockets.
@@ -25,9 +25,9 @@ extension BoundSockets {
 
   /// The sockets that systemd passed to this process under a name; nil if it passed no sockets.
   ///
-  /// Use it if several nodes of one process get their sockets from systemd. The name is the unit's
-  /// `FileDescriptorName=`, or without one the unit's own name, such as `web.socket`. Apart from
-  /// the name it works like ``fromSystemd()``.
+  /// Use this method if several nodes of one process get their sockets from systemd. The name is
+  /// the unit's `FileDescriptorName=`, which defaults to the unit's own name, such as `web.socket`.
+  /// Otherwise the method works like ``fromSystemd()``.
   ///
   /// - Throws: ``NodeError`` with the code `invalidConfiguration`, as ``fromSystemd()`` does.
   public static func fromSystemd(named name: String) throws(NodeError) -> BoundSockets? {
@@ -45,7 +45,7 @@ extension BoundSockets {
     guard number("LISTEN_PID") == UInt64(getpid()),
       let count = number("LISTEN_FDS").map({ Int32(clamping: $0) }), count > 0
     else { return nil }
-    // The PID alone is ambiguous: PIDs are reused, and containers have their own PID namespace.
+    // Compare the pidfd ID too: PIDs are reused, and containers have their own PID namespace.
     if let expected = number("LISTEN_PIDFDID"), let own = System.pidfdID, expected != own {
       return nil
     }
@@ -84,7 +84,8 @@ extension BoundSockets {
       listeners.filter { $0.endpoint == socket.endpoint }.map { (socket.descriptor, $0.descriptor) }
     }
     if pairs.count == 1 { return BoundSockets(datagrams: pairs[0].0, listener: pairs[0].1) }
-    // If other sockets were passed too, an unnamed listener probably belongs to another service.
+    // Accept an unnamed listener only if it is the only socket passed. Otherwise it probably
+    // belongs to another service.
     if datagrams.isEmpty, listeners.count == 1, !named.isEmpty || all.count == 1 {
       return BoundSockets(listener: listeners[0].descriptor)
     }

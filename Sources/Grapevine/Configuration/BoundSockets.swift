@@ -4,9 +4,11 @@ import GrapevineTransport
 /// process that this one replaces.
 ///
 /// Pass them to one node in ``Node/Configuration/sockets``. If the configuration is valid, the node
-/// owns the sockets from then on: it closes them when it stops or fails to start. It doesn't close
-/// a descriptor that is not such a socket. With the transport ``Node/Transport/streams`` it needs
-/// only the TCP socket, and closes the UDP socket.
+/// owns the sockets from then on: it closes them when it stops or fails to start. The node doesn't
+/// close a descriptor that isn't a socket of the expected kind.
+///
+/// With the transport ``Node/Transport/streams``, the node needs only the TCP socket, and closes
+/// the UDP socket.
 public final class BoundSockets: Sendable {
   /// The descriptor of the UDP socket; nil if there is none.
   public let datagrams: Int32?

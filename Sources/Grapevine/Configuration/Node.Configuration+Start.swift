@@ -85,7 +85,7 @@ extension Node.Configuration {
   ) throws(StateError) -> Engine {
     var gossip = gossip
     if sealing != nil { gossip.maximumPacketSize -= Seal.packetOverhead }
-    // A dialer's stream can close without the peer's process having exited.
+    // Disable fast detection: a dialer's stream can close while the peer's process still runs.
     if dialer != nil { gossip.fastDetection = false }
     let now = MonotonicClock.now()
     var engine = Engine(
@@ -99,7 +99,9 @@ extension Node.Configuration {
     return engine
   }
 
-  /// Returns the address to advertise: `advertise`, else the bound address, else an interface's.
+  /// Returns the address to advertise.
+  ///
+  /// The order of preference is `advertise`, the bound address, and an interface's address.
   private func advertisedEndpoint(bound: Endpoint) throws -> Endpoint {
     if let given = try advertiseEndpoint(boundPort: bound.port) { return given }
     guard !bound.isIPv6LinkLocal else {

@@ -32,8 +32,8 @@ extension Node {
     /// White space around it, such as a file's trailing newline, is ignored.
     public var name: String?
 
-    /// The number that distinguishes this instance from previous ones with the same name; nil for
-    /// the milliseconds since 1970.
+    /// The number that distinguishes this instance from previous ones with the same name; nil to
+    /// use the start time in milliseconds since 1970.
     ///
     /// It must be higher than that of any previous instance.
     public var generation: UInt64?
@@ -41,17 +41,19 @@ extension Node {
     /// The address at which other members reach this node; the port defaults to the bound port.
     ///
     /// Set it if others reach the node at an address that the machine doesn't have, as behind NAT
-    /// or with a published container port. If nil, the node advertises the address in ``bind``. If
-    /// that binds all addresses, the node detects which one the other members can reach, and tracks
-    /// changes to it.
+    /// or with a published container port.
+    ///
+    /// If nil, the node advertises the address in ``bind``. If ``bind`` covers all addresses, the
+    /// node detects which address the other members can reach, and updates its choice when the
+    /// machine's addresses change.
     public var advertise: String?
 
     /// The network interfaces whose address the node can advertise, such as `["eth0", "en0"]`;
     /// empty for all interfaces.
     ///
-    /// They matter only if ``bind`` binds all addresses and ``advertise`` is nil. The node prefers
-    /// an IPv4 address that isn't link-local, then such an IPv6 address, then a link-local IPv4
-    /// address. On a tie, the interface listed first wins.
+    /// This setting applies only if ``bind`` binds all addresses and ``advertise`` is nil. The node
+    /// prefers an IPv4 address that isn't link-local, then an IPv6 address that isn't link-local,
+    /// then a link-local IPv4 address. On a tie, the interface listed first wins.
     public var interfaces: [String] = []
 
     /// The settings of the protocol; `.local`, `.lan` (the default) and `.wan` are presets.
@@ -60,15 +62,18 @@ extension Node {
     /// Addresses of other nodes, such as `["gossip.internal:7000"]`, in the form that
     /// ``Node/join(_:timeout:)`` accepts.
     ///
-    /// The node contacts them at the start, repeatedly while no other member is live, and otherwise
-    /// every ``seedInterval``. If ``seeds`` is set too, the node uses both.
+    /// The node contacts these addresses at the start and then every ``seedInterval``, or more
+    /// often while no other member is live. If ``seeds`` is set too, the node uses the addresses
+    /// from both settings.
     public var seedAddresses: [String] = []
 
-    /// Returns addresses of other nodes, for addresses that change; for a fixed list, set
-    /// ``seedAddresses``.
+    /// A closure that returns the current addresses of other nodes.
     ///
-    /// The node calls it at the start, repeatedly (less and less often) while no other member is
-    /// live, and otherwise every ``seedInterval``. It runs on a separate thread, so it may block.
+    /// Use it if the addresses change. For a fixed list, set ``seedAddresses``.
+    ///
+    /// The node calls the closure at the start and then every ``seedInterval``. While no other
+    /// member is live, the node retries sooner, with back-off. The closure runs on a separate
+    /// thread, so it may block.
     public var seeds: (@Sendable () -> [String])?
 
     /// The time between two calls of ``seeds``, and between two look-ups of each host name that the
@@ -84,9 +89,10 @@ extension Node {
     /// count toward ``/GrapevineCore/GossipConfiguration/maximumPacketSize``.
     public var sealer: (any PacketSealer)?
 
-    /// Whether a node with a ``sealer`` also sends or accepts unencrypted packets when it starts.
+    /// The initial mode of a node with a ``sealer``: whether it sends or accepts unencrypted
+    /// packets.
     ///
-    /// Use modes other than ``/GrapevineCore/SealingMode/require`` only to introduce keys in a
+    /// Use modes other than ``/GrapevineCore/SealingMode/require`` only to turn encryption on in a
     /// running cluster. Until all nodes require encryption, anyone who can reach a node can talk to
     /// it.
     public var sealingMode = SealingMode.require
@@ -101,7 +107,7 @@ extension Node {
     /// must not block.
     public var isReady: (@Sendable (Node) -> Bool)?
 
-    /// The event loop that the node shares with others; nil for a separate one.
+    /// The event loop to share with other nodes; nil to give the node its own loop.
     public var loop: Loop?
 
     /// Where the node's log records go; nil turns logging off.
@@ -111,8 +117,8 @@ extension Node {
 
     /// The maximum number of events queued for one watcher or event stream; 1 to 16,777,216.
     ///
-    /// Further events are dropped, and the watcher gets their number and a snapshot instead. The
-    /// same limits apply to each receiver of messages.
+    /// Further events are dropped, and the watcher gets the number of missed events and a snapshot
+    /// instead. This limit and ``watcherQueueByteLimit`` also apply to each receiver of messages.
     public var watcherQueueLimit = 10_000
 
     /// The maximum bytes of keys and values queued for one watcher or event stream; 1 to

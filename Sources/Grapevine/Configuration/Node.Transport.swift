@@ -8,10 +8,10 @@ extension Node {
 
     /// Packets go over TCP too, for networks that drop UDP; the node opens no UDP socket.
     ///
-    /// A node opens a connection to each member that it has packets for, and closes it after 30 s
-    /// without a packet. It keeps at most 256 connections each way; beyond that it closes the least
-    /// recently used. Packets can still be lost if the connection fails, or if the peer reads more
-    /// slowly than this node sends.
+    /// A node opens a connection to each member that it has packets for, and closes the connection
+    /// after 30 s without a packet. The node keeps at most 256 inbound and 256 outbound
+    /// connections; beyond that it closes the least recently used connection. Packets can still be
+    /// lost if the connection fails, or if the peer reads more slowly than this node sends.
     case streams
   }
 }

@@ -2,7 +2,8 @@ package import GrapevineTransport
 
 /// The thread that calls the watchers and log sinks of one event loop, in round-robin order.
 ///
-/// It starts with the first delivery. When its loop ends, it delivers all pending items and exits.
+/// The thread starts with the first delivery. When the event loop stops, the thread delivers all
+/// pending items and exits.
 package final class DeliveryThread: Sendable {
   /// Starts a thread that runs the closure.
   package typealias Starter = @Sendable (@escaping @Sendable () -> Void) throws(SystemError) -> Void

@@ -1,7 +1,8 @@
 /// One end of a two-way stream of bytes: iterate over it to read, and call ``write(_:)`` to write.
 ///
-/// A node passes its own end to a ``StreamDialer``. For a ``StreamAcceptor``, you make one from the
-/// body of a request and the writer of its response. One task reads a stream, and one writes to it.
+/// For an outbound stream, the node creates a `ByteStream` and passes it to your ``StreamDialer``.
+/// For an inbound stream, you create a `ByteStream` from the request body and the response writer,
+/// and pass it to a ``StreamAcceptor``. Use one task to read a stream, and one task to write to it.
 public struct ByteStream: AsyncSequence, Sendable {
   private let makeReader: @Sendable () -> any AsyncIteratorProtocol<[UInt8], any Error>
   private let writer: @Sendable ([UInt8]) async throws -> Void

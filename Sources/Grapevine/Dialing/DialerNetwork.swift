@@ -32,8 +32,9 @@ final class DialerNetwork: SubstituteNetwork, SubstituteListener {
     try backlog.accept()
   }
 
-  /// Returns a connection that is immediately reported as established, and closes if the dial
-  /// fails.
+  /// Starts a dial, and returns its connection.
+  ///
+  /// The connection is reported as established immediately. It closes if the dial fails.
   func connect(to address: Endpoint) throws(SystemError) -> StreamConnection {
     let signal = try MemorySignal()
     let descriptor = try signal.makeDescriptor()

@@ -6,15 +6,16 @@ extension Node: StreamAcceptor {
   /// Serves a stream that another node's ``StreamDialer`` has opened, until the stream ends.
   ///
   /// The node trusts the stream, so authenticate the client first. End the response when this
-  /// returns. It returns immediately when the node is closed.
+  /// method returns. A call in progress returns as soon as the node is closed.
   ///
   /// - Parameters:
   ///   - stream: The request body to read and the response body to write.
-  ///   - source: The client's address, if you know it. Limits on streams are shared fairly between
-  ///     hosts.
-  /// - Throws: Any error that the stream throws. ``NodeError`` with the code `invalidConfiguration`
-  ///   if the node has no ``Configuration/dialer``, `closed`, or `busy` if too many streams are
-  ///   queued.
+  ///   - source: The client's address, if you know it. The node uses it to divide its stream limits
+  ///     fairly among client hosts.
+  /// - Throws: Any error that the stream throws. Also ``NodeError`` with one of these codes:
+  ///   - `invalidConfiguration` if the node has no ``Configuration/dialer``.
+  ///   - `busy` if too many streams are queued.
+  ///   - `closed` if the node was already closed.
   public func accept(_ stream: ByteStream, from source: Endpoint? = nil) async throws {
     guard let backlog else {
       let rule = "a StreamDialer, if the node is to accept streams from your server"

@@ -36,7 +36,9 @@ package final class StreamBridge: Sendable {
     try await run { try await self.exchange(with: stream) }
   }
 
-  /// Runs `body`, cancelling it if the node closes its end of the pipe, and then closes this end.
+  /// Runs `body`, and then closes the bridge's end of the pipe.
+  ///
+  /// `body` is cancelled if the node closes the other end.
   private func run(_ body: @escaping @Sendable () async throws -> Void) async throws {
     defer { end.close() }
     try await withThrowingTaskGroup { group in

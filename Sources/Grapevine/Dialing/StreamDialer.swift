@@ -3,7 +3,8 @@ public import GrapevineCore
 /// Opens a node's streams with the program's own client, such as one for gRPC or HTTP/2.
 ///
 /// Set ``Node/Configuration/dialer``, and pass the streams that your server gets to
-/// ``Node/accept(_:from:)``. `checkTransport` in `GrapevineTesting` tests both halves.
+/// ``Node/accept(_:from:)``. `checkTransport` in `GrapevineTesting` tests both the client side and
+/// the server side.
 public protocol StreamDialer: Sendable {
   /// Opens a stream to the server at `address`, and carries bytes both ways until it ends.
   ///
@@ -13,7 +14,8 @@ public protocol StreamDialer: Sendable {
   ///
   /// The node has timeouts and retries of its own, so don't add any.
   ///
-  /// - Throws: Why the stream failed. The node logs the error if the server has sent nothing.
+  /// - Throws: An error that says why the stream failed. The node logs the error if the server has
+  ///   sent nothing.
   func dial(_ address: Endpoint, carrying stream: ByteStream) async throws
 }
 
@@ -23,8 +25,8 @@ public protocol StreamAcceptor: Sendable {
   ///
   /// - Parameters:
   ///   - stream: The request body to read and the response body to write.
-  ///   - source: The client's address, if you know it. Limits on streams are shared fairly between
-  ///     hosts.
+  ///   - source: The client's address, if you know it. The node uses it to divide its stream limits
+  ///     fairly among client hosts.
   /// - Throws: Any error that the stream throws, or the reason for refusing the stream.
   func accept(_ stream: ByteStream, from source: Endpoint?) async throws
 }

@@ -4,7 +4,7 @@ public import GrapevineCore
 public struct AddressFailure: Sendable, Hashable {
   /// The address as given.
   public let address: String
-  /// The endpoint that was tried; nil if the address didn't resolve to one.
+  /// The endpoint that was tried; nil if the address was malformed or didn't resolve.
   public let endpoint: Endpoint?
   /// What went wrong.
   public let reason: Reason
@@ -73,8 +73,9 @@ extension AddressFailure.Reason: CustomStringConvertible {
 extension AddressFailure.Reason {
   /// Whether no node answered, in which case this node may be the first of its cluster.
   ///
-  /// A rejection for a member limit or for mismatched keys counts as an answer. A malformed address
-  /// doesn't qualify either: the mistake would go unnoticed if the node just started alone.
+  /// False for a rejection because of a member limit or mismatched encryption keys, since a node
+  /// did answer. Also false for a malformed address: the mistake would go unnoticed if the node
+  /// just started alone.
   package var isNoResponse: Bool {
     switch self {
     case .unresolved, .deadlinePassed, .notJoined(.refused), .notJoined(.unreachable),

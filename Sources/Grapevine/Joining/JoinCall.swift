@@ -3,8 +3,8 @@ import GrapevineTransport
 
 /// Runs one call of `join`: tries all addresses concurrently, and decides when the call returns.
 ///
-/// Attempts that are still running then continue in the background. They don't retain the node, and
-/// they end when it leaves, closes or is deallocated.
+/// Attempts that are still running when the call returns continue in the background. They don't
+/// retain the node, and they end when the node leaves, closes or is deallocated.
 struct JoinCall: Sendable {
   let addresses: [String]
   let timeout: Duration?

@@ -5,12 +5,14 @@ import GrapevineTransport
 /// member.
 ///
 /// This heals partitions, and reconnects a node that was isolated until all other members expired.
-/// An endpoint that no name resolves to any more is dropped, because it may now belong to an
-/// unrelated host. The thread starts when there is a first seed or host name.
+/// When no name resolves to an endpoint any more, the endpoint is dropped, because it may now
+/// belong to an unrelated host. The background thread starts as soon as there is a seed or a host
+/// name.
 final class SeedRefresher: Sendable {
   /// The maximum number of unknown endpoints contacted per round.
   ///
-  /// The limit applies separately to literal addresses and to resolved ones.
+  /// The limit applies separately to literal IP addresses and to addresses resolved from host
+  /// names.
   private static var contactLimit: Int { 16 }
   /// The number of rounds after which a node that is still alone logs a warning.
   ///
@@ -32,12 +34,13 @@ final class SeedRefresher: Sendable {
     ///
     /// They are retried because another node may answer at a shared address.
     var selfEndpoints: [Endpoint: Instant] = [:]
-    /// Endpoints at which a node of another cluster answered, so that each is warned about only
-    /// once.
+    /// Endpoints at which a node of another cluster answered, kept to warn only once per endpoint.
     var foreignEndpoints: Set<Endpoint> = []
     /// The last failure at each endpoint; cleared when a peer is live.
     var failures: [Endpoint: AddressFailure] = [:]
-    /// Endpoints with a join in progress, so that retries to a silent one can't use up all streams.
+    /// Endpoints with a join in progress.
+    ///
+    /// Rounds skip them, so that retries to a silent endpoint can't use up all streams.
     var inFlight: Set<Endpoint> = []
     var node: (runtime: NodeRuntime, hub: NodeHub)?
     var isRunning = false
@@ -77,7 +80,7 @@ final class SeedRefresher: Sendable {
   private let seeds: (@Sendable () -> [String])?
   /// The fixed seeds from the configuration, already validated.
   private let seedAddresses: [String]
-  /// The interval between rounds while a peer is live, and the back-off cap while none is.
+  /// The interval between rounds while a peer is live, and the maximum back-off otherwise.
   private let maximumInterval: Duration
   private let minimumInterval: Duration
   /// The maximum number of host names remembered; the oldest is evicted first.
@@ -181,7 +184,8 @@ extension SeedRefresher {
     var backoff = minimumInterval
     var roundsAlone = 0
     var hasWarned = false
-    // Without seeds, `join` started this thread and is resolving the name itself, so wait first.
+    // Delay the first round if there are no seeds. In that case `join` started this thread, and is
+    // already resolving the host name.
     var due = hasSeeds ? lastRound : lastRound + backoff
     while true {
       switch waitUntil(due) {
@@ -353,7 +357,7 @@ extension SeedRefresher {
 }
 
 extension SeedRefresher.State {
-  /// Returns the endpoints to skip for now: this node's own, and those with a join in progress.
+  /// Returns the endpoints to skip for now, because they lead to this node or are being joined.
   fileprivate mutating func excludedEndpoints(at now: Instant) -> Set<Endpoint> {
     selfEndpoints = selfEndpoints.filter { $0.value > now }
     return inFlight.union(selfEndpoints.keys)

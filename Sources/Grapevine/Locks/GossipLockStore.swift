@@ -30,7 +30,7 @@ final class GossipLockStore: LockStore {
       onLoss: onLoss
     ) {
       (engine, now) throws(NodeError) in
-      // A cancelled acquisition must not displace a later one.
+      // Stop if cancelled, so that this call can't replace the handler of a later acquisition.
       guard !Task.isCancelled else { throw .cancelled(name) }
       try hub.checkActive(name)
       // If the engine still holds the lock, a release is pending, so complete it first.

@@ -65,7 +65,7 @@ extension LockRing {
   /// upgrade.
   public var usesPlacement: Bool { read { $0.view.usesPlacement } }
 
-  /// The member that owns `key`; nil if all are about to leave.
+  /// The member that owns `key`; nil if all members are about to leave.
   public func owner(of key: String) -> Peer? {
     let key = RingKey(key, prefix: prefix)
     return read { ring in ring.view.owner(of: key).map { ring.view.members[$0].peer() } }
@@ -76,13 +76,13 @@ extension LockRing {
 
   /// The member that holds the lock of `key` as far as this node knows, or nil if none does.
   ///
-  /// Route requests to this member. It should serve them inside ``OwnershipLock/perform(_:)`` on
-  /// the result of ``heldLock(of:)``, because the key may have moved and a hand-over waits for that
-  /// work.
+  /// Route requests to this member. The member should get the lock from ``heldLock(of:)``, because
+  /// the key may have moved since. It should then serve each request inside
+  /// ``OwnershipLock/perform(_:)``, so that a hand-over waits for the request to finish.
   ///
-  /// A member that doesn't list its locks counts as the holder of every key that it owns. This
-  /// applies to members that run a release without this method, or hold more keys than they can
-  /// list.
+  /// A member that doesn't announce its locks counts as the holder of every key that it owns. This
+  /// applies to members whose release predates this method, and to members that hold more keys than
+  /// they can announce.
   public func holder(of key: String) -> Peer? {
     let isHeld = heldLock(of: key) != nil
     let key = RingKey(key, prefix: prefix)
@@ -104,7 +104,7 @@ extension LockRing {
   /// announces additional held keys as long as they fit in that limit, at 8 bytes each.
   public static var listedKeyLimit: Int { RingAnnouncement.lockLimit }
 
-  /// Brings the hand-over up to date with the latest members, and then reads it.
+  /// Updates the `HandOver` state with the latest members, and then passes that state to `body`.
   private func read<Result>(_ body: (inout HandOver) -> Result) -> Result {
     refreshMembers()
     return driver.read(body)
@@ -122,14 +122,18 @@ extension LockRing {
 extension LockRing {
   /// Waits until this node holds the lock of `key`, either as the owner or as a stand-in.
   ///
-  /// If the node already holds the lock and isn't draining it, the call returns immediately.
+  /// A stand-in holds a key while the key's owner can't. If the node already holds the lock and
+  /// isn't draining it, the call returns immediately.
   ///
   /// - Parameters:
   ///   - key: The key, without the ring's prefix.
   ///   - timeout: The maximum time to wait, or nil for no limit.
   /// - Returns: The lock, which the node holds until it releases it, hands it over or loses it.
-  /// - Throws: ``NodeError`` with the code `lockNotHeld` if the timeout expired, `cancelled`,
-  ///   `left`, `nameTaken`, or `closed` once the ring has ended. Also any error from the store.
+  /// - Throws: Any error from the store, or ``NodeError`` with one of these codes:
+  ///   - `lockNotHeld` if the timeout expired.
+  ///   - `left` or `nameTaken` if the node has left or lost its name.
+  ///   - `closed` if the node was closed or the ring has ended.
+  ///   - `cancelled` if the task was cancelled.
   public func lock(_ key: String, timeout: Duration? = nil) async throws -> OwnershipLock {
     guard !Task.isCancelled else { throw NodeError.cancelled(name) }
     try hub.checkActive(name)
@@ -152,16 +156,18 @@ extension LockRing {
     driver.lock(of: RingKey(key, prefix: prefix))?.release()
   }
 
-  /// Runs `body` for each of `keys` whenever this node gets its lock, until the node leaves.
+  /// Runs `body` whenever this node gets the lock of one of `keys`, until the node leaves.
   ///
-  /// `body` is cancelled as in ``OwnershipLock/perform(_:)``, and errors that it throws after that
-  /// are ignored. If `body` returns earlier, the node keeps the lock. After
-  /// ``Node/announceLeaving()``, this call returns as soon as the node has handed over all its
-  /// keys.
+  /// `body` is cancelled as in ``OwnershipLock/perform(_:)``, and errors that it throws after
+  /// cancellation are ignored. If `body` returns without being cancelled, the node keeps the lock.
+  /// After ``Node/announceLeaving()``, this call returns as soon as the node has handed over all
+  /// its keys.
   ///
   /// If the call is cancelled or `body` throws, all other work is cancelled, and each key moves to
-  /// another member as soon as its own work has ended. The call doesn't wait for work that outlasts
-  /// the ring's drain period. The node also acquires a key whose owner doesn't request it.
+  /// another member as soon as the work on that key has ended. The call doesn't wait for work that
+  /// outlasts the ring's drain period.
+  ///
+  /// The node also acquires any of `keys` that another member owns but doesn't request.
   ///
   /// - Throws: The first error from `body` that isn't ignored, any error that ``lock(_:timeout:)``
   ///   throws, or `CancellationError`.
@@ -184,7 +190,7 @@ extension LockRing {
 extension LockRing {
   /// The interval at which a store's `canGrant` is polled.
   ///
-  /// The default store normally needs no polling, since the engine reports when it is ready.
+  /// The default store normally needs no polling, since the engine reports when it can grant locks.
   private static let storePollInterval = Duration.milliseconds(200)
 
   /// Makes the node a member of the ring while `body` runs.
@@ -213,16 +219,16 @@ extension LockRing {
     return try await withTaskCancellationHandler {
       try await body(self)
     } onCancel: {
-      // Use a new task: this handler runs with the task's own lock held, and the input calls the
-      // store.
+      // Use a new task: this handler runs with the task's own lock held, and `beginClosing` can
+      // lead to calls to the store.
       Task { driver.update { $0.beginClosing(now: $1) } }
     }
   }
 
   /// Delays joining until the store can grant locks, if any member doesn't support hand-overs.
   ///
-  /// Such a member releases a new member's keys immediately, even during the new member's grace
-  /// period. Those keys would have no holder.
+  /// Such a member immediately releases the keys that a new member owns, even while the new member
+  /// is in its grace period and can't lock them. Those keys would have no holder.
   private func waitUntilSafeToJoin() async {
     guard snapshot().members.contains(where: { $0.announcement.value.isEmpty }) else { return }
     await loop.run(atMost: lockGrace) { [driver, loop] in

@@ -10,16 +10,17 @@
 public protocol LockStore: Sendable {
   /// Waits until no other node holds `key`, and acquires it.
   ///
-  /// Until ``release(_:epoch:)`` is called, call `onLoss` if the store can no longer guarantee the
-  /// lock. If the task is cancelled, either don't acquire the lock or release it again.
+  /// Call `onLoss` if the store can no longer guarantee the lock and ``release(_:epoch:)`` hasn't
+  /// been called yet. If the task is cancelled, either don't acquire the lock or release it again.
   ///
   /// - Returns: A fencing number that is higher than all earlier ones for the key.
   func acquire(_ key: String, onLoss: @escaping @Sendable () -> Void) async throws -> UInt64
 
-  /// Like ``acquire(_:onLoss:)``, but calls `onQueued` once only other nodes' locks block it.
+  /// Acquires `key` like ``acquire(_:onLoss:)``, and reports when the request is queued.
   ///
-  /// The ring then asks the holder to hand the key over. The default implementation calls
-  /// `onQueued` immediately.
+  /// Call `onQueued` as soon as the request waits for nothing but another node's lock. The ring
+  /// then asks the holder to hand the key over. The default implementation calls `onQueued`
+  /// immediately.
   func acquire(
     _ key: String,
     onQueued: @escaping @Sendable () -> Void,
@@ -37,8 +38,8 @@ public protocol LockStore: Sendable {
 
   /// Whether the store can grant locks to this node now; true by default.
   ///
-  /// While it can't, other members stand in for this node. The ring polls this property several
-  /// times a second.
+  /// While this property is false, other members stand in for this node. The ring polls this
+  /// property several times a second.
   var canGrant: Bool { get }
 }
 

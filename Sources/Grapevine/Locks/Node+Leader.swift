@@ -15,8 +15,8 @@ extension Node {
   /// ```
   ///
   /// The leader doesn't change when other members join or leave. `body` is cancelled when the node
-  /// is about to leave or has lost the lock, and errors that it throws after that are ignored. A
-  /// node that has lost the lock becomes a candidate again.
+  /// is about to leave or has lost the lock, and errors that it throws after cancellation are
+  /// ignored. A node that has lost the lock becomes a candidate again.
   ///
   /// The call returns when the node is about to leave and is no longer the leader. It also ends if
   /// `body` returns or throws without being cancelled, in which case another member takes over.
@@ -25,11 +25,13 @@ extension Node {
   ///   - name: The election's name. Each election counts as one of the ``lockRingLimit`` rings.
   ///   - drain: The maximum time that the next leader waits for a cancelled `body`.
   ///   - store: The store that grants the lock, or nil to ask the live members. All candidates must
-  ///     use the same kind.
+  ///     use the same kind of store.
   ///   - body: The leader's work.
-  /// - Throws: Any error from `body` or `store`, or `CancellationError`. ``NodeError`` with the
-  ///   code `invalidChange` if the node is already a candidate in this election, or with `left`,
-  ///   `nameTaken` or `closed`.
+  /// - Throws: Any error from `body` or `store`, or `CancellationError`. Also ``NodeError`` with
+  ///   one of these codes:
+  ///   - `invalidChange` if the node is already a candidate in this election, if it is already in
+  ///     ``lockRingLimit`` rings, or if `drain` is negative.
+  ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
   public func lead(
     _ name: String,
     drain: Duration = .seconds(10),
@@ -37,7 +39,8 @@ extension Node {
     _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
   ) async throws {
     try Self.check(drain: drain)
-    // Even distribution leaves a single key with its holder, which keeps the leader stable.
+    // Use even distribution: it leaves a ring's only key with the current holder, so the leader is
+    // stable.
     let rules = try RingRules(
       prefix: Self.ring(ofElection: name),
       fallback: Rendezvous<Peer>(),

@@ -7,16 +7,21 @@ extension Node {
   /// Makes this node a member of the lock ring `prefix` while `body` runs.
   ///
   /// The members of a ring divide its keys among themselves, regardless of roles and weights, and
-  /// only the owner of a key can lock it. When a key's owner changes, the holder releases the key
-  /// as soon as the new owner waits for it, or at the latest five seconds (by default) after the
-  /// new owner is ready. When `body` ends, the node releases its locks. For roles, weights, even
-  /// shares and a drain period, use ``withLocks(prefix:placement:evenly:drain:sharder:store:_:)``.
+  /// only the owner of a key can lock it. When `body` ends, the node releases its locks.
+  ///
+  /// When a key's owner changes, the holder releases the key as soon as the new owner requests the
+  /// lock. If no request comes, the holder releases the key five seconds (by default) after the new
+  /// owner is ready.
+  ///
+  /// For roles, weights, even shares and a drain period, use
+  /// ``withLocks(prefix:placement:evenly:drain:sharder:store:_:)``.
   ///
   /// **Guarantees of the default store.** The node asks every live member, whether in the ring or
-  /// not. It gets the lock once every member that may hold it has replied that it doesn't. So
-  /// without a network partition, no two running nodes hold the same lock. Each lock has a higher
-  /// fencing epoch than earlier locks of its key, unless no live member remembers those and a clock
-  /// was set back.
+  /// not. The node gets the lock once every possible holder has replied that it doesn't hold the
+  /// lock. So without a network partition, no two running nodes hold the same lock.
+  ///
+  /// Each lock has a higher fencing epoch than all earlier locks of its key. This can fail only if
+  /// a clock was set back and no live member remembers the earlier locks.
   ///
   /// **Exceptions.** Two nodes can hold the same lock on opposite sides of a network partition, or
   /// before two clusters have found each other. So call ``waitForSize(_:timeout:)`` first, and make
@@ -38,12 +43,12 @@ extension Node {
   ///   - sharder: Computes the owner of each key, the same on all members; nil for a
   ///     ``/GrapevineSharding/HashRing`` with 256 tokens per member.
   ///   - store: The store that grants the locks, or nil to ask the live members as described above.
-  ///     All members must use the same kind.
+  ///     All members must use the same kind of store.
   ///   - body: Uses the ring.
   /// - Returns: The result of `body`.
-  /// - Throws: ``NodeError`` with the code `invalidChange` if the node is already in this ring or
-  ///   in ``lockRingLimit`` others, or with `left`, `nameTaken` or `closed`. Otherwise any error
-  ///   from `body`.
+  /// - Throws: Any error from `body`, or ``NodeError`` with one of these codes:
+  ///   - `invalidChange` if the node is already in this ring, or in ``lockRingLimit`` other rings.
+  ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
   public func withLocks<Result>(
     prefix: String,
     sharder: (any Sharder<Peer>)? = nil,
@@ -57,11 +62,13 @@ extension Node {
   /// Makes this node a member of the lock ring `prefix` while `body` runs, using `placement`.
   ///
   /// If all participants are in the ring, a key's owner is the member that `placement` returns for
-  /// `ShardKey(key)` and `.readWrite`. Viewers own nothing, unless the ring has no participant. A
-  /// holder keeps a key until the owner asks for the lock. A holder that is about to leave stops
-  /// waiting after five seconds with default settings. While an owner can't get locks, other
-  /// members stand in for any of its keys that have no holder. See
-  /// ``withLocks(prefix:sharder:store:_:)`` for the guarantees.
+  /// `ShardKey(key)` and `.readWrite`. Viewers own nothing, unless the ring has no participant.
+  ///
+  /// A holder keeps a key until the owner requests the lock. A holder that is about to leave waits
+  /// at most five seconds (by default) for that request. While an owner can't get locks, other
+  /// members stand in: they lock any of the owner's keys that have no holder.
+  ///
+  /// See ``withLocks(prefix:sharder:store:_:)`` for the guarantees.
   ///
   /// ```swift
   /// let shards = (0..<12).map { "shard-\($0)" }
@@ -77,13 +84,13 @@ extension Node {
   ///   - placement: A sharder returned by ``attach(_:)``. It applies once all members of the ring
   ///     have the same algorithm and the same `keys`.
   ///   - keys: Keys to distribute evenly. Each member gets its fair share, rounded up or down, with
-  ///     as few moves as possible. Their owners depend on the current holders, so query the ring
-  ///     and not `placement`.
+  ///     as few moves as possible. The owners of these keys depend on the current holders, so look
+  ///     them up in the ring and not in `placement`.
   ///   - drain: The maximum time that cancelled work may take before its key is handed over.
-  ///   - sharder: Places the keys until `placement` applies. Pass the sharder that members without
-  ///     a placement use.
+  ///   - sharder: Places the keys until `placement` applies. If some members have no placement,
+  ///     pass the same sharder as they do.
   ///   - store: The store that grants the locks, or nil to ask the live members. All members must
-  ///     use the same kind.
+  ///     use the same kind of store.
   ///   - body: Uses the ring.
   /// - Returns: The result of `body`.
   /// - Throws: The same errors as ``withLocks(prefix:sharder:store:_:)``, and `invalidChange` for a

@@ -15,11 +15,12 @@ import GrapevineTransport
 public final class OwnershipLock: Sendable {
   /// The key.
   public let key: String
-  /// The fencing epoch: each later lock of the key, on any node, has a higher one.
+  /// The fencing epoch, which increases with each new lock of the key on any node.
   ///
-  /// Pass it with each write to the guarded resource, and make the resource reject epochs lower
-  /// than the highest it has seen. A process can be paused between ``check()`` and the write. See
-  /// ``Node/withLocks(prefix:sharder:store:_:)`` for the exceptions.
+  /// Pass the epoch with each write to the guarded resource, and make the resource reject epochs
+  /// lower than the highest it has seen. Calling ``check()`` isn't enough, because a process can be
+  /// paused between the check and the write. See ``Node/withLocks(prefix:sharder:store:_:)`` for
+  /// the cases in which the epoch doesn't increase.
   public let epoch: UInt64
 
   private enum Phase {
@@ -111,7 +112,8 @@ extension OwnershipLock {
   /// - Parameters:
   ///   - body: The work.
   ///   - onOverrun: Called if the work outlasts the drain period.
-  ///   - onEnd: Called when the work has ended, after any release that was waiting for it.
+  ///   - onEnd: Called when the work has ended. If the lock's release was waiting for the work, the
+  ///     release happens first.
   /// - Returns: The task that runs the work.
   func start<Result: Sendable>(
     _ body: @escaping @Sendable () async throws -> Result,

@@ -2,12 +2,12 @@ import GrapevineCore
 import GrapevineHandOver
 import GrapevineTransport
 
-/// Drives a ring's ``HandOver`` by feeding it inputs and applying its actions to the store and
-/// locks.
+/// Drives a ring's ``HandOver`` state machine: feeds it inputs, and applies its actions to the
+/// store and the locks.
 ///
-/// Inputs run under the mutex, and their effects run after it is unlocked. Resuming or cancelling a
-/// task must be an effect, because the task's cancellation handler may be waiting for the mutex
-/// while it holds the task's own lock.
+/// Inputs run under the mutex, and their effects run after it is unlocked. Resume or cancel a task
+/// only in an effect. Doing so under the mutex could deadlock, because the task's cancellation
+/// handler may hold the task's own lock while it waits for the mutex.
 final class RingDriver: Sendable {
   typealias Waiter = Promise<Result<OwnershipLock, any Error>>
   private typealias Effect = @Sendable () -> Void
@@ -16,7 +16,7 @@ final class RingDriver: Sendable {
     var handOver: HandOver
     /// The peer change count that the hand-over reflects.
     var changeCount: UInt64?
-    /// The latest `acquire` call to the store for each key, until it returns.
+    /// The latest `acquire` call to the store for each key; removed when the call returns.
     var acquisitions: [LockID: (ticket: LockTicket, task: Task<Void, Never>)] = [:]
     var locks: [LockID: OwnershipLock] = [:]
     /// The locks that have ended but whose work is still running.
@@ -227,7 +227,7 @@ extension RingDriver {
     case .acquire(let ticket, let key):
       let previous = state.acquisitions[ticket.lock]?.task
       let task = Task {
-        // The store must never see an earlier acquisition after this one.
+        // Cancel the previous acquisition first, so that it can't reach the store after this one.
         previous?.cancel()
         await acquire(key, ticket)
       }
@@ -270,8 +270,8 @@ extension RingDriver {
     let result: Result<UInt64, any Error>
     do {
       let epoch = try await store.acquire(key) {
-        // This can run on the event loop's thread, which must not block while all keys are
-        // evaluated.
+        // Use a new task: this callback can run on the event loop's thread, and evaluating all keys
+        // would block that thread.
         Task { self.update { $0.handleQueued(ticket, now: $1) } }
       } onLoss: {
         self.update { $0.handleLost(ticket, now: $1) }

@@ -33,11 +33,11 @@ extension LogLevel: CustomStringConvertible {
 public struct LogRecord: Sendable, Hashable, Codable {
   /// The severity.
   public let level: LogLevel
-  /// The name of the node that wrote it.
+  /// The name of the node that wrote the record.
   public let node: String
   /// A fixed text for each kind of event, so that you can search for it.
   public let message: String
-  /// The details, such as which member it was.
+  /// The details, such as the member that the record is about.
   public let fields: [Field]
 
   /// A named value of a record.

@@ -14,7 +14,7 @@ final class NodeLog: Sendable {
   private let records: Locked<BoundedQueue<Entry>>
   private let delivery: Delivery?
 
-  /// A record with its creation time, since a slow watcher may delay its delivery to the sink.
+  /// A record with its creation time, since a slow watcher may delay the record's delivery.
   private struct Entry {
     let record: LogRecord
     let time = LogTime.now()

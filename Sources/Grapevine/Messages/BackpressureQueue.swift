@@ -4,8 +4,8 @@ import GrapevineTransport
 /// Queues the messages that the engine refused for lack of capacity, and retries them in call
 /// order.
 ///
-/// It is modified only under the engine's lock, so a wake-up can't be lost between a refusal and
-/// the wait that follows it.
+/// The queue is modified only under the engine's lock, so a wake-up can't be lost between a refusal
+/// and the wait that follows it.
 final class BackpressureQueue: Sendable {
   /// Identifies the messages that compete for the same capacity; lanes never block each other.
   struct Lane: Hashable {

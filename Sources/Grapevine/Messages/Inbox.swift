@@ -76,7 +76,7 @@ final class Inbox<Element: Sendable>: Sendable {
     state.withLock { $0.missed = min($0.missed + count, 1 << 62) }
   }
 
-  /// Marks the inbox as finished without waking readers, which can still read the queued items.
+  /// Marks the inbox as finished without waking readers; queued items can still be read.
   func finish() {
     state.withLock { $0.isFinished = true }
   }

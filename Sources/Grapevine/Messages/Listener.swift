@@ -3,10 +3,13 @@ import GrapevineTransport
 
 /// Queues one receiver's messages on a topic, and decides when each incoming `send` is accepted.
 ///
-/// A send is accepted when the receiver is ready for it, so a slow receiver slows its senders down.
-/// That could deadlock while the node waits for a call: the busy receiver may be the caller, and
-/// the callee may be waiting for that receiver. In that case sends are accepted while still queued,
-/// until they fill half of the queue.
+/// A `send` is accepted when the receiver is ready to read it, so a slow receiver slows its senders
+/// down.
+///
+/// This backpressure could deadlock while the node has an outgoing call in progress: the busy
+/// receiver may be the caller, and the callee may be waiting for that receiver. So during an
+/// outgoing call, the listener accepts queued `send` messages early, until they fill half of the
+/// queue.
 final class Listener: Sendable {
   typealias Element = (message: ClusterMessage, send: PendingSend?)
 
@@ -16,12 +19,13 @@ final class Listener: Sendable {
 
   private struct State {
     var activity = Activity.absent
-    /// The queued sends that haven't been accepted yet.
+    /// The queued `send` calls that haven't been accepted yet.
     var unaccepted = BoundedQueue<PendingSend>(limit: .max)
-    /// The number of queued sends ahead of `unaccepted`, including expired and refused ones.
+    /// The number of queued `send` calls ahead of `unaccepted`, including expired and refused
+    /// calls.
     var acceptedCount = 0
     var acceptedSize = 0
-    /// The accepted sends whose senders haven't been acknowledged yet.
+    /// The accepted `send` calls that haven't been acknowledged yet.
     var acknowledgements: [IncomingCall] = []
 
     mutating func acceptNext() {
@@ -39,11 +43,11 @@ final class Listener: Sendable {
     self.inbox = inbox
   }
 
-  /// The number of unread sends whose senders are no longer waiting.
+  /// The number of unread `send` messages whose senders are no longer waiting.
   var unreadCount: Int { state.withLock { $0.acceptedCount } }
   var hasUnacceptedSends: Bool { state.withLock { $0.unaccepted.count > 0 } }
 
-  /// Whether no send is queued or being handled.
+  /// Whether no `send` call is queued or being handled.
   var isIdle: Bool {
     state.withLock { $0.unaccepted.count + $0.acceptedCount == 0 && $0.activity != .busyWithSend }
   }
@@ -64,7 +68,9 @@ final class Listener: Sendable {
     state.withLock { $0.activity = .waiting }
   }
 
-  /// Records the item that the receiver has read; reading a send lets one more send be accepted.
+  /// Records the item that the receiver has read.
+  ///
+  /// If the item came from a `send`, the listener accepts the next unaccepted `send`.
   func endWaiting(with item: Inbox<Element>.Item?) {
     state.withLock { state in
       state.activity = item == nil ? .absent : .busy
@@ -76,7 +82,7 @@ final class Listener: Sendable {
     }
   }
 
-  /// Returns the sends that have been accepted since the last call.
+  /// Returns the `send` calls that have been accepted since this method last ran.
   func drainAcknowledgements(nodeIsCalling: Bool) -> [IncomingCall] {
     state.withLock { state in
       while nodeIsCalling, state.activity == .busy || state.activity == .busyWithSend,
@@ -90,7 +96,7 @@ final class Listener: Sendable {
     }
   }
 
-  /// Makes the receiver skip its pending sends, and returns the calls that must be refused.
+  /// Makes the receiver skip its unaccepted `send` calls, and returns those that must be refused.
   func dropUnacceptedSends() -> [IncomingCall] {
     state.withLock { state in
       var refused: [IncomingCall] = []

@@ -176,7 +176,7 @@ extension MessageRouter {
 
   /// Registers a call to collect its outcomes.
   ///
-  /// Must be called under the same hold of the engine's lock that started the call.
+  /// Start the call and register it without releasing the engine's lock in between.
   func register(_ call: PendingCall, _ engine: inout Engine, now: Instant) {
     let responses = state.withLock { state in
       if state.hasEnded || call.members.isEmpty {

@@ -3,9 +3,10 @@ import GrapevineTransport
 
 // Drains a node's incoming calls and outgoing messages before it leaves.
 extension Node {
-  /// How long the node waits for running handlers, and then for its last messages to arrive.
+  /// The timeout for each of two waits: for running handlers, and for delivery of the node's last
+  /// messages.
   private static var finishTimeout: Duration { .seconds(2) }
-  /// How long the node waits for a receiver to read the next accepted send.
+  /// How long the node waits for a receiver to read the next accepted `send` message.
   ///
   /// The drain period is used instead if it is longer.
   private static var readTimeout: Duration { .seconds(10) }
@@ -19,7 +20,8 @@ extension Node {
   func finishMessages(handOver: Duration) async {
     let router = hub.messages
     setRefusesCalls(true)
-    // Announce leaving, so that callers that select by key or role switch to other members.
+    // Announce leaving, so that callers switch to other members if they select recipients by key or
+    // role.
     if !router.inspectReceivers(\.isIdle) { try? announceLeaving() }
     await wait(atMost: Self.finishTimeout) { router.inspectReceivers(\.isIdle) }
     router.changeReceivers { $0.refuseQueuedCalls() }

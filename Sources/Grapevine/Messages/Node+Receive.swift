@@ -5,7 +5,7 @@ import GrapevineTransport
 extension Node {
   /// The messages that members broadcast or send to this node on `topic` from now on.
   ///
-  /// Call it before you join, so that you don't miss the first messages.
+  /// Call this method before you join, so that you don't miss the first messages.
   ///
   /// ```swift
   /// for await case .message(let message) in try node.messages("cache") { print(message.text) }
@@ -18,9 +18,9 @@ extension Node {
 
   /// Calls `handler` with each message on `topic` from now on, one at a time.
   ///
-  /// The handler runs in its own task, so it can await without delaying anything else. `onMissed`
-  /// receives the number of messages that were missed at that point. Without it, the node logs a
-  /// warning.
+  /// The handler runs in its own task, so it can await without delaying anything else. If messages
+  /// were missed, `onMissed` is called in their place with their count. If `onMissed` is nil, the
+  /// node logs a warning instead.
   ///
   /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   @discardableResult

@@ -13,12 +13,14 @@ extension Node {
 
   /// Sends a message to all live members, including this node, without waiting for the network.
   ///
-  /// Each member receives it once, and receives this node's broadcasts on one topic in order. A
-  /// member that is cut off for longer than `gossip.messages.retention` learns how many it missed.
+  /// Each member receives the message once. This node's broadcasts on one topic arrive in order. A
+  /// member that is cut off for longer than `gossip.messages.retention` learns how many broadcasts
+  /// it missed.
   ///
-  /// - Throws: ``NodeError`` with the code `queueFull` if this node sends faster than the cluster
-  ///   receives, or with `invalidMessage`, `left`, `nameTaken` or `closed`. In each case nothing
-  ///   was sent.
+  /// - Throws: ``NodeError``, in which case nothing was sent. The code is one of these:
+  ///   - `queueFull` if this node sends faster than the cluster receives.
+  ///   - `invalidMessage` if the topic is empty or too long, or the payload is too large.
+  ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
   public func broadcast(_ topic: String, _ payload: some ClusterMessage.Payload) throws(NodeError) {
     let bytes = payload.payloadBytes
     try sender.attempt(on: topic) { (engine, now) throws(MessageRefusal) in
@@ -29,8 +31,9 @@ extension Node {
 
   /// Broadcasts a message, and waits for capacity if the send queue is full.
   ///
-  /// - Throws: ``NodeError`` as ``broadcast(_:_:)-(String,_)`` does, with `queueFull` only after
-  ///   `timeout`, or with the code `cancelled`. In each case nothing was sent.
+  /// - Throws: The same errors as ``broadcast(_:_:)-(String,_)``, but `queueFull` only after
+  ///   `timeout` has expired. Also ``NodeError`` with the code `cancelled` if the task was
+  ///   cancelled. In each case nothing was sent.
   public func broadcast(
     _ topic: String,
     _ payload: some ClusterMessage.Payload,
@@ -49,9 +52,14 @@ extension Node {
   /// An accepted message reaches the receiver unless the receiver is cancelled or its node stops
   /// without leaving. The member receives the message at most once, even if the call throws.
   ///
-  /// - Throws: ``NodeError`` with the code `sendFailed`, whose cause is a
-  ///   ``/GrapevineCore/ClusterMessage/Failure``; `unknownMember`, `queueFull`, `invalidMessage`,
-  ///   `left`, `nameTaken`, `closed` or `cancelled`.
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `sendFailed` if the member didn't confirm that it accepted the message. The cause is a
+  ///     ``/GrapevineCore/ClusterMessage/Failure``.
+  ///   - `unknownMember` if the node knows no member with this name.
+  ///   - `queueFull` if the send queue is full; with `.wait`, only after `timeout` has expired.
+  ///   - `invalidMessage` if the topic is empty or too long, or the payload is too large.
+  ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
+  ///   - `cancelled` if the task was cancelled.
   public func send(
     _ topic: String,
     _ payload: some ClusterMessage.Payload,

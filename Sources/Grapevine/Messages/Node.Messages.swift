@@ -3,10 +3,10 @@ public import GrapevineCore
 extension Node {
   /// An asynchronous sequence of the messages on one topic, as returned by ``Node/messages(_:)``.
   ///
-  /// Its queue is bounded by ``Configuration/watcherQueueLimit`` and
-  /// ``Configuration/watcherQueueByteLimit``. If the reader is too slow, it gets `.missed` in place
-  /// of broadcasts, and `send` calls to it fail. The sequence ends when the node is closed or loses
-  /// its name, after delivering the messages that are already queued.
+  /// The sequence's queue is bounded by ``Configuration/watcherQueueLimit`` and
+  /// ``Configuration/watcherQueueByteLimit``. If the queue is full, the reader gets `.missed` in
+  /// place of further broadcasts, and incoming `send` calls fail. The sequence ends when the node
+  /// is closed or loses its name, after delivering the messages that are already queued.
   public struct Messages: AsyncSequence, Sendable {
     private let listener: Listener
     private let router: MessageRouter

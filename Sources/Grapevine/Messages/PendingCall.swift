@@ -40,7 +40,7 @@ final class PendingCall: Sendable {
     return answer
   }
 
-  /// Records a member's outcome, and returns whether it was the last one outstanding.
+  /// Records a member's outcome, and returns whether all recipients now have an outcome.
   func record(_ outcome: Result<ClusterMessage, ClusterMessage.Failure>) -> Bool {
     state.withLock { state in
       switch outcome {

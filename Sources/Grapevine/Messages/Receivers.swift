@@ -5,7 +5,7 @@ import GrapevineCore
 struct Receivers {
   private var listeners: [NameKey: [Listener]] = [:]
   private var responders: [NameKey: Responder] = [:]
-  /// The listeners with incoming sends that are waiting to be accepted.
+  /// The listeners with incoming `send` calls that are waiting to be accepted.
   private var backloggedListeners = ObjectList<Listener>()
   /// The number of questions that are queued or being answered.
   var questionCount = 0
@@ -20,7 +20,7 @@ struct Receivers {
   /// Whether every call that the node has accepted is finished.
   var isIdle: Bool { questionCount == 0 && listeners.values.joined().allSatisfy(\.isIdle) }
 
-  /// The number of accepted sends that haven't been read yet.
+  /// The number of accepted `send` messages that haven't been read yet.
   var unreadCount: Int { listeners.values.joined().reduce(0) { $0 + $1.unreadCount } }
 
   /// The number of receivers and queued messages of a topic.
@@ -113,12 +113,14 @@ extension Receivers {
     }
   }
 
-  /// Accepts queued sends when the node starts a call, since any busy receiver may be the caller.
+  /// Accepts queued `send` calls early when the node starts an outgoing call.
+  ///
+  /// This avoids a deadlock, since any busy receiver may be the caller.
   mutating func acceptQueuedSends() {
     for listener in backloggedListeners { acceptSends(of: listener, nodeIsCalling: true) }
   }
 
-  /// Refuses the questions that no handler has started, and the sends that haven't been accepted.
+  /// Refuses the questions that no handler has started, and all unaccepted `send` calls.
   mutating func refuseQueuedCalls() {
     for listener in backloggedListeners { refuse(listener.dropUnacceptedSends()) }
     for responder in responders.values { refuseQuestions(of: responder) }
@@ -147,7 +149,8 @@ extension Receivers {
     finish(listener.inbox)
   }
 
-  /// Routes new questions to `responder`; the previous responder still answers its queued ones.
+  /// Routes new questions to `responder`; the previous responder still answers the questions in its
+  /// queue.
   mutating func add(_ responder: Responder, on topic: String) {
     guard let previous = responders.updateValue(responder, forKey: NameKey(name: topic)) else {
       return

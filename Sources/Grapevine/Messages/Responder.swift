@@ -3,7 +3,9 @@ import GrapevineTransport
 
 /// Queues the questions on one topic, and limits how many of them the handler answers concurrently.
 final class Responder: Sendable {
-  /// One of the `answerLimit` slots, which a handler gives up while it waits for a call.
+  /// One of the `answerLimit` slots that limit concurrent handlers.
+  ///
+  /// A handler gives up its slot while it waits for an outgoing `send` or `ask`.
   final class Slot: Sendable {
     @TaskLocal private static var current: Slot?
 
@@ -47,7 +49,7 @@ final class Responder: Sendable {
 
   let inbox: Inbox<IncomingCall>
   private let answerLimit: Int
-  /// The number of handlers that have started, and how many of them aren't waiting for a call.
+  /// The number of unfinished handlers, and how many of them aren't waiting for an outgoing call.
   private let counts = Locked((open: 0, active: 0))
   private let slotWaiters = Waiters()
 
@@ -70,7 +72,8 @@ final class Responder: Sendable {
 
   /// Whether another handler may start.
   ///
-  /// The number of handlers that wait for a call is also limited, to the capacity of the inbox.
+  /// Handlers that wait for an outgoing call hold no slot, but their number is limited to the
+  /// capacity of the inbox.
   private var hasFreeSlot: Bool {
     counts.withLock { $0.active < answerLimit && $0.open - $0.active < inbox.limit }
   }

@@ -15,10 +15,11 @@ package enum LabelName: String, CaseIterable {
 extension MetricFamily.Label {
   /// Returns labels to add to all samples, with names that never clash with a metric's own.
   ///
-  /// Characters other than letters, digits and underscores become underscores, and a leading digit
-  /// is prefixed with one. A name that a built-in metric uses, or that Prometheus reserves, gets
-  /// the prefix `exported_`. This applies even while that metric has no samples; otherwise series
-  /// would be renamed as members come and go. If a name occurs twice, the last value wins.
+  /// Characters other than letters, digits and underscores become underscores, and a name that
+  /// begins with a digit gets a leading underscore. A name that a built-in metric uses, or that
+  /// Prometheus reserves, gets the prefix `exported_`. The prefix is added even while the built-in
+  /// metric has no samples; otherwise series would be renamed as members come and go. If a name
+  /// occurs twice, the last value wins.
   package static func constant(_ labels: KeyValuePairs<String, String>) -> [MetricFamily.Label] {
     var constant: [MetricFamily.Label] = []
     for (name, value) in labels {

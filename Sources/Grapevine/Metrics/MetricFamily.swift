@@ -19,8 +19,8 @@ public struct MetricFamily: Sendable, Hashable, Codable {
 
   /// One value of a metric.
   public struct Sample: Sendable, Hashable, Codable {
-    /// The labels that distinguish the sample from others of the metric; empty if it is the only
-    /// one.
+    /// The labels that distinguish the sample from the metric's other samples; empty if the metric
+    /// needs no labels.
     public let labels: [Label]
     /// The value; a whole number for counters.
     public let value: Double

@@ -4,18 +4,20 @@ public import GrapevineCore
 extension Node {
   /// Tries to reach the member `name` by packet, by stream and through other members.
   ///
-  /// Use it to find out which path to a member is broken, and for which protocol. The call does not
-  /// change the member's status, and returns as soon as all paths have answered. With the transport
-  /// ``Transport/streams`` packets travel over TCP as well, on separate connections.
+  /// Use this method to find out which path to a member is broken, and for which protocol. The call
+  /// does not change the member's status, and returns as soon as all paths have answered. With the
+  /// transport ``Transport/streams`` packets travel over TCP as well, on separate connections.
   ///
   /// - Parameters:
   ///   - name: The member's name; the member may be down.
   ///   - timeout: How long to wait for answers.
   /// - Returns: The result for each path, even if none answered.
-  /// - Throws: ``NodeError`` with the code `unknownMember` if the node knows no other member with
-  ///   this name; `busy` if too many attempts are in progress, or all streams are in use
-  ///   (``/GrapevineCore/GossipConfiguration/outboundStreamLimit``, half of it for these attempts);
-  ///   `left`, `nameTaken`, `closed` or `cancelled`.
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `unknownMember` if the node knows no other member with this name.
+  ///   - `busy` if all outbound streams are in use, or if the number of checks in progress has
+  ///     reached half of ``/GrapevineCore/GossipConfiguration/outboundStreamLimit``.
+  ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
+  ///   - `cancelled` if the task was cancelled.
   public func reachability(
     of name: String,
     timeout: Duration = .seconds(2)

@@ -44,7 +44,7 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   public let livenessConnectionCount: Int?
   /// The number of watchers and event streams.
   public let subscriberCount: Int
-  /// The number of observers of the node's shard members.
+  /// The number of peer observers, which the node notifies when its shard members change.
   public let peerObserverCount: Int
   /// The protocol's counters since the node started.
   public let counters: GossipMetrics
@@ -66,8 +66,8 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
 extension NodeMetrics {
   /// The same metrics without ``peers``, so that ``families`` has no per-member series.
   ///
-  /// There are about eight such series for each live member: 8,000 on each node of a cluster of
-  /// 1,000, and 8 million in a Prometheus server that scrapes them all.
+  /// There are about eight such series for each live member. In a cluster of 1,000 nodes, each node
+  /// exports 8,000 of them, and a Prometheus server that scrapes all nodes stores 8 million.
   ///
   /// ```swift
   /// let page = node.metrics.withoutPeers.prometheusText()

@@ -2,8 +2,8 @@
 extension NodeMetrics {
   /// Returns the metrics in the Prometheus text format.
   ///
-  /// Serve it with the content type `text/plain; version=0.0.4; charset=utf-8`. `docs/metrics.md`
-  /// describes each metric.
+  /// Serve the text with the content type `text/plain; version=0.0.4; charset=utf-8`.
+  /// `docs/metrics.md` describes each metric.
   ///
   /// - Parameter labels: Labels to add to all samples, such as `["cluster": "eu"]`. Invalid
   ///   characters in names become underscores. A name that a built-in metric uses, such as `node`,
@@ -30,8 +30,8 @@ extension NodeMetrics {
   ///
   /// Each sample has the label `node` with the node's name. If two nodes have the same name,
   /// because the process belongs to two clusters, the label includes their addresses:
-  /// `web-1@10.0.0.7:7000`. If name and address are equal as well, only the last node is on the
-  /// page.
+  /// `web-1@10.0.0.7:7000`. If two nodes have the same name and the same address, only the last of
+  /// them is on the page.
   ///
   /// - Parameters:
   ///   - nodes: The metrics of the nodes, each from ``Node/metrics``.

@@ -1,8 +1,8 @@
 import GrapevineTransport
 
-/// Counters of failures on a node's sockets, none of which stopped the node.
+/// Counters for a node's sockets: non-fatal failures, and connections that carry packets over TCP.
 public struct SocketMetrics: Sendable, Hashable, Codable {
-  /// Packets that were not sent, or only in fragments, by reason.
+  /// Packets that were not sent, or were sent in fragments, by reason.
   public let failedSends: [SendFailure: Int]
   /// Received packets dropped because they were larger than the receive buffer.
   public let truncatedReceives: Int
@@ -13,13 +13,15 @@ public struct SocketMetrics: Sendable, Hashable, Codable {
   /// Times that the node paused accepting because the process or the system had no file descriptors
   /// or memory left.
   public let exhaustedAccepts: Int
-  /// Connections for packets over TCP that the node opened; see ``Node/Transport``.
+  /// Tunnels that the node opened.
+  ///
+  /// A tunnel is a TCP connection that carries packets; see ``Node/Transport``.
   public let openedTunnels: Int
-  /// Connections for packets over TCP that the node accepted.
+  /// Tunnels that the node accepted.
   public let takenTunnels: Int
-  /// Connections for packets over TCP that did not open, broke, or whose peer read nothing.
+  /// Tunnels that failed to open, broke, or stalled because the peer read nothing.
   public let failedTunnels: Int
-  /// Connections for packets over TCP that this node closed, by reason.
+  /// Tunnels that this node closed, by reason.
   public let refusedTunnels: [TunnelRefusal: Int]
 
   /// Why a packet was not sent.
@@ -30,12 +32,13 @@ public struct SocketMetrics: Sendable, Hashable, Codable {
     case noRoom = "no_room"
     /// The system had no memory (`ENOBUFS`, `ENOMEM`).
     case noMemory = "no_memory"
-    /// The system reported a closed port for an earlier packet; it does so only for connected
-    /// sockets.
+    /// The system reported that an earlier packet reached a closed port.
+    ///
+    /// Only connected sockets get this report.
     case refused
     /// No connection to the target could be opened, or it broke before the packet was sent.
     case noTunnel = "no_tunnel"
-    /// There is no route to the target, or none from this socket.
+    /// There is no route from this socket to the target.
     case unreachable
     /// The packet exceeded the path's MTU and was sent in fragments, which many networks drop.
     case tooLarge = "too_large"
@@ -45,7 +48,7 @@ public struct SocketMetrics: Sendable, Hashable, Codable {
     case other
   }
 
-  /// Why the node closed a connection for packets over TCP.
+  /// Why the node closed a tunnel, a TCP connection that carries packets.
   public enum TunnelRefusal: String, Sendable, Hashable, CaseIterable, Codable,
     CodingKeyRepresentable
   {
