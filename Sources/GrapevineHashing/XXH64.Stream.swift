@@ -64,8 +64,9 @@ extension XXH64.Stream {
     return XXH64.avalanche(XXH64.mixTail(result, words[rest / 8], rest % 8))
   }
 
-  /// Appends the bytes 0, 1, 2, … (`count` in total, wrapping at 256), and adds the hash after each
-  /// byte to `values`.
+  /// Appends the `count` bytes 0, 1, 2, …, wrapping at 256.
+  ///
+  /// After each byte, this method appends the stream's current hash to `values`.
   ///
   /// - Complexity: O(`count`).
   public mutating func appendNumbers(_ count: Int, into values: inout [UInt64]) {

@@ -1,6 +1,6 @@
 /// XXH64, the 64-bit xxHash of Yann Collet (specification 0.1.1), over whole byte sequences.
 ///
-/// The same input and seed give the same hash on every machine, so its values may go on the wire.
+/// The same input and seed give the same hash on every machine, so hashes can be sent to peers.
 public enum XXH64 {
   @usableFromInline static let prime1: UInt64 = 0x9E37_79B1_85EB_CA87
   @usableFromInline static let prime2: UInt64 = 0xC2B2_AE3D_27D4_EB4F

@@ -1,15 +1,16 @@
 /// Consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, 2016): if a peer is
 /// at capacity, the next owner gets the key.
 ///
-/// No peer has more than ⌈`percentOfAverage` / 100 × keys / peers⌉ keys. The closer this is to the
-/// average, the more keys move when peers or keys come and go; 125 is a common compromise.
+/// No peer has more than ⌈`percentOfAverage` / 100 × keys / peers⌉ keys. The closer this limit is
+/// to the average, the more keys move when peers or keys come and go. A `percentOfAverage` of 125
+/// is a common compromise.
 extension Sharder {
   /// Returns the owner of each of `keys`, in their order, with no peer above its capacity.
   ///
   /// The result depends only on the set of keys and the peers, not on the order of `keys`.
   ///
-  /// - Complexity: O(keys × log(keys)), and for each key the number of peers at capacity.
-  /// - Throws: ``ShardingError/invalidLoadLimit(percent:)`` below 100 percent, or
+  /// - Complexity: O(keys × log(keys)), plus O(peers at capacity) for each key.
+  /// - Throws: ``ShardingError/invalidLoadLimit(percent:)`` if `percentOfAverage` is below 100, or
   ///   ``ShardingError/notEnoughNodes(needed:available:)`` if no peer is eligible for `operation`.
   public func owners(
     ofAll keys: [ShardKey],
@@ -37,7 +38,7 @@ extension Sharder {
   ///
   /// `load` returns the number of keys that a peer has, and `totalLoad` is the sum over all peers.
   ///
-  /// - Throws: ``ShardingError/invalidLoadLimit(percent:)`` below 100 percent, or
+  /// - Throws: ``ShardingError/invalidLoadLimit(percent:)`` if `percentOfAverage` is below 100, or
   ///   ``ShardingError/notEnoughNodes(needed:available:)`` if no peer is eligible for `operation`.
   public func owner(
     of key: ShardKey,

@@ -1,14 +1,17 @@
 import GrapevineHashing
 
-/// A hash ring: each peer has many tokens on it, and the next token after a key determines the
-/// owner (Karger et al., 1997).
+/// A hash ring on which each peer has many tokens, and the next token after a key determines the
+/// key's owner (Karger et al., 1997).
 ///
 /// Placement matches ckit's `shard.Ring` bit for bit. A key's additional owners are the next
 /// distinct peers on the ring, so if the owner is removed, the second owner takes over the key.
 ///
-/// More tokens even out the shares but use more memory: 12 bytes each, plus up to 8 for the index.
-/// A peer's ``ShardPeer/weight`` scales its number of tokens, to a minimum of one. A ring has at
-/// most 2²⁶ tokens; above that, every peer's token count is halved until they fit.
+/// More tokens even out the shares but use more memory: each token takes 12 bytes, plus up to 8 for
+/// the index.
+///
+/// A peer's ``ShardPeer/weight`` scales its number of tokens, but every peer has at least one
+/// token. If a ring would have more than 2²⁶ tokens, every peer's token count is halved until the
+/// total fits.
 ///
 /// - Complexity: O(1) to find an owner, O(peers × tokens) to replace the peers.
 public struct HashRing<Peer: ShardPeer>: Sharder {
@@ -20,7 +23,7 @@ public struct HashRing<Peer: ShardPeer>: Sharder {
   /// The largest value of ``tokensPerNode``.
   public static var tokenLimit: Int { TokenLimit.perNode }
 
-  /// Creates a ring without peers; 256 or 512 tokens distribute keys well.
+  /// Creates a ring without peers; 256 or 512 tokens per node distribute keys well.
   ///
   /// - Throws: ``ShardingError/invalidTokenCount(_:)`` unless `tokensPerNode` is from 1 to
   ///   ``tokenLimit``.
@@ -29,7 +32,7 @@ public struct HashRing<Peer: ShardPeer>: Sharder {
     placement = Placement(tokensPerNode)
   }
 
-  /// The peers that own keys, without viewers, sorted by the bytes of their names.
+  /// All peers except viewers, sorted by the bytes of their names.
   @inlinable
   public var peers: [Peer] { placement.readers }
 
@@ -56,8 +59,8 @@ public struct HashRing<Peer: ShardPeer>: Sharder {
 
   /// Returns `count` different peers that own `key`, in order of preference.
   ///
-  /// - Throws: ``ShardingError/notEnoughNodes(needed:available:)`` if fewer peers are eligible for
-  ///   `operation`, or ``ShardingError/negativeCount(_:)``.
+  /// - Throws: ``ShardingError/notEnoughNodes(needed:available:)`` if fewer than `count` peers are
+  ///   eligible for `operation`, or ``ShardingError/negativeCount(_:)`` if `count` is negative.
   @inlinable
   public func owners(
     of key: ShardKey,
@@ -86,7 +89,7 @@ public struct HashRing<Peer: ShardPeer>: Sharder {
   /// A hash of the algorithm and of every peer property that affects placement.
   ///
   /// Two sharders with equal fingerprints place every key identically, except with a probability of
-  /// 2⁻⁶⁴. Send it with a request to detect that two nodes see different members.
+  /// 2⁻⁶⁴. Send the fingerprint with a request to detect that two nodes see different members.
   ///
   /// - Complexity: O(number of peers).
   public var fingerprint: UInt64 {

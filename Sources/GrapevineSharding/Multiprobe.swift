@@ -3,9 +3,9 @@ import GrapevineHashing
 /// Multi-probe consistent hashing: each peer has one token, and the token closest to any of a key's
 /// 21 probes determines the owner (Appleton and O'Reilly, 2015).
 ///
-/// Placement matches ckit's `shard.Multiprobe` bit for bit. It uses at most 20 bytes per peer, but
-/// some peers get less than half of an even share. If a key's owner is removed, the key does not
-/// always move to the second owner. Weights are ignored.
+/// Placement matches ckit's `shard.Multiprobe` bit for bit. The algorithm uses at most 20 bytes per
+/// peer, but some peers get less than half of an even share. If a key's owner is removed, the key
+/// does not always move to the second owner. Weights are ignored.
 ///
 /// - Complexity: O(1) to find an owner, with 21 probes; O(peers) to replace the peers.
 public struct Multiprobe<Peer: ShardPeer>: Sharder {
@@ -16,7 +16,7 @@ public struct Multiprobe<Peer: ShardPeer>: Sharder {
     placement = Placement(())
   }
 
-  /// The peers that own keys, without viewers, sorted by the bytes of their names.
+  /// All peers except viewers, sorted by the bytes of their names.
   @inlinable
   public var peers: [Peer] { placement.readers }
 
@@ -43,8 +43,8 @@ public struct Multiprobe<Peer: ShardPeer>: Sharder {
 
   /// Returns `count` different peers that own `key`, in order of preference.
   ///
-  /// - Throws: ``ShardingError/notEnoughNodes(needed:available:)`` if fewer peers are eligible for
-  ///   `operation`, or ``ShardingError/negativeCount(_:)``.
+  /// - Throws: ``ShardingError/notEnoughNodes(needed:available:)`` if fewer than `count` peers are
+  ///   eligible for `operation`, or ``ShardingError/negativeCount(_:)`` if `count` is negative.
   @inlinable
   public func owners(
     of key: ShardKey,
@@ -73,7 +73,7 @@ public struct Multiprobe<Peer: ShardPeer>: Sharder {
   /// A hash of the algorithm and of every peer property that affects placement.
   ///
   /// Two sharders with equal fingerprints place every key identically, except with a probability of
-  /// 2⁻⁶⁴. Send it with a request to detect that two nodes see different members.
+  /// 2⁻⁶⁴. Send the fingerprint with a request to detect that two nodes see different members.
   ///
   /// - Complexity: O(number of peers).
   public var fingerprint: UInt64 { placement.fingerprint(algorithm: 3 << 32) }

@@ -8,13 +8,13 @@ public struct OwnershipDifference: Hashable, Sendable {
     public let from: String?
     /// The new owner's name; nil if there is none.
     public let to: String?
-    /// The share of all keys, 0 to 1.
+    /// The fraction of all keys that make this move, from 0 to 1.
     public let share: Double
   }
 
   /// A range of keys on a ring that moves from one peer to another.
   public struct Arc: Hashable, Sendable {
-    /// The first and the last key; an arc never wraps around the end of the ring.
+    /// The keys in the arc; an arc never wraps around the end of the ring.
     public let range: ClosedRange<ShardKey>
     /// The previous owner's name; nil if there was none.
     public let from: String?
@@ -22,9 +22,9 @@ public struct OwnershipDifference: Hashable, Sendable {
     public let to: String?
   }
 
-  /// All moves, sorted by the bytes of the two names.
+  /// All moves, sorted by the bytes of ``Move/from`` and then ``Move/to``.
   public let moves: [Move]
-  /// All arcs in ascending order; empty except for rings.
+  /// All arcs in ascending order; only ``HashRing/difference(to:for:)`` computes arcs.
   public let arcs: [Arc]
 
   /// The fraction of all keys that move, 0 to 1.
@@ -42,9 +42,9 @@ public struct OwnershipDifference: Hashable, Sendable {
 }
 
 extension HashRing {
-  /// Returns exactly which keys move if this ring is replaced by `other`, with their arcs.
+  /// Returns the exact moves and arcs that result from replacing this ring with `other`.
   ///
-  /// - Complexity: O(tokens of both).
+  /// - Complexity: O(tokens of both rings).
   public func difference(
     to other: HashRing,
     for operation: ShardOperation
@@ -102,7 +102,7 @@ private struct RingComparison {
     var first: UInt64 = 0
     var (index, otherIndex) = (0, 0)
     while true {
-      // Both owners stay the same up to the nearer of the two next tokens.
+      // Neither ring's owner changes before the next token on either ring.
       let last = min(Self.token(before, index), Self.token(after, otherIndex))
       let from = Self.owner(before, index, beforeIDs)
       let to = Self.owner(after, otherIndex, afterIDs)
@@ -128,7 +128,8 @@ private struct RingComparison {
 extension Sharder {
   /// Returns which of `keys` move if this placement is replaced by `other`.
   ///
-  /// Use it for algorithms without arcs. If `keys` is a sample, the shares are estimates.
+  /// Use this method for algorithms other than ``HashRing``, which have no arcs. If `keys` is a
+  /// sample, the shares are estimates.
   ///
   /// - Complexity: O(keys × the cost of finding an owner).
   public func difference(

@@ -1,7 +1,7 @@
 /// A member's role in sharding, which determines whether it owns keys.
 ///
-/// A member starts as a viewer. It becomes a participant when it is ready to own keys, and
-/// terminating when it is about to leave and hands them over. The transitions are one-way; a
+/// A member starts as a viewer. It changes to `participant` when it is ready to own keys. Before it
+/// leaves, it changes to `terminating` and hands its keys over. The transitions are one-way; a
 /// restarted member is a viewer again.
 public enum PeerState: UInt8, Sendable, Hashable, CaseIterable {
   /// The member owns no keys.

@@ -8,7 +8,7 @@ protocol PlacementTable: Sendable {
   /// Builds the table for peers that are sorted by the bytes of their names.
   init(_ roster: Roster, _ settings: Settings)
 
-  /// Normalizes the peers' weights, so that weights with equal results give the same placement.
+  /// Normalizes the peers' weights, so that equivalent weights give the same fingerprint.
   static func shares(ofWeights weights: [Int], _ settings: Settings) -> [Int]
 
   /// The size of the table's arrays in bytes.
@@ -21,11 +21,11 @@ protocol PlacementTable: Sendable {
   func forEachOwner(of key: UInt64, _ body: (Int) -> Bool)
 }
 
-/// The shared implementation of all sharders: one peer list and table for reads, and one for
+/// The shared implementation of all sharders, with separate peer lists and tables for reads and
 /// writes.
 ///
-/// Without terminating peers, both use the same table. Code that depends on `Peer` is inlinable, so
-/// that client modules can specialize it.
+/// If no peer is terminating, reads and writes share one table. Code that depends on `Peer` is
+/// inlinable, so that client modules can specialize it.
 @usableFromInline
 struct Placement<Peer: ShardPeer, Table: PlacementTable>: Sendable {
   /// A single reference, so that copying a placement costs only one retain.

@@ -5,10 +5,12 @@ import GrapevineHashing
 ///
 /// Placement matches ckit's `shard.Rendezvous` bit for bit if all weights are equal. Otherwise
 /// shares are proportional to the weights (Schindelhauer and Schomaker, 2005), and changing a
-/// peer's weight only moves keys to or from that peer. It uses 8 bytes per peer, or 24 if weights
-/// differ.
+/// peer's weight only moves keys to or from that peer.
 ///
-/// - Complexity: O(peers) for each of the first 16 owners, O(peers × log(peers)) for all others.
+/// The algorithm uses 8 bytes per peer, or 24 if weights differ.
+///
+/// - Complexity: O(peers) for each of the first 16 owners, and O(peers × log(peers)) for all
+///   remaining owners together.
 public struct Rendezvous<Peer: ShardPeer>: Sharder {
   @usableFromInline var placement: Placement<Peer, RendezvousTable>
 
@@ -17,7 +19,7 @@ public struct Rendezvous<Peer: ShardPeer>: Sharder {
     placement = Placement(())
   }
 
-  /// The peers that own keys, without viewers, sorted by the bytes of their names.
+  /// All peers except viewers, sorted by the bytes of their names.
   @inlinable
   public var peers: [Peer] { placement.readers }
 
@@ -44,8 +46,8 @@ public struct Rendezvous<Peer: ShardPeer>: Sharder {
 
   /// Returns `count` different peers that own `key`, in order of preference.
   ///
-  /// - Throws: ``ShardingError/notEnoughNodes(needed:available:)`` if fewer peers are eligible for
-  ///   `operation`, or ``ShardingError/negativeCount(_:)``.
+  /// - Throws: ``ShardingError/notEnoughNodes(needed:available:)`` if fewer than `count` peers are
+  ///   eligible for `operation`, or ``ShardingError/negativeCount(_:)`` if `count` is negative.
   @inlinable
   public func owners(
     of key: ShardKey,
@@ -74,7 +76,7 @@ public struct Rendezvous<Peer: ShardPeer>: Sharder {
   /// A hash of the algorithm and of every peer property that affects placement.
   ///
   /// Two sharders with equal fingerprints place every key identically, except with a probability of
-  /// 2⁻⁶⁴. Send it with a request to detect that two nodes see different members.
+  /// 2⁻⁶⁴. Send the fingerprint with a request to detect that two nodes see different members.
   ///
   /// - Complexity: O(number of peers).
   public var fingerprint: UInt64 { placement.fingerprint(algorithm: 2 << 32) }

@@ -61,8 +61,9 @@ extension RendezvousTable {
     return owner
   }
 
-  /// Returns a cheap lower bound for a score, from −ln(1 − x) ≥ x with a margin for rounding
-  /// errors.
+  /// Returns a lower bound for a score that is cheap to compute.
+  ///
+  /// The bound follows from −ln(1 − x) ≥ x, and leaves a margin for rounding errors.
   private func lowerBound(_ number: UInt64, _ index: Int) -> Double {
     Double(Int64(truncatingIfNeeded: number >> 1)) * scales[index] * 0.999_999
   }
@@ -85,7 +86,8 @@ extension RendezvousTable {
 
   /// Calls `body` with each peer index in order of ascending score, breaking ties by index.
   ///
-  /// If a peer's score is above `cutoff`, `score` may return any value above `cutoff` instead.
+  /// If a peer's exact score is above `cutoff`, the `score` closure may return any value above
+  /// `cutoff`.
   @inline(__always)
   private static func forEachOwner<Score: Comparable>(
     count: Int,
@@ -127,7 +129,7 @@ func xorShiftMultiply(_ number: UInt64) -> UInt64 {
 
 /// Computes −ln(1 − `number` / 2⁶⁴) with the same result on every machine.
 ///
-/// It uses only the four basic operations, which IEEE 754 defines exactly.
+/// It uses only the four basic arithmetic operations, which IEEE 754 defines exactly.
 func negativeLog(ofComplement number: UInt64) -> Double {
   // ln(y) = 2 × artanh((y − 1) / (y + 1)). For y close to 1, compute 1 − y directly from `number`
   // to avoid losing precision.

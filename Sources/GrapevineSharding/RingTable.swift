@@ -35,8 +35,9 @@ extension RingTable {
     tokenCounts(weights, tokensPerNode, limit: limit)
   }
 
-  /// Returns each peer's token count in proportion to its weight, halving all until they fit
-  /// `limit`.
+  /// Returns each peer's token count, in proportion to its weight.
+  ///
+  /// All counts are halved until their sum fits within `limit`.
   static func tokenCounts(_ weights: [Int], _ tokensPerNode: Int, limit: Int) -> [Int] {
     var counts = weights.map { max(1, tokensPerNode * $0 / 100) }
     while counts.reduce(0, +) > max(limit, counts.count) {
@@ -70,7 +71,8 @@ extension RingTable {
 
 /// The set of owners visited while walking the ring.
 ///
-/// The first 16 are stored inline and searched linearly; beyond that it uses one flag per peer.
+/// The first 16 owners are stored inline and searched linearly. A larger set uses one flag per
+/// peer.
 private struct SeenOwners {
   private(set) var count = 0
   private var inlineOwners = InlineArray<16, Int>(repeating: -1)

@@ -2,8 +2,8 @@ import GrapevineHashing
 
 /// A key's position in the 64-bit hash space that is divided among the peers.
 ///
-/// It is the XXH64 hash of a name or of bytes with seed 0: the same on every machine, and the same
-/// as ckit's `shard.Key`.
+/// The position is the XXH64 hash, with seed 0, of a string or of bytes. It is the same on every
+/// machine, and matches ckit's `shard.Key`.
 public struct ShardKey: Hashable, Sendable, Codable {
   /// The position, 0 to 2⁶⁴−1.
   public let rawValue: UInt64

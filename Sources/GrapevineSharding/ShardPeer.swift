@@ -8,8 +8,8 @@ public protocol ShardPeer: Sendable {
   var state: PeerState { get }
   /// The peer's relative share of keys, in percent of the default share; 100 by default.
   ///
-  /// Values are clamped to the range 1 to 10,000. With 100 for all peers, placement matches ckit's.
-  /// ``Multiprobe`` ignores weights.
+  /// Values are clamped to the range 1 to 10,000. If all peers have the weight 100, placement
+  /// matches ckit's. ``Multiprobe`` ignores weights.
   var weight: Int { get }
 }
 

@@ -5,7 +5,7 @@
 public protocol Sharder<Peer>: Sendable {
   associatedtype Peer: ShardPeer
 
-  /// The peers that own keys, without viewers, sorted by the bytes of their names.
+  /// All peers except viewers, sorted by the bytes of their names.
   var peers: [Peer] { get }
 
   /// The size of the lookup tables in bytes, excluding the peers themselves.
@@ -22,8 +22,8 @@ public protocol Sharder<Peer>: Sendable {
 
   /// Returns `count` different peers that own `key`, in order of preference.
   ///
-  /// - Throws: ``ShardingError/notEnoughNodes(needed:available:)`` if fewer peers are eligible for
-  ///   `operation`, or ``ShardingError/negativeCount(_:)``.
+  /// - Throws: ``ShardingError/notEnoughNodes(needed:available:)`` if fewer than `count` peers are
+  ///   eligible for `operation`, or ``ShardingError/negativeCount(_:)`` if `count` is negative.
   func owners(
     of key: ShardKey,
     count: Int,
@@ -39,7 +39,7 @@ public protocol Sharder<Peer>: Sendable {
   /// A hash of the algorithm and of every peer property that affects placement.
   ///
   /// Two sharders with equal fingerprints place every key identically, except with a probability of
-  /// 2⁻⁶⁴. Send it with a request to detect that two nodes see different members.
+  /// 2⁻⁶⁴. Send the fingerprint with a request to detect that two nodes see different members.
   ///
   /// - Complexity: O(number of peers).
   var fingerprint: UInt64 { get }

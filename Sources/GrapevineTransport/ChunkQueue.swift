@@ -2,7 +2,7 @@ internal import Glibc
 
 /// A stream's send queue: byte chunks in FIFO order, of which the first may be partly sent.
 struct ChunkQueue {
-  /// The maximum number of chunks per system call; with full frames, that is over 256 KiB.
+  /// The maximum number of chunks per system call; this many full frames exceed 256 KiB.
   private static let vectorLimit = 16
 
   private var chunks: [[UInt8]] = []

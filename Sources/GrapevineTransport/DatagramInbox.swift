@@ -4,14 +4,16 @@ package import GrapevineCore
 
 /// A reusable buffer that receives one batch of datagrams of any size.
 ///
-/// Each event loop has one, shared by all its sockets. It reserves 4 MiB, but only the pages that
-/// datagrams have touched become resident: about 256 KiB if all datagrams are small.
+/// Each event loop has one inbox, which all its sockets share. The inbox reserves 4 MiB, but only
+/// the pages that datagrams have touched become resident: about 256 KiB if all datagrams are small.
 package final class DatagramInbox {
   /// The maximum number of datagrams in one batch.
   package static let capacity = 64
-  /// The largest UDP payload over IPv4 is 65,507 bytes, over IPv6 65,527.
+  /// The size of a slot, which fits any UDP payload: up to 65,507 bytes on IPv4 and 65,527 on IPv6.
   private static let slotSize = 65_536
-  /// Padded, because page-aligned slots would all map to the same few CPU cache lines.
+  /// The distance between slots.
+  ///
+  /// It includes padding, because page-aligned slots would all map to the same few CPU cache lines.
   private static let slotStride = slotSize + 64
 
   private let bytes: UnsafeMutablePointer<UInt8>

@@ -6,7 +6,9 @@ package import GrapevineCore
 package final class DatagramOutbox {
   /// The maximum number of datagrams per system call.
   package static let batchSize = 64
-  /// The largest capacity that an emptied arena keeps, so that a rare large batch frees its memory.
+  /// The largest capacity that an emptied arena keeps.
+  ///
+  /// A larger arena is freed, so that a rare large batch doesn't hold on to memory.
   private static let retainedCapacityLimit = 256 * 1_024
 
   /// The bytes of all datagrams, back to back.
@@ -45,7 +47,7 @@ extension DatagramOutbox {
   /// The number of queued datagrams.
   package var count: Int { entries.count }
 
-  /// Queues the datagram that `write` appends to the arena, and returns whether there was one.
+  /// Queues the datagram that `write` appends to the arena; returns false if nothing was queued.
   ///
   /// `write` returns the destination, or nil if it wrote no datagram.
   package func append(_ write: (inout [UInt8]) -> Endpoint?) -> Bool {
@@ -78,10 +80,10 @@ extension DatagramOutbox {
     spareArena = old
   }
 
-  /// Sends all datagrams and empties the outbox; failed ones are dropped and counted in `metrics`.
+  /// Sends all datagrams and empties the outbox.
   ///
-  /// Datagrams are also dropped if the socket buffer is full, because waiting would make them
-  /// stale.
+  /// A datagram that can't be sent is dropped and counted in `metrics`. This also happens if the
+  /// socket buffer is full, because waiting would make the datagram stale.
   package func send(through socket: DatagramSocket, counting metrics: inout TransportMetrics) {
     if let substitute = socket.substitute {
       metrics.sendsTooLarge += substitute.send(self)
@@ -153,7 +155,7 @@ extension DatagramOutbox {
 
   /// Resends the first message, which exceeds the path MTU, with fragmentation allowed.
   ///
-  /// Some networks deliver fragments.
+  /// The retry is worthwhile because some networks deliver fragments.
   private func sendInFragments(through socket: DatagramSocket, _ metrics: inout TransportMetrics) {
     socket.setMayFragment(true)
     defer { socket.setMayFragment(false) }

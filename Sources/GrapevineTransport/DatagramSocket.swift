@@ -7,7 +7,7 @@ internal import Synchronization
 /// A socket bound to `[::]` also sends and receives IPv4. Any thread may send; the kernel
 /// serializes the calls.
 package final class DatagramSocket: Sendable {
-  /// The socket, or for a substitute, a descriptor that is readable while datagrams are pending.
+  /// The socket's descriptor; a substitute's descriptor is readable while datagrams are pending.
   let descriptor: Descriptor
   /// The in-memory implementation; nil for a kernel socket.
   let substitute: (any SubstituteDatagrams)?
@@ -15,7 +15,9 @@ package final class DatagramSocket: Sendable {
   let isIPv6: Bool
   /// The address that the socket is bound to; the port is never zero.
   package let boundEndpoint: Endpoint
-  /// Whether a send has failed with `EPIPE`, the only sign of a shutdown of just the sending side.
+  /// Whether sending has failed with `EPIPE`.
+  ///
+  /// If only the sending side is shut down, this error is the only way to detect the shutdown.
   private let isSendingShutDown = Atomic<Bool>(false)
 
   /// The requested size of the kernel's send and receive buffers; the kernel may grant less.
@@ -69,9 +71,10 @@ package final class DatagramSocket: Sendable {
 
   /// Enlarges the socket's kernel buffers, but never shrinks them.
   ///
-  /// The kernel caps a request at a limit that can be below its own default, or below the size that
-  /// a privileged process has set. So the request is tried on a scratch socket first. Errors are
-  /// ignored: a small buffer only loses packets in a burst, as any network can.
+  /// The kernel caps the requested size. The cap can be below the default size, or below a size
+  /// that a privileged process has set, so the request is tried on a scratch socket first.
+  ///
+  /// Errors are ignored: at worst, a small buffer drops packets in a burst, as any network can.
   private static func enlargeBuffers(of descriptor: borrowing Descriptor, isIPv6: Bool) {
     guard let scratch = try? System.socket(isIPv6: isIPv6, type: System.datagramType) else {
       return
@@ -89,8 +92,8 @@ package final class DatagramSocket: Sendable {
 extension DatagramSocket {
   /// Sets whether datagrams above the path MTU are fragmented or fail with `EMSGSIZE`.
   ///
-  /// The error lets the caller count them. A concurrent send on another thread may see either
-  /// setting.
+  /// With `EMSGSIZE`, the caller can count the oversized datagrams. A thread that sends
+  /// concurrently may see either setting.
   func setMayFragment(_ mayFragment: Bool) {
     let (ipv4, ipv6) =
       mayFragment
@@ -101,16 +104,16 @@ extension DatagramSocket {
     try? System.setOption(descriptor, CInt(IPPROTO_IPV6), IPV6_MTU_DISCOVER, to: ipv6)
   }
 
-  /// Records a send error that shows that the socket was shut down.
+  /// Marks the sending side as shut down if `error` is `EPIPE`.
   func recordFailedSend(_ error: SystemError) {
     guard error.code == EPIPE else { return }
     isSendingShutDown.store(true, ordering: .relaxed)
   }
 
-  /// Whether the socket still works, that is, has not been shut down or lost its port.
+  /// Whether the socket still works: it has not been shut down, and is still bound to its port.
   ///
-  /// `ss -K`, or another process with a duplicate of the descriptor, can cause either. A shutdown
-  /// of only the sending side goes unnoticed until a send fails.
+  /// The socket can be broken by `ss -K`, or by another process with a duplicate of the descriptor.
+  /// If only the sending side is shut down, this property stays true until sending fails.
   package var isUsable: Bool {
     guard substitute == nil else { return true }
     return !isSendingShutDown.load(ordering: .relaxed) && !System.hasHungUp(descriptor)

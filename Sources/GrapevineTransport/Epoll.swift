@@ -17,13 +17,13 @@ package struct Readiness: OptionSet, Sendable {
 
   package static let readable = Readiness(rawValue: 1)
   package static let writable = Readiness(rawValue: 2)
-  /// An error is pending, or both directions are closed; a read shows which.
+  /// An error is pending, or both directions are closed; read from the socket to find out which.
   package static let failed = Readiness(rawValue: 4)
 }
 
 /// Identifies one registration of a descriptor with epoll.
 ///
-/// The kernel returns it with each event. Unlike descriptor numbers, IDs are never reused, so a
+/// The kernel returns the ID with each event. Unlike descriptor numbers, IDs are never reused, so a
 /// stale event for a closed descriptor matches no registration.
 package struct RegistrationID: Hashable, Sendable {
   let rawValue: UInt64
@@ -65,7 +65,7 @@ struct Epoll: ~Copyable, Sendable {
     try control(EPOLL_CTL_ADD, watched.rawValue, EPOLLIN.rawValue | EPOLLET.rawValue, id)
   }
 
-  /// Registers another epoll instance, which is reported for as long as it has pending events.
+  /// Registers another epoll instance, which stays readable while it has pending events.
   borrowing func add(
     _ other: borrowing Epoll,
     as id: RegistrationID
@@ -87,7 +87,7 @@ struct Epoll: ~Copyable, Sendable {
     try control(EPOLL_CTL_DEL, watched, 0, id)
   }
 
-  /// Fills `events` and returns their number; if `mayBlock`, waits for at least one.
+  /// Fills `events` and returns the event count; if `mayBlock`, waits for at least one event.
   borrowing func wait(
     into events: UnsafeMutableBufferPointer<epoll_event>,
     mayBlock: Bool

@@ -2,8 +2,8 @@ internal import Synchronization
 
 /// An event loop: one thread that waits for sockets and deadlines on behalf of many clients.
 ///
-/// The thread runs while this object is alive or any client is attached; then it exits and closes
-/// its descriptors. Every method may be called from any thread, including the loop's own.
+/// The thread exits and closes its descriptors once this object has been released and no client is
+/// attached. Every method may be called from any thread, including the loop's own.
 package final class EventLoop: Sendable {
   private let shared: Shared
   private let spareOutboxes = Locked<[DatagramOutbox]>([])
@@ -41,10 +41,10 @@ extension EventLoop {
     return id
   }
 
-  /// Removes a client and blocks until it is detached; it receives no callbacks afterwards.
+  /// Removes a client and blocks until it is detached; the client receives no callbacks afterwards.
   ///
-  /// On the loop's thread the removal is deferred instead, because the caller may be that client.
-  /// Removing a client twice has no effect.
+  /// On the loop's thread, this method only schedules the removal, because the caller may be the
+  /// client that is being removed. Removing a client twice has no effect.
   package func remove(_ id: ClientID) {
     guard !isCurrent else {
       removeSoon(id)
@@ -65,7 +65,7 @@ extension EventLoop {
     spareOutboxes.withLock { $0.popLast() } ?? DatagramOutbox()
   }
 
-  /// Returns an emptied outbox to the pool.
+  /// Puts an emptied outbox back into the pool.
   package func releaseOutbox(_ outbox: DatagramOutbox) {
     spareOutboxes.withLock { boxes in
       if boxes.count < Self.spareOutboxLimit { boxes.append(outbox) }
@@ -158,8 +158,8 @@ extension EventLoop {
 
     /// Marks the thread as asleep; returns false instead if commands are pending.
     ///
-    /// No wake-up is lost: the lock ensures that a command submitted after the check sees
-    /// `isAsleep` set.
+    /// No wake-up is lost: the lock ensures that any thread that submits a command after the check
+    /// sees `isAsleep` set.
     func prepareToSleep() -> Bool {
       isAsleep.store(true, ordering: .releasing)
       guard !commands.withLock({ $0.isEmpty }) else { return true }

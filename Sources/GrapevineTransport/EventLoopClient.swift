@@ -13,7 +13,9 @@ package struct ClientID: Hashable, Sendable {
 /// thread. A callback must not block and must do a bounded amount of work; any remaining work waits
 /// for the next iteration.
 package protocol EventLoopClient: AnyObject, Sendable {
-  /// Called first, so that the client can register its sockets; if it throws, it is not added.
+  /// Called first, so that the client can register its sockets.
+  ///
+  /// If this method throws, the client is not added.
   func attach(to context: EventLoop.Context, as id: ClientID) throws(SystemError)
   /// Called when the socket that was registered as `source` is ready.
   func ready(_ source: UInt64, _ readiness: Readiness, in context: EventLoop.Context)
@@ -21,6 +23,6 @@ package protocol EventLoopClient: AnyObject, Sendable {
   func deadlineReached(in context: EventLoop.Context)
   /// Called in response to `EventLoop.poke`.
   func poked(in context: EventLoop.Context)
-  /// Called last, when the client is removed; it must deregister all its sockets.
+  /// Called last, when the client is removed; the client must deregister all its sockets.
   func detach(from context: EventLoop.Context)
 }

@@ -41,7 +41,7 @@ package struct IPv6AddressTable: Sendable {
     IPv6AddressTable((try? System.contents(of: "/proc/self/net/if_inet6")) ?? "")
   }
 
-  /// Returns whether new connections may use this source address; true if it is not listed.
+  /// Returns whether new connections may use this source address; true for an unlisted address.
   package func isPreferred(_ endpoint: Endpoint, of name: String) -> Bool {
     entries.first { $0.endpoint == endpoint && $0.name == name }?.isPreferred ?? true
   }

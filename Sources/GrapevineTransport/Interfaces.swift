@@ -31,7 +31,8 @@ package struct InterfaceAddress: Sendable, Hashable {
 package enum Interfaces {
   /// Returns all addresses in the system's order, IPv4 first.
   ///
-  /// This also works if netlink sockets are forbidden, as by systemd's `RestrictAddressFamilies=`.
+  /// This also works if netlink sockets are forbidden, for example by systemd's
+  /// `RestrictAddressFamilies=`.
   package static func addresses() throws(SystemError) -> [InterfaceAddress] {
     let table = IPv6AddressTable.current
     do {
@@ -41,8 +42,9 @@ package enum Interfaces {
     }
   }
 
-  /// Lists the addresses with getifaddrs(3); `table` supplies the IPv6 flags, which that call
-  /// omits.
+  /// Lists the addresses with getifaddrs(3).
+  ///
+  /// That call omits the IPv6 flags, so they come from `table`.
   private static func addressesByNetlink(
     _ table: IPv6AddressTable
   ) throws(SystemError) -> [InterfaceAddress] {
@@ -106,11 +108,11 @@ package enum Interfaces {
   /// - Whether the kernel prefers the address.
   /// - Whether its interface has the default route.
   ///
-  /// Ties go to the first address for routable IPv4, and otherwise to the last, because the kernel
-  /// lists an interface's IPv6 addresses from newest to oldest.
+  /// Among equally ranked routable IPv4 addresses, the first wins. For other kinds the last wins,
+  /// because the kernel lists an interface's IPv6 addresses from newest to oldest.
   ///
-  /// Interfaces that are down and loopback addresses are skipped. So are link-local IPv6 addresses,
-  /// because peers can't tell which link is meant.
+  /// This method skips loopback addresses and interfaces that are down. It also skips link-local
+  /// IPv6 addresses, because peers can't tell which link is meant.
   package static func preferredAddress(
     of addresses: [InterfaceAddress],
     defaultRoutes: DefaultRoutes = DefaultRoutes()
@@ -130,8 +132,8 @@ package enum Interfaces {
 
   /// Returns the best address among the named interfaces.
   ///
-  /// Kinds of address rank as usual. Within a kind, the interface that is named first wins,
-  /// regardless of routes.
+  /// Routable IPv4 ranks first, then routable IPv6, then link-local IPv4. Within a kind, the
+  /// interface that comes first in `names` wins, regardless of routes.
   ///
   /// - Throws: ``NoUsableAddress``, with the reason for each interface.
   package static func preferredAddress(

@@ -3,15 +3,15 @@ internal import GrapevineCore
 
 /// A value protected by a non-recursive mutex, with an optional condition variable.
 ///
-/// `Synchronization.Mutex` is not used because on Linux the thread sanitizer reports false races
-/// with it.
+/// This class replaces `Synchronization.Mutex`, for which the thread sanitizer reports false races
+/// on Linux.
 ///
 /// The class is `@unchecked Sendable` because the compiler can't verify that `value` is only
 /// accessed while `mutex` is held.
 @usableFromInline
 package final class Locked<Value>: @unchecked Sendable {
   private let mutex: UnsafeMutablePointer<pthread_mutex_t>
-  /// Created lazily by the first thread that waits; most locks never need one.
+  /// The condition variable, created by the first thread that waits; most locks never need it.
   private var condition: UnsafeMutablePointer<pthread_cond_t>?
   @usableFromInline var value: Value
 

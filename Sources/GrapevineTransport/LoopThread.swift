@@ -11,10 +11,10 @@ final class LoopThread {
   private var callbackCount = 0
   private var commands: [LoopCommand] = []
   private var hasOwner = true
-  /// The timer's expiry; a timer that is set earlier than needed is not rearmed.
+  /// When the timer expires; the timer is not rearmed if it would only fire too early.
   private var armedDeadline = Instant.never
 
-  /// The maximum number of events per iteration; further events wait for the next one.
+  /// The maximum number of events per iteration; further events wait for the next iteration.
   private static let eventLimit = 128
   /// The maximum number of datagram and deadline callbacks between two polls of the streams.
   private static let callbackLimit = 32
@@ -91,7 +91,7 @@ extension LoopThread {
       }
       return try shared.epoll.wait(into: events, mayBlock: isIdle)
     } catch {
-      // The remaining errors all mean invalid arguments, which would be a bug here.
+      // `EINTR` is retried, and any other error means an invalid argument, which is a bug.
       preconditionFailure("an event loop can't wait: \(error)")
     }
   }
@@ -111,8 +111,8 @@ extension LoopThread {
     }
   }
 
-  /// Counts a callback, and polls the streams every `callbackLimit` callbacks to avoid starving
-  /// them.
+  /// Counts a callback, and polls the streams every `callbackLimit` callbacks so that the streams
+  /// don't starve.
   private func countCallback() {
     callbackCount += 1
     if callbackCount >= Self.callbackLimit { pollStreams() }

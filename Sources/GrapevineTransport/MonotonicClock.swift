@@ -4,8 +4,8 @@ package import GrapevineCore
 /// The monotonic clock that all deadlines use.
 ///
 /// It reads `CLOCK_BOOTTIME`, which unlike `CLOCK_MONOTONIC` keeps running while the machine is
-/// suspended. TTLs and expiry times refer to real time, and an engine that was suspended for an
-/// hour must notice that, or it would trust stale state.
+/// suspended. TTLs and expiry times refer to real time. After an hour's suspension, an engine must
+/// see that an hour has passed, or it would trust stale state.
 package enum MonotonicClock {
   static let identifier = CLOCK_BOOTTIME
 

@@ -7,12 +7,12 @@ package struct PortPair: Sendable {
   package let datagrams: DatagramSocket?
   package let listener: StreamListener
 
-  /// The maximum number of ports to try when the ephemeral UDP port is already in use for TCP.
+  /// The maximum number of ephemeral ports to try in search of one that is free for UDP and TCP.
   private static let attemptLimit = 32
 
   /// Binds both sockets; with port 0 the system chooses the port.
   ///
-  /// - Throws: The error of the last attempt, which names the address.
+  /// - Throws: The last attempt's error, whose description includes the address.
   package init(bind endpoint: Endpoint) throws(SystemError) {
     var attempt = 1
     while true {
@@ -50,8 +50,10 @@ package struct PortPair: Sendable {
 
   /// Takes ownership of two sockets that are already bound to the same address and port.
   ///
-  /// - Throws: An error that names the descriptor. On failure, each descriptor is closed if it is a
-  ///   socket of the expected type, and otherwise left open.
+  /// On failure, each descriptor that is a socket of the expected type is closed. Any other
+  /// descriptor is left open.
+  ///
+  /// - Throws: An error that names the descriptor.
   package init(datagrams: CInt, listener: CInt) throws(SystemError) {
     let adopted: DatagramSocket
     do {

@@ -132,7 +132,7 @@ extension Resolver {
       completion(.success([endpoint]))
       return nil
     }
-    // C would take the part before a zero byte for the name.
+    // Reject a name with a zero byte, because getaddrinfo(3) would truncate the name there.
     guard !host.isEmpty, !host.utf8.contains(0) else {
       completion(.failure(ResolutionError(host: host, reason: .unknownHost)))
       return nil
@@ -190,8 +190,8 @@ extension Resolver {
         }
       }
     } catch {
-      // If other threads are running, they will serve the queue. Otherwise fail all requests, which
-      // would wait forever.
+      // If other threads are running, they will serve the queue. Otherwise fail all queued
+      // requests, so that they don't wait forever.
       let stranded = state.withLock { state -> [LookupRequest] in
         state.threadCount -= 1
         guard state.threadCount == 0 else { return [] }

@@ -6,8 +6,8 @@ package enum Route {
   /// Returns the local source address for packets to `target`, with port 0; nil if there is no
   /// route.
   ///
-  /// It connects a UDP socket and reads its local address, so nothing is sent. For IPv6 it prefers
-  /// a stable address to the temporary one that the kernel would choose.
+  /// This method connects a UDP socket and reads the socket's local address; no packet is sent. For
+  /// IPv6 it prefers a stable address over the temporary address that the kernel would choose.
   package static func source(towards target: Endpoint) -> Endpoint? {
     guard let socket = try? System.socket(isIPv6: target.isIPv6, type: System.datagramType) else {
       return nil
@@ -37,7 +37,7 @@ package enum Route {
 
 /// The interfaces that have the IPv4 and IPv6 default routes.
 ///
-/// Most peers are reached through these, and not through a container bridge.
+/// Most peers are reached through these interfaces, and not through a container bridge.
 package struct DefaultRoutes: Sendable, Hashable {
   /// The interface of the IPv4 default route; nil if there is none.
   package var ipv4: String?

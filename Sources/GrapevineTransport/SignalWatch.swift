@@ -1,7 +1,7 @@
 internal import CGrapevineLinux
 internal import Glibc
 
-/// Catches POSIX signals and calls a closure instead of their usual action.
+/// Catches POSIX signals, and calls a closure in place of each signal's usual action.
 ///
 /// Any number of watches can catch the same signal. SIGINT is caught only once, so that a second
 /// Ctrl-C ends a program that hangs.

@@ -4,7 +4,7 @@ package import GrapevineCore
 
 /// Storage for an IPv4 or IPv6 `sockaddr` and its length, as system calls expect them.
 ///
-/// `sockaddr_in6` is the larger of the two and is aligned for both.
+/// The storage is a `sockaddr_in6`, whose size and alignment also suit a `sockaddr_in`.
 package struct SocketAddress {
   private var storage = sockaddr_in6()
   private var length = socklen_t(MemoryLayout<sockaddr_in6>.size)

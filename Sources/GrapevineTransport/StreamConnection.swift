@@ -6,8 +6,7 @@ package import GrapevineCore
 ///
 /// Only its event loop's thread may use it.
 package final class StreamConnection {
-  /// The socket, or for a substitute, a descriptor that is readable while a watched event is
-  /// pending.
+  /// The socket's descriptor; a substitute's descriptor is readable while an event is pending.
   let descriptor: Descriptor
   /// The in-memory implementation; nil for a kernel socket.
   let substitute: (any SubstituteStream)?
@@ -29,8 +28,8 @@ package final class StreamConnection {
   ///
   /// - Parameters:
   ///   - endpoint: The remote address.
-  ///   - source: The local address to connect from; its port is ignored. The kernel chooses if it
-  ///     is unspecified or of the other address family.
+  ///   - source: The local address to connect from; its port is ignored. If `source` is
+  ///     unspecified or of the other address family, the kernel chooses the local address.
   /// - Throws: An immediate failure, such as a missing route.
   package init(connectingTo endpoint: Endpoint, from source: Endpoint? = nil) throws(SystemError) {
     descriptor = try System.socket(isIPv6: endpoint.isIPv6, type: System.streamType)
@@ -75,8 +74,9 @@ package final class StreamConnection {
   /// `IP_BIND_ADDRESS_NO_PORT`, which the Glibc module lacks.
   private static let bindAddressWithoutPort: CInt = 24
 
-  /// Disables Nagle's algorithm: frames are written whole, so it would only delay their last
-  /// segment.
+  /// Disables Nagle's algorithm.
+  ///
+  /// Frames are written whole, so the algorithm would only delay each frame's last segment.
   private static func disableNagle(_ descriptor: borrowing Descriptor) {
     try? System.setOption(descriptor, CInt(IPPROTO_TCP), TCP_NODELAY, to: 1)
   }
@@ -106,8 +106,8 @@ extension StreamConnection {
 
   /// The local address at which the peer can reach this machine, with port 0.
   ///
-  /// If the kernel connected from a temporary IPv6 address, this is the stable address instead. It
-  /// is nil on an in-memory network or after the connection has closed.
+  /// If the kernel connected from a temporary IPv6 address, this is the stable address instead. The
+  /// value is nil on an in-memory network or after the connection has closed.
   package var localAddress: Endpoint? {
     guard substitute == nil else { return nil }
     if let target, let source = Route.source(towards: target) { return source }
@@ -120,7 +120,7 @@ extension StreamConnection {
     return try? System.boundEndpoint(of: descriptor).port
   }
 
-  /// Throws if the connection attempt failed; call it once the socket is writable.
+  /// Throws if the connection attempt failed; call this after the socket has become writable.
   package func checkConnected() throws(SystemError) {
     if let substitute { return try substitute.checkConnected() }
     let code = try System.option(descriptor, SOL_SOCKET, SO_ERROR)
@@ -166,7 +166,7 @@ extension StreamConnection {
     return count == 0 ? .ended : .bytes(count)
   }
 
-  /// Makes closing discard unsent data and send a reset instead of a FIN.
+  /// Configures the socket to discard unsent data on close, and to send a reset instead of a FIN.
   package func resetOnClose() {
     if let substitute {
       substitute.resetOnClose()

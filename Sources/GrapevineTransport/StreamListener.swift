@@ -3,7 +3,7 @@ package import GrapevineCore
 
 /// A non-blocking TCP listening socket, or its substitute on an in-memory network.
 package final class StreamListener: Sendable {
-  /// The socket, or for a substitute, a descriptor that is readable while connections are pending.
+  /// The socket's descriptor; a substitute's descriptor is readable while connections are pending.
   let descriptor: Descriptor
   /// The in-memory implementation; nil for a kernel socket.
   let substitute: (any SubstituteListener)?
@@ -59,10 +59,11 @@ package final class StreamListener: Sendable {
 
   /// Listens on the same address again after the socket was shut down externally.
   ///
-  /// It reuses the socket if possible, because another process such as systemd may share it, and
-  /// this process may not be allowed to bind the port.
+  /// The socket is reused if possible, for two reasons: another process such as systemd may share
+  /// the socket, and this process may lack permission to bind the port.
   package func reopened() throws(SystemError) -> StreamListener {
-    // `ss -K` leaves the socket marked as shut down, which each accepted connection would inherit.
+    // Clear the shutdown state that `ss -K` leaves behind, or accepted connections would inherit
+    // it.
     try System.disconnect(descriptor)
     try System.listen(descriptor, backlog: Self.backlog)
     guard try System.boundEndpoint(of: descriptor) != boundEndpoint else { return self }
@@ -72,8 +73,9 @@ package final class StreamListener: Sendable {
 
   /// Accepts the next connection; returns nil if none is pending.
   ///
-  /// - Throws: An error that affects one connection, or the whole process if `isExhaustion` is
-  ///   true. In that case the connection stays pending, so the caller must back off.
+  /// - Throws: A system error. If `isExhaustion` is true, the error affects the whole process and
+  ///   the connection stays pending, so the caller must back off. Any other error affects only one
+  ///   connection.
   package func accept() throws(SystemError) -> (connection: StreamConnection, source: Endpoint)? {
     if let substitute { return try substitute.accept() }
     guard let accepted = try System.accept(descriptor) else { return nil }

@@ -2,7 +2,8 @@ package import GrapevineCore
 
 /// A replacement for the kernel's network, such as the in-memory network for tests.
 ///
-/// Each of its sockets has a descriptor that is readable while the socket has a pending event.
+/// Each socket on such a network has a descriptor that is readable while the socket has a pending
+/// event.
 package protocol SubstituteNetwork: AnyObject, Sendable {
   /// Binds both sockets of a node; the network fills in an unspecified address or port.
   func bind(_ endpoint: Endpoint) throws(SystemError) -> PortPair

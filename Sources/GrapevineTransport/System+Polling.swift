@@ -29,7 +29,7 @@ extension System {
   ) throws(SystemError) {
     let raw = timer.rawValue
     var setting = itimerspec()
-    // Zero would disarm the timer; a deadline at the clock's start is due anyway.
+    // Use at least 1 ns, because zero would disarm the timer. Both times are in the past.
     let nanoseconds = max(deadline.nanoseconds, 1)
     setting.it_value.tv_sec = Int(nanoseconds / 1_000_000_000)
     setting.it_value.tv_nsec = Int(nanoseconds % 1_000_000_000)

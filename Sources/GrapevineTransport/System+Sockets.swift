@@ -49,7 +49,7 @@ extension System {
     if endpoint.isIPv6, endpoint.isUnspecified,
       try option(descriptor, CInt(IPPROTO_IPV6), IPV6_V6ONLY) != 0
     {
-      // The advertised address may be IPv4.
+      // Reject an IPv6-only socket, because the advertised address may be IPv4.
       throw SystemError(
         code: EAFNOSUPPORT,
         operation: operation + ", which takes no IPv4 (systemd: BindIPv6Only=both)"
@@ -81,7 +81,9 @@ extension System {
     try call("listen") { Glibc.listen(raw, backlog) }
   }
 
-  /// connect(2) with `AF_UNSPEC`: stops listening and clears the shutdown state, but stays bound.
+  /// connect(2) with `AF_UNSPEC`: stops listening and clears the shutdown state.
+  ///
+  /// The socket stays bound.
   static func disconnect(_ descriptor: borrowing Descriptor) throws(SystemError) {
     let raw = descriptor.rawValue
     var address = sockaddr()
@@ -133,7 +135,7 @@ extension System {
     }
   }
 
-  /// setsockopt(2) with `SO_LINGER`: makes closing discard unsent data and reset the connection.
+  /// setsockopt(2) with `SO_LINGER`: a later close discards unsent data and resets the connection.
   static func resetOnClose(_ descriptor: borrowing Descriptor) throws(SystemError) {
     let raw = descriptor.rawValue
     var value = linger(l_onoff: 1, l_linger: 0)
@@ -157,7 +159,8 @@ extension System {
 
   /// recvmmsg(2): returns the number of messages received, or nil if none is pending.
   ///
-  /// Older seccomp filters reject this call; then recvmsg(2) receives a single message instead.
+  /// If an older seccomp filter rejects recvmmsg(2), this method falls back to recvmsg(2) and
+  /// receives a single message.
   static func receive(
     _ descriptor: borrowing Descriptor,
     into messages: UnsafeMutableBufferPointer<grapevine_message>
@@ -180,8 +183,8 @@ extension System {
 
   /// sendmmsg(2): returns the number of messages sent, or nil if the socket buffer is full.
   ///
-  /// It throws if the first message fails. If a seccomp filter rejects this call, sendmsg(2) sends
-  /// only the first message instead.
+  /// This method throws if the first message fails. If a seccomp filter rejects sendmmsg(2), the
+  /// method falls back to sendmsg(2) and sends only the first message.
   static func send(
     _ descriptor: borrowing Descriptor,
     _ messages: UnsafeMutableBufferPointer<grapevine_message>
@@ -194,7 +197,8 @@ extension System {
       }
       return count.map { Int($0) }
     } catch {
-      // A firewall rejects packets with the same error codes; in that case the fallback fails too.
+      // A firewall causes the same error codes as a seccomp filter. If a firewall rejected the
+      // packet, the fallback fails too.
       guard error.isCallRejected else { throw error }
       return try callNonBlocking("sendmsg") { sendmsg(raw, &messages[0].header, flags) }.map { _ in
         1

@@ -8,8 +8,8 @@ internal import GrapevineCore
 /// thrown. `EBADF`, `EFAULT` and `ENOTSOCK` trap instead: they indicate a bug in this package,
 /// which may already have affected an unrelated descriptor.
 ///
-/// Functions that read `errno` are never inlined, because the compiler could otherwise cache its
-/// thread-local address and use it on another thread.
+/// Functions that read `errno` are never inlined, because the compiler could otherwise cache the
+/// thread-local address of `errno` and use that address on another thread.
 package enum System {
   /// Makes a system call, retrying on `EINTR` and throwing any other error.
   @inline(never) @discardableResult

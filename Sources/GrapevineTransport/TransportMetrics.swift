@@ -6,20 +6,21 @@ package struct TransportMetrics: Sendable, Hashable {
   package var sendsBufferFull = 0
   /// Outgoing datagrams dropped because the kernel was out of memory (`ENOBUFS`, `ENOMEM`).
   package var sendsWithoutMemory = 0
-  /// Sends that failed because an earlier datagram had caused an ICMP "port unreachable".
+  /// Outgoing datagrams that failed because an earlier datagram caused an ICMP "port unreachable".
   package var sendsRefused = 0
-  /// Sends that failed because the destination was unreachable from this socket.
+  /// Outgoing datagrams that failed because the destination was unreachable from this socket.
   package var sendsUnreachable = 0
-  /// Outgoing datagrams that exceeded the path MTU (and were fragmented) or the kernel's size
-  /// limit.
+  /// Outgoing datagrams that exceeded the path MTU or the kernel's size limit.
+  ///
+  /// A datagram that exceeds only the path MTU is resent in fragments.
   package var sendsTooLarge = 0
   /// Outgoing datagrams that a firewall rejected.
   package var sendsForbidden = 0
   /// Outgoing datagrams that failed for any other reason.
   package var sendsFailedOtherwise = 0
-  /// Sends that failed because the socket had been shut down or destroyed externally.
+  /// Outgoing datagrams that failed because the socket had been shut down or destroyed externally.
   package var sendsAfterShutdown = 0
-  /// Outgoing packets dropped because their tunnel could not be opened or closed too early.
+  /// Outgoing packets dropped because their tunnel failed to open, or closed before they were sent.
   package var sendsWithoutTunnel = 0
   /// Received datagrams dropped because they did not fit in the receive buffer.
   package var receivesTruncated = 0
@@ -27,7 +28,7 @@ package struct TransportMetrics: Sendable, Hashable {
   package var receivesFailed = 0
   /// Inbound connections that failed before they were accepted.
   package var acceptsFailed = 0
-  /// Times that accepting was suspended for lack of descriptors or memory.
+  /// The number of times that the listener paused for lack of descriptors or memory.
   package var acceptsExhausted = 0
   /// Outbound tunnels that the peer accepted.
   package var tunnelsOpened = 0

@@ -2,7 +2,9 @@
 package protocol WatchedSocket: AnyObject {
   /// The socket's descriptor, which stays open for the object's lifetime.
   var rawDescriptor: Int32 { get }
-  /// Whether it is a listener or connection, which the loop polls separately to avoid starvation.
+  /// Whether the socket is a listener or a connection.
+  ///
+  /// The loop polls these sockets separately, so that datagram sockets can't starve them.
   var isStreamSocket: Bool { get }
   /// The in-memory stream that supplies the readiness; nil if epoll's own events apply.
   var substituteStream: (any SubstituteStream)? { get }

@@ -10,8 +10,7 @@ public enum Change: Sendable, Hashable {
     .set(key: key, value: Array(text.utf8))
   }
 
-  /// Sets `key` to the text of a value that can be parsed from its text again, such as `3`, `0.5`
-  /// or `true`.
+  /// Sets `key` to the string representation of `value`, such as `3`, `0.5` or `true`.
   public static func set(_ key: String, to value: some LosslessStringConvertible) -> Change {
     .set(key, to: value.description)
   }
@@ -39,7 +38,8 @@ public enum StateError: Error, Hashable, Sendable {
   case reservedKey(key: String)
   /// A value is larger than ``GossipConfiguration/valueSizeLimit``.
   case valueTooLarge(key: String, size: Int, limit: Int)
-  /// There would be more keys than ``GossipConfiguration/entryLimit``; deleted ones do not count.
+  /// The number of keys, not counting deleted keys, would exceed
+  /// ``GossipConfiguration/entryLimit``.
   case tooManyEntries(limit: Int)
   /// A time to live is zero or negative.
   case timeToLiveNotPositive(key: String, timeToLive: Duration)
@@ -73,7 +73,7 @@ extension StateError: CustomStringConvertible {
   }
 }
 
-/// The keys that the library uses itself; they replicate, but readers do not see them.
+/// The keys that the library uses internally; they replicate, but are hidden from the application.
 public enum ReservedKeys {
   /// The prefix of all reserved keys.
   public static let prefix = "grapevine:"
@@ -81,13 +81,13 @@ public enum ReservedKeys {
   package static let leaving = "grapevine:leaving"
   /// The key that a member sets to take part in sharding; the value is its weight in decimal.
   package static let participant = "grapevine:participant"
-  /// The key that a member with encryption keys sets; the value is its ``MemberSealing/text``.
+  /// The key that a member sets if it has encryption keys; the value is ``MemberSealing/text``.
   package static let sealing = "grapevine:sealing"
   /// The key prefix for a member's announcement in a ``LockScope``; 16 hexadecimal digits follow.
   package static let lockScope = "grapevine:locks:"
-  /// The key prefix for the changes since that announcement; the same digits follow.
+  /// The key prefix for the changes since a lock announcement; the scope's 16 digits follow.
   package static let lockChanges = "grapevine:moves:"
-  /// The number of reserved keys that a member may have in addition to its entry limit.
+  /// The number of reserved keys that a member may have beyond its entry limit.
   package static let count = 3 + LockScope.limit
   /// The length of the longest reserved key, in bytes.
   package static let sizeLimit = lockScope.utf8.count + 16

@@ -46,7 +46,7 @@ package struct EntryLog: Sendable {
     return size + last.capacity - last.bytes.count
   }
 
-  /// Whether the log needs a rewrite: over half its memory is wasted, or it is at the page limit.
+  /// Whether the log wastes over half its memory or has reached the page limit.
   package var needsRewrite: Bool {
     vacantSize > size - vacantSize + Self.wasteAllowance || pages.count == Position.pageLimit
   }
@@ -86,7 +86,7 @@ extension EntryLog {
     return pages[page].entry(at: index)
   }
 
-  /// Returns the position of the next entry after `position`, which may itself be vacant.
+  /// Returns the position of the next entry after `position`; `position` may be vacant.
   package func next(after position: Position) -> Position? {
     firstPosition(from: position.page, position.index + 1)
   }
@@ -123,7 +123,9 @@ extension EntryLog {
 // MARK: Changing
 
 extension EntryLog {
-  /// Appends the entry that `header` locates in `source`; its version must be the highest so far.
+  /// Appends the entry that `header` locates in `source`.
+  ///
+  /// The entry's version must be the highest so far.
   mutating func append(_ header: EntryHeader, _ source: Span<UInt8>) -> Position {
     let page = preparePage(for: header)
     let before = pages[page].size
@@ -139,7 +141,9 @@ extension EntryLog {
     return recordAppend(to: page, before)
   }
 
-  /// Appends another log's entries without copying them; they must all have higher versions.
+  /// Appends another log's entries without copying them.
+  ///
+  /// Their versions must be above every version in this log.
   package mutating func append(contentsOf other: EntryLog) {
     guard !other.pages.isEmpty else { return }
     trimLastPage()

@@ -3,7 +3,7 @@
 /// Entries are stored in wire format, with versions relative to the page's `base`. The bytes are
 /// append-only, so an entry that was read from a page never changes.
 struct EntryPage: Sendable {
-  /// The version that the page's entries are relative to; all of them are above it.
+  /// The version that entry versions are stored relative to; every entry has a higher version.
   let base: Version
   private(set) var bytes: [UInt8] = []
   /// The number of bytes reserved for the page, used or not.
@@ -103,7 +103,9 @@ extension EntryPage {
     return nil
   }
 
-  /// Returns the first position above `version`, vacant or not, or `positionCount` if none is.
+  /// Returns the first position, vacant or not, whose version is above `version`.
+  ///
+  /// Returns `positionCount` if there is no such position.
   func firstPosition(after version: Version) -> Int {
     var lower = 0
     var upper = offsets.count

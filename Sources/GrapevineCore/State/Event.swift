@@ -1,8 +1,11 @@
 /// An event that reports a change to another member's status or keys.
 ///
-/// Each member's events come in this order: `joined` (or `replaced`, if a new instance takes over
-/// the name), then alternating `down` and `up`, possibly with `leaving` among them, then `left`,
-/// and finally `expired`.
+/// Each member's status events come in this order:
+///
+/// 1. `joined`, or `replaced` if the member takes over the name of a previous instance.
+/// 2. Any number of alternating `down` and `up` events, possibly with `leaving` among them.
+/// 3. `left`, if the member leaves deliberately.
+/// 4. `expired`.
 public enum Event: Sendable, Hashable, Codable {
   /// A member became known.
   case joined(MemberID)

@@ -10,7 +10,9 @@ struct KeyTable: Sendable {
   /// The number of cells that are occupied or marked as removed.
   private var usedCount = 0
 
-  /// A position and half of its key's hash, which avoids reading keys when probing or growing.
+  /// An entry's position, and 32 bits of its key's hash.
+  ///
+  /// With the hash bits, the table can skip other keys or grow without reading keys from the log.
   private struct Cell: Sendable {
     var tag: UInt32
     /// The position plus one; zero marks an empty cell, and `UInt32.max` a removed one.
@@ -51,7 +53,7 @@ extension KeyTable {
     index(of: key, range, tag(of: key, range), in: log).map { cells[$0].position }
   }
 
-  /// Maps a key of `log` to `position` and returns its previous position, if any.
+  /// Maps a key to `position` in `log`, and returns the key's previous position, if any.
   mutating func replace(
     _ key: Span<UInt8>,
     _ range: Range<Int>,

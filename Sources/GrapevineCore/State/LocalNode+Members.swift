@@ -19,7 +19,7 @@ extension LocalNode {
       } else if claim.status.incarnation == before.incarnation,
         claim.status.state == before.state
       {
-        // Both describe the same departure, so keep the earlier time.
+        // The claim and the record describe the same departure, so keep the earlier time.
         record.departedAt = min(record.departedAt, departedAt)
       }
       return isNew
@@ -113,7 +113,8 @@ extension LocalNode {
       return false
     }
     guard let tombstone = tombstones.find(section.key) else { return true }
-    // A member with a higher incarnation than its tombstone rejoins, so its full state is needed.
+    // An incarnation above the tombstone's means that the member is rejoining, so request its
+    // state.
     let incarnation = section.claim?.status.incarnation ?? 0
     return !tombstone.isReplaced && incarnation > tombstone.status.incarnation
   }
@@ -123,7 +124,8 @@ extension LocalNode {
     guard let tombstone = tombstones.find(section.key), let claim = section.claim?.status,
       claim.state == .alive, !members.contains(section.key), section.key != key
     else { return false }
-    // If this node knows a later instance, the sender will learn of it through gossip anyway.
+    // Ignore the claim if this node knows a later instance: gossip will tell the sender about that
+    // instance anyway.
     return tombstone.isReplaced
       ? members.key(named: tombstone.id.name) == nil
       : claim.incarnation <= tombstone.status.incarnation

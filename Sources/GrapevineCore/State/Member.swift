@@ -3,7 +3,9 @@ public typealias Version = UInt64
 
 /// One key of a member's state.
 public struct Entry: Sendable, Hashable, Codable {
-  /// The key, from 1 byte of UTF-8 to the owner's ``GossipConfiguration/keySizeLimit``.
+  /// The key, which has from 1 to ``GossipConfiguration/keySizeLimit`` bytes of UTF-8.
+  ///
+  /// The limit is the one that the key's owner has configured.
   public let key: String
   /// The value's bytes; empty for a deleted key.
   public let value: [UInt8]
@@ -54,7 +56,7 @@ extension Entry: CustomStringConvertible {
 public struct Member: Sendable, Hashable, Codable {
   /// The member's name.
   public let name: String
-  /// The number of the member's instance.
+  /// The number that distinguishes this instance from other instances with the same name.
   public let generation: UInt64
   /// The member's address for packets and streams.
   public let address: Endpoint
@@ -66,10 +68,11 @@ public struct Member: Sendable, Hashable, Codable {
   public let isLeaving: Bool
   /// Whether the member was declared down.
   public let isDown: Bool
-  /// The member's weight as an owner of shard keys, in percent of the usual weight, 1 to
-  /// ``weightLimit``; nil if it owns none.
+  /// The member's weight in sharding; nil if the member doesn't take part in sharding.
+  ///
+  /// The weight is a percentage of the default weight, from 1 to ``weightLimit``.
   public let weight: Int?
-  /// The member's encryption mode and key IDs; nil if it has no keys.
+  /// The member's encryption mode and key IDs; nil if the member has no encryption keys.
   public let sealing: MemberSealing?
   /// The time until this node drops the member; nil while the member is live.
   public let expiry: Duration?
@@ -148,10 +151,12 @@ public struct Member: Sendable, Hashable, Codable {
   /// The member's identity.
   public var id: MemberID { MemberID(name: name, generation: generation) }
 
-  /// Whether the member is live: neither left nor down.
+  /// Whether the member is live: it hasn't left and isn't down.
   public var isLive: Bool { !hasLeft && !isDown }
 
-  /// The member's keys, without deleted ones, in ascending order of version; empty in a summary.
+  /// The member's entries that are not deleted, in ascending order of version.
+  ///
+  /// A snapshot from `Node.memberSummaries` has no entries.
   ///
   /// - Complexity: O(number of entries), including deleted ones until they are compacted.
   public var entries: [Entry] { content.live }
@@ -161,7 +166,9 @@ public struct Member: Sendable, Hashable, Codable {
   /// - Complexity: O(number of entries).
   public var allEntries: [Entry] { content.all }
 
-  /// The value of `key`; nil if the key is unknown or deleted, and in a summary, which has no keys.
+  /// The value of `key`; nil if the key is unknown or deleted.
+  ///
+  /// The value is always nil in a snapshot from `Node.memberSummaries`.
   ///
   /// - Complexity: O(number of entries).
   public subscript(key: String) -> [UInt8]? { content[key] }

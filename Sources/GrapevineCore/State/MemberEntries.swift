@@ -1,7 +1,8 @@
 /// The entries of a ``Member`` snapshot, decoded on demand.
 ///
-/// The snapshot shares its storage with the node's state, so taking one costs the same regardless
-/// of the number of keys and tombstones. A later change to the state copies only the affected page.
+/// The snapshot shares its storage with the node's state, so the cost of taking a snapshot doesn't
+/// depend on the number of keys and tombstones. A later change to the state copies only the
+/// affected page.
 struct MemberEntries: Sendable {
   private enum Content: Sendable {
     case shared(EntryLog)

@@ -2,7 +2,7 @@
 struct MemberLists: Sendable {
   /// The members that are down or have left, in key order.
   private(set) var departed: [MemberKey] = []
-  /// The members that this node most recently received packets from, the latest last.
+  /// The members that this node most recently received packets from, ordered from oldest to newest.
   private(set) var recentlyHeard: [MemberKey] = []
   /// The watched addresses in ascending order, each with its number of live members.
   private var watched: [(endpoint: Endpoint, liveCount: Int)] = []
@@ -46,7 +46,7 @@ struct MemberLists: Sendable {
 
   var watchedEndpoints: [Endpoint] { watched.map(\.endpoint) }
 
-  /// Returns whether both have the same departed members and the same counts per address.
+  /// Returns whether `other` has the same departed members and the same live count per address.
   func matches(_ other: MemberLists) -> Bool {
     departed == other.departed && watched.elementsEqual(other.watched, by: ==)
   }

@@ -1,10 +1,11 @@
 /// A sorted index from member keys to slots that supports rank queries and range fingerprints.
 ///
 /// Keys are stored in blocks of at most 64. Each block caches its rank, the sum of its members'
-/// fingerprint contributions, and a bitmap of its live members. Inserting or removing a member,
-/// summing a range and finding the n-th live member therefore don't scan all members. One level of
-/// blocks is enough: 100,000 members need about 2,000 blocks, whose ranks are updated in half a
-/// microsecond.
+/// fingerprint contributions, and a bitmap of its live members. These caches avoid a scan of all
+/// members when inserting or removing a member, summing a range, or finding the n-th live member.
+///
+/// One level of blocks is enough: 100,000 members need about 2,000 blocks, and updating all their
+/// ranks takes half a microsecond.
 struct MemberOrder: Sendable {
   /// The block and index of a key; valid until a member is added or removed.
   struct Location {
@@ -94,7 +95,7 @@ extension MemberOrder {
 
   /// Returns the wrapping sum of the fingerprint contributions in a range of ranks.
   ///
-  /// - Complexity: O(blocks in the range), plus the members of at most two blocks.
+  /// - Complexity: O(blocks in the range), plus a scan of at most two partly covered blocks.
   func sum(of ranks: Range<Int>, in store: MemberStore) -> UInt64 {
     var sum: UInt64 = 0
     forEachBlock(in: ranks) { block, part in
@@ -126,7 +127,9 @@ extension MemberOrder {
     }
   }
 
-  /// Returns the first location at or above `key`; its block is `blocks.count` if there is none.
+  /// Returns the location of the first key at or above `key`.
+  ///
+  /// If there is no such key, the location's `block` is `blocks.count`.
   private func location(atOrAbove key: MemberKey) -> Location {
     guard let last = blocks.indices.last else { return Location(block: 0, index: 0) }
     let block = lastBlock { $0.firstKey <= key }
@@ -235,7 +238,7 @@ extension MemberOrder {
     blocks[location.block].items[location.index] = Item(key: self[location].key, slot: slot)
   }
 
-  /// Adds the change in a member's fingerprint contribution to its block's sum.
+  /// Updates a block's sum after a member's fingerprint contribution has changed by `difference`.
   mutating func add(_ difference: UInt64, toSumOf key: MemberKey) {
     blocks[lastBlock { $0.firstKey <= key }].sum &+= difference
   }

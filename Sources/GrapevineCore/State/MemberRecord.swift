@@ -2,8 +2,8 @@ import GrapevineHashing
 
 /// Everything that a node stores about one member.
 ///
-/// A cluster may have one record for every pair of nodes, so size matters. The fields are ordered
-/// so that small ones fill the padding after larger ones.
+/// Each node may store a record for every other node, so size matters. The fields are ordered so
+/// that small fields fill the padding after larger fields.
 package struct MemberRecord: Sendable {
   package let id: MemberID
   package let key: MemberKey
@@ -20,12 +20,12 @@ package struct MemberRecord: Sendable {
   /// Whether a `stateRefused` event has been emitted for this member.
   package var hasReportedRefusal = false
   package var status: MemberStatus
-  /// How often the member came back up after it was considered down or left.
+  /// The number of times that the member became live again after being marked as down or left.
   package var flapCount: UInt16 = 0
   /// The round-trip time of the last ping to the member, in microseconds; zero if never measured.
   package var roundTrip: UInt32 = 0
 
-  /// Creates a record; a caller that has already computed the key of `id` can pass it as `key`.
+  /// Creates a record; pass `key` if it is already known, to avoid computing it from `id`.
   package init(
     id: MemberID,
     key: MemberKey? = nil,

@@ -1,6 +1,8 @@
 import GrapevineHashing
 
-/// Whether the cluster considers a member alive, down or left; in a merge, the later case wins.
+/// Whether the cluster considers a member alive, down or left.
+///
+/// In a merge, `left` wins over `down`, and `down` wins over `alive`.
 package enum MemberState: UInt8, Sendable, Comparable, CaseIterable {
   case alive = 0
   case down = 1
@@ -16,13 +18,14 @@ package enum MemberState: UInt8, Sendable, Comparable, CaseIterable {
 
 /// The replicated status of a member, which is a join-semilattice.
 ///
-/// The higher incarnation wins. At equal incarnations the greater state wins, and the suspecting
-/// observers are combined, keeping the three lowest keys. Merging is commutative, associative and
-/// idempotent.
+/// The higher incarnation wins. At equal incarnations the greater state wins, and the two sets of
+/// suspecting observers are merged. Only the three observers with the lowest keys are kept. Merging
+/// is commutative, associative and idempotent.
 package struct MemberStatus: Sendable, Hashable {
   package static let suspectedByLimit = 3
 
-  /// The status's sequence number, which only the member itself raises, to refute a suspicion.
+  /// The status's sequence number; only the member itself raises it, in order to refute a
+  /// suspicion.
   package var incarnation: UInt64
   /// The observers that suspect this member: at most three, in ascending order, without duplicates.
   package private(set) var suspectedBy: [MemberKey]
@@ -69,7 +72,7 @@ package struct MemberStatus: Sendable, Hashable {
     return hash
   }
 
-  /// The upper 32 bits of ``hash``, which digests carry.
+  /// The form of ``hash`` that digests carry: its upper 32 bits.
   package var shortHash: UInt32 { Self.shorten(hash) }
 
   static func shorten(_ hash: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: hash >> 32) }

@@ -8,7 +8,7 @@ struct MemberStore: Sendable {
   /// The state of a member that has not published any entries yet.
   let emptyState: VersionedState
 
-  /// For each slot, the index of its record, or the bitwise complement of its offset in `packed`.
+  /// For each slot, the member's index in `records`, or `~offset` if the member is in `packed`.
   private var locations: ContiguousArray<Int32> = []
   private var records: ContiguousArray<MemberRecord> = []
   /// The slot of each record.
@@ -153,7 +153,7 @@ extension MemberStore {
     let record = unpacked(slot)
     packed.release(at: offset(slot))
     locations[slot] = appendRecord(record, in: slot)
-    // Compacting visits every slot, so wait until it frees a few bytes per slot.
+    // Compaction visits every slot, so postpone it until it would free a few bytes per slot.
     guard packed.releasedSize > max(packed.size / 2, 2 * count) else { return }
     var compacted = PackedMembers()
     for slot in locations.indices where locations[slot] < 0 {

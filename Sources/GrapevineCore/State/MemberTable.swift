@@ -2,17 +2,18 @@ package import GrapevineHashing
 
 /// All members that a node knows, indexed by key, by name and in key order.
 ///
-/// Records are stored in a dense, unordered array; a sorted key index and a name table point into
-/// it. Every change updates the fingerprint incrementally, so reading it is O(1).
+/// Records are stored in a dense, unordered array. A sorted key index and a name table point into
+/// that array. Every change updates the fingerprint incrementally, so reading the fingerprint is
+/// O(1).
 package struct MemberTable: Sendable {
   /// The wrapping sum of all members' contributions.
   package private(set) var fingerprint: UInt64 = 0
   /// The memory that all members' states use, in bytes.
   package private(set) var footprint = 0
-  /// A counter that increases whenever a member is added, removed or changes address or liveness.
+  /// A counter that increases whenever a member is added or removed, or changes address or state.
   package private(set) var membershipChanges: UInt64 = 0
 
-  /// Whether reaching `memberLimit` has been reported since a member last expired.
+  /// Whether this node has reported reaching `memberLimit`; reset whenever a member expires.
   var hasReportedLimit = false
 
   private var store: MemberStore
@@ -104,7 +105,9 @@ extension MemberTable {
     return start..<max(start, order.rank(atOrAbove: upper.next))
   }
 
-  /// Returns the number of members with lower keys, which is the position of `key` if it is known.
+  /// Returns the number of members with a key below `key`.
+  ///
+  /// If `key` is in the table, this number is its position.
   package func position(atOrAbove key: MemberKey) -> Int { order.rank(atOrAbove: key) }
 
   /// The slot of the member at a position in key order.
@@ -133,7 +136,7 @@ extension MemberTable {
     }
   }
 
-  /// Appends a member's complete section if the member is packed, and returns whether it did.
+  /// Appends a packed member's complete section; returns false if the member isn't packed.
   package func writeIfPacked(_ slot: Int, key: MemberKey, to bytes: inout [UInt8]) -> Bool {
     store.writeIfPacked(slot, key: key, to: &bytes)
   }
@@ -158,7 +161,9 @@ extension MemberTable {
   /// The slots of the members that are down or have left, in key order.
   package var departed: [Int] { lists.departed.compactMap(slot(of:)) }
 
-  /// Returns the slots of up to 32 live members that sent a packet since `time`, the latest last.
+  /// Returns the slots of up to 32 live members that sent a packet since `time`.
+  ///
+  /// The most recent sender comes last.
   package func recentlyHeard(since time: Instant) -> [Int] {
     lists.recentlyHeard.compactMap(slot(of:)).filter { isLive($0) && heardAt($0) >= time }
   }
@@ -168,7 +173,7 @@ extension MemberTable {
 
   /// Starts counting the live members at these addresses, and may stop watching other addresses.
   ///
-  /// - Complexity: O(`count`), but only if one of the addresses is new.
+  /// - Complexity: O(`count`) if any address is new; otherwise no member is visited.
   package mutating func watch(_ endpoints: [Endpoint]) {
     guard endpoints.contains(where: { liveCount(at: $0) == nil }) else { return }
     lists.watch(endpoints)

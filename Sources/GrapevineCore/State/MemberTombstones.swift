@@ -10,7 +10,7 @@ package struct MemberTombstones: Sendable {
     package var endpoint: Endpoint
     package var departedAt: PastInstant
     package var createdAt: Instant
-    /// Whether a later instance replaced the member, so that no incarnation of it can rejoin.
+    /// Whether a later instance replaced the member; if so, no higher incarnation lets it rejoin.
     package var isReplaced: Bool
     /// When the tombstone was last sent to a peer.
     package var lastSentAt: Instant?
@@ -42,7 +42,8 @@ package struct MemberTombstones: Sendable {
 
   package mutating func add(_ record: MemberRecord, isReplaced: Bool, now: Instant) {
     var status = record.status
-    // A later instance proves that this one has ended, even if some nodes still list it as alive.
+    // Mark a replaced instance as down even if some nodes still list it as alive: the later
+    // instance proves that it has ended.
     if isReplaced {
       status.merge(MemberStatus(incarnation: status.incarnation, state: .down))
     }
@@ -64,7 +65,7 @@ package struct MemberTombstones: Sendable {
     }
   }
 
-  /// Returns whether a tombstone may be sent now, and if so records the send.
+  /// Returns whether a tombstone may be sent now, and if so updates its `lastSentAt`.
   ///
   /// Each tombstone is sent at most once per second.
   package mutating func allowSend(_ key: MemberKey, now: Instant) -> Bool {
@@ -90,10 +91,11 @@ package struct MemberTombstones: Sendable {
     Section.end(head, in: &bytes)
   }
 
-  /// Returns the address of an expired down member that is due for a contact attempt, if any.
+  /// Returns the next address that is due for a contact attempt, if any.
   ///
-  /// The back-off doubles after each attempt, up to a day. Jitter keeps nodes from contacting the
-  /// address at the same time.
+  /// Only members that expired while they were down are contacted. The back-off doubles after each
+  /// attempt, up to a day. Jitter keeps nodes from contacting the address at the same time.
+  ///
   /// - Complexity: O(tombstones).
   package mutating func nextContact(now: Instant, random: inout Xoshiro256) -> Endpoint? {
     for (key, since) in order {

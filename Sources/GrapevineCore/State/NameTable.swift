@@ -6,7 +6,8 @@ import GrapevineHashing
 /// 3/4. The hash is SipHash with a secret key, so a peer can't choose names that collide.
 struct NameTable: Sendable {
   private let secret: SipHash
-  /// The cells, each with a slot plus one in the bits of `mask`, or zero if empty.
+  /// The cells; an occupied cell stores `slot + 1` in the bits of `mask`, and an empty cell is
+  /// zero.
   ///
   /// The bits above `mask` come from the name's hash, so probing skips other names without reading
   /// them.

@@ -6,7 +6,7 @@ struct PackedMembers: Sendable {
   /// The number of bytes that belong to released members and can be reclaimed.
   private(set) var releasedSize = 0
 
-  /// The maximum size of a member without its name: a length, a generation and an IPv6 address.
+  /// The maximum size of a member, excluding its name: name length, generation and IPv6 address.
   private static let overhead = 1 + 10 + 19
 
   var size: Int { bytes.count }

@@ -9,7 +9,7 @@ struct StateContent: Sendable {
   var compacted: Version = 0
   var horizon: Version = 0
   private(set) var tombstoneCount = 0
-  /// A lower bound for tombstones: all of them have a higher version.
+  /// An exclusive lower bound on the versions of all tombstones.
   private var tombstoneFloor: Version = 0
   private(set) var log = EntryLog()
   private var table: KeyTable
@@ -66,8 +66,8 @@ extension StateContent {
 
   /// Drops the tombstones with versions up to `bound`.
   ///
-  /// - Complexity: O(log(entries)), plus amortized O(1) per entry ever stored. Peers choose the
-  ///   bound, so the scan resumes where it stopped and never revisits an entry.
+  /// - Complexity: O(log(entries)), plus amortized O(1) per entry ever stored. Because peers
+  ///   choose the bound, each call resumes the previous scan and never revisits an entry.
   mutating func adopt(compacted bound: Version) {
     compacted = bound
     guard tombstoneCount > 0, bound > tombstoneFloor else { return }
@@ -87,7 +87,9 @@ extension StateContent {
     rewriteIfNeeded()
   }
 
-  /// Keeps only the entries that satisfy `isKept`, then appends `added`, whose versions are higher.
+  /// Keeps only the entries that satisfy `isKept`, then appends `added`.
+  ///
+  /// The added entries must have higher versions than the kept entries.
   mutating func replace(keeping isKept: (StoredEntry) -> Bool, adding added: EntryLog) {
     var position = log.first()
     while let current = position {

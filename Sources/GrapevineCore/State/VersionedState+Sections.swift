@@ -12,8 +12,8 @@ package struct ChangeLog: Sendable {
   package var appliedCount = 0
   /// Whether the member announced that it is about to leave.
   package var isLeaving = false
-  /// Whether the member changed another reserved key, such as its shard weight or a lock ring
-  /// entry.
+  /// Whether the member changed a reserved key other than `leaving`, such as its shard weight or a
+  /// lock ring entry.
   package var hasRoleChanged = false
   /// The lock rings in which the member has a new announcement.
   var rings: [LockScope] = []
@@ -60,8 +60,8 @@ extension VersionedState {
 
   /// Applies an incremental section whose format has already been validated.
   ///
-  /// If an entry exceeds a limit, only the entries before it are applied, and the version stays
-  /// below that entry.
+  /// If an entry exceeds a limit, only the preceding entries are applied, and the replica's version
+  /// stays below that entry's version.
   package mutating func apply(
     _ section: Section.State,
     _ bytes: Span<UInt8>,
@@ -124,7 +124,8 @@ extension VersionedState {
       return true
     }
     guard keptCount == snapshot.retainedCount else {
-      // A key that was rewritten after the snapshot's version may be missing from this replica.
+      // This replica may lack a key that the owner rewrote after the snapshot's version. Treat the
+      // snapshot as foreign only if the horizon rules that out.
       return horizon > snapshot.progress.version ? .refused : .foreign
     }
     let previous = self
@@ -163,7 +164,9 @@ extension VersionedState {
 /// An incoming snapshot, buffered separately from the replica until it is complete.
 package struct StagedSnapshot: Sendable {
   package let progress: Progress
-  /// The version up to which the receiver keeps its existing entries, if `retained` lists them.
+  /// The highest version that the snapshot expects the receiver to have already.
+  ///
+  /// Of the existing entries up to this version, the receiver keeps those that `retained` lists.
   package let base: Version
   package private(set) var retained: [ClosedRange<Version>] = []
   package private(set) var retainedCount: UInt64 = 0

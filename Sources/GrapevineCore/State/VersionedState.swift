@@ -1,9 +1,9 @@
 package import GrapevineHashing
 
-/// The versioned key-value state of one member, at its owner or at a replica.
+/// The versioned key-value state of one member: either the owner's copy or a replica.
 ///
-/// Storage is copy-on-write, page by page. All members that have no entries yet share one empty
-/// storage, and cost two words each.
+/// Storage is copy-on-write, page by page. All members that have no entries yet share the same
+/// empty storage, so each of their states takes only two words.
 package struct VersionedState: Sendable {
   /// The highest version applied.
   package private(set) var version: Version = 0
@@ -111,7 +111,8 @@ extension VersionedState {
 // MARK: Changes at a replica
 
 extension VersionedState {
-  /// Stores `entry`, replacing its key's previous entry, and advances ``version`` to it.
+  /// Stores `entry` in place of the key's previous entry, and sets ``version`` to the entry's
+  /// version.
   ///
   /// The entry's version must be above the current version.
   package mutating func put(_ entry: StoredEntry) {
@@ -125,9 +126,11 @@ extension VersionedState {
     content.put(header, bytes)
   }
 
-  /// Applies a deletion at `newVersion` that is already compacted, so no tombstone is stored.
+  /// Deletes a key at `newVersion` without storing a tombstone.
   ///
-  /// Returns the removed entry.
+  /// Use this for a deletion that the owner has already compacted.
+  ///
+  /// - Returns: The removed entry.
   package mutating func remove(
     _ key: Span<UInt8>,
     _ range: Range<Int>,
@@ -139,7 +142,7 @@ extension VersionedState {
 
   /// Records the horizon of a section whose entries were just applied.
   package mutating func recordHorizon(_ other: Version) {
-    // A horizon that the version has already reached is irrelevant.
+    // Ignore a horizon that the version has already reached.
     guard other > version, other > horizon else { return }
     content.horizon = other
   }
@@ -150,20 +153,24 @@ extension VersionedState {
     version = max(version, end)
   }
 
-  /// Adopts the owner's compaction bound and drops the tombstones up to it.
+  /// Adopts the owner's compaction bound and drops the tombstones up to that version.
   package mutating func adopt(compacted bound: Version) {
     guard bound > compacted else { return }
     content.adopt(compacted: bound)
   }
 
-  /// Sets the compaction bound of an empty replica; only there may the bound exceed the version.
+  /// Sets the compaction bound of an empty replica.
+  ///
+  /// Only an empty replica may adopt a bound above its own version.
   package mutating func begin(compacted bound: Version) {
     precondition(version == 0, "a replica at version \(version) begins anew")
     guard bound > compacted else { return }
     content.compacted = bound
   }
 
-  /// Keeps only the entries that satisfy `isKept`, then appends `added`, whose versions are higher.
+  /// Keeps only the entries that satisfy `isKept`, then appends `added`.
+  ///
+  /// The added entries must have higher versions than the kept entries.
   package mutating func replace(
     keeping isKept: (StoredEntry) -> Bool,
     adding added: EntryLog,

@@ -1,7 +1,7 @@
 /// The ID that matches a response to its call.
 package typealias CallID = UInt64
 
-/// The wire format of a message to a single member: a call, or its response.
+/// The wire format of a `send` or `ask` call to a single member, or of the response to that call.
 package struct CallMessage: Sendable, Hashable {
   /// The message type; the raw values are the wire codes.
   package enum Kind: UInt8, Sendable {

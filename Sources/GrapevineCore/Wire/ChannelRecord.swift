@@ -1,7 +1,7 @@
 /// The random number that identifies a channel on all nodes.
 package typealias ChannelID = UInt64
 
-/// Describes a channel on the wire: its ID, sender, topic and kind of audience.
+/// Describes a channel on the wire: its ID, sender and topic, and whether it is a broadcast.
 package struct ChannelHeader: Sendable, Hashable {
   package var id: ChannelID
   /// Whether the channel goes to all members rather than to one.
@@ -35,15 +35,19 @@ package struct ChannelPosition: Sendable, Hashable {
 package enum ChannelRecord: Sendable, Hashable {
   /// A range of the channel's bytes.
   case segment(ChannelHeader, offset: UInt64, [UInt8])
-  /// Requests a receipt for the bytes before `end`; the poller still has the bytes from `first` on.
+  /// Requests a receipt for the bytes before `end`.
+  ///
+  /// `first` is the oldest position that the polling node still stores.
   case poll(ChannelHeader, clock: Instant, first: ChannelPosition, end: UInt64)
   /// Acknowledges all bytes before `offset`, and lists the missing ranges in `gaps`.
   ///
   /// `clock` echoes the poll's clock, or is zero if the receipt doesn't answer a poll.
   case receipt(ChannelID, clock: Instant, offset: UInt64, gaps: [Range<UInt64>])
-  /// Asks where to start reading; `since` is the requester's join time on the poller's clock.
+  /// Asks where to start reading.
+  ///
+  /// `since` is the time when the requester joined, converted to the polling node's clock.
   case startRequest(ChannelID, since: Instant)
-  /// Gives the position to start at, and the number of earlier messages that the member missed.
+  /// Answers `startRequest` with a position, and the number of messages that the requester missed.
   case start(ChannelID, ChannelPosition, missed: UInt64)
 
   static var gapLimit: Int { 16 }

@@ -3,7 +3,7 @@
 /// Releases without messaging skip the record but still forward the push, so they can act as tree
 /// nodes and relays.
 package struct ChannelSection: Sendable, Hashable {
-  /// The member that wrote the record; the packet header names the member that forwarded it.
+  /// The member that wrote the record; the sender in the packet header may only have forwarded it.
   package var origin: MemberKey
   package var record: ChannelRecord
 
@@ -12,7 +12,9 @@ package struct ChannelSection: Sendable, Hashable {
     PacketHeader.size + PushHeader.size + Section.overhead + emptyState.count
   }
 
-  /// A state field that changes nothing, added because pushes without one are rate limited.
+  /// A state field that changes nothing.
+  ///
+  /// It is included because a push without a state field is rate limited.
   private static let emptyState: [UInt8] = [Section.Tag.state, 5, 0, 0, 0, 0, 0, 0, 0]
 
   package init(origin: MemberKey, record: ChannelRecord) {

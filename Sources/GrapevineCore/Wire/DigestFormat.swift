@@ -1,4 +1,6 @@
-/// The wire format of one member in a digest: its key, and the sender's progress and status hash.
+/// The wire format of one member in a digest.
+///
+/// An entry has the member's key, and the progress and status hash of the sender's replica.
 package struct DigestEntry: Hashable, Sendable {
   package var key: MemberKey
   package var progress: Progress
@@ -45,11 +47,13 @@ package struct DigestEntry: Hashable, Sendable {
 /// One part of a digest: a range of member keys, or a list of members that the sender requests.
 package struct DigestRange: Hashable, Sendable {
   package enum Body: Hashable, Sendable {
-    /// The fingerprint and number of the members in the range.
+    /// The fingerprint of the members in the range, and their count.
     case fingerprint(UInt64, memberCount: Int)
     /// An entry for every member that the sender knows in the range.
     case entries(count: Int)
-    /// The members that the sender requests; this has no bounds and implies nothing about others.
+    /// The members that the sender requests.
+    ///
+    /// This part has no key bounds, and says nothing about members that it doesn't list.
     case wanted(count: Int)
   }
 
@@ -127,8 +131,8 @@ package struct DigestRange: Hashable, Sendable {
 
   /// Validates a whole digest, up to the end of the reader, without storing anything.
   ///
-  /// The key ranges must ascend and must not overlap. This keeps the cost of answering at O(members
-  /// + bytes) instead of O(members × bytes).
+  /// The key ranges must ascend and must not overlap. Otherwise, answering a digest could cost
+  /// O(members × bytes) instead of O(members + bytes).
   ///
   /// - Returns: The number of ranges.
   @discardableResult

@@ -99,7 +99,9 @@ package enum RefusalCode: UInt8, Sendable, CaseIterable {
   case wrongLabel = 2
   /// Followed by the lowest and highest supported protocol version.
   case versionMismatch = 3
-  /// Followed by a section with the identity and status of the member that owns the caller's name.
+  /// Another member owns the connecting node's name.
+  ///
+  /// A section with that member's identity and status follows.
   case nameHeld = 4
   case closing = 5
 }

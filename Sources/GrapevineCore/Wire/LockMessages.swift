@@ -1,4 +1,4 @@
-/// A request that asks a member whether the sender may acquire or keep a lock.
+/// A request for a member's permission to acquire or keep a lock.
 package struct LockRequest: Hashable, Sendable {
   package var id: LockID
   package var epoch: LockEpoch
@@ -20,17 +20,20 @@ package enum LockAnswer: UInt8, Sendable, CaseIterable {
   case held = 1
   /// The member knows of an equal or higher epoch, which the reply carries.
   case outbid = 2
-  /// The member can't agree yet: it doesn't list the requester as live, or the holder may be
-  /// paused.
+  /// The member can't agree yet.
+  ///
+  /// Either it doesn't list the requester as live, or the lock's holder may be paused.
   case wait = 3
   /// The member has released the lock, so the requester should ask again.
   case released = 4
 }
 
-/// An epoch that a node has promised to a member, which may or may not have acquired the lock.
+/// An epoch that a node has promised to a member.
+///
+/// That member may or may not have acquired the lock.
 package struct LockPromise: Hashable, Sendable {
   package var epoch: LockEpoch
-  /// The member that got the promise; nil if it is no longer live, and so can't be asked.
+  /// The member that got the promise; nil if that member is no longer live and so can't be asked.
   package var owner: MemberKey?
 
   package init(epoch: LockEpoch, owner: MemberKey?) {
@@ -39,13 +42,14 @@ package struct LockPromise: Hashable, Sendable {
   }
 }
 
-/// The reply to a ``LockRequest``, with the requested epoch or the conflicting one.
+/// The reply to a ``LockRequest``, which carries the requested epoch or a conflicting epoch.
 package struct LockReply: Hashable, Sendable {
   package var id: LockID
   package var epoch: LockEpoch
   package var answer: LockAnswer
-  /// A higher epoch that was promised to another member; sent only to a holder, and only in a
-  /// batch.
+  /// A higher epoch that was promised to another member.
+  ///
+  /// Only batched replies to a lock's holder carry a promise.
   package var promise: LockPromise?
 
   package init(id: LockID, epoch: LockEpoch, answer: LockAnswer, promise: LockPromise? = nil) {
@@ -55,7 +59,10 @@ package struct LockReply: Hashable, Sendable {
     self.promise = promise
   }
 
-  /// The form of this reply outside a batch, where a promise is treated like a grant.
+  /// This reply in the form that is sent outside a batch.
+  ///
+  /// That form can't carry a promise, so a promise counts as a grant and the answer becomes
+  /// `outbid`.
   var unbatched: LockReply {
     guard let promise else { return self }
     return LockReply(id: id, epoch: max(epoch, promise.epoch), answer: .outbid)

@@ -1,5 +1,4 @@
-/// The reason that bytes from a peer are invalid, which is also the reason recorded in drop
-/// metrics.
+/// The reason that bytes from a peer are invalid; each case maps to a drop reason in the metrics.
 package enum MalformedDatagram: Error, Hashable, Sendable {
   case tooShort
   case wrongMagic

@@ -17,7 +17,7 @@ package enum PacketKind: UInt8, Sendable, CaseIterable {
 package struct PacketHeader: Hashable, Sendable {
   package static let size = 16
   package static let magic: UInt8 = 0x67
-  /// The first byte of a sealed packet, which must be opened before it reaches the engine.
+  /// The first byte of a sealed packet; such a packet must be opened before it reaches the engine.
   package static let sealedMagic: UInt8 = 0x53
   package static let version: UInt8 = 1
   package static let sealedFlag: UInt8 = 1

@@ -1,13 +1,15 @@
 /// The number that matches an ack to its ping, or a reply to its request.
 package typealias SequenceNumber = UInt32
 
-/// The body of a ping or an ack: the target, and optionally a claim about it.
+/// The body of a ping or an ack: the target, and optionally a claim about the target's status.
 package struct Ping: Sendable {
   /// The number of bytes before the section.
   package static let headerSize = 12
 
   package var sequence: SequenceNumber
-  /// The member that must answer; another member that now has its address must not.
+  /// The member that must answer.
+  ///
+  /// If a different member now uses the target's address, that member must not answer.
   package var target: MemberKey
   /// A claim about the target, included so that the target can refute it.
   package var section: Section?
@@ -64,13 +66,13 @@ package struct PingRequest: Hashable, Sendable {
   }
 }
 
-/// The wire format of requests and replies between nodes, about replicated versions and locks.
+/// The wire format of the requests and replies that nodes exchange about versions and locks.
 package enum Inquiry {
   /// Asks which version of the requester's state the receiver has.
   package static let versionTopic: UInt8 = 1
   /// Asks whether a lock is free.
   package static let lockTopic: UInt8 = 2
-  /// Wraps a request for another member.
+  /// Wraps a request that the receiver must forward to another member.
   package static let relayTopic: UInt8 = 3
   /// Asks whether several locks are free.
   package static let batchTopic: UInt8 = 4
@@ -79,7 +81,7 @@ package enum Inquiry {
     case version
     case lock(LockRequest)
     case locks(LockBatch<LockRequest>)
-    /// A request that the receiver forwards to its target.
+    /// A request that the receiver forwards to the route's target.
     indirect case relayed(Request, Route)
   }
 

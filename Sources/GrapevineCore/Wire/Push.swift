@@ -1,8 +1,8 @@
-/// The header of a push: its hop count, and the arc of members that the receiver forwards it to.
+/// The header of a push: a hop count, and the arc of members to forward the push to.
 package struct PushHeader: Hashable, Sendable {
   package static let size = 17
 
-  /// The number of hops that the packet has made on arrival; 1 if it comes from the origin.
+  /// The number of hops so far, including the hop to the receiver; 1 if the origin sent the packet.
   package var hops: UInt8
   package var arc: Arc
 
@@ -37,7 +37,7 @@ package struct PushHeader: Hashable, Sendable {
     repeat { _ = try Section.read(bytes, &reader) } while !reader.isAtEnd
   }
 
-  /// Returns whether a validated push is rate limited, because it carries only status changes.
+  /// Returns whether a validated push carries only status changes, and so is rate limited.
   ///
   /// A push is exempt if it changes a member's entries, or introduces a member in its first
   /// incarnation.

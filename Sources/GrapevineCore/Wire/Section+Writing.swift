@@ -72,8 +72,8 @@ extension Section {
   ) {
     /// Packs a field's tag and length into four bytes.
     func fieldHeader(_ tag: UInt8, _ size: Int) -> UInt64 { UInt64(tag) | UInt64(size) << 8 }
-    // Incarnation, liveness and age come before the address, the number of observers after it; all
-    // are zero.
+    // The claim has three zero bytes (incarnation, state and age), the address, and another zero
+    // byte (the number of observers).
     let claimSize = 3 + endpoint.count + 1
     let size = UInt64(4 + identity.count + 4 + claimSize)
     bytes.appendFixed(key.rawValue, size: 8)
@@ -103,15 +103,17 @@ extension Section {
     return mark
   }
 
-  /// Marks the state field that began at `mark` as complete: it has all entries up to its end.
+  /// Marks the state field at `mark` as complete: the field has all entries up to its `end`
+  /// version.
   package static func markComplete(_ mark: Int, in bytes: inout [UInt8]) {
     bytes[mark] |= completeFlag
   }
 }
 
 extension EntryHeader {
-  /// The byte range of the entry without its version, which is encoded relative to the previous
-  /// one.
+  /// The byte range of the entry, excluding its version.
+  ///
+  /// The version is left out because its encoding depends on the previous entry's version.
   var content: Range<Int> {
     key.lowerBound - varintSize(UInt64(key.count)) - 1..<value.upperBound
   }

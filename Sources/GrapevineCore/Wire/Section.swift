@@ -14,7 +14,7 @@ package struct Section: Sendable {
     package var generation: UInt64
   }
 
-  /// A member's status as a peer reports it, with its age and the address for that incarnation.
+  /// A peer's report of a member's status, and of the member's address in that incarnation.
   package struct Claim: Sendable, Hashable {
     package var status: MemberStatus
     /// The milliseconds since the member went down or left; zero while it is alive.
@@ -31,13 +31,14 @@ package struct Section: Sendable {
   package struct State: Sendable, Hashable {
     package var isComplete: Bool
     package var isSnapshot: Bool
-    /// Whether this continues a snapshot, and so is valid only after the preceding pieces.
+    /// Whether this field continues a snapshot, and so is valid only after the preceding pieces.
     package var isContinued: Bool
     package var compacted: Version
     package var base: Version
     package var end: Version
-    /// The owner's version when it sent these entries: `end`, unless the sender's copy is
-    /// incomplete.
+    /// The version that the owner had when it sent these entries.
+    ///
+    /// The horizon equals `end` unless the sender's replica is incomplete.
     package var horizon: Version
     package var entries: Range<Int>
   }
@@ -214,7 +215,9 @@ package struct Section: Sendable {
     )
   }
 
-  /// Reads a run of versions that a snapshot's receiver keeps, encoded as a gap and a length.
+  /// Reads a run of versions that a snapshot's receiver keeps.
+  ///
+  /// A run is encoded as its distance from `last`, followed by its length.
   package static func readRun(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader,

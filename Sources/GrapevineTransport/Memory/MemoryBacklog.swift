@@ -16,7 +16,7 @@ package final class MemoryBacklog: Sendable {
     fileprivate var pipes: [MemoryPipe] = []
     package fileprivate(set) var isClosed = false
 
-    /// Removes and returns the oldest connection, which its opener may have abandoned.
+    /// Removes and returns the oldest connection, even if its opener has abandoned it.
     package mutating func popFirst() -> MemoryPipe? {
       pipes.isEmpty ? nil : pipes.removeFirst()
     }
@@ -33,7 +33,8 @@ package final class MemoryBacklog: Sendable {
     monitor.change { state in
       if state.pipes.count >= Self.limit { state.pipes.removeAll(where: \.isAbandoned) }
       guard !state.isClosed, state.pipes.count < Self.limit else { return false }
-      // Mark it as queued under the lock, so that this happens in order and before any accept.
+      // Mark the pipe as queued while holding the lock, so that pipes are marked in queue order and
+      // before they can be accepted.
       pipe.enqueue(capacity: capacity)
       state.pipes.append(pipe)
       signal?.set(true)
@@ -44,7 +45,7 @@ package final class MemoryBacklog: Sendable {
   /// Accepts the oldest pending connection, if any, for use on an event loop.
   package func accept() throws(SystemError) -> (connection: StreamConnection, source: Endpoint)? {
     guard monitor.read({ !$0.pipes.isEmpty }) else { return nil }
-    // Create the descriptors first, so that the connection stays queued if that fails.
+    // Create the descriptors before dequeuing, so that an error leaves the connection queued.
     let pipeSignal = try MemorySignal()
     let descriptor = try pipeSignal.makeDescriptor()
     let first = monitor.change { state in

@@ -1,7 +1,8 @@
 internal import Glibc
 internal import GrapevineCore
 
-/// An owning handle to one end of a ``MemoryPipe``, which closes that end when deallocated.
+/// A handle that owns one end of a ``MemoryPipe``, and closes that end when the handle is
+/// deallocated.
 package final class MemoryEnd: Sendable {
   package let pipe: MemoryPipe
   package let side: MemoryPipe.Side

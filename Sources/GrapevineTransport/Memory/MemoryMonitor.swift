@@ -4,7 +4,7 @@ package final class MemoryMonitor<Value>: Sendable {
 
   private struct State {
     var value: Value
-    /// Incremented on every change or wake-up, so that a task about to suspend misses neither.
+    /// A counter of changes and wake-ups, which a task checks before suspending so as to miss none.
     var version: UInt64 = 0
     var waiters: [UInt64: CheckedContinuation<Void, Never>] = [:]
     var lastID: UInt64 = 0
@@ -49,7 +49,7 @@ extension MemoryMonitor {
 
   /// Retries `body` until it returns `done`; `body` also reports whether it changed the value.
   ///
-  /// - Returns: Nil if the task was cancelled and one more attempt after that did not succeed.
+  /// - Returns: The result, or nil if the task was cancelled and a final attempt still had to wait.
   package func attempt<Result>(
     _ body: (inout Value) -> (Attempt<Result>, hasChanged: Bool)
   ) async -> Result? {

@@ -42,7 +42,7 @@ extension MemoryPipe {
     case accepted
     /// There is no listener, or its accept queue is full.
     case refused
-    /// The opener gave up before it was accepted.
+    /// The opener gave up before the connection was accepted.
     case abandoned
   }
 
@@ -80,7 +80,7 @@ extension MemoryPipe {
     /// The number of queued bytes that have been delivered to the reader's end.
     var deliveredCount = 0
     var ending: Ending?
-    /// The ending, once it has been delivered to the reader's end.
+    /// The value of `ending` that has been delivered to the reader; nil until then.
     var deliveredEnding: Ending?
     /// Whether a simulated partition is holding back delivery.
     var isCut = false
@@ -126,7 +126,7 @@ extension MemoryPipe {
 extension MemoryPipe.State {
   fileprivate var isEstablished: Bool { stage == .queued || stage == .accepted }
 
-  /// Writes as many bytes as fit in the buffer to the peer.
+  /// Writes to the peer as many bytes as fit in the buffer.
   package mutating func write(
     _ bytes: some Collection<UInt8>,
     from side: MemoryPipe.Side
@@ -198,7 +198,9 @@ extension MemoryPipe.State {
 
   package func isClosed(_ side: MemoryPipe.Side) -> Bool { self[side].isClosed }
 
-  /// Returns the end's ready events, masked by its interest; like epoll, it always reports errors.
+  /// Returns the events that an end is ready for, masked by the end's interest.
+  ///
+  /// As with epoll, errors are reported regardless of the interest.
   func readiness(of side: MemoryPipe.Side) -> Readiness {
     let interest = Readiness(rawValue: self[side].interest.rawValue)
     guard stage != .refused else { return interest.union(.failed) }

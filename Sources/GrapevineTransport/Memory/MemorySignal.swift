@@ -2,8 +2,8 @@ internal import Synchronization
 
 /// An eventfd that is readable while a condition holds, so that epoll can watch in-memory state.
 ///
-/// Callers set it while they hold the lock on that state, so the two always agree. Setting it does
-/// not block.
+/// Callers set the signal while they hold the state's lock, so the signal always matches the state.
+/// Setting the signal does not block.
 package final class MemorySignal: Sendable {
   private let counter: Descriptor
   /// The last value that was set, cached to avoid redundant system calls.
