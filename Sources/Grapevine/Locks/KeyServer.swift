@@ -60,7 +60,8 @@ final class KeyServer: Sendable {
       await changes.wait { state.withLock { !$0.grantedLocks.isEmpty || $0.outcome != nil } }
     }
     driver.remove(self)
-    // Cancel the work explicitly, since another call may keep some of the locks in use.
+    // Releasing a lock cancels its work, but a lock stays held while another `serve` or `lock` call
+    // uses it. So cancel the tasks explicitly.
     for task in state.withLock({ Array($0.work.values) }) { task.cancel() }
     await Task { [self] in
       while !isIdle { await changes.wait { isIdle } }

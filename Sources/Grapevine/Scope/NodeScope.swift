@@ -25,7 +25,8 @@ final class NodeScope: Sendable {
       result = .failure(error)
     }
     await Task { await shutDown() }.value
-    // Report a lost name here, because views and sequences end without an error in that case.
+    // If another process took the name, views and sequences end without an error, so `body` may
+    // have returned normally. Throw the error here.
     if let reason = node.hub.endReason(node.name), reason.code == .nameTaken { throw reason }
     return try result.get()
   }

@@ -54,7 +54,8 @@ extension OutgoingChannel {
     _ node: inout LocalNode
   ) {
     if case .poll(let header, let clock, _, let end) = record {
-      // The peer is acting as a stand-in for a previous generation of this process.
+      // Only a sender polls, so the peer is resending this node's own messages, as a stand-in for
+      // its previous generation. Acknowledge everything, so that the peer stops.
       return courier.send(.receipt(header.id, clock: clock, offset: end, gaps: []), to: peer, &node)
     }
     let previousOffset = transmitter.recipients.first?.offset

@@ -29,7 +29,7 @@ extension FailureDetector {
       chosen.append(slot)
     }
     for slot in preferred.compactMap(node.members.slot(of:)) + heard { consider(slot) }
-    // Keys are hashes, so consecutive members from a random start are a random sample.
+    // Members are sorted by a hash, so consecutive members from a random start are a random sample.
     let liveCount = node.members.liveCount
     let start = node.random.index(liveCount)
     for rank in start..<start + liveCount {

@@ -39,8 +39,8 @@ package struct ObserverRings {
 
   /// Returns a member's observers: one per ring, all distinct, and never the member itself.
   ///
-  /// If a ring's successor already observes the member, the next member on that ring is used. So in
-  /// a cluster of up to `ringCount + 1` members, all members observe each other.
+  /// If the member's successor on a ring is already an observer, the next one on that ring is used.
+  /// So in a cluster of up to `ringCount + 1` members, all members observe each other.
   /// - Complexity: O(members × rings).
   package func observers(of slot: Int) -> [Int] { successors(of: slot).map(\.slot) }
 
