@@ -12,3 +12,4 @@ seeds=${SEEDS:-500}
 patience=$((1800 + 2 * seeds)) bounded "$eval_program" simulate --seed "$fresh" --seeds "$seeds" \
   --keep-going
 patience=$((1800 + seeds)) evaluated simulate-locks --seed "$fresh" --runs "$seeds"
+patience=$((1800 + seeds)) evaluated simulate-messages --seed "$fresh" --runs "$seeds"

@@ -10,6 +10,8 @@ struct Recipient: Sendable {
   ///
   /// The offset is nil until the member replies. A release without message support never replies.
   private(set) var offset: UInt64?
+  /// Whether the member has asked where to start, which proves that it supports messages.
+  var hasRequestedStart = false
   private(set) var nextPollAt = Instant.zero
   /// Whether a poll is waiting for capacity on the member's path.
   private(set) var hasQueuedPoll = false
@@ -20,9 +22,10 @@ struct Recipient: Sendable {
   private var stalledAt = Instant.never
   /// The send time of the latest poll that the member has answered.
   private var lastAnsweredPoll = Instant.zero
-  /// The time of the last repair; replies to earlier polls can't show whether it arrived.
-  private var repairedAt = Instant.zero
-  private var repairedUpTo: UInt64 = 0
+  /// The time and the end offset of the last repair.
+  ///
+  /// Replies to earlier polls can't show whether the repair arrived.
+  private var lastRepair = (time: Instant.zero, end: UInt64(0))
   /// The missing ranges from the member's last receipt, kept until the path has room for a repair.
   private var gaps: [Range<UInt64>] = []
   /// The number of repairs since the member last made progress.
@@ -102,7 +105,7 @@ extension Recipient {
     }
     let (stall, roundTrip) = (stallDuration(at: now), courier.paths[key].delay.average ?? .zero)
     // A member that still hasn't replied at all probably runs a release without message support.
-    let isUnsupported = offset == nil && stalledAt < node.retentionStart
+    let isUnsupported = offset == nil && !hasRequestedStart && stalledAt < node.retentionStart
     let backOff = isUnsupported ? stall / 2 : min(stall / 16, Self.maximumBackOff)
     nextPollAt = now.advanced(by: max(backOff, 2 * roundTrip))
     courier.poll(key, with: record, clock: clock, &node)
@@ -136,13 +139,13 @@ extension Recipient {
     _ paths: inout Paths,
     at now: Instant
   ) {
-    guard lastAnsweredPoll > repairedAt else { return }
+    guard lastAnsweredPoll > lastRepair.time else { return }
     self.gaps = gaps
     // Don't report a loss for bytes that were never sent to a detached member.
     let isAttached = !lag.isDetached(at: now)
-    guard let first = gaps.first, isAttached || first.lowerBound < repairedUpTo else { return }
+    guard let first = gaps.first, isAttached || first.lowerBound < lastRepair.end else { return }
     // A broadcast that was lost on this node's full link says nothing about the member's own path.
-    let isTreeLoss = channel.header.isBroadcast && first.lowerBound >= repairedUpTo
+    let isTreeLoss = channel.header.isBroadcast && first.lowerBound >= lastRepair.end
     if !isTreeLoss || !paths.isLinkFull(at: now) { paths.handleLoss(on: .member(key), at: now) }
     if isAttached { paths.handleLoss(on: .everyone, at: now) }
   }
@@ -168,7 +171,7 @@ extension Recipient {
       let (segment, end) = channel.segment(of: gap, size: size)
       courier.send(segment, to: peer, &node)
       courier.metrics.bytesResent += Int(end - gap.lowerBound)
-      (repairedUpTo, count) = (end, count + 1)
+      (lastRepair.end, count) = (end, count + 1)
       if end < gap.upperBound {
         remaining[remaining.startIndex] = end..<gap.upperBound
       } else {
@@ -177,10 +180,10 @@ extension Recipient {
     }
     guard count > 0 else { return false }
     gaps = []
-    if peer.route == .stream { streamedUpTo = max(streamedUpTo, repairedUpTo) }
+    if peer.route == .stream { streamedUpTo = max(streamedUpTo, lastRepair.end) }
     repairCount += 1
     let isRateLimited = courier.busyUntil.since(node.clock) > 4 * Courier.rateLimitSlack
-    repairedAt = isRateLimited ? courier.busyUntil : courier.paths.lastPoll
+    lastRepair.time = isRateLimited ? courier.busyUntil : courier.paths.lastPoll
     let fillsWindow = peer.route != .stream && courier.paths.needsPoll(to: key)
     return !isRateLimited && (fillsWindow || !remaining.isEmpty && repairCount == 1)
   }

@@ -180,4 +180,28 @@ import Testing
     try cluster.run(for: .seconds(620))
     #expect(cluster.metrics(0).channelCount + cluster.metrics(1).channelCount == 0)
   }
+
+  @Test func `a stand-in keeps polling a member that has only asked where to start`() throws {
+    let cluster = try MessageCluster(2) { $0.messages.retention = .seconds(1) }
+    let simulation = cluster.simulation
+    var configuration = GossipConfiguration()
+    configuration.messages.retention = .seconds(100)
+    simulation.add(name: "node-2", configuration: configuration)
+    simulation.join(2, to: 1)
+    try cluster.run(for: .seconds(2))
+    func restartSender(generation: UInt64) throws {
+      simulation.crash(0, .process)
+      simulation.restart(0, generation: generation)
+      simulation.join(0, to: 1)
+      try cluster.run(for: .seconds(5))
+    }
+    simulation.pause(2)
+    try restartSender(generation: 1_000_000)
+    try cluster.broadcast(["a"])
+    try cluster.run(for: .seconds(1))
+    try restartSender(generation: 2_000_000)
+    simulation.resume(2)
+    // Node 2 never knew the sender, so it believes the loss only after its own retention period.
+    try cluster.run(atMost: .seconds(110)) { cluster[2] == ["-1"] }
+  }
 }
