@@ -18,8 +18,11 @@ package enum MonotonicClock {
 /// The wall clock, which can jump in either direction; used for generations and log timestamps.
 package enum WallClock {
   /// Returns the Unix time in milliseconds.
-  package static func millisecondsSince1970() -> UInt64 {
-    System.nanoseconds(of: CLOCK_REALTIME) / 1_000_000
+  package static func millisecondsSince1970() -> UInt64 { microsecondsSince1970() / 1_000 }
+
+  /// Returns the Unix time in microseconds.
+  package static func microsecondsSince1970() -> UInt64 {
+    System.nanoseconds(of: CLOCK_REALTIME) / 1_000
   }
 }
 

@@ -7,7 +7,10 @@ final class PlainSocket {
   private let descriptor: CInt
   private var buffer: [UInt8] = []
 
-  private static let timeout = timeval(tv_sec: 30, tv_usec: 0)
+  /// The receive timeout, laid out as a `timeval`.
+  ///
+  /// An optimized build may attribute that struct to a private module, which hides its members.
+  private static let timeout = (seconds: 30, microseconds: 0)
 
   private init(_ descriptor: CInt) throws {
     self.descriptor = try Self.check(descriptor)

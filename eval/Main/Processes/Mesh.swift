@@ -2,6 +2,7 @@ internal import EvalScenarios
 internal import Glibc
 internal import GrapevineCommandLine
 internal import GrapevineCore
+internal import GrapevineTransport
 
 /// A Grapevine or Erlang cluster with one child process per member.
 ///
@@ -26,11 +27,7 @@ final class Mesh {
   /// The wall-clock time, in microseconds since 1970.
   ///
   /// This is the only clock that this process and the Erlang nodes have in common.
-  static var now: Int {
-    var time = timespec()
-    clock_gettime(CLOCK_REALTIME, &time)
-    return time.tv_sec * 1_000_000 + time.tv_nsec / 1_000
-  }
+  static var now: Int { Int(WallClock.microsecondsSince1970()) }
 
   init(_ launch: @escaping Launcher) {
     self.launch = launch
