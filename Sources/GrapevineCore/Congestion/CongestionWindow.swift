@@ -23,6 +23,12 @@ struct CongestionWindow: Sendable {
   private var recoveryEnd = Instant.zero
   /// The time until which the baseline round trip, measured with a drained queue, stays valid.
   private var baselineEnd = Instant.zero
+  /// The value of `sent` at which the current slowdown ends.
+  ///
+  /// During a slowdown, only a quarter of the window is used. This shortens the sender's own queue,
+  /// which would otherwise become part of the baseline round trip and keep growing.
+  private var slowdownEnd: UInt64 = 0
+  private var nextSlowdown = Instant.zero
 
   private static var packetSize: UInt64 { 1_400 }
   private static var initialSize: UInt64 { 10 * packetSize }
@@ -35,6 +41,7 @@ struct CongestionWindow: Sendable {
   private static var minimumCharge: Int { 256 }
   private static var pollLimit: Int { 64 }
   private static var sampleCount: Int { 3 }
+  private static var roundTripsPerSlowdown: Int { 100 }
   /// The delay below which scheduling jitter can't be distinguished from queueing.
   private static var jitter: TimeAmount { .milliseconds(1) }
   /// The queueing delay at or above which loss is treated as a queue overflow.
@@ -42,7 +49,10 @@ struct CongestionWindow: Sendable {
   /// The queueing delay at which the window shrinks even without loss, to keep heartbeats on time.
   private static var delayLimit: TimeAmount { .milliseconds(100) }
 
-  var hasCapacity: Bool { sent - drained < size || Mutation.messageIgnoresCongestion.isEnabled }
+  var hasCapacity: Bool {
+    sent - drained < (sent < slowdownEnd ? size / 4 : size)
+      || Mutation.messageIgnoresCongestion.isEnabled
+  }
   var oldestPoll: Instant? { polls.first?.clock }
   var isQueueing: Bool { bestSample.queueing >= Self.queueingThreshold }
   var isLastSampleDelayed: Bool { samples.last?.queueing ?? .zero >= 2 * Self.queueingThreshold }
@@ -76,10 +86,14 @@ struct CongestionWindow: Sendable {
     polls.removeFirst(index + 1)
     if let new { samples.append(new) }
     if samples.count > Self.sampleCount { samples.removeFirst() }
-    guard now >= recoveryEnd else { return true }
+    guard now >= recoveryEnd, sent >= slowdownEnd else { return true }
     let (delay, share) = (bestSample.queueing, min(count, size))
     let backlog =
       delay < Self.jitter ? 0 : size * delay.wholeMicroseconds / bestSample.total.wholeMicroseconds
+    if backlog > Self.backlogLimit, now >= nextSlowdown {
+      let interval = min(Self.roundTripsPerSlowdown * bestSample.total, PathDelay.period)
+      (slowdownEnd, nextSlowdown) = (sent + size, now.advanced(by: interval))
+    }
     if backlog > Self.backlogLimit || delay >= Self.delayLimit {
       (size, isInSlowStart) = (max(size - share / 8, Self.packetSize), false)
     } else if wasLimited {
@@ -95,7 +109,7 @@ struct CongestionWindow: Sendable {
   mutating func handleLoss(at now: Instant, recoveryTime: TimeAmount) {
     guard now >= recoveryEnd else { return }
     let isLong = { (sample: PathDelay.Sample) in sample.total >= Self.queueingThreshold }
-    (isInSlowStart, recoveryEnd) = (false, now.advanced(by: recoveryTime))
+    (isInSlowStart, slowdownEnd, recoveryEnd) = (false, 0, now.advanced(by: recoveryTime))
     if isQueueing {
       (overflowSize, size) = (size, max(size / 2, min(size, 3 * Self.packetSize)))
     } else if now < baselineEnd || samples.count(where: isLong) < Self.sampleCount {

@@ -101,6 +101,27 @@ import Testing
     #expect(cluster.simulation.engine(at: 0).metrics.refutations == 0)
   }
 
+  @Test(.slow, arguments: [(2, true), (6, true), (6, false)])
+  func `A long flood keeps the queue of its link short`(size: Int, isBroadcast: Bool) throws {
+    let cluster = try MessageCluster(size) { $0.outboundStreamLimit = 3 }
+    cluster.simulation.conditions.lineQueueLimit = 60_000
+    cluster.simulation.conditions.nodeBandwidth = 1_250_000
+    func flood(for duration: Duration) throws -> Int {
+      let lost = cluster.simulation.networkCounters.queueFull
+      for _ in 0..<Int(duration / .milliseconds(8)) / (size - 1) {
+        if isBroadcast {
+          try cluster.broadcast([Self.text])
+        } else {
+          try cluster.call(.send, Self.text, to: Array(1..<size))
+        }
+        try cluster.run(for: .milliseconds(8) * (size - 1))
+      }
+      return cluster.simulation.networkCounters.queueFull - lost
+    }
+    _ = try flood(for: .seconds(2))
+    #expect(try flood(for: .seconds(30)) == 0)
+  }
+
   @Test(.slow) func `Ten times as many topics cost about ten times the packets on full links`()
     throws
   {
