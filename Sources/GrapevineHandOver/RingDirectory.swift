@@ -82,13 +82,21 @@ extension RingDirectory {
   /// The ring names that the members have announced.
   var names: [String] { lists.compactMap(\.name) }
 
-  func hasHolder(_ lock: LockID) -> Bool { holders.first[lock] != nil }
+  func hasHolder(_ lock: LockID) -> Bool { holders.latest[lock] != nil }
+
+  /// Returns the member that has listed a lock as held for the longest time, as seen by updates.
+  ///
+  /// A former holder that returns from a pause still lists the lock until it learns of the loss.
+  package func longestHolder(of lock: LockID) -> RingMember? {
+    let holder = holders.others[lock]?.first ?? holders.latest[lock]
+    return holder.flatMap { indexes[$0] }.map { members[$0] }
+  }
 
   /// Returns the first member that lists a lock as held and satisfies `isAccepted`.
   package func firstHolder(of lock: LockID, where isAccepted: (Int) -> Bool) -> Int? {
-    guard let first = holders.first[lock].flatMap({ indexes[$0] }) else { return nil }
-    guard let others = holders.others[lock] else { return isAccepted(first) ? first : nil }
-    return ([first] + others.compactMap { indexes[$0] }).sorted().first(where: isAccepted)
+    guard let latest = holders.latest[lock].flatMap({ indexes[$0] }) else { return nil }
+    guard let others = holders.others[lock] else { return isAccepted(latest) ? latest : nil }
+    return ([latest] + others.compactMap { indexes[$0] }).sorted().first(where: isAccepted)
   }
 }
 
@@ -155,25 +163,26 @@ private struct LockList: Sendable {
 
 /// Maps each lock to the members that list it as held.
 ///
-/// Multiple holders are rare, so the first holder is stored without an array.
+/// Multiple holders are rare, so the latest holder is stored without an array. The others are in
+/// the order in which they were added.
 private struct HolderIndex: Sendable {
-  private(set) var first: [LockID: MemberKey] = [:]
+  private(set) var latest: [LockID: MemberKey] = [:]
   private(set) var others: [LockID: [MemberKey]] = [:]
 
   mutating func add(_ member: MemberKey, to lock: LockID) {
-    if let previous = first.updateValue(member, forKey: lock) {
+    if let previous = latest.updateValue(member, forKey: lock) {
       others[lock, default: []].append(previous)
     }
   }
 
   mutating func add(_ member: MemberKey, to locks: [LockID]) {
-    first.reserveCapacity(first.count + locks.count)
+    latest.reserveCapacity(latest.count + locks.count)
     for lock in locks { add(member, to: lock) }
   }
 
   mutating func remove(_ member: MemberKey, from lock: LockID) {
     var rest = others.removeValue(forKey: lock) ?? []
-    if first[lock] == member { first[lock] = rest.popLast() }
+    if latest[lock] == member { latest[lock] = rest.popLast() }
     rest.removeAll { $0 == member }
     if !rest.isEmpty { others[lock] = rest }
   }

@@ -29,8 +29,7 @@ final class RingDirectoryCache: Sendable {
         entry.directory.update(runtime.inspectEngine { $0.snapshot(of: scope, now: $1) })
         entry.changeCount = changeCount
       }
-      let directory = entry.directory
-      return directory.firstHolder(of: lock) { _ in true }.map { directory.members[$0].peer() }
+      return entry.directory.longestHolder(of: lock)?.peer()
     }
     return entries.withLock { entries in
       if entries.count >= Self.limit, entries[ring] == nil { entries = [:] }
