@@ -108,7 +108,8 @@ enum Subcommand: String, CaseIterable, Sendable {
       }
     let leadStatuses = [
       ("that of COMMAND", "COMMAND ran; 128 plus the signal if one ended it."),
-      ("127", "COMMAND was not found."), ("129, 130, 143", "A signal came while it didn't lead."),
+      ("127", "COMMAND was not found, or is not executable."),
+      ("129, 130, 143", "A signal came while it didn't lead."),
     ]
     return (self == .lead ? leadStatuses : [("0", success)]) + [("1", failure)]
   }
