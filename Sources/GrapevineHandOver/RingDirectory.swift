@@ -86,7 +86,8 @@ extension RingDirectory {
 
   /// Returns the member that has listed a lock as held for the longest time, as seen by updates.
   ///
-  /// A former holder that returns from a pause still lists the lock until it learns of the loss.
+  /// Two members can list a lock briefly. The new holder's announcement can arrive first, and a
+  /// former holder that returns from a pause lists the lock until it learns of the loss.
   package func longestHolder(of lock: LockID) -> RingMember? {
     let holder = holders.others[lock]?.first ?? holders.latest[lock]
     return holder.flatMap { indexes[$0] }.map { members[$0] }

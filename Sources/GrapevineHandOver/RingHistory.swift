@@ -47,12 +47,8 @@ package struct RingHistory: Sendable {
     name = name ?? directory.names.first { LockScope(prefix: $0) == scope }
     let known = Set(previousIDs)
     for lock in changed {
-      let last = tenures[lock]?.holder
-      // Keep the previous holder while it still lists the lock, since the new holder's announcement
-      // can arrive first.
-      if let index = last.flatMap(directory.index(of:)), isHeld(lock, by: index) { continue }
-      let holder = directory.firstHolder(of: lock) { _ in true }.map { members[$0].id }
-      guard holder != last else { continue }
+      let holder = directory.longestHolder(of: lock)?.id
+      guard holder != tenures[lock]?.holder else { continue }
       let wasObserved = holder.map(known.contains) ?? true
       tenures[lock] = Tenure(holder: holder, since: wasObserved ? now : nil)
     }
@@ -85,10 +81,6 @@ package struct RingHistory: Sendable {
   /// Returns how many locks a member lists as held.
   package func heldCount(at member: Int) -> Int {
     directory.locks(at: member).count { $0.state == .held }
-  }
-
-  private func isHeld(_ lock: LockID, by member: Int) -> Bool {
-    directory.state(of: lock, at: member) == .held
   }
 
   private func isExpired(_ tenure: Tenure, _ now: Instant) -> Bool {
