@@ -106,6 +106,7 @@ import Testing
     let cluster = try MessageCluster(size) { $0.outboundStreamLimit = 3 }
     cluster.simulation.conditions.lineQueueLimit = 60_000
     cluster.simulation.conditions.nodeBandwidth = 1_250_000
+    /// Offers the link's full rate, 10 kB every 8 ms, and returns the number of dropped packets.
     func flood(for duration: Duration) throws -> Int {
       let lost = cluster.simulation.networkCounters.queueFull
       for _ in 0..<Int(duration / .milliseconds(8)) / (size - 1) {
@@ -118,8 +119,14 @@ import Testing
       }
       return cluster.simulation.networkCounters.queueFull - lost
     }
+    // Slow start may overflow the queue.
     _ = try flood(for: .seconds(2))
     #expect(try flood(for: .seconds(30)) == 0)
+    let delivered = (1..<size).reduce(0) {
+      $0 + cluster.metrics($1).broadcastsIn + cluster.metrics($1).callsIn
+    }
+    // The queue must not be short merely because the link is idle.
+    #expect(delivered * 10_000 > 32 * 1_250_000 * 7 / 10)
   }
 
   @Test(.slow) func `Ten times as many topics cost about ten times the packets on full links`()
