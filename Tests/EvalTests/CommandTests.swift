@@ -99,7 +99,7 @@ import Testing
     ("--seed=0123456789abcdef0123456789abcdef0123456g", "or a full commit hash"),
     ("--json", "--json needs a value: --json FILE"),
     ("--loops=2", "--loops doesn't apply to the simulated network, only to --network loopback"),
-    ("--keys=5", "--keys doesn't apply to propagate, only to sync, throughput"),
+    ("--victims=5", "--victims doesn't apply to propagate, only to detect, partition"),
   ])
   func `an invalid argument is rejected with a hint at the correct form`(
     argument: String,
@@ -132,6 +132,8 @@ import Testing
         let plain = Options(scenario: scenario)
         #expect(options.nodes == plain.nodes && options.runs == plain.runs)
         #expect(options.duration == plain.duration && options.keyCount == plain.keyCount)
+        #expect(options.valueSize == plain.valueSize)
+        options.givenValueSize = nil
         options.givenNodes = nil
         options.givenRuns = nil
         options.givenDuration = nil

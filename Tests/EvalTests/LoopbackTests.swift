@@ -63,6 +63,13 @@ import Testing
     }
   }
 
+  @Test func `load sees writes arrive, and measures processor time`() async throws {
+    let figures = try await measure(options(.load, nodes: 5).with { $0.rate = 10 }).json
+    #expect(figures["observers"] == 4)
+    #expect(try #require(figures["update_bytes_per_node_per_s"]) > 0)
+    #expect(try #require(figures["cpu_s_per_node_per_s"]) > 0)
+  }
+
   @Test func `sync transfers all state to a new node, including a large value`() async throws {
     var options = options(.sync, nodes: 3)
     options.bigValueSize = 200_000

@@ -52,6 +52,7 @@ package enum Evaluation {
     case .partition: try Heal(measurement).run()
     case .churn: try Churn(measurement).run()
     case .throughput: try Throughput(measurement).run()
+    case .load: try Load(measurement).run()
     case .compareDetection: try CompareDetection(measurement).run()
     case .compare: try Compare.run(measurement)
     case .scale: try ScaleSweep(measurement).run()

@@ -21,6 +21,8 @@ final class LoopbackCluster: Cluster {
   private let failedJoins = Locked<[String]>([])
   /// The `down` events from the nodes' watchers, or nil if they aren't being recorded.
   private var downLog: Locked<[DownReport]>?
+  private let arrivals: Locked<[Arrival]> = Locked([])
+  var workload: Workload?
   private var meter: PeakMeter?
   private var tree: PacketTree?
   private(set) var pollingErrors: [Double] = []
@@ -141,8 +143,9 @@ extension LoopbackCluster {
     Task { _ = try? await node.leave() }
   }
 
-  func update(_ node: Int, _ changes: [Change]) throws {
-    _ = try CommandError.explaining("\(name(of: node)) refused a change") {
+  @discardableResult
+  func update(_ node: Int, _ changes: [Change]) throws -> Version {
+    try CommandError.explaining("\(name(of: node)) refused a change") {
       try running(node).update(changes)
     }
   }
@@ -170,6 +173,28 @@ extension LoopbackCluster {
   func recordDownReports() { downLog = Locked([]) }
 
   var downReports: [DownReport] { downLog?.withLock { $0 } ?? [] }
+
+  func recordArrivals(at nodes: [Int]) {
+    for node in nodes {
+      let record: @Sendable (MemberID, Entry) -> Void = { [arrivals] owner, entry in
+        arrivals.withLock {
+          $0.append((MachineClock.now, node, owner.name, entry.key, entry.version))
+        }
+      }
+      running(node).watch(.keySet, record) { _, members in
+        for member in members {
+          for entry in member.entries { record(member.id, entry) }
+        }
+      }
+    }
+  }
+
+  func drainArrivals() -> [Arrival] {
+    arrivals.withLock { arrivals in
+      defer { arrivals = [] }
+      return arrivals
+    }
+  }
 }
 
 // MARK: Network faults
@@ -192,6 +217,10 @@ extension LoopbackCluster {
     for node in runningNodes { running(node).setUnreachable([]) }
   }
 
+  func limitLinks(to speed: LinkSpeed) throws {
+    throw CommandError("only simulated links have a speed")
+  }
+
   func resetPacketPeaks() {
     meter = PeakMeter()
     samplePacketCounts()
@@ -207,16 +236,18 @@ extension LoopbackCluster {
 }
 
 extension LoopbackCluster {
-  /// Sleeps for at most 100 ms, and then samples the packet counters.
-  private func sleepAndSample(_ time: TimeAmount) {
-    MachineClock.sleep(Duration(min(time, .milliseconds(100))))
+  /// Sleeps for at most 100 ms, and then performs due writes and samples the packet counters.
+  private func sleepAndSample(_ time: TimeAmount) throws {
+    let untilWrite = workload?.deadline.since(now) ?? .max
+    MachineClock.sleep(Duration(min(time, untilWrite, .milliseconds(100))))
+    try workload?.writeDue(to: self)
     samplePacketCounts()
   }
 
-  func sleep(_ duration: Duration, _ onProgress: () -> Void) {
+  func sleep(_ duration: Duration, _ onProgress: () -> Void) throws {
     let end = now + duration
     while case let left = end.since(now), left > .zero {
-      sleepAndSample(left)
+      try sleepAndSample(left)
       onProgress()
     }
   }
@@ -227,7 +258,7 @@ extension LoopbackCluster {
     limit: Duration,
     _ onProgress: (_ reachedCount: Int) -> Void,
     until isReached: (Int) -> Bool
-  ) -> [Duration?] {
+  ) throws -> [Duration?] {
     var times = [Duration?](repeating: nil, count: nodes.count)
     var pending = Array(nodes.indices)
     var lastPollStart = begin
@@ -246,15 +277,16 @@ extension LoopbackCluster {
       lastPollStart = pollStart
       onProgress(nodes.count - pending.count)
       let (pollTime, elapsed) = (pollEnd.since(pollStart), pollEnd.since(begin))
-      sleepAndSample(LoopbackCluster.pollDelay(after: pollTime, elapsed: elapsed))
+      try sleepAndSample(LoopbackCluster.pollDelay(after: pollTime, elapsed: elapsed))
     }
   }
 
-  func observe(until end: Instant, _ visit: (_ node: Int) -> Bool) {
+  func observe(until end: Instant, _ visit: (_ node: Int) -> Bool) throws {
     while case let pollStart = now, pollStart < end {
       guard runningNodes.allSatisfy(visit) else { return }
       let duration = now.since(pollStart)
-      sleepAndSample(min(LoopbackCluster.pollDelay(after: duration, elapsed: .max), end.since(now)))
+      let delay = LoopbackCluster.pollDelay(after: duration, elapsed: .max)
+      try sleepAndSample(min(delay, end.since(now)))
     }
   }
 

@@ -14,6 +14,10 @@ final class SimulatedCluster: Cluster {
   private(set) var downReports: [DownReport] = []
   private(set) var problems: [String] = []
   let pollingErrors: [Double] = []
+  var workload: Workload?
+  /// The nodes whose arrivals are recorded.
+  private var observers: Set<Int> = []
+  private var arrivals: [Arrival] = []
 
   init(_ options: Options, seed: UInt64) {
     var conditions = NetworkConditions()
@@ -32,6 +36,11 @@ final class SimulatedCluster: Cluster {
   private func handleEvent(_ observed: ObservedEvent) {
     if case .member(.down(let member)) = observed.event, isRecordingDownReports {
       downReports.append(DownReport(time: observed.time, node: observed.node, member: member))
+    }
+    if case .member(.keySet(let owner, let entry)) = observed.event,
+      observers.contains(observed.node)
+    {
+      arrivals.append((observed.time, observed.node, owner.name, entry.key, entry.version))
     }
     guard case .joinFinished(_, let outcome) = observed.event else { return }
     let name = name(of: observed.node)
@@ -54,8 +63,9 @@ final class SimulatedCluster: Cluster {
 
   func leave(_ node: Int) { simulation.leave(node) }
 
-  func update(_ node: Int, _ changes: [Change]) throws {
-    _ = try CommandError.explaining("\(name(of: node)) refused a change") {
+  @discardableResult
+  func update(_ node: Int, _ changes: [Change]) throws -> Version {
+    try CommandError.explaining("\(name(of: node)) refused a change") {
       try simulation.update(node, changes)
     }
   }
@@ -69,6 +79,13 @@ final class SimulatedCluster: Cluster {
   func prometheusText(of node: Int) -> String? { nil }
 
   func recordDownReports() { isRecordingDownReports = true }
+
+  func recordArrivals(at nodes: [Int]) { observers.formUnion(nodes) }
+
+  func drainArrivals() -> [Arrival] {
+    defer { arrivals = [] }
+    return arrivals
+  }
 }
 
 // MARK: Faults
@@ -95,6 +112,12 @@ extension SimulatedCluster {
 
   func heal() { simulation.healAll() }
 
+  func limitLinks(to speed: LinkSpeed) {
+    let rate = UInt64(speed.bytesPerSecond)
+    simulation.conditions.nodeBandwidth = rate
+    simulation.conditions.lineQueueLimit = rate / 5 + 4_000
+  }
+
   func resetPacketPeaks() { simulation.resetPeaks() }
 
   func packetPeak(of nodes: [Int]) -> Int? {
@@ -108,12 +131,17 @@ extension SimulatedCluster {
   /// Calls `visit` after each step of a node, and `onProgress` periodically.
   private func run(until end: Instant, onProgress: () -> Void = {}, _ visit: (Int) -> Bool) throws {
     var steps = 0
-    _ = try CommandError.explaining("the simulator found a violated invariant") {
-      try simulation.run(deadline: end) { _, node in
-        steps += 1
-        if steps % 1_024 == 0 { onProgress() }
-        return visit(node)
+    while true {
+      let deadline = min(end, workload?.deadline ?? end)
+      let stopTime = try CommandError.explaining("the simulator found a violated invariant") {
+        try simulation.run(deadline: deadline) { _, node in
+          steps += 1
+          if steps % 1_024 == 0 { onProgress() }
+          return visit(node)
+        }
       }
+      guard stopTime == nil, deadline < end else { return }
+      try workload?.writeDue(to: self)
     }
   }
 

@@ -18,7 +18,11 @@ package protocol Cluster: AnyObject {
   func join(_ nodes: [Int], through member: Int)
   /// Makes a node leave, and returns without waiting for the other nodes to notice.
   func leave(_ node: Int)
-  func update(_ node: Int, _ changes: [Change]) throws
+  /// Changes a node's own keys, and returns the version of the last change.
+  @discardableResult
+  func update(_ node: Int, _ changes: [Change]) throws -> Version
+  /// The writes that the cluster performs on time while it sleeps, measures times or observes.
+  var workload: Workload? { get set }
 
   /// Returns the ID of the node's current instance, or of its last one if it has stopped.
   func id(of node: Int) -> MemberID
@@ -34,6 +38,10 @@ package protocol Cluster: AnyObject {
   func recordDownReports()
   /// Every `down` event that a node has emitted.
   var downReports: [DownReport] { get }
+  /// Starts collecting the entries of other members that arrive at `nodes`.
+  func recordArrivals(at nodes: [Int])
+  /// Returns the arrivals since the last call, oldest first.
+  func drainArrivals() -> [Arrival]
   /// Starts a new measurement period for ``packetPeak(of:)``.
   func resetPacketPeaks()
   /// Returns the highest number of packets that any of `nodes` sent in one second, or nil if
@@ -45,6 +53,10 @@ package protocol Cluster: AnyObject {
   func cutOneWay(_ links: [(source: Int, target: Int)])
   /// Removes all partitions and one-way cuts.
   func heal()
+  /// Limits the link of each present and future node, in each direction.
+  ///
+  /// - Throws: an error if the cluster has no control over its links.
+  func limitLinks(to speed: LinkSpeed) throws
   /// Errors from background operations, such as failed joins.
   var problems: [String] { get }
 
@@ -94,6 +106,9 @@ enum AgreementScope {
 
 /// A `down` event that `node` emitted for `member`.
 package typealias DownReport = (time: Instant, node: Int, member: MemberID)
+
+/// An entry of the member `owner` that `node` has stored.
+package typealias Arrival = (time: Instant, node: Int, owner: String, key: String, version: Version)
 
 extension Cluster {
   package func measureRawPacketTree() throws -> Duration? { nil }

@@ -147,8 +147,8 @@ extension Options {
     guard shape.sizes(of: nodes) != nil else {
       throw UsageError("the sides of --shape must add up to \(nodes), the value of --nodes")
     }
-    // The limit is half of the state size that a node accepts from other members by default.
-    let (total, limit) = (keyCount * valueSize, 1 << 29)
+    if Scenario.withWorkload.contains(scenario) { return try validateWorkload(given.map(\.name)) }
+    let (total, limit) = (keyCount * valueSize, Options.stateSizeLimit)
     guard total <= limit else {
       throw UsageError("--keys × --value-size is \(total) bytes: it must be at most \(limit)")
     }

@@ -68,6 +68,15 @@ extension Options {
       $0.latency = try ValueText.durations($1.text()).validated { $0.upperBound <= .seconds(10) }
     }
     .only(for: Scenario.withNetwork.filter { $0 != .messages } + [.scale], on: .simulated),
+    Row(
+      "--link-speed SPEED",
+      "The speed of each node's link in each direction, once the cluster has formed. A link queues "
+        + "200 ms of traffic plus 4,000 bytes, and drops further packets."
+    )
+    .accepts("a speed from 8kbit to 100Gbit, such as 500kbit or 1Mbit", default: "no limit") {
+      $0.linkSpeed = try LinkSpeed($1.text()).validated()
+    }
+    .only(for: Scenario.withWorkload, on: .simulated),
     Row("--loops N", "The number of event loops that the nodes share; each has one thread.")
       .count(\.loops, 1...1_024).only(for: Scenario.withNetwork, on: .loopback),
     Row(
@@ -101,19 +110,34 @@ extension Options {
       let times = Network.allCases.map { options.defaultDuration(on: $0).text }
       return times[0] == times[1] ? times[0] : "\(times[0]) simulated, \(times[1]) loopback"
     }
-    .only(for: [.idle, .churn, .throughput, .simulate, .processes, .compare, .messages]),
+    .only(for: [.idle, .churn, .throughput, .load, .simulate, .processes, .compare, .messages]),
     Row("--slow-interval TIME", "The gossip interval of the second measurement.")
       .duration(\.slowInterval, "10ms..60min", "10s").only(for: [.processes]),
     Row("--member-of ADDRESS", "Runs as one process of exits, which starts it.")
       .accepts("the address of another process", default: "none") { $0.exitSeed = try $1.text() }
       .only(for: [.exits]),
-    Row("--keys N", "The number of keys.")
-      .count(\.keyCount, 1...1_000_000).only(for: [.sync, .throughput, .shard, .ring]),
-    Row("--value-size BYTES", "The size of each value.")
-      .accepts("a number of bytes up to 1MiB, such as 100 or 4KiB", default: "100") {
-        $0.valueSize = try ValueText.size($1.text()).validated((0...1_048_576).contains)
+    Row("--writers N", "How many nodes write steadily, each at --rate: a number, or all.")
+      .accepts("all or a whole number up to that of the nodes, for load at least 1") {
+        options,
+        value in
+        let (text, range) = (try value.text(), (options.scenario == .load ? 1 : 0)...100_000)
+        options.writers = try text == "all" ? nil : ValueText.count(text).validated(range.contains)
       }
-      .only(for: [.sync, .throughput]),
+      .describingDefault { $0.writers.map { "\($0)" } ?? "all" }
+      .only(for: Scenario.withWorkload),
+    Row("--keys N", "The number of keys. Each of --writers overwrites this many in turn.")
+      .count(\.keyCount, 1...1_000_000)
+      .only(for: [.sync, .throughput, .shard, .ring] + Scenario.withWorkload),
+    Row(
+      "--value-size BYTES",
+      "The size of each value; for propagate that of the timed update, for detect that of the "
+        + "background writes."
+    )
+    .accepts("a number of bytes up to 1MiB, such as 100 or 4KiB") {
+      $0.valueSize = try ValueText.size($1.text()).validated((0...1_048_576).contains)
+    }
+    .describingDefault { $0.scenario == .propagate ? "about 15" : "\($0.valueSize)" }
+    .only(for: [.sync, .throughput] + Scenario.withWorkload),
     Row("--big-value BYTES", "Makes one of the values this large.")
       .accepts("a number of bytes up to 1MiB, such as 64KiB") {
         $0.bigValueSize = try ValueText.size($1.text()).validated((0...1_048_576).contains)
@@ -165,8 +189,8 @@ extension Options {
     .count(\.oneWayCuts, 0...10_000).only(for: [.idle], on: .simulated),
     Row("--checks", "Checks all protocol invariants during the run, as simulate does.")
       .flag(\.runsChecks).only(for: [.idle], on: .simulated),
-    Row("--rate N", "The number of updates or broadcasts per second.")
-      .count(\.rate, 1...1_000_000).only(for: [.throughput, .messages]),
+    Row("--rate N", "The number of updates or broadcasts per second, of each node that writes.")
+      .count(\.rate, 1...1_000_000).only(for: [.throughput, .messages] + Scenario.withWorkload),
     Row("--expiry TIME", "How long nodes list a member that left or is down.")
       .duration(\.expiry, "100ms..24h", "60s").describingDefault { _ in "60s" }
       .only(for: [.detect, .partition, .churn]),

@@ -19,7 +19,10 @@ package struct Options: Sendable, Equatable {
   /// The folder with the certificates, if the nodes gossip over gRPC.
   package var grpcFolder: String?
   package var keyCount: Int
-  package var valueSize = 100
+  package var givenValueSize: Int?
+  /// The number of nodes that write steadily, or nil for all.
+  package var writers: Int?
+  package var linkSpeed: LinkSpeed?
   package var bigValueSize: Int?
   package var isLive = false
   package var kills = [KillMode.silence]
@@ -58,9 +61,12 @@ package struct Options: Sendable, Equatable {
     self.scenario = scenario
     let isReal = [.processes, .exits, .handover, .ring, .messages].contains(scenario)
     network = isReal ? .loopback : .simulated
+    let hasWorkload = Scenario.withWorkload.contains(scenario)
     keyCount =
-      [Scenario.throughput: 1_000, .shard: 100_000, .ring: 4_096, .messages: 1][scenario] ?? 10_000
-    rate = scenario == .messages ? 100 : 5_000
+      [Scenario.throughput: 1_000, .shard: 100_000, .ring: 4_096, .messages: 1][scenario]
+      ?? (hasWorkload ? 1 : 10_000)
+    rate = hasWorkload ? 10 : scenario == .messages ? 100 : 5_000
+    writers = scenario == .load ? nil : 0
     victims = scenario == .partition ? 0 : 1
   }
 
@@ -75,6 +81,12 @@ package struct Options: Sendable, Equatable {
   package var duration: Duration {
     get { givenDuration ?? defaultDuration(on: network) }
     set { givenDuration = newValue }
+  }
+  package var valueSize: Int {
+    get {
+      givenValueSize ?? (Scenario.withWorkload.contains(scenario) ? Workload.defaultValueSize : 100)
+    }
+    set { givenValueSize = newValue }
   }
 
   /// Returns a copy with `change` applied.
@@ -92,9 +104,12 @@ package struct Options: Sendable, Equatable {
   /// The number of nodes that the `processes` scenario runs in separate processes.
   package static let processCount = 3
 
+  /// Half of the state size that a node accepts from other members by default, in bytes.
+  static let stateSizeLimit: Int = 1 << 29
+
   func defaultDuration(on network: Network) -> Duration {
     switch (scenario, network) {
-    case (.processes, _), (.messages, _): .seconds(10)
+    case (.processes, _), (.messages, _), (.load, _): .seconds(10)
     case (.throughput, _): .seconds(20)
     case (.simulate, _), (.locks, _), (.churn, .loopback): .seconds(60)
     case (.churn, .simulated): .seconds(600)

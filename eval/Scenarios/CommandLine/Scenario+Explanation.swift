@@ -12,7 +12,9 @@ extension Scenario {
     result is the time until each node has that version. Bytes and packets are what the cluster \
     sends above its idle rate, from the update until 1 s after the last node has it. The idle \
     rate is measured before the first run. On loopback, each run also times the floor: one bare \
-    packet for each other node, along a tree of sockets on one event loop.
+    packet for each other node, along a tree of sockets on one event loop. With --writers, random \
+    nodes write in the background as in load, with values of \(Workload.defaultValueSize) bytes. \
+    Hops and traffic per update are then left out, because the updates share them.
     """,
     .discover: """
     Starts a cluster and waits until it is idle. In each run a new node joins through a random \
@@ -27,7 +29,8 @@ extension Scenario {
     survivor reports it as down; then a new node replaces it. Several --victims die at the same \
     moment: then each run has its own cluster, and a survivor counts once it reports all of them \
     as down. Push packets and the packet peak are those of the survivors, from the kill until 1 \
-    s after the last report.
+    s after the last report. With --writers, random nodes write in the background as in load, from \
+    2 s before each kill until 1 s after the last report. Their push packets count, too.
     """,
     .idle: """
     Watches a cluster in which nothing changes. Each packet counts with 28 bytes of IP and UDP \
@@ -59,6 +62,17 @@ extension Scenario {
     One node overwrites its keys in turn, at a steady rate. The result is the time from the last \
     write until each node has it; then all values are compared. A run fails if the node reaches \
     less than 90 % of --rate.
+    """,
+    .load: """
+    Random nodes overwrite their keys in turn for --duration; the writes are spread evenly in \
+    time. Traffic is what the nodes send meanwhile, even if a link drops it. A packet counts with \
+    28 bytes of IP and UDP headers, and a stream without headers. The staleness of a write at a \
+    node is the time until the node has that write or a later value of the key. It is measured to \
+    within 1 % at up to \(Staleness.observerLimit) random observers, on loopback by watchers on 4. \
+    An update is an entry that is new to its receiver; its bytes are those of key and value. \
+    Processor time is this process's, so it is measured on loopback only. After the last write \
+    the nodes have --duration plus 60 intervals (at least 30 s) to agree. A run fails if they \
+    don't, if a live member is declared down, or if the writers reach less than 90 % of --rate.
     """,
     .compareDetection: """
     Measures a model of kite's failure detector, not Grapevine: phi over random gossip, direct \

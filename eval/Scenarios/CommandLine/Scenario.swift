@@ -1,6 +1,6 @@
 /// The scenarios that `eval` can run, with their summaries and defaults.
 package enum Scenario: String, Sendable, CaseIterable {
-  case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput
+  case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput, load
   case compareDetection = "compare-detection"
   case simulate, shard, locks, handover, ring, bench, processes, compare, report, scale, messages
   case exits
@@ -36,6 +36,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .partition: ("time until all nodes agree after a network partition heals", 64, 3)
     case .churn: ("writes while nodes join, crash, leave and restart", 64, nil)
     case .throughput: ("time until all nodes agree after a steady stream of updates", 64, nil)
+    case .load: ("traffic and staleness while many nodes write", 64, nil)
     case .compareDetection: ("a model of kite's crash detection", 256, 10)
     case .simulate: ("random clusters with random faults, and all invariants checked", 64, nil)
     case .shard: ("placement algorithms: balance, moved keys, speed", 100, nil)
@@ -59,6 +60,9 @@ package enum Scenario: String, Sendable, CaseIterable {
 
   /// The scenarios that derive the number of nodes from the random seed.
   static let seededTrials = [Scenario.locks, .simulateMessages, .simulateLocks]
+
+  /// The scenarios that accept `--writers`, and run a ``Workload``.
+  static let withWorkload: [Scenario] = [.propagate, .detect, .load]
 
   /// The scenarios that accept `--runs`.
   static let withRuns = allCases.filter { $0.outline.runs != nil }

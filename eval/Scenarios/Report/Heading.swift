@@ -7,6 +7,7 @@ extension Evaluation {
   static func heading(_ options: Options) -> [String] {
     TextLayout.wrapped("\(options.scenario.rawValue): \(options.scenario.outline.summary)")
       + TextLayout.listed(conditions(options)) + TextLayout.wrapped(details(options) ?? "")
+      + TextLayout.wrapped(options.workloadText ?? "")
   }
 
   /// Returns a warning if a debug build would distort the measured times.
@@ -54,7 +55,8 @@ extension Evaluation {
       let loss = "loss \(NumberText.trimmed(options.loss, 6))"
       let push = options.push == .tree ? [] : ["push off"]
       let network = options.grpcFolder == nil ? options.network.rawValue : "gRPC on loopback"
-      return [nodes, network, networkDetail, loss] + push + [interval, extent, seed]
+      let links = options.linkSpeed.map { ["links of \($0.text)"] } ?? []
+      return [nodes, network, networkDetail] + links + [loss] + push + [interval, extent, seed]
     }
   }
 
@@ -63,6 +65,7 @@ extension Evaluation {
     let size = NumberText.bytes(options.valueSize)
     switch options.scenario {
     case .compare: return "compared: \(options.comparison.variedOption.summary)"
+    case .propagate where options.givenValueSize != nil: return "updates with a value of \(size)"
     case .detect:
       let kinds = options.kills.map { $0 == .silence ? "silently" : "with its sockets closed" }
       let victims = options.victims == 1 ? "1 victim" : "\(options.victims) victims at once"

@@ -14,9 +14,14 @@ package struct Percentiles: Sendable, Equatable, JSONConvertible {
   /// Computes the percentiles of `sample`, or returns nil if it is empty.
   package init?(_ sample: [Double]) {
     let sorted = sample.sorted()
-    guard let last = sorted.last else { return nil }
-    func rank(_ percent: Int) -> Double { sorted[(sorted.count * percent + 99) / 100 - 1] }
-    (p50, p95, p99, max) = (rank(50), rank(95), rank(99), last)
+    self.init(count: sorted.count) { sorted[$0] }
+  }
+
+  /// Computes the percentiles of `count` values, which `value` returns by their sorted index.
+  init?(count: Int, _ value: (_ index: Int) -> Double) {
+    guard count > 0 else { return nil }
+    func rank(_ percent: Int) -> Double { value((count * percent + 99) / 100 - 1) }
+    (p50, p95, p99, max) = (rank(50), rank(95), rank(99), rank(100))
   }
 
   package func text(digits: Int) -> String {

@@ -15,9 +15,11 @@ final class Detect: Experiment {
       if run == 1 || options.victims > 1 { try startAndSettle(recordingDownReports: true) }
       try warmUp()
       if run == 1 { try measureIdleRate() }
+      try startBackgroundWrites()
       try sleepRandomly()
       let victims = choose(options.victims, of: nodes)
       try crash(victims, options.kills[(run - 1) % options.kills.count])
+      stopWrites()
       if options.victims == 1, run < options.runs { return try replace(victims[0], run) }
       falseDown += falseDownCount
       for node in nodes + victims { cluster.stop(node) }
@@ -70,6 +72,7 @@ final class Detect: Experiment {
       outcome.add(["\(kill)_detection_all_ms": percentiles])
     }
     outcome.add(peak.figures)
+    if options.writerCount > 0 || options.linkSpeed != nil { outcome.add(options.workloadFigures) }
     outcome.lines = times.lines(rows, shareOf: "survivors that report the crash")
     addLine("live members reported down: \(falseDown)")
     if let pushed { addLine("push packets per node and run: \(pushed.text(digits: 1))") }

@@ -107,6 +107,7 @@ extension Experiment {
     try start(count ?? options.nodes, recordingDownReports: recordingDownReports)
     if options.grpcFolder == nil { try requireBootstrap() } else { try joinOneByOne() }
     try settle()
+    if let speed = options.linkSpeed { try cluster.limitLinks(to: speed) }
   }
 
   /// Joins the nodes sequentially, so that their TLS handshakes don't compete for processors.
@@ -166,6 +167,7 @@ extension Experiment {
   /// Kills a node and removes it from ``nodes``.
   package func kill(_ node: Int, _ kind: KillMode = .silence) {
     nodes.removeAll { $0 == node }
+    cluster.workload?.remove(node)
     stopTimes.record(node, of: cluster)
     cluster.kill(node, kind)
   }
@@ -178,6 +180,35 @@ extension Experiment {
     var found: Set<MemberID> = []
     for node in nodes { found.formUnion(cluster.members(at: node).map(\.id)) }
     return found.subtracting(nodes.map { cluster.id(of: $0) })
+  }
+}
+
+// MARK: Steady writes
+extension Experiment {
+  /// Starts the writes of `--writers`, if any, and waits until the cluster has adapted to them.
+  func startBackgroundWrites() throws {
+    guard options.writerCount > 0 else { return }
+    let writers = choose(options.writerCount, of: nodes)
+    cluster.workload = Workload(writers: writers, options, from: cluster.now)
+    try sleep(.seconds(2), "starting the background writes")
+  }
+
+  /// Stops the cluster's workload, and records a failure if it fell short of its rate.
+  ///
+  /// - Returns: The writes per second of all writers, or nil if there was no workload.
+  @discardableResult
+  func stopWrites() -> Double? {
+    guard let workload = cluster.workload.take() else { return nil }
+    let (count, seconds) = (workload.turnCount, cluster.now.duration(since: workload.begin).seconds)
+    if let shortfall = Throughput.shortfall(
+      max(1, runNumber),
+      count,
+      in: seconds,
+      of: workload.rate
+    ) {
+      fail(shortfall)
+    }
+    return Double(count) / seconds
   }
 }
 

@@ -14,6 +14,11 @@ final class Propagate: Experiment {
   ///
   /// These times are a lower bound for the propagation time.
   private var rawTreeTimes: [Double] = []
+  /// The updates of each node so far, which make its next value differ from its last.
+  private var writeCounts: [Int: Int] = [:]
+
+  /// Whether the timed update is the only write, so that the counters describe it alone.
+  private var isQuiet: Bool { options.writerCount == 0 }
 
   override func measure() throws {
     try startAndSettle()
@@ -22,7 +27,9 @@ final class Propagate: Experiment {
     idle.pushPackets = 0
     idle.pulls = 0
     let setupCallCount = cluster.pollingErrors.count
+    try startBackgroundWrites()
     try forEachRun(update)
+    stopWrites()
     report(pollingError: Percentiles(Array(cluster.pollingErrors.dropFirst(setupCallCount))))
   }
 
@@ -33,18 +40,22 @@ final class Propagate: Experiment {
     let newBefore = others.map { cluster.metrics(of: $0).pushesNew }
     let before = cluster.traffic(of: nodes)
     cluster.resetPacketPeaks()
+    writeCounts[writer, default: 0] += 1
+    let value =
+      options.givenValueSize.map { Workload.value(writeCounts[writer, default: 0], size: $0) }
+      ?? Array("value of run \(run)".utf8)
     let begin = cluster.now
-    try cluster.update(writer, [.set("key", to: "value of run \(run)")])
+    try cluster.update(writer, [.set(key: "key", value: value)])
     let reached = try waitForWrites(from: writer, to: nodes, since: begin)
     recordRun(reached, "get the update of \(cluster.name(of: writer))")
     let pushed = zip(others, newBefore).filter { cluster.metrics(of: $0).pushesNew > $1 }
     pulledCount += others.count - pushed.count
     let most = pushed.map { cluster.metrics(of: $0.0).pushHopsLast }.max()
-    if let most { hops.append(Double(most)) }
+    if let most, isQuiet { hops.append(Double(most)) }
     try sleep(.seconds(1))
     peak.record(cluster.packetPeak(of: nodes))
     if let floor = try cluster.measureRawPacketTree() { rawTreeTimes.append(floor.milliseconds) }
-    guard !reached.contains(nil) else { return }
+    guard isQuiet, !reached.contains(nil) else { return }
     let seconds = cluster.now.duration(since: begin).seconds
     updateTraffic.append(cluster.traffic(of: nodes) - before - idle * seconds)
   }
@@ -93,8 +104,11 @@ final class Propagate: Experiment {
       "bytes_per_update": bytes, "converged": times.convergedShare,
       "packets_per_update_per_node": pushed.map { $0 * perNode },
       "repair_packets_per_update_per_node": repairs.map { $0 * perNode },
-      "pulls_per_update": pulls, "share_without_push": pulledShare, "lateness_ms": pollingError,
+      "pulls_per_update": pulls, "share_without_push": isQuiet ? pulledShare : nil,
+      "lateness_ms": pollingError,
     ])
     outcome.add(peak.figures)
+    if !isQuiet || options.linkSpeed != nil { outcome.add(options.workloadFigures) }
+    if let size = options.givenValueSize { outcome.add(["update_value_bytes": size]) }
   }
 }
