@@ -68,5 +68,6 @@ struct ChannelTable<Element: ScheduledChannel>: Sendable {
       size -= channels.removeValue(forKey: id)?.size ?? 0
       return false
     }
+    channels.releaseSpareCapacity()
   }
 }

@@ -41,6 +41,8 @@ struct Courier: Sendable {
   mutating func forget(_ key: MemberKey) {
     indirectRoutes[key] = nil
     streamOpenedAt[key] = nil
+    indirectRoutes.releaseSpareCapacity()
+    streamOpenedAt.releaseSpareCapacity()
     paths.forget(key)
   }
 
@@ -107,6 +109,8 @@ extension Courier {
     clock: Instant,
     _ node: inout LocalNode
   ) {
+    // A channel may still list a member that has expired. Don't create a new path for it.
+    guard node.members.contains(key) else { return }
     send(record, to: Peer(key: key, route: .direct), &node)
     let silentRounds = paths.recordPoll(clock, to: key) ?? 0
     var routes: [Route] = indirectRoutes[key].map { [$0] } ?? []

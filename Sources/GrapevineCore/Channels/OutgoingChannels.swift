@@ -11,6 +11,8 @@ struct OutgoingChannels: Sendable {
   private var ids: [Address: ChannelID] = [:]
   private var topicCount = 0
   private var shared = SharedMessages()
+  /// The member table's change count at the last sweep.
+  private var sweptChangeCount: UInt64 = 0
   /// The earliest time for the next eviction pass, set when a pass can't free enough memory.
   private(set) var nextEvictionAt = Instant.zero
 
@@ -55,6 +57,12 @@ struct OutgoingChannels: Sendable {
   }
 
   mutating func expire(_ node: inout LocalNode) {
+    // An empty broadcast channel is kept for good, and needs work only when the members change.
+    let changeCount = node.members.membershipChanges
+    guard table.size > 0 || table.count > topicCount || sweptChangeCount != changeCount else {
+      return
+    }
+    sweptChangeCount = changeCount
     remove { !$0.expire(&node) }
     shared.update(table)
   }
@@ -133,6 +141,7 @@ struct OutgoingChannels: Sendable {
       return false
     }
     for address in removed { ids[address] = nil }
+    ids.releaseSpareCapacity()
     topicCount -= removed.count { $0.target == .everyone }
   }
 }

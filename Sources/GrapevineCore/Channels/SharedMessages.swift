@@ -19,6 +19,7 @@ struct SharedMessages: Sendable {
       messages[index].places.removeAll { table[$0]?.channel.log.first.count ?? .max > $1 }
     }
     messages.removeAll { $0.places.count < 2 }
+    messages.releaseSpareCapacity()
     return messages.reduce(0) { $0 + $1.size * ($1.places.count - 1) }
   }
 }

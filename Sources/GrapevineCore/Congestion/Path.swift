@@ -37,7 +37,8 @@ struct Path: Sendable {
   }
 
   mutating func dequeue() -> Waiter? {
-    waiters.next().flatMap { waiting.remove($0) }
+    waiting.releaseSpareCapacity()
+    return waiters.next().flatMap { waiting.remove($0) }
   }
 
   mutating func recordPackets(_ count: Int, ofSize size: Int, at now: Instant) {

@@ -47,6 +47,8 @@ struct Paths: Sendable {
 
   mutating func forget(_ key: MemberKey) {
     (paths[.member(key)], dueTimes[.member(key)]) = (nil, nil)
+    paths.releaseSpareCapacity()
+    dueTimes.releaseSpareCapacity()
   }
 
   /// Returns a unique timestamp for a poll, so that a reply identifies the poll that it answers.

@@ -61,6 +61,8 @@ package struct SuspicionList: Sendable {
       suspicions[index] = last
       indexByKey[last.key] = index
     }
+    suspicions.releaseSpareCapacity()
+    indexByKey.releaseSpareCapacity()
     if suspicions.isEmpty { (dueAt, nextPingAt, oldestSuspectedAt) = (.never, .never, .never) }
   }
 

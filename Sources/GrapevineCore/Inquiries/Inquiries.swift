@@ -24,7 +24,10 @@ struct Inquiries: Sendable {
   var routeCount: Int { routes.count }
 
   /// Drops the route of a removed member.
-  mutating func forget(_ key: MemberKey) { routes[key] = nil }
+  mutating func forget(_ key: MemberKey) {
+    routes[key] = nil
+    routes.releaseSpareCapacity()
+  }
 }
 
 // MARK: Requests
@@ -302,6 +305,7 @@ extension Inquiries {
     let now = node.clock
     for relay in relays where relay.expiresAt <= now { node.acks.remove(relay.sequence) }
     relays.removeAll { $0.expiresAt <= now }
+    relays.releaseSpareCapacity()
   }
 }
 

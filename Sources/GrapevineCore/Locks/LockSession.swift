@@ -147,7 +147,7 @@ struct LockSessions: Sendable {
   }
 
   mutating func forget(_ member: MemberKey) {
-    guard byMember.removeValue(forKey: member)?.isActive == true else { return }
-    active.removeAll { $0 == member }
+    if byMember.removeValue(forKey: member)?.isActive == true { active.removeAll { $0 == member } }
+    byMember.releaseSpareCapacity()
   }
 }

@@ -52,6 +52,7 @@ struct PossibleHolders: Sendable {
 
   mutating func forget(_ member: MemberKey) {
     lockCount -= entries.removeValue(forKey: member)?.locks?.count ?? 0
+    entries.releaseSpareCapacity()
   }
 
   func mayHold(_ member: MemberKey, _ id: LockID) -> Bool {

@@ -55,6 +55,8 @@ struct Calls: Sendable {
   mutating func remove(_ id: CallID) {
     guard let lane = calls.removeValue(forKey: id)?.lane else { return }
     laneCounts[lane] = laneCounts[lane].flatMap { $0 > 1 ? $0 - 1 : nil }
+    calls.releaseSpareCapacity()
+    laneCounts.releaseSpareCapacity()
   }
 
   mutating func membersDidChange(at now: Instant) {

@@ -17,6 +17,7 @@ struct MemberLists: Sendable {
   mutating func remove(_ key: MemberKey, at endpoint: Endpoint, isLive: Bool) {
     guard !isLive else { return adjustLiveCount(by: -1, at: endpoint) }
     departed.remove(at: departed.partitionPoint { $0 >= key })
+    departed.releaseSpareCapacity()
   }
 
   @inline(__always)

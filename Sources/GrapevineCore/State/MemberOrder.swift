@@ -231,6 +231,7 @@ extension MemberOrder {
     let isLive = blocks[location.block].remove(at: location.index)
     shiftRanks(after: location.block, by: -1, live: isLive ? -1 : 0)
     if blocks[location.block].items.isEmpty { blocks.remove(at: location.block) }
+    blocks.releaseSpareCapacity()
   }
 
   /// Updates a member's slot after its record has moved.

@@ -194,5 +194,6 @@ extension ContiguousArray {
   fileprivate mutating func swapRemove(at index: Int) {
     let last = removeLast()
     if index < count { self[index] = last }
+    releaseSpareCapacity()
   }
 }

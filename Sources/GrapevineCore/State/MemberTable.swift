@@ -209,6 +209,7 @@ extension MemberTable {
     lists.remove(key, at: record.endpoint, isLive: record.isLive)
     lists.removeHeard(key)
     store.remove(slot)
+    names.releaseSpareCapacity(in: store)
     if slot < count, let moved = order.find(store.key(slot)) { order.setSlot(moved, slot) }
     fingerprint &-= record.contribution
     footprint -= record.state.footprint

@@ -38,10 +38,7 @@ extension NameTable {
 
   /// Indexes the name of the member in the next slot; the name must not be in the table yet.
   mutating func append(in store: MemberStore) {
-    if (count + 1) * 4 > cells.count * 3 {
-      cells = ContiguousArray(repeating: 0, count: max(Self.minimumSize, 2 * cells.count))
-      for slot in 0..<count { insert(slot, in: store) }
-    }
+    if (count + 1) * 4 > cells.count * 3 { resize(to: 2 * cells.count, in: store) }
     insert(count, in: store)
     count += 1
   }
@@ -64,6 +61,16 @@ extension NameTable {
     cells[hole] = 0
     count -= 1
     if removed < count { cells[cell(of: count, in: store)] -= UInt32(count - removed) }
+  }
+
+  /// Halves a table that is less than an eighth full; `store` must have the same members.
+  mutating func releaseSpareCapacity(in store: MemberStore) {
+    if 8 * count < cells.count { resize(to: cells.count / 2, in: store) }
+  }
+
+  private mutating func resize(to size: Int, in store: MemberStore) {
+    cells = ContiguousArray(repeating: 0, count: max(Self.minimumSize, size))
+    for slot in 0..<count { insert(slot, in: store) }
   }
 
   private var mask: UInt32 { UInt32(truncatingIfNeeded: cells.count - 1) }

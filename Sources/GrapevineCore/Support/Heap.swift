@@ -23,6 +23,7 @@ package struct Heap<Element: Comparable & Sendable>: Sendable {
   package mutating func popMin() -> Element? {
     guard let root = elements.first else { return nil }
     let last = elements.removeLast()
+    elements.releaseSpareCapacity()
     guard !elements.isEmpty else { return root }
     elements[0] = last
     var parent = 0
