@@ -25,15 +25,20 @@ struct IncomingChannel: Sendable, ScheduledChannel {
 
   /// The number of bytes between two unsolicited receipts.
   private static var receiptSpacing: UInt64 { 16_384 }
-  /// How long an idle channel is remembered.
+  /// How long an idle channel stays open.
   ///
   /// This is twice the maximum retention, so no duplicate of a message can arrive later.
   private static var idleLifetime: TimeAmount { .seconds(600) }
 
-  init(_ header: ChannelHeader) {
+  /// Opens a channel, or reopens a dormant channel at its bookmark.
+  init(_ header: ChannelHeader, at bookmark: DormantChannels.Bookmark?) {
     channel = Channel(header: header)
     sender = MemberKey(header.sender)
     hasStarted = !header.isBroadcast
+    guard let bookmark else { return }
+    channel.header.sender = MemberID(name: header.sender.name, generation: bookmark.generation)
+    (sender, hasDelivered, idleTime) = (bookmark.sender, bookmark.hasDelivered, Self.idleLifetime)
+    skip(to: bookmark.position, at: bookmark.reachedAt)
   }
 
   var size: Int { channel.log.size + reassembly.size }
@@ -179,11 +184,10 @@ extension IncomingChannel {
     if size > limit { reassembly.reset(to: channel.log.end.offset) }
   }
 
-  /// Drops expired data, and returns whether the channel itself should be kept.
+  /// Drops expired data, and returns whether the channel stays open.
   ///
-  /// An idle broadcast channel is kept unless the table is crowded. If the sender becomes reachable
-  /// again, the channel's position shows how many messages were missed.
-  mutating func expire(isCrowded: Bool, _ node: inout LocalNode) -> Bool {
+  /// An idle broadcast channel leaves its position in `dormant`.
+  mutating func expire(into dormant: inout DormantChannels, _ node: inout LocalNode) -> Bool {
     idleTime += min(node.interval, .seconds(1))
     channel.log.drop(until: node.retentionStart)
     // Wait at least for the stream timeout, since the rest of an incomplete message may be stuck in
@@ -191,8 +195,16 @@ extension IncomingChannel {
     let limit = max(node.configuration.messages.retention, node.configuration.streamTimeout)
     if size > 0, idleTime > TimeAmount(limit) { shrink(to: 0) }
     guard idleTime >= Self.idleLifetime else { return true }
-    guard channel.header.isBroadcast, !isCrowded else { return false }
-    return node.members.contains(sender) || node.tombstones.find(sender) != nil
+    guard channel.header.isBroadcast, hasStarted, node.remembers(sender) else { return false }
+    let bookmark = DormantChannels.Bookmark(
+      sender: sender,
+      generation: channel.header.sender.generation,
+      position: channel.log.end,
+      reachedAt: channel.log.lastDroppedTime,
+      hasDelivered: hasDelivered
+    )
+    dormant.insert(bookmark, as: channel.header.id, limit: node.configuration.messages.channelLimit)
+    return false
   }
 }
 
@@ -201,15 +213,19 @@ extension IncomingChannel {
 extension IncomingChannel {
   /// Limits how many channels choose recipients per round, to avoid a burst after a mass failure.
   struct Budget {
-    private var counts = [8, 8]
+    /// The classes of channels, each with a budget of its own.
+    ///
+    /// Otherwise the channels of long-gone senders would use up the budget during churn.
+    fileprivate enum Urgency: Int {
+      case newWithMessages, withMessages, empty
+    }
+
+    private var counts = [8, 4, 4]
 
     /// Consumes one unit of the budget, or returns false if the budget is exhausted.
-    ///
-    /// A channel is urgent if it stores messages but has no stand-in yet. Urgent channels have a
-    /// separate budget.
-    fileprivate mutating func consume(isUrgent: Bool) -> Bool {
-      counts[isUrgent ? 0 : 1] -= 1
-      return counts[isUrgent ? 0 : 1] >= 0
+    fileprivate mutating func consume(_ urgency: Urgency) -> Bool {
+      counts[urgency.rawValue] -= 1
+      return counts[urgency.rawValue] >= 0
     }
   }
 
@@ -230,7 +246,7 @@ extension IncomingChannel {
     }
     let wantedCount = min(8 + (silentCount ?? 0) + (standIn?.lateJoinerCount ?? 0), 128)
     guard wantedCount > successorCount || standIn?.isOutdated(&node) ?? true,
-      budget.consume(isUrgent: standIn == nil && size > 0)
+      budget.consume(size == 0 ? .empty : standIn == nil ? .newWithMessages : .withMessages)
     else { return }
     successorCount = wantedCount
     if standIn == nil { standIn = Transmitter(courier) }

@@ -28,6 +28,8 @@ struct MessageLog: Sendable {
   private static var dropSampleLimit: Int { 32 }
 
   var count: Int { items.count - head }
+  /// The time of the newest message that was dropped or skipped.
+  var lastDroppedTime: Instant { dropSamples.last?.time ?? .zero }
 
   mutating func append(_ bytes: [UInt8], at time: Instant) {
     let item = Item(offset: end.offset, time: time, bytes: bytes)

@@ -5,6 +5,7 @@
 struct Messaging: Sendable {
   private var outgoing = OutgoingChannels()
   private var incoming = ChannelTable<IncomingChannel>()
+  private var dormant = DormantChannels()
   private var calls = Calls()
   private var courier = Courier()
   /// When this node first learned of another member.
@@ -21,11 +22,13 @@ struct Messaging: Sendable {
     metrics.callsFailed = calls.failureCount
     metrics.sendBufferSize = outgoing.size
     metrics.receiveBufferSize = incoming.size
-    metrics.channelCount = outgoing.table.count + incoming.count
+    metrics.channelCount = openCount
     return metrics
   }
 
-  var hasChannels: Bool { outgoing.table.count + incoming.count > 0 }
+  /// Whether any channel is open or dormant.
+  var hasChannels: Bool { openCount + dormant.count > 0 }
+  private var openCount: Int { outgoing.table.count + incoming.count }
 
   /// Returns whether the live members have acknowledged every message that this node has sent.
   mutating func isDelivered(_ node: inout LocalNode) -> Bool {
@@ -35,7 +38,7 @@ struct Messaging: Sendable {
   }
 
   func verifyLimits(_ limits: GossipConfiguration.Messages) throws(BrokenInvariant) {
-    let count = max(outgoing.table.count, incoming.count)
+    let count = max(outgoing.table.count, incoming.count, dormant.count)
     try require(count <= limits.channelLimit, "\(count) channels")
     try require(calls.count <= limits.callLimit, "\(calls.count) calls")
     // The last record may have started a maximum-size message, and completed many empty messages
@@ -230,7 +233,7 @@ extension Messaging {
       guard incoming.count < node.configuration.messages.channelLimit else {
         return node.metrics.drops[.limit] += 1
       }
-      incoming.insert(IncomingChannel(header), as: id)
+      incoming.insert(IncomingChannel(header, at: dormant.remove(id)), as: id)
     }
     let hasCapacity = reclaimMemory(&node)
     var output = IncomingChannel.Output()
@@ -337,15 +340,16 @@ extension Messaging {
   }
 
   mutating func runRound(isLossy: Bool, _ node: inout LocalNode) {
+    dormant.expire(&node)
+    guard openCount > 0 else { return }
     courier.isLossy = isLossy
     outgoing.expire(&node)
     recordProgress(at: node.clock)
-    courier.closeStreams(idleFor: hasChannels ? node.responseTimeout : .zero, &node)
-    let isCrowded = incoming.count > node.configuration.messages.channelLimit / 2
+    courier.closeStreams(idleFor: openCount > 0 ? node.responseTimeout : .zero, &node)
     var budget = IncomingChannel.Budget()
     incoming.sweep { channel in
       channel.updateStandIn(budget: &budget, courier, &node)
-      return channel.expire(isCrowded: isCrowded, &node)
+      return channel.expire(into: &dormant, &node)
     }
     schedule()
   }
