@@ -9,4 +9,15 @@ struct Channel: Sendable {
     let part = range.prefix(size - header.segmentOverhead)
     return (.segment(header, offset: part.lowerBound, log.bytes(in: part)), part.upperBound)
   }
+
+  /// Returns the parts of `gaps` that could no longer be in a push tree at the time of a poll.
+  ///
+  /// A poll overtakes the tree if it was sent while the round trip was unknown or underestimated.
+  func overdue(_ gaps: [Range<UInt64>], at poll: Instant, _ paths: borrowing Paths) -> [Range<
+    UInt64
+  >] {
+    guard header.isBroadcast, !gaps.isEmpty else { return gaps }
+    let end = log.firstPosition(since: poll - paths.treeTime).position.offset
+    return gaps.map { $0.clamped(to: 0..<end) }.filter { !$0.isEmpty }
+  }
 }

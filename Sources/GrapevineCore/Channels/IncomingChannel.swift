@@ -22,9 +22,8 @@ struct IncomingChannel: Sendable, ScheduledChannel {
   private var successorCount = 0
   /// The node's running time since the channel last made progress.
   private var idleTime = TimeAmount.zero
+  private var receipts = ReceiptPacing()
 
-  /// The number of bytes between two unsolicited receipts.
-  private static var receiptSpacing: UInt64 { 16_384 }
   /// How long an idle channel stays open.
   ///
   /// This is twice the maximum retention, so no duplicate of a message can arrive later.
@@ -143,7 +142,7 @@ extension IncomingChannel {
     standIn?.recordSent(upTo: end, at: node.clock)
   }
 
-  private func acknowledge(
+  private mutating func acknowledge(
     _ record: ChannelRecord,
     from peer: Courier.Peer,
     since previousOffset: UInt64,
@@ -157,12 +156,14 @@ extension IncomingChannel {
       let gaps = reassembly.gaps(before: end)
       return courier.send(.receipt(id, clock: clock, offset: offset, gaps: gaps), to: peer, &node)
     case .segment:
-      // Each member uses a different phase, so that they don't all acknowledge the same packet.
-      let phase = node.key.rawValue % Self.receiptSpacing
-      guard (offset + phase) / Self.receiptSpacing > (previousOffset + phase) / Self.receiptSpacing
-      else {
-        return
-      }
+      let isComplete = channel.header.isBroadcast && offset == channel.log.end.offset
+      guard
+        receipts.isDue(
+          after: previousOffset..<max(previousOffset, offset),
+          endsBroadcast: isComplete,
+          &node
+        )
+      else { return }
       if channel.header.isBroadcast, peer.route != .stream { peer.route = .direct }
     case .start, .receipt, .startRequest: break
     }

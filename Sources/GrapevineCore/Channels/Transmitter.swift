@@ -4,6 +4,8 @@ struct Transmitter: Sendable {
   private(set) var recipients: [Recipient] = []
   /// The offset up to which all bytes have been sent at least once.
   private(set) var sent: UInt64 = 0
+  /// When `sent` last grew.
+  private var sentAt = Instant.zero
   private(set) var dueAt = Instant.never
   /// The number of start requests from members that joined after the last message.
   private(set) var lateJoinerCount = 0
@@ -43,6 +45,7 @@ struct Transmitter: Sendable {
   }
 
   mutating func recordSent(upTo end: UInt64, at now: Instant) {
+    if end > sent { sentAt = now }
     sent = end
     let next = max(now.advanced(by: pollInterval), earliestRoundAt)
     guard dueAt > next || dueAt == now.advanced(by: pollInterval) else { return }
@@ -97,6 +100,8 @@ struct Transmitter: Sendable {
     let start = cursor
     for step in recipients.indices {
       let index = (start + step) % recipients.count
+      // Only the reply to a poll measures a queue, and a member that has everything isn't polled.
+      if !recipients[index].lacks(sent) { recipients[index].lag.isCongested = false }
       guard recipients[index].lacks(expectedOffset(for: index, at: node.clock)) else { continue }
       if recipients[index].nextPollAt <= node.clock, count < Self.pollLimit {
         poll(index, channel, &courier, &node)
@@ -107,7 +112,9 @@ struct Transmitter: Sendable {
     }
     // On a full link, polls use at most an eighth of the time.
     let time = isLinkFull ? courier.paths[.everyone].transmissionTime(forPackets: count) : .zero
-    earliestRoundAt = node.clock.advanced(by: max(pollInterval, 8 * time))
+    // A round without polls is free, so the next one waits only until the latest bytes are overdue.
+    let base = count > 0 ? node.clock : max(sentAt, node.clock - pollInterval.half)
+    earliestRoundAt = base.advanced(by: max(pollInterval, 8 * time))
     dueAt = max(next, earliestRoundAt, count > 0 ? courier.busyUntil : .zero)
   }
 
@@ -142,7 +149,8 @@ struct Transmitter: Sendable {
       let isDetached = recipients[index].lag.isDetached(at: node.clock)
       courier.paths.handleReply(to: clock, from: peer, isDetached: isDetached, &node)
       recipients[index].lag.isCongested = courier.paths.hasOwnQueue(peer.key, at: node.clock)
-      recipients[index].recordGaps(gaps, of: channel, &courier.paths, at: node.clock)
+      let overdue = isDetached ? gaps : channel.overdue(gaps, at: clock, courier.paths)
+      recipients[index].recordGaps(overdue, of: channel, &courier.paths, at: node.clock)
       repair(index, channel, &courier, &node)
     case .receipt, .segment, .poll, .start: break
     }

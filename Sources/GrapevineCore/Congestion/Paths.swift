@@ -24,6 +24,7 @@ struct Paths: Sendable {
   private var timers = Heap<Timer>()
   /// The average round-trip time of all members that aren't detached.
   private var roundTrip = TimeAmount.zero
+  private var hasMeasuredRoundTrip = false
   /// The time until which the link counts as full.
   ///
   /// The state is sticky because the link's queue drains briefly after each loss.
@@ -33,6 +34,8 @@ struct Paths: Sendable {
   var nextDue: Instant { timers.min?.dueAt ?? .never }
   /// The time between two polls, which is long enough for a push to traverse a tree.
   var pollInterval: TimeAmount { max(.milliseconds(25), 2 * roundTrip) }
+  /// The time that a push can lose against a direct packet, in a tree of up to four hops.
+  var treeTime: TimeAmount { roundTrip + roundTrip.half }
 
   /// The path to a member, or the shared path for `.everyone`.
   subscript(key: Destination) -> Path {
@@ -49,6 +52,11 @@ struct Paths: Sendable {
     (paths[.member(key)], dueTimes[.member(key)]) = (nil, nil)
     paths.releaseSpareCapacity()
     dueTimes.releaseSpareCapacity()
+  }
+
+  /// Uses the round trip of the failure detector's pings until a member has answered a poll.
+  mutating func assumeRoundTrip(_ node: inout LocalNode) {
+    if !hasMeasuredRoundTrip { roundTrip = min(node.roundTrip, node.interval) }
   }
 
   /// Returns a unique timestamp for a poll, so that a reply identifies the poll that it answers.
@@ -157,7 +165,8 @@ struct Paths: Sendable {
     guard let time, !isDetached else { return }
     if isFirst { self[.everyone].delay.add(time, at: now) }
     // Cap the sample, so that one paused member doesn't slow down the repairs for all members.
-    roundTrip = (7 * roundTrip + min(time, pollInterval)) / 8
+    roundTrip = hasMeasuredRoundTrip ? (7 * roundTrip + min(time, pollInterval)) / 8 : time
+    hasMeasuredRoundTrip = true
   }
 
   /// Handles a start request, which may be the reply to any of the member's outstanding polls.

@@ -172,6 +172,7 @@ extension Messaging {
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
     defer { schedule() }
+    courier.paths.assumeRoundTrip(&node)
     do {
       try outgoing.send(
         bytes,

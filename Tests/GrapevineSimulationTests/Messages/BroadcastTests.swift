@@ -4,15 +4,14 @@ import Pacing
 import Testing
 
 @Suite(.computing) struct BroadcastTests {
-  @Test func `A broadcast arrives in two hops and costs three packets per member in total`() throws
-  {
+  @Test func `A broadcast arrives in two hops and costs two packets per member in total`() throws {
     let cluster = try MessageCluster(20)
     try cluster.broadcast(["hello"])
     try cluster.run(for: .microseconds(2_100))
     #expect((0..<20).allSatisfy { cluster[$0] == ["hello"] })
     try cluster.run(for: .seconds(32))
     let metrics = (0..<20).map(cluster.metrics)
-    #expect(metrics.reduce(0) { $0 + $1.packetsOut } == 3 * 19)
+    #expect(metrics.reduce(0) { $0 + $1.packetsOut } == 2 * 19)
     #expect(metrics.allSatisfy { $0.sendBufferSize + $0.receiveBufferSize == 0 })
   }
 
