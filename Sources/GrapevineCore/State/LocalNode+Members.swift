@@ -58,16 +58,16 @@ extension LocalNode {
     _ claim: Section.Claim,
     replacing replaced: MemberRecord?
   ) {
-    members.insert(
-      MemberRecord(
-        id: id,
-        key: key,
-        endpoint: claim.endpoint,
-        status: claim.status,
-        departedAt: PastInstant(milliseconds: claim.age, before: clock),
-        state: members.emptyState
-      )
+    let record = MemberRecord(
+      id: id,
+      key: key,
+      endpoint: claim.endpoint,
+      status: claim.status,
+      departedAt: PastInstant(milliseconds: claim.age, before: clock),
+      state: members.emptyState
     )
+    members.insert(record)
+    tombstones.lost.recordArrival(of: record, now: clock)
     if let replaced {
       tombstones.add(replaced, isReplaced: true, now: clock)
       emit(.member(.replaced(replaced.id, by: id)))
@@ -101,6 +101,7 @@ extension LocalNode {
       guard let record = members.remove(key) else { continue }
       members.hasReportedLimit = false
       tombstones.add(record, isReplaced: false, now: clock)
+      tombstones.lost.recordExpiry(of: record, liveCount: members.liveCount, now: clock)
       emit(.member(.expired(record.id)))
     }
     return expired

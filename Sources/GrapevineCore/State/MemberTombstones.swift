@@ -30,10 +30,13 @@ package struct MemberTombstones: Sendable {
   ///
   /// An element is stale, and is skipped, if `tombstones` has no tombstone with that key and time.
   private var order: [(key: MemberKey, since: Instant)] = []
+  /// The addresses of expired members that may still be running, which can outlast an eviction.
+  package var lost: LostMembers
 
   package init(limit: Int, lifetime: Duration) {
     self.limit = limit
     self.lifetime = TimeAmount(lifetime)
+    lost = LostMembers(limit: limit, lifetime: self.lifetime)
   }
 
   package var count: Int { tombstones.count }
@@ -122,12 +125,13 @@ package struct MemberTombstones: Sendable {
   package mutating func expire(now: Instant) {
     var removedCount = 0
     for (key, since) in order {
-      if tombstones[key]?.createdAt == since {
-        guard tombstones.count > limit || now.since(since) >= lifetime else { break }
-        tombstones[key] = nil
-      }
+      guard tombstones.count > limit || now.since(since) >= lifetime else { break }
+      if tombstones[key]?.createdAt == since { tombstones[key] = nil }
       removedCount += 1
     }
+    guard removedCount > 0 else { return }
     order.removeFirst(removedCount)
+    order.releaseSpareCapacity()
+    tombstones.releaseSpareCapacity()
   }
 }
