@@ -25,9 +25,15 @@ struct Heartbeats: Sendable {
   /// `membershipChanges` counter moves.
   private var reconnectTargets: [Endpoint] = []
   private var reconnectTargetsVersion: UInt64?
+  /// The round in which `reconnectTargets` last changed.
+  private var reconnectTargetsRound: UInt64 = 0
   private var reconnectCursor = 0
 
   private static let earlyLimit = 4
+  /// The number of rounds after which the pause between reconnection attempts grows by two rounds.
+  private static let reconnectFadeRounds: UInt64 = 128
+  /// The longest pause between reconnection attempts, in pairs of rounds.
+  private static let reconnectSpacingLimit: UInt64 = 16
 
   init(_ node: inout LocalNode) {
     nextRoundAt = node.clock.advanced(by: node.random.time(below: node.interval))
@@ -208,17 +214,21 @@ extension Heartbeats {
 
   /// In every other round, sends a heartbeat to one address that may become reachable again.
   ///
-  /// The candidates are down members, seed addresses that don't belong to a live member, and
-  /// expired members with a tombstone.
+  /// The candidates are down members, seed addresses that don't belong to a live member, and lost
+  /// members. Attempts become rarer while the candidates stay the same, unless this node is alone.
   mutating func attemptReconnect(_ node: inout LocalNode) {
     guard roundCount % 2 == 0, node.phase == .active else { return }
     updateReconnectTargets(&node)
-    // Alternate between tombstones and the other candidates, so that neither group starves.
-    if reconnectTargets.isEmpty || roundCount % 4 == 0,
-      let expired = node.tombstones.nextContact(now: node.clock, random: &node.random)
-    {
-      Self.send(to: expired, &node)
-    } else if !reconnectTargets.isEmpty {
+    let (now, liveCount) = (node.clock, node.members.liveCount)
+    let age = liveCount > 1 ? roundCount - reconnectTargetsRound : 0
+    let spacing = min(1 + age / Self.reconnectFadeRounds, Self.reconnectSpacingLimit)
+    if let lost = node.tombstones.lost.nextContact(
+      now: now,
+      liveCount: liveCount,
+      random: &node.random
+    ) {
+      Self.send(to: lost, &node)
+    } else if !reconnectTargets.isEmpty, roundCount / 2 % spacing == 0 {
       reconnectCursor = (reconnectCursor + 1) % reconnectTargets.count
       Self.send(to: reconnectTargets[reconnectCursor], &node)
     }
@@ -230,11 +240,24 @@ extension Heartbeats {
     guard reconnectTargetsVersion != node.members.membershipChanges else { return }
     reconnectTargetsVersion = node.members.membershipChanges
     node.members.watch(seeds + [node.endpoint])
-    let members = node.members
-    reconnectTargets = members.departed.filter(members.isDown).map(members.endpoint(inSlot:))
-    let downEndpoints = Set(reconnectTargets)
-    reconnectTargets += seeds.filter {
-      members.liveCount(at: $0) == 0 && !downEndpoints.contains($0)
+    let (members, lost) = (node.members, node.tombstones.lost)
+    var (likely, others): ([Endpoint], [Endpoint]) = ([], [])
+    for slot in members.departed where members.isDown(slot) {
+      let endpoint = members.endpoint(inSlot: slot)
+      if lost.isSenior(members.key(inSlot: slot)) {
+        likely.append(endpoint)
+      } else {
+        others.append(endpoint)
+      }
+    }
+    let downEndpoints = Set(likely + others)
+    likely += seeds.filter { members.liveCount(at: $0) == 0 && !downEndpoints.contains($0) }
+    // Give seeds and senior members at least every other turn, however many others have crashed.
+    let targets =
+      likely.isEmpty || others.count <= likely.count
+      ? likely + others : others.indices.flatMap { [likely[$0 % likely.count], others[$0]] }
+    if targets != reconnectTargets {
+      (reconnectTargets, reconnectTargetsRound) = (targets, roundCount)
     }
   }
 }

@@ -14,10 +14,6 @@ package struct MemberTombstones: Sendable {
     package var isReplaced: Bool
     /// When the tombstone was last sent to a peer.
     package var lastSentAt: Instant?
-    /// When to contact the member's address next, in case the member is still running.
-    package var nextContactAt: Instant
-    /// The current back-off between contact attempts.
-    package var contactBackoff: TimeAmount
 
     /// Returns the milliseconds since the member went down or left.
     package func departureAge(now: Instant) -> UInt64 { now.since(departedAt).wholeMilliseconds }
@@ -57,9 +53,7 @@ package struct MemberTombstones: Sendable {
       endpoint: record.endpoint,
       departedAt: record.isLive ? PastInstant(now) : record.departedAt,
       createdAt: now,
-      isReplaced: isReplaced,
-      nextContactAt: now.advanced(by: Self.initialContactBackoff),
-      contactBackoff: Self.initialContactBackoff
+      isReplaced: isReplaced
     )
     order.append((record.key, now))
     expire(now: now)
@@ -93,29 +87,6 @@ package struct MemberTombstones: Sendable {
     )
     Section.end(head, in: &bytes)
   }
-
-  /// Returns the next address that is due for a contact attempt, if any.
-  ///
-  /// Only members that expired while they were down are contacted. The back-off doubles after each
-  /// attempt, up to a day. Jitter keeps nodes from contacting the address at the same time.
-  ///
-  /// - Complexity: O(tombstones).
-  package mutating func nextContact(now: Instant, random: inout Xoshiro256) -> Endpoint? {
-    for (key, since) in order {
-      guard let tombstone = tombstones[key], tombstone.createdAt == since,
-        tombstone.nextContactAt <= now,
-        !tombstone.isReplaced, tombstone.status.state == .down
-      else { continue }
-      let backoff = min(tombstone.contactBackoff * 2, Self.contactBackoffLimit)
-      tombstones[key]?.contactBackoff = backoff
-      tombstones[key]?.nextContactAt = now.advanced(by: random.time(in: backoff.half...backoff))
-      return tombstone.endpoint
-    }
-    return nil
-  }
-
-  package static let initialContactBackoff = TimeAmount.seconds(15)
-  package static let contactBackoffLimit = TimeAmount.seconds(86_400)
 
   package mutating func remove(_ key: MemberKey) {
     if !tombstones.isEmpty { tombstones[key] = nil }

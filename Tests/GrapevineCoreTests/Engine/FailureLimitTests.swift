@@ -112,7 +112,7 @@ import Testing
     #expect(stage.count(of: .member(.up(stage.members[0].id))) == 1)
   }
 
-  @Test(.slow) func `an expired member is contacted with increasing back-off`() {
+  @Test(.slow) func `an expired member is contacted about every ten seconds`() {
     var configuration = Stage.wide
     configuration.memberExpiry = .seconds(2)
     var stage = Stage(3, configuration)
@@ -123,10 +123,10 @@ import Testing
     stage.forget()
     stage.run(for: .seconds(1_000))
     let times = stage.packets(.heartbeat, to: 0).map(\.at)
-    #expect((4...10).contains(times.count), "\(times.count)")
+    #expect((100...130).contains(times.count), "\(times.count)")
     guard !Environment.isBrief else { return }
     stage.forget()
     stage.run(for: .seconds(4_000))
-    #expect((1...8).contains(stage.packets(.heartbeat, to: 0).count))
+    #expect((360...400).contains(stage.packets(.heartbeat, to: 0).count))
   }
 }
