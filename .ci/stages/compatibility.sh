@@ -40,6 +40,8 @@ its_nodes_work_with_ours() {
   LOCKS=$(mktemp -dp "$results") \
     timeout 600 Tests/Consumer/workers.sh "$old/Worker" .build/debug/Worker
   timeout 300 Tests/Consumer/mixed-cluster.sh "$old/Members" .build/debug/Members
+  in_own_network timeout 120 bash -c '"$0" old seed & sleep 1; "$1" new && wait $!' \
+    "$old/Writers" "$PWD/.build/debug/Writers"
   if [[ $version == 0.1.0 ]]; then
     # It has no messages, but must forward them.
     build_programs "$source" "$home/$version/build" Bystanders
@@ -54,7 +56,7 @@ its_nodes_work_with_ours() {
 needs_namespaces
 mapfile -t releases < <(sed -nE 's/^\| ([0-9][^ ]*) \| `?([^ `]*).*/\1 \2/p' CHANGELOG.md)
 ((${#releases[@]} >= 2)) || fail "the table of releases in CHANGELOG.md is not understood"
-build_programs "$PWD" .build Worker Members Messengers Correspondent Fenced
+build_programs "$PWD" .build Worker Members Writers Messengers Correspondent Fenced
 built --package-path Tests/Consumer --scratch-path .build "${another_package[@]}" \
   --product ShardWorker
 
@@ -65,7 +67,7 @@ for release in "${releases[@]}"; do
   git cat-file -e "$commit^{commit}" || fail "$commit is missing: run git fetch --unshallow"
   mkdir -p "$source"
   git archive "$commit" | tar -x -C "$source"
-  build_programs "$source" "$home/$version/build" Worker Members
+  build_programs "$source" "$home/$version/build" Worker Members Writers
   same_interface "$old"
   its_nodes_work_with_ours
   its_programs_compile

@@ -25,6 +25,8 @@ public struct GossipConfiguration: Sendable, Hashable {
   public var maximumPacketSize = 1_232
 
   /// The maximum number of packets sent in answer to one received packet, 1 to 64.
+  ///
+  /// A single entry of up to 32 KiB is sent whole, even if it needs more packets.
   public var burst = 8
 
   /// The maximum number of packets queued for sending, 64 to 1,048,576.
@@ -102,15 +104,17 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// The number of different trees along which each push is sent, 1 to 4.
   ///
   /// With two trees, a lost packet rarely makes a member miss the push. A node that sees packet
-  /// loss may add one more tree.
+  /// loss may add one more tree. A large change takes one tree, and so does a shared push in a busy
+  /// cluster without loss.
   public var pushRedundancy = 2
 
   /// The maximum number of hops that a push travels, 1 to 64.
   public var pushHopLimit = 16
 
-  /// The maximum number of pushes that a node starts in an interval, 1 to 1,000.
+  /// The number of changes in an interval above which the cluster is busy, 1 to 1,000.
   ///
-  /// Heartbeats and pulls carry any further changes, as well as changes larger than a packet.
+  /// In a busy cluster, the changes of different members share their pushes. This is also the
+  /// maximum number of pushes about statuses and new members that a node starts in an interval.
   public var pushLimit = 20
 
   /// The burst limit, in packets, for pushes about other members' status, 16 to 4,096.

@@ -49,6 +49,8 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public var pushHopsLast = 0
   /// Pulls sent: immediate requests for data after a packet showed that a peer was ahead.
   public var pullsOut = 0
+  /// How often this node found its link full, and began to pull changes at its own pace.
+  public var detachments: Int = 0
   /// Pings sent, including those on behalf of other members.
   public var pingsOut = 0
   /// Pings received.

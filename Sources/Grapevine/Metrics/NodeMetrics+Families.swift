@@ -156,6 +156,11 @@ extension NodeMetrics {
       "Times that this node asked a peer at once for more.",
       counters.pullsOut
     )
+    list.counter(
+      "grapevine_detachments_total",
+      "Times that this node found its link full, and began to pull changes at its own pace.",
+      counters.detachments
+    )
     list.counter("grapevine_snapshots_total", "Snapshots applied.", counters.snapshotsIn)
   }
 

@@ -46,6 +46,7 @@ extension AntiEntropy {
     var reader = start
     while !reader.isAtEnd {
       guard let range = try? DigestRange.read(bytes, &reader) else { return }
+      diff.coversRange = diff.coversRange || range.hasBounds
       switch range.body {
       case .fingerprint(let sum, let count):
         let positions = node.members.positions(from: range.lower, through: range.upper)
@@ -59,7 +60,11 @@ extension AntiEntropy {
       case .wanted(let count):
         for _ in 0..<count {
           guard let entry = try? DigestEntry.read(bytes, &reader) else { return }
-          Self.handleWanted(entry, &diff, &node)
+          if let pull = PullRequest(entry) {
+            diff.pull = pull
+          } else {
+            Self.handleWanted(entry, &diff, &node)
+          }
         }
       }
     }
@@ -191,18 +196,26 @@ extension AntiEntropy {
   }
 
   /// Immediately requests members for which the peer has newer data.
-  static func pull(_ keys: [MemberKey], from source: Endpoint, _ node: inout LocalNode) {
+  static func pull(
+    _ keys: [MemberKey],
+    on terms: PullRequest? = nil,
+    from source: Endpoint,
+    _ node: inout LocalNode
+  ) {
     node.metrics.pullsOut += 1
     var diff = DigestDiff()
-    for key in keys.sorted() {
-      if let slot = node.members.slot(of: key) {
-        diff.wanted.append(node.members[slot].digestEntry)
-      } else {
-        diff.wanted.append(DigestEntry(key: key, progress: .none, statusHash: 0))
-      }
-    }
+    diff.wanted = keys.map(node.members.request(for:))
+    if let terms { diff.wanted.append(terms.entry) }
     Self.sendDigest(to: source, &node) { members, bytes, limit in
       diff.write(to: &bytes, limit: limit, members)
     }
+  }
+}
+
+extension MemberTable {
+  /// Returns the digest entry that asks for what this node lacks of a member, known or not.
+  func request(for key: MemberKey) -> DigestEntry {
+    slot(of: key).map { digestEntry($0, key: key) }
+      ?? DigestEntry(key: key, progress: .none, statusHash: 0)
   }
 }

@@ -1,5 +1,15 @@
 // Decides when anti-entropy opens a stream, and tracks the exchanges that run over streams.
 extension AntiEntropy {
+  /// Why a node opens a sync stream.
+  enum SyncReason {
+    /// The node lacks more than packets should carry.
+    case download
+    /// One of the two nodes lacks many members, or lacks the other.
+    case introduction
+    /// Packets don't get through.
+    case fallback
+  }
+
   /// The memory that partial snapshots use, in bytes.
   var stagedSize: Int { syncs.reduce(0) { $0 + $1.stagedSize } }
 
@@ -11,21 +21,24 @@ extension AntiEntropy {
     node.streams.recordProgress(at: node.clock, on: id)
     // Don't announce the peer if this node is joining alone. Every member that this node learns of
     // comes from the peer, and so already knows the peer.
-    syncs.append(
-      StreamSync(on: id, shouldAnnouncePeer: session.isInbound || node.members.liveCount > 1)
-    )
+    let shouldAnnouncePeer = session.isInbound || node.members.liveCount > 1
+    syncs.append(StreamSync(for: session, shouldAnnouncePeer: shouldAnnouncePeer, node))
   }
 
   /// Removes a closed stream's exchange, and returns whether that exchange delivered an update.
   @discardableResult
   mutating func endSync(on id: StreamID) -> Bool {
-    indexOfSync(on: id).map { syncs.remove(at: $0).hasProgress } ?? false
+    guard let index = indexOfSync(on: id) else { return false }
+    // A stream that waits for its turn may get it now.
+    if turnDueAt < .never { turnDueAt = .zero }
+    defer { syncs.releaseSpareCapacity() }
+    return syncs.remove(at: index).hasProgress
   }
 
   /// Opens a sync stream to a peer, for updates that can't be delivered in packets.
   ///
   /// Does nothing if an outbound sync stream to this peer is already open. Also does nothing if an
-  /// outbound sync stream to another peer has made progress within the last second.
+  /// outbound sync stream to another peer is making progress.
   ///
   /// The back-off between streams to the peer grows, up to `maxBackoff`, while the two states still
   /// differ. The peer's host may have a new address, so attempts alternate between the advertised
@@ -33,17 +46,14 @@ extension AntiEntropy {
   mutating func requestSync(
     with peer: MemberKey,
     at source: Endpoint,
-    isFallback: Bool,
+    for reason: SyncReason,
     maxBackoff: TimeAmount = Exchange.streamBackoffLimit,
     _ node: inout LocalNode
   ) {
     guard node.phase == .active, node.streams.outboundCount < node.configuration.outboundStreamLimit
     else { return }
-    let stallTimeout = TimeAmount.seconds(1)
     for session in node.streams where !session.isInbound && session.purpose == .sync {
-      guard session.peer != peer, node.clock.since(session.progressAt) >= stallTimeout else {
-        return
-      }
+      guard session.peer != peer, node.clock >= stallTime(of: session) else { return }
     }
     let now = node.clock
     let advertised = node.members.slot(of: peer).map { node.members.endpoint(inSlot: $0) } ?? source
@@ -54,15 +64,15 @@ extension AntiEntropy {
       exchange.unansweredCount = 0
       exchange.introductionCount = 0
       exchange.streamBackoff = min(
-        max(exchange.streamBackoff * 2, stallTimeout.quarter),
+        max(exchange.streamBackoff * 2, Download.stallTimeout.quarter),
         maxBackoff
       )
       exchange.streamAllowedAt = now.advanced(by: exchange.streamBackoff)
       return exchange.usesSourceAddress ? source : advertised
     }
     guard let target else { return }
-    if isFallback { node.metrics.streamFallbacks += 1 }
-    node.open(.sync, to: target, peer: peer, for: .antiEntropy)
+    if reason == .fallback { node.metrics.streamFallbacks += 1 }
+    node.open(.sync, to: target, peer: peer, for: reason == .download ? .download : .antiEntropy)
   }
 
   /// Shortens the back-off after a peer refused a stream as busy.

@@ -9,8 +9,10 @@ struct AntiEntropy: Sendable {
   var syncs: [StreamSync] = []
   /// The round-robin cursor that decides which member comes first in the next delta.
   private var roundRobinCursor = MemberKey.lowest
-  /// The members that were recently requested because a push revealed missing updates.
-  var pulls = RecentPulls()
+  /// When to check whether a waiting stream may download.
+  var turnDueAt: Instant = .never
+  var earlySections: EarlySections = EarlySections()
+  var pieces: PieceAssembly = PieceAssembly()
   private(set) var catchUp = CatchUp()
 }
 
@@ -31,6 +33,7 @@ extension AntiEntropy {
     in heartbeat: Heartbeat,
     from peer: MemberKey,
     at source: Endpoint,
+    isPaced: Bool,
     _ node: inout LocalNode
   ) -> Bool {
     var isPeerFarBehind = false
@@ -40,19 +43,28 @@ extension AntiEntropy {
     case .notifyPeer: isPeerFarBehind = true
     case .wait: return false
     case .fetch(let best):
-      requestSync(with: best.key, at: best.source, isFallback: false, &node)
+      requestSync(with: best.key, at: best.source, for: .introduction, &node)
       return false
     }
+    guard isPeerFarBehind || mayRequest(&node) else { return false }
     let isStuck = exchanges.update(peer) { exchange in
+      exchange.beginWaiting(at: node.clock)
       // Don't count early heartbeats from a peer that is far behind, because that peer may be
       // delaying its fetch.
       if heartbeat.isScheduled || !isPeerFarBehind { exchange.unansweredCount += 1 }
-      return exchange.isStuck
+      // On a full link, lost packets are no reason for a stream.
+      if isPaced { (exchange.unansweredCount, exchange.noProgressCount) = (0, 0) }
+      return exchange.isStuck(node)
     }
     guard isStuck || !isPeerFarBehind else { return true }
-    if isStuck { requestSync(with: peer, at: source, isFallback: true, &node) }
+    if isStuck { requestSync(with: peer, at: source, for: .fallback, &node) }
     Self.sendDigest(to: source, &node)
     return false
+  }
+
+  /// Returns whether to ask a peer for updates, which a node does rarely during a download.
+  private func mayRequest(_ node: inout LocalNode) -> Bool {
+    !isDownloading(node) || node.random.chance(1, outOf: 8)
   }
 }
 
@@ -62,15 +74,19 @@ extension AntiEntropy {
   /// Answers a validated digest: sends the updates that the peer lacks, and requests the updates
   /// that this node lacks.
   ///
-  /// Returns the version of this node's state that the peer has, if the digest shows it.
+  /// If `isPaced`, one of the two nodes is detached. Only pulls then carry more than a packet.
+  ///
+  /// Returns the version of this node's state that the peer has, if the digest shows it, and
+  /// whether the peer has pulled more than fits in the answer.
   mutating func handleDigest(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
     from peer: MemberKey,
     at source: Endpoint,
+    isPaced: Bool,
     _ node: inout LocalNode
-  ) -> Version? {
-    guard !node.injectedFaults.fires(at: .ignoredDigest) else { return nil }
+  ) -> (confirmedVersion: Version?, hasBacklog: Bool) {
+    guard !node.injectedFaults.fires(at: .ignoredDigest) else { return (nil, false) }
     // There is no need to list more members than fit in the reply.
     let size = min(
       node.configuration.burst * node.configuration.maximumPacketSize,
@@ -78,6 +94,22 @@ extension AntiEntropy {
     )
     var diff = DigestDiff(newMemberLimit: size / Section.minimumNewMemberSize)
     Self.compare(bytes, start, &diff, &node)
+    // An unknown address has a quota, and so gets the ordinary answer.
+    if let pull = diff.pull, node.outbox.packets.remainingQuota(for: source) == .max {
+      let isCut = Self.answer(pull, diff, isPaced: isPaced || pull.isPaced, to: source, &node)
+      return (diff.confirmedVersion, isCut)
+    }
+    reply(to: diff, from: peer, at: source, isPaced: isPaced, &node)
+    return (diff.confirmedVersion, false)
+  }
+
+  private mutating func reply(
+    to diff: DigestDiff,
+    from peer: MemberKey,
+    at source: Endpoint,
+    isPaced: Bool,
+    _ node: inout LocalNode
+  ) {
     // Reserve one packet of the burst for the reply digest, one for tombstones, and one to ping a
     // replaced instance that may still be running. If the burst is too small for all three,
     // tombstones go first, because each is sent at most once per second.
@@ -89,7 +121,8 @@ extension AntiEntropy {
       && sendDeltas(
         diff,
         to: source,
-        count: max(1, packetBudget - 1),
+        count: isPaced ? 1 : max(1, packetBudget - 1),
+        isPaced: isPaced,
         reserving: diff.sizeEstimate,
         &node
       )
@@ -101,18 +134,25 @@ extension AntiEntropy {
     if shouldPing {
       node.pingExpired(replaced[node.random.index(replaced.count)], by: peer, at: source)
     }
-    let (isStuck, isRefused) = exchanges.update(peer) { [key = node.key] exchange in
-      exchange.recordDigest(diff, own: key)
-      return (exchange.isStuck, exchange.isRefused)
+    let (isStuck, isRefused) = exchanges.update(peer) { exchange in
+      exchange.recordDigest(diff, isPaced: isPaced, &node)
+      return (exchange.isStuck(node), exchange.isRefused)
     }
     // Also open a stream if the peer refuses this node, because only a stream carries the reason.
-    if isStuck || isRefused { requestSync(with: peer, at: source, isFallback: isStuck, &node) }
-    if !diff.isEmpty, packetBudget > (hasSent ? 1 : 0) {
-      Self.sendDigest(to: source, &node) { members, bytes, limit in
-        diff.write(to: &bytes, limit: limit, members)
-      }
+    if isStuck || isRefused {
+      requestSync(with: peer, at: source, for: isStuck ? .fallback : .introduction, &node)
     }
-    return diff.confirmedVersion
+    guard packetBudget > (hasSent ? 1 : 0) else { return }
+    if !diff.isEmpty, mayRequest(&node) {
+      let start = diff.ranges.count > 1 ? node.random.index(diff.ranges.count) : 0
+      Self.sendDigest(to: source, &node) { members, bytes, limit in
+        diff.write(to: &bytes, limit: limit, preferring: start, members)
+      }
+    } else if !hasSent, diff.tombstones.isEmpty, diff.coversRange {
+      // The difference was a push on its way. Without an answer, the peer would suspect the path.
+      let offset = Self.appendDelta(to: source, &node) { _, _ in }
+      if let offset { node.outbox.packets.setBits(Delta.Flags.final.rawValue, at: offset) }
+    }
   }
 
   /// Sends the updates that the peer lacks in at most `count` packets, shared fairly among members.
@@ -123,6 +163,7 @@ extension AntiEntropy {
     _ diff: DigestDiff,
     to target: Endpoint,
     count: Int,
+    isPaced: Bool,
     reserving reserve: Int,
     _ node: inout LocalNode
   ) -> Bool {
@@ -150,12 +191,13 @@ extension AntiEntropy {
       if sent.needsStream { flags.insert(.stream) }
       if remaining.isEmpty || (packet == 0 && flags.contains(.stream)) { break }
     }
+    if isPaced { flags = [] }
     if flagsOffset == nil, flags.contains(.stream) {
       flagsOffset = Self.appendDelta(to: target, &node) { _, _ in }
     }
     guard let flagsOffset else { return false }
     flags.insert(.final)
-    if !remaining.isEmpty || diff.omittedCount > 0 { flags.insert(.more) }
+    if !isPaced, !remaining.isEmpty || diff.omittedCount > 0 { flags.insert(.more) }
     node.outbox.packets.setBits(flags.rawValue, at: flagsOffset)
     return true
   }
@@ -182,7 +224,7 @@ extension AntiEntropy {
   ///
   /// For members that `diff` omits, the estimate uses the average size of the new members that
   /// `diff` does list. If the estimate is wrong, a later exchange delivers the rest.
-  private static func needsStream(_ diff: DigestDiff, _ node: LocalNode) -> Bool {
+  static func needsStream(_ diff: DigestDiff, _ node: LocalNode) -> Bool {
     let limit = node.configuration.streamThreshold
     var size = 0
     var newMemberSize = 0
@@ -225,7 +267,7 @@ extension AntiEntropy {
     size: Int,
     _ node: inout LocalNode
   ) -> SentDelta? {
-    var remaining: [PendingSection] = []
+    var (remaining, served): ([PendingSection], [PendingSection]) = ([], [])
     var isEmpty = true
     var needsStream = false
     var sentCount = 0
@@ -261,12 +303,13 @@ extension AntiEntropy {
         item.sentCount = 0
         switch outcome {
         case .complete: break
-        case .partial, .bufferFull: remaining.append(item)
+        case .partial: served.append(item)
+        case .bufferFull: remaining.append(item)
         case .needsStream: needsStream = true
         }
       }
     }
-    pending = remaining
+    pending = remaining + served
     node.metrics.entriesOut += sentCount
     guard let flagsOffset else { return nil }
     if isEmpty, !needsStream {
@@ -349,6 +392,10 @@ extension AntiEntropy {
 extension AntiEntropy {
   /// The result of applying a delta packet.
   struct DeltaResult {
+    let flags: Delta.Flags
+    let size: Int
+    /// The pull whose answer ends with this packet, and the number of packets in that answer.
+    var answer: (sequence: SequenceNumber, packetCount: Int)?
     /// Whether the packet contained anything new.
     var hasProgress = false
     /// The members for which the sender has further updates.
@@ -358,25 +405,29 @@ extension AntiEntropy {
   }
 
   /// Continues the exchange after a delta packet; only the last packet of a burst is answered.
+  ///
+  /// If `isPaced`, pulls ask for the rest instead.
   mutating func continueExchange(
     after result: DeltaResult,
-    _ flags: Delta.Flags,
     from peer: MemberKey,
     at source: Endpoint,
+    isPaced: Bool,
     _ node: inout LocalNode
   ) {
+    let flags = result.flags
     if !result.tombstones.isEmpty {
       Self.sendTombstonesAndPings(result.tombstones, to: source, peer: peer, &node)
     }
     guard !node.isSuperseded else { return }
-    let isBurstUsedUp = !result.tombstones.isEmpty && node.configuration.burst == 1
+    let mustWait = isPaced || !result.tombstones.isEmpty && node.configuration.burst == 1
     let wanted = exchanges.update(peer) { $0.recordDelta(result, isFinal: flags.contains(.final)) }
     guard flags.contains(.final) else { return }
-    if flags.contains(.stream) {
-      requestSync(with: peer, at: source, isFallback: false, &node)
-    } else if result.hasProgress, flags.contains(.more), !isBurstUsedUp {
+    // The answer to a pull asks for a stream only if it must, or if both links are free.
+    if flags.contains(.stream), result.answer != nil || !isPaced {
+      requestSync(with: peer, at: source, for: .download, &node)
+    } else if result.hasProgress, flags.contains(.more), !mustWait {
       Self.sendDigest(to: source, &node)
-    } else if !wanted.isEmpty, !isBurstUsedUp {
+    } else if !wanted.isEmpty, !mustWait {
       Self.pull(wanted, from: source, &node)
     }
   }
@@ -384,10 +435,19 @@ extension AntiEntropy {
 
 extension Exchange {
   /// Updates the exchange's counters after a digest.
-  fileprivate mutating func recordDigest(_ diff: DigestDiff, own: MemberKey) {
+  fileprivate mutating func recordDigest(_ diff: DigestDiff, isPaced: Bool, _ node: inout LocalNode)
+  {
     unansweredCount = 0
-    if !diff.wanted.isEmpty { noProgressCount += 1 }
-    if diff.missing.contains(where: { $0.key == own && $0.needsIdentity }) {
+    // A request was in vain only if the update hasn't arrived in any way, such as in a push.
+    if isPaced || requested.map({ $0 != node.members.request(for: $0.key) }) ?? false {
+      noProgressCount = 0
+    }
+    if !diff.wanted.isEmpty {
+      beginWaiting(at: node.clock)
+      noProgressCount += 1
+      requested = node.members.request(for: diff.wanted[node.random.index(diff.wanted.count)].key)
+    }
+    if diff.missing.contains(where: { $0.key == node.key && $0.needsIdentity }) {
       introductionCount += 1
     } else if diff.confirmedVersion != nil {
       introductionCount = 0

@@ -23,6 +23,11 @@ package struct DigestDiff: Sendable {
   /// The version of this node's state that the peer has, if the digest shows it.
   package var confirmedVersion: Version?
 
+  /// Whether the digest describes a range of members, as the answer to a heartbeat does.
+  var coversRange: Bool = false
+  /// The terms of the answer, if the digest is a pull.
+  var pull: PullRequest?
+
   package init(newMemberLimit: Int = .max) {
     self.newMemberLimit = newMemberLimit
   }
@@ -49,7 +54,14 @@ package struct DigestDiff: Sendable {
   }
 
   /// Appends as much of the reply digest as fits; the next exchange covers the rest.
-  package func write(to bytes: inout [UInt8], limit: Int, _ table: MemberTable) {
+  ///
+  /// The range at index `start` gets room first, so that no range always comes last.
+  package func write(
+    to bytes: inout [UInt8],
+    limit: Int,
+    preferring start: Int = 0,
+    _ table: MemberTable
+  ) {
     var entries: [DigestEntry] = []
     var size = bytes.count + DigestRange.maximumSize
     for entry in wanted.sorted(by: { $0.key < $1.key }) {
@@ -63,10 +75,16 @@ package struct DigestDiff: Sendable {
         .write(to: &bytes)
       for entry in entries { entry.write(to: &bytes) }
     }
-    for range in ranges {
-      guard
-        table.appendDigest(from: range.lower, through: range.upper, to: &bytes, limit: limit)
-      else { return }
+    let offset = bytes.count
+    var lowerOffset: Int?
+    for index in Array(start..<ranges.count) + Array(0..<start) {
+      if index == 0 { lowerOffset = bytes.count }
+      let (lower, upper) = ranges[index]
+      guard table.appendDigest(from: lower, through: upper, to: &bytes, limit: limit) else { break }
+    }
+    // The ranges of a digest must ascend.
+    if let lowerOffset, lowerOffset > offset {
+      bytes.replaceSubrange(offset..., with: bytes[lowerOffset...] + bytes[offset..<lowerOffset])
     }
   }
 }

@@ -7,15 +7,32 @@ package struct Exchange: Sendable {
   package var hasProgress = false
   /// The number of consecutive requests to the peer that returned nothing new.
   package var noProgressCount = 0
+  /// One of the members in the last request, as this node held it then.
+  var requested: DigestEntry?
   /// The number of consecutive digests that the peer didn't answer.
   package var unansweredCount = 0
   /// The number of consecutive digests showing that the peer doesn't know this node.
   var introductionCount = 0
 
-  /// Whether the packet exchange has stalled, which suggests that packets aren't getting through.
-  package var isStuck: Bool {
-    noProgressCount >= Self.stuckThreshold || unansweredCount > Self.stuckThreshold
+  /// When the first of the current requests or digests went unanswered.
+  private var stalledAt: Instant = .zero
+
+  /// Whether a request or a digest is waiting for its answer.
+  private var isWaiting: Bool { noProgressCount > 0 || unansweredCount > 0 }
+
+  /// Returns whether the exchange has stalled, which suggests that packets aren't getting through.
+  ///
+  /// A link that is filling up also delays answers, but flow control notices that within a second.
+  func isStuck(_ node: borrowing LocalNode) -> Bool {
+    (noProgressCount >= Self.stuckThreshold || unansweredCount > Self.stuckThreshold)
+      && node.clock.since(stalledAt) >= 2 * node.interval
   }
+
+  /// Records that this node is about to wait for an answer.
+  mutating func beginWaiting(at now: Instant) {
+    if !isWaiting { stalledAt = now }
+  }
+
   package static let stuckThreshold = 3
   /// Whether the peer refuses this node as a member, for example because of a name conflict.
   var isRefused: Bool { introductionCount >= Self.introductionLimit }
@@ -28,6 +45,8 @@ package struct Exchange: Sendable {
   package var usesSourceAddress = false
 
   package static let behindLimit = 64
+
+  init(peer: MemberKey) { self.peer = peer }
 
   /// The maximum back-off between streams that deliver nothing new.
   static let streamBackoffLimit = TimeAmount.seconds(30)

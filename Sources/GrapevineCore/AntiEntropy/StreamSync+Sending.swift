@@ -2,7 +2,7 @@
 extension StreamSync {
   /// Queues the next message; returns false if there is none for now.
   mutating func prepareMessage(_ node: inout LocalNode) -> Bool {
-    guard !hasSentDone else { return false }
+    guard !hasSentDone, download?.isWaiting != true else { return false }
     if let from = nextDigestKey {
       nextDigestKey = sendDigest(from: from, &node)
       return true
@@ -13,7 +13,8 @@ extension StreamSync {
       node.streams.enqueue(.delta, payload, on: stream)
       return true
     }
-    guard hasQueuedAll else { return false }
+    // Nothing may follow `done`, and a download has to keep its stream alive.
+    guard hasQueuedAll, download == nil || hasReceivedDone else { return false }
     node.streams.enqueue(.done, on: stream)
     hasSentDone = true
     return true
@@ -76,6 +77,7 @@ extension StreamSync {
       )
       return true
     }
+    let sentBefore = item.sentCount
     var outcome = node.members[slot].write(
       &item,
       to: &payload,
@@ -84,7 +86,7 @@ extension StreamSync {
       entryLimit: .max,
       now: node.clock
     )
-    let isStopped = outcome == .bufferFull || (outcome == .partial && item.sentCount == 0)
+    let isStopped = outcome == .bufferFull || (outcome == .partial && item.sentCount == sentBefore)
     if isStopped, payload.count < 4_096 {
       // The next entry alone is larger than a frame, so its message spans several frames.
       outcome = node.members[slot].write(
@@ -96,8 +98,11 @@ extension StreamSync {
         now: node.clock
       )
     }
-    node.metrics.entriesOut += item.sentCount
-    item.sentCount = 0
+    node.metrics.entriesOut += item.sentCount - sentBefore
+    // Don't chase a member that writes faster than the stream carries, while others wait.
+    if outcome == .partial, item.sentCount > 2 * node.members.state(slot).entryCount {
+      outcome = .complete
+    }
     if outcome == .needsStream {
       snapshot = SnapshotWriter(
         key: item.key,

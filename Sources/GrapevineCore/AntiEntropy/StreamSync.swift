@@ -30,14 +30,17 @@ struct StreamSync: Sendable {
   /// The replica's owner is then forced to start a new instance, at most once per stream.
   var hasSeenForeignState = false
   var hasProgress = false
+  /// The turn of an outbound stream; nil for an inbound one.
+  var download: Download?
 
   /// The maximum number of snapshots of one member per stream.
   ///
   /// Several snapshots are needed if the owner compacts its tombstones during the exchange.
   private static let snapshotLimit = 8
 
-  init(on stream: StreamID, shouldAnnouncePeer: Bool) {
-    self.stream = stream
+  init(for session: StreamSession, shouldAnnouncePeer: Bool, _ node: borrowing LocalNode) {
+    stream = session.id
+    download = session.isInbound ? nil : Download(isOneWay: session.owner == .download, node)
     self.shouldAnnouncePeer = shouldAnnouncePeer
   }
 

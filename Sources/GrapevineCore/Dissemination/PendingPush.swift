@@ -1,7 +1,5 @@
 /// The updates that are queued for the next push.
 package struct PendingPush: Sendable {
-  /// The version of this node's state before its first unpushed change.
-  var ownBase: Version?
   /// Members whose status has changed.
   package var statuses: [MemberKey] = []
   /// The members in `statuses` whose liveness connection to this node has ended.
@@ -19,11 +17,11 @@ package struct PendingPush: Sendable {
 
   package init() {}
 
-  var isEmpty: Bool { ownBase == nil && statuses.isEmpty && newMembers.isEmpty }
+  var isEmpty: Bool { statuses.isEmpty && newMembers.isEmpty }
 
-  /// Returns the members with queued updates, starting with this node if its state changed.
-  func members(own: MemberKey) -> [MemberKey] {
-    var keys = ownBase == nil ? [] : [own]
+  /// The members with queued updates.
+  var members: [MemberKey] {
+    var keys: [MemberKey] = []
     for key in statuses + newMembers where !keys.contains(key) { keys.append(key) }
     return keys
   }
@@ -50,26 +48,5 @@ package struct PendingPush: Sendable {
     guard !newMembers.contains(key) else { return }
     guard newMembers.count < Self.limit else { return isIncomplete = true }
     newMembers.append(key)
-  }
-}
-
-/// Remembers recent pulls, so that two copies of a push don't trigger the same request twice.
-package struct RecentPulls: Sendable {
-  private var pulls: [(key: MemberKey, end: Version, at: Instant)] = []
-  package static let limit = 32
-  /// The time after which a pull is considered lost.
-  package static let timeout = TimeAmount.milliseconds(20)
-
-  package init() {}
-
-  package var count: Int { pulls.count }
-
-  /// Returns whether to request `key` up to version `end`, and if so records the request.
-  package mutating func allowPull(_ key: MemberKey, end: Version, now: Instant) -> Bool {
-    pulls.removeAll { now.since($0.at) >= Self.timeout }
-    guard !pulls.contains(where: { $0.key == key && $0.end >= end }) else { return false }
-    if pulls.count >= Self.limit { pulls.removeFirst() }
-    pulls.append((key, end, now))
-    return true
   }
 }

@@ -17,26 +17,29 @@ extension TreePush {
   ///
   /// During a mass failure (`lossAt` is set), suspected members are excluded, and members that sent
   /// a packet since `lossAt` are preferred.
-  /// - Complexity: O(fanout × log(members)); O(members on the arc) during a mass failure.
+  /// - Complexity: O(fanout × log(members)); O(members on the arc) if any may be excluded.
   package static func branches(
     of arc: Arc,
     own: MemberKey,
     fanout: Int,
     avoiding avoided: [Int] = [],
     lossAt: Instant? = nil,
+    leavingOut detached: DetachedMembers = DetachedMembers(),
     in table: MemberTable,
     random: inout Xoshiro256
   ) -> [Branch] {
     var splitter = ArcSplitter(table: table, avoided: avoided, lossAt: lossAt)
-    guard lossAt != nil else {
+    guard lossAt != nil || !detached.isEmpty else {
       let slots = LiveSlots(on: arc, in: table)
       splitter.split(slots, around: slots.index(of: own), own, arc, fanout, &random)
       return splitter.branches
     }
-    let unsuspected = table.liveSlots(on: arc)
-      .filter { !table.isSuspected($0) || table.key(inSlot: $0) == own }
-    let position = unsuspected.firstIndex { table.key(inSlot: $0) == own }
-    splitter.split(unsuspected, around: position, own, arc, fanout, &random)
+    let slots = table.liveSlots(on: arc).filter { slot in
+      let key = table.key(inSlot: slot)
+      return key == own || !(detached.contains(key) || lossAt != nil && table.isSuspected(slot))
+    }
+    let position = slots.firstIndex { table.key(inSlot: $0) == own }
+    splitter.split(slots, around: position, own, arc, fanout, &random)
     return splitter.branches
   }
 

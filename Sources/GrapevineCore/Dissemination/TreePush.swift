@@ -1,6 +1,6 @@
-/// Pushes changes immediately along a tree of members, so that they reach everyone in a few hops.
+/// Pushes statuses and new members along trees, and forwards the pushes of other members.
 ///
-/// Changes that don't fit in a push are left to heartbeats and anti-entropy.
+/// Changes of keys have their own queue, ``StatePush``, so that they never delay a status.
 package struct TreePush: Sendable {
   private(set) var pending = PendingPush()
   private var nextPushAt = Instant.zero
@@ -44,16 +44,6 @@ package struct TreePush: Sendable {
 // MARK: Queuing updates
 
 extension TreePush {
-  /// Pushes this node's changes after version `base`.
-  mutating func add(
-    ownStateSince base: Version,
-    _ outlook: NetworkHealth,
-    _ node: inout LocalNode
-  ) -> Outcome {
-    pending.ownBase = min(pending.ownBase ?? base, base)
-    return schedule(outlook, &node)
-  }
-
   /// Pushes a member's status.
   ///
   /// Updates about other members are batched for longer than this node's own, because after a mass
@@ -139,7 +129,7 @@ extension TreePush {
   ) -> Bool {
     var sections = PushSections(limit: node.configuration.maximumPacketSize, own: node.key)
     var isComplete = true
-    for key in updates.members(own: node.key) {
+    for key in updates.members {
       guard let slot = node.members.slot(of: key) else { continue }
       let isNewMember = updates.newMembers.contains(key)
       var section = PendingSection(
@@ -148,11 +138,7 @@ extension TreePush {
         needsIdentity: isNewMember,
         needsStatus: isNewMember || updates.statuses.contains(key)
       )
-      if isNewMember {
-        section.replica = .none
-      } else if key == node.key, let base = updates.ownBase {
-        section.replica.version = base
-      }
+      if isNewMember { section.replica = .none }
       var outcome = sections.add(section, node.members[slot], now: node.clock)
       if outcome == .bufferFull {
         guard startPush(sections, outlook, &node) else { return false }
@@ -178,9 +164,7 @@ extension TreePush {
   ) -> Bool {
     let configuration = node.configuration
     guard count < configuration.pushLimit else { return false }
-    // Use one extra tree under packet loss, and a single tree during a flood of updates.
-    let treeCount =
-      isFlooded(outlook, node) ? 1 : configuration.pushRedundancy + (outlook.isLossy ? 1 : 0)
+    let treeCount = isFlooded(outlook, node) ? 1 : outlook.treeCount(configuration)
     if sections.isRateLimited {
       // This node's refutation ignores the budget, because no other node can send it.
       let cost = min(treeCount * configuration.pushFanout, membershipBudget.capacity)
@@ -188,37 +172,9 @@ extension TreePush {
       guard isAllowed || sections.includesSelf else { return false }
     }
     count += 1
-    node.metrics.pushesOut += 1
-    var avoided: [Int] = []
-    for _ in 0..<treeCount {
-      let branches = Self.branches(
-        of: Arc(excluding: node.key),
-        own: node.key,
-        fanout: configuration.pushFanout,
-        avoiding: avoided,
-        lossAt: outlook.massFailureStart,
-        in: node.members,
-        random: &node.random
-      )
-      for branch in branches {
-        Self.send(to: branch, hops: 1, &node) { $0.append(contentsOf: sections.bytes) }
-        avoided.append(branch.slot)
-      }
-    }
+    Trees(network: outlook, detached: DetachedMembers())
+      .start(sections.bytes, count: treeCount, &node)
     return true
-  }
-
-  private static func send(
-    to branch: Branch,
-    hops: UInt8,
-    _ node: inout LocalNode,
-    _ body: (inout [UInt8]) -> Void
-  ) {
-    node.metrics.pushPacketsOut += 1
-    node.send(.push, to: node.members.endpoint(inSlot: branch.slot)) { bytes in
-      PushHeader(hops: hops, arc: branch.arc).write(to: &bytes)
-      body(&bytes)
-    }
   }
 
   /// Forwards a push to the members on this node's arc, even if this node already has the updates.
@@ -226,29 +182,17 @@ extension TreePush {
     _ header: PushHeader,
     _ bytes: Span<UInt8>,
     _ start: WireReader,
-    lossAt: Instant?,
+    isShared: Bool,
+    _ trees: Trees,
     _ node: inout LocalNode
   ) {
-    guard node.configuration.push == .tree, Int(header.hops) < node.configuration.pushHopLimit,
-      // A push larger than this node's packet size limit is left to heartbeats.
-      start.end <= node.configuration.maximumPacketSize
-    else { return }
+    let branches = trees.branches(after: header, size: start.end, isShared: isShared, &node)
+    guard !branches.isEmpty else { return }
     let isRateLimited = PushHeader.isRateLimited(bytes, start)
-    guard !isRateLimited || membershipBudget.available(now: node.clock) > 0 else { return }
-    let branches = Self.branches(
-      of: header.arc,
-      own: node.key,
-      fanout: node.configuration.pushFanout,
-      lossAt: lossAt,
-      in: node.members,
-      random: &node.random
-    )
+    let sections = copy(bytes, start.offset..<start.end)
     for branch in branches {
-      guard !node.injectedFaults.fires(at: .prunedPush) else { continue }
       guard !isRateLimited || membershipBudget.consume(1, now: node.clock) else { return }
-      Self.send(to: branch, hops: header.hops + 1, &node) { output in
-        for index in start.offset..<start.end { output.append(bytes[index]) }
-      }
+      Trees.send(sections, to: branch, hops: header.hops + 1, &node)
     }
   }
 }

@@ -101,6 +101,9 @@ extension Engine {
     case .reach: queries.reachability.handleAck(ack, from: peer, &node)
     case .takeover: completeTakeover(names.handleAck(ack, &node))
     case .addressCheck: names.addressChecks.recordAck(ack.sequence, from: peer)
+    case .link:
+      flow.link.handleAck(ack.sequence, from: peer, &node)
+      flow.checkLink(networkHealth, &node)
     case .relay where isDirect: inquiries.forwardAck(ack, &node)
     case .roundTrips where isDirect: queries.roundTrips.handleAck(ack, &node)
     case .damping where isDirect && detector.damping.check?.sequence == ack.sequence:
@@ -112,12 +115,14 @@ extension Engine {
   /// Starts a sync over a stream with a member that answered a probe only over a stream.
   mutating func handleProbeAnswer(on id: StreamID, from peer: MemberKey) {
     guard detector.handleStreamAnswer(on: id, from: peer, &node),
+      // A full link loses packets too, and a sync would add to its load.
+      !flow.isPaced(with: peer, at: node.clock),
       let slot = node.members.slot(of: peer)
     else { return }
     antiEntropy.requestSync(
       with: peer,
       at: node.members.endpoint(inSlot: slot),
-      isFallback: true,
+      for: .fallback,
       maxBackoff: 8 * node.interval,
       &node
     )

@@ -72,7 +72,13 @@ extension Engine {
     reader = start
     node.metrics.deltasIn += 1
     let refusedBefore = node.metrics.stateRefused
+    var hasProgress = false
     defer {
+      if hasProgress {
+        forwardOffers()
+      } else if let sync = antiEntropy.indexOfSync(on: id) {
+        antiEntropy.syncs[sync].download?.staleSize += FrameKind.headerSize + bytes.count
+      }
       if node.metrics.stateRefused > refusedBefore {
         antiEntropy.recordOverLimit(bytes.count, from: sender, now: node.clock)
       }
@@ -93,6 +99,8 @@ extension Engine {
           || isNew
       }
       guard isNew else { continue }
+      hasProgress = true
+      if let slot = node.members.slot(of: section.key) { applyEarlySections(of: section.key, slot) }
       antiEntropy.syncs[sync].hasProgress = true
       node.streams.recordProgress(at: node.clock, on: id)
     }

@@ -64,7 +64,6 @@ extension Engine: SelfVerifying {
       antiEntropy.exchanges.count <= ExchangeTable.limit,
       "\(antiEntropy.exchanges.count) exchanges"
     )
-    try require(antiEntropy.pulls.count <= RecentPulls.limit, "\(antiEntropy.pulls.count) pulls")
     try require(
       detector.observations.count < configuration.memberLimit,
       "\(detector.observations.count) observed members"
@@ -104,14 +103,29 @@ extension Engine: SelfVerifying {
     )
     try messaging.verifyLimits(configuration.messages)
     try verifyStreams(of: configuration)
+    try verifyReplication()
     try verifyAcks()
+  }
+
+  private func verifyReplication() throws(BrokenInvariant) {
+    let counts: [(name: String, count: Int, limit: Int)] = [
+      ("pulls", flow.pulls.count, LinkMonitor.neighborLimit),
+      ("gaps", flow.pulls.gaps.count, Gaps.limit),
+      ("pings of neighbors", flow.link.probeCount, LinkMonitor.probeLimit),
+      ("held offers", writes.offers.count, HeldOffers.limit),
+      ("submissions", writes.submissions.count, Submissions.limit),
+      ("early sections", antiEntropy.earlySections.count, EarlySections.limit),
+      ("bytes of early sections", antiEntropy.earlySections.size, EarlySections.sizeLimit),
+      ("sections in pieces", antiEntropy.pieces.count, PieceAssembly.limit),
+    ]
+    for (name, count, limit) in counts { try require(count <= limit, "\(count) \(name)") }
   }
 
   /// Checks that no ack entries leak from the parts that must remove their entries themselves.
   private func verifyAcks() throws(BrokenInvariant) {
     let awaited: [(AckTable.Owner, Int)] = [
       (.challenge, detector.challenges.pending.count), (.relay, inquiries.relays.count),
-      (.reach, queries.reachability.checks.count),
+      (.reach, queries.reachability.checks.count), (.link, flow.link.probeCount),
       (.takeover, names.takeovers.count { $0.stage == .probing }),
     ]
     for (owner, count) in awaited {

@@ -10,6 +10,7 @@ extension Engine {
       return
     }
     locks.shutDown(&node)
+    writes.finish(trees, &node)
     node.phase = .left
     let time = PastInstant(node.clock)
     node.members.update(node.slot) {

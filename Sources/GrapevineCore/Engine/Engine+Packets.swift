@@ -31,14 +31,7 @@ extension Engine {
       case .digest:
         try DigestRange.validate(datagram, reader)
         node.metrics.digestsIn += 1
-        let confirmed = antiEntropy.handleDigest(
-          datagram,
-          reader,
-          from: header.sender,
-          at: source,
-          &node
-        )
-        recordConfirmedVersion(confirmed, by: header.sender)
+        handleDigest(datagram, reader, from: header.sender, at: source)
       case .delta:
         try Delta.validate(datagram, reader)
         node.metrics.deltasIn += 1
@@ -92,7 +85,13 @@ extension Engine {
     let isFarAhead =
       heartbeat.memberCount - node.members.count > node.configuration.catchUpThreshold
     guard heartbeat.isScheduled || isFarAhead || !isFlooded else { return }
-    if antiEntropy.handleMismatch(in: heartbeat, from: peer, at: source, &node) {
+    // A detached node pulls all the members that it knows, so it needs few exchanges.
+    if flow.isDetached || flow.detached.contains(peer), heartbeat.memberCount == node.members.count
+    {
+      guard heartbeat.isScheduled, node.random.chance(1, outOf: 4) else { return }
+    }
+    let isPaced = flow.isPaced(with: peer, at: node.clock)
+    if antiEntropy.handleMismatch(in: heartbeat, from: peer, at: source, isPaced: isPaced, &node) {
       Heartbeats.send(to: source, &node)
     }
   }
@@ -129,40 +128,5 @@ extension Engine {
     // Version 0 doesn't prove acceptance, because a peer also reports 0 for an unknown member.
     if version > 0 { names.markAccepted(.byPacket) }
     node.members.recordConfirmedVersion(slot, version)
-  }
-
-  private mutating func handleDelta(
-    _ bytes: Span<UInt8>,
-    _ start: WireReader,
-    from peer: MemberKey,
-    at source: Endpoint
-  ) {
-    var reader = start
-    guard let byte = try? reader.byte(bytes) else { return }
-    var findings = AntiEntropy.DeltaResult()
-    // Don't push the sender as a new member while many members are joining. Each of them is then
-    // pushed only by the node that it joined through.
-    let wasStable =
-      node.members.count <= heartbeats.memberCountAtRoundStart
-      && !antiEntropy.catchUp.isInProgress(node)
-    while !reader.isAtEnd {
-      guard let section = try? Section.readValidated(bytes, &reader) else { break }
-      let isNewMember = section.key == peer && !node.members.contains(peer)
-      let outcome = apply(section, bytes, via: .exchange, from: peer)
-      if isNewMember, wasStable, node.members.contains(peer) { pushNewMember(peer) }
-      findings.hasProgress = findings.hasProgress || outcome.hasProgress
-      if outcome.isBehind { findings.behind.append(section.key) }
-      if outcome.hasTombstone, node.tombstones.allowSend(section.key, now: node.clock) {
-        findings.tombstones.append(section.key)
-      }
-    }
-    antiEntropy.continueExchange(
-      after: findings,
-      Delta.Flags(rawValue: byte),
-      from: peer,
-      at: source,
-      &node
-    )
-    if findings.hasProgress { announceUpdate() }
   }
 }

@@ -24,7 +24,7 @@ extension Engine {
     tick(now)
     let before = ownVersion
     try state.set(reserved: key, value, &node)
-    pushOwnState(since: before)
+    pushOwnState(since: before, isUrgent: true)
     return ownVersion
   }
 

@@ -28,6 +28,7 @@ extension Engine {
     tick(now)
     node.metrics.streamBytesIn += bytes.count
     if !node.streams.isOpen(id) { liveness.handleBytes(on: id, &node) }
+    antiEntropy.recordReceived(bytes.count, on: id, &node)
     var offset = 0
     do throws(MalformedDatagram) {
       while let message = try node.streams.read(bytes, &offset, on: id, now: node.clock) {
@@ -44,7 +45,7 @@ extension Engine {
       }
     }
     produceOutput(id)
-    resumeThrottledStreams()
+    resumeStreams()
   }
 
   /// Records that the socket accepted `count` of the queued bytes.
@@ -53,12 +54,12 @@ extension Engine {
     guard node.streams.isOpen(id) else { return }
     node.streams.recordWritten(count, on: id, now: node.clock)
     produceOutput(id)
-    resumeThrottledStreams()
+    resumeStreams()
   }
 
   package mutating func streamClosed(_ id: StreamID, _ closure: StreamClosure, now: Instant) {
     tick(now)
-    defer { resumeThrottledStreams() }
+    defer { resumeStreams() }
     guard let session = node.streams.find(id) else { return handleLivenessClose(closure, on: id) }
     guard session.isInbound, session.purpose != .sync || hasReceivedDone(id) else {
       return fail(id, JoinFailure(closure), .alreadyClosed)
@@ -78,7 +79,7 @@ extension Engine {
     for session in node.streams where node.clock >= session.deadline {
       fail(session.id, .timedOut, .abort)
     }
-    resumeThrottledStreams()
+    resumeStreams()
   }
 
   // MARK: Output
@@ -94,8 +95,10 @@ extension Engine {
     finishSyncIfDone(id)
   }
 
-  private mutating func resumeThrottledStreams() {
+  /// Continues the streams that have waited for memory, or for their turn to download.
+  mutating func resumeStreams() {
     for id in node.streams.throttled { produceOutput(id) }
+    while let id = antiEntropy.nextDownload(&node) { produceOutput(id) }
   }
 
   // MARK: Outcomes
@@ -116,7 +119,8 @@ extension Engine {
       completeTakeover(
         names.handleStreamResult(on: id, .failure(failure), isConnected: isConnected, &node)
       )
-    case .peer, .antiEntropy, .inquiries, .courier, .probe, .reachability, .announcement: break
+    case .peer, .antiEntropy, .download, .inquiries, .courier, .probe, .reachability, .announcement:
+      break
     }
     if failure == .busy, session.purpose == .sync, let peer = session.peer {
       antiEntropy.recordBusy(peer, &node)

@@ -1,7 +1,12 @@
-// Spreads updates through pushes and early heartbeats, and applies and forwards incoming pushes.
+// Spreads this node's updates through pushes and early heartbeats.
 extension Engine {
   @inline(__always)
   var isFlooded: Bool { push.isFlooded(networkHealth, node) }
+
+  @inline(__always)
+  var trees: Trees {
+    Trees(network: networkHealth, detached: flow.detached, hasQueue: flow.link.hasQueue)
+  }
 
   /// Schedules early heartbeats, so that peers learn of an update soon.
   mutating func announceUpdate(within limit: TimeAmount? = nil) {
@@ -23,11 +28,32 @@ extension Engine {
     }
   }
 
+  /// Schedules early heartbeats after a change of keys.
+  ///
+  /// In a busy cluster fingerprints always differ, so the heartbeats wait until the changes pause.
+  mutating func announceChange() {
+    guard writes.isBusy(flow.detached, node) else { return announceUpdate() }
+    if !flow.isDetached { heartbeats.announceAfterPause(&node) }
+  }
+
   /// Pushes this node's changes after version `base`.
-  mutating func pushOwnState(since base: Version) {
-    guard ownVersion > base else { return }
+  ///
+  /// An urgent change concerns locks or roles. It waits for no collector, and reaches detached
+  /// members too.
+  mutating func pushOwnState(since base: Version, isUrgent: Bool = false) {
+    guard ownVersion > base, !node.isSuperseded else { return }
     if node.outbox.reportsDetails { node.emitOwnChanges(since: base) }
-    announceUpdate(after: push.add(ownStateSince: base, networkHealth, &node))
+    flow.detachment.recordChange(now: node.clock)
+    pushChanges { $0.add(since: base, isUrgent: isUrgent, $1, &$2) }
+  }
+
+  /// Runs a step of ``StatePush``, and tells heartbeats and flow control what it has sent.
+  mutating func pushChanges(_ step: (inout StatePush, Trees, inout LocalNode) -> TreePush.Outcome) {
+    guard !node.isSuperseded else { return }
+    let (trees, before) = (trees, node.outbox.packets.size)
+    let outcome = step(&writes, trees, &node)
+    flow.recordPushes(size: node.outbox.packets.size - before, trees.network, &node)
+    outcome == .pushed ? announceChange() : announceUpdate(after: outcome)
   }
 
   /// Pushes a member's status.
@@ -40,42 +66,17 @@ extension Engine {
     announceUpdate(after: push.add(newMember: key, networkHealth, &node))
   }
 
-  /// Applies a validated push, and forwards it even if it contains nothing new.
-  mutating func handlePush(
-    _ head: PushHeader,
-    _ bytes: Span<UInt8>,
-    _ start: WireReader,
-    from peer: MemberKey,
-    at source: Endpoint
-  ) {
-    node.metrics.pushPacketsIn += 1
-    // An unknown sender must not be able to make this node fan out packets.
-    let isFromMember = node.members.contains(peer)
-    if isFromMember {
-      push.forward(head, bytes, start, lossAt: detector.massFailureStart(node.members), &node)
-    }
-    var reader = start
-    var hasProgress = false
-    var behind: [MemberKey] = []
-    while !reader.isAtEnd {
-      guard let section = try? Section.readValidated(bytes, &reader) else { break }
-      let outcome = apply(section, bytes, via: .push, from: peer)
-      if let mark = section.exit, isFromMember { detector.record(mark, of: section.key, &node) }
-      hasProgress = hasProgress || outcome.hasProgress
-      let end = section.state?.end ?? 0
-      if outcome.isBehind, antiEntropy.pulls.allowPull(section.key, end: end, now: node.clock) {
-        behind.append(section.key)
-      }
-    }
-    // An update about this node may have made it give up its name.
-    guard !node.isSuperseded else { return }
-    if hasProgress {
-      node.metrics.pushesNew += 1
-      node.metrics.pushHopsLast = Int(head.hops)
-      announceUpdate()
-    } else if behind.isEmpty {
-      heartbeats.recordRepeatedPush()
-    }
-    if !behind.isEmpty { AntiEntropy.pull(behind, from: source, &node) }
+  @inline(__always)
+  mutating func sendDuePulls() {
+    guard node.clock >= flow.pulls.dueAt, !node.isSuperseded else { return }
+    flow.pull(isDownloading: antiEntropy.isDownloading(node), &node)
+  }
+
+  /// Drops what has waited too long for the rest of a change, and reviews this node's link.
+  mutating func runReplicationRound() {
+    antiEntropy.earlySections.expire(before: node.clock - 4 * node.interval)
+    antiEntropy.pieces.expire(before: node.clock - 4 * node.interval)
+    writes.offers.expire(before: node.clock - TimeAmount(node.configuration.streamTimeout))
+    flow.runRound(networkHealth, &node)
   }
 }

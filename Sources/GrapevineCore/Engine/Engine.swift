@@ -11,7 +11,9 @@ package struct Engine: Sendable {
   // MARK: Replication
   var heartbeats: Heartbeats
   var push: TreePush
+  var writes: StatePush
   var antiEntropy = AntiEntropy()
+  var flow: FlowControl = FlowControl()
 
   // MARK: Membership
   var detector: FailureDetector
@@ -45,6 +47,7 @@ package struct Engine: Sendable {
       now: now
     )
     push = TreePush(node)
+    writes = StatePush(node)
     inquiries = Inquiries(node)
     locks = Locks(configuration, now: now)
     detector = FailureDetector(node)
@@ -90,11 +93,17 @@ extension Engine {
     }
     detectFailures()
     if node.clock >= push.pending.dueAt { announceUpdate(after: push.flush(networkHealth, &node)) }
+    if node.clock >= writes.nextDue(node) {
+      let patience = flow.patience(node)
+      pushChanges { $0.advance(patience: patience, $1, &$2) }
+    }
+    sendDuePulls()
     ask(queries.replication.advance(&node))
     queries.reachability.advance(&node)
     ask(locks.advance(&node))
     if node.clock >= messaging.nextDue { messaging.advance(&node) }
     advanceLeave()
+    if node.clock >= antiEntropy.turnDueAt { resumeStreams() }
   }
 
   /// When to call `advance(to:)` next.
@@ -110,6 +119,7 @@ extension Engine {
     deadline = min(deadline, heartbeats.nextDue)
     deadline = min(deadline, min(names.nextDue, messaging.nextDue))
     deadline = min(deadline, min(detector.nextDue, push.pending.dueAt))
+    deadline = min(deadline, writes.nextDue(node), flow.pulls.dueAt, antiEntropy.turnDueAt)
     deadline = min(deadline, queries.nextDue, locks.nextDue)
     if let leaving = joins.leaving { deadline = min(deadline, leaving.nextDue(after: node.clock)) }
     return node.phase == .active ? min(deadline, state.nextDue) : deadline
@@ -133,6 +143,7 @@ extension Engine {
       }
       guard !node.isSuperseded else { return }
     }
+    runReplicationRound()
     if state.compact(&node) { announceUpdate() }
     names.scanForSharedAddress(inRound: heartbeats.roundCount, &node)
     if node.phase == .active { injectFaults() }

@@ -12,6 +12,11 @@ struct NetworkHealth: Sendable {
   /// Whether more than one in twenty scheduled heartbeats is lost.
   var isLossy: Bool { lossExceeds(oneIn: 20) }
 
+  /// Returns the number of trees for a lone push: one more under packet loss.
+  func treeCount(_ configuration: GossipConfiguration) -> Int {
+    configuration.pushRedundancy + (isLossy ? 1 : 0)
+  }
+
   /// Returns whether more than one in `count` heartbeats is lost; false until 16 have arrived.
   func lossExceeds(oneIn count: Int) -> Bool {
     received >= 16 && missed * count > missed + received

@@ -99,7 +99,7 @@ extension Engine {
       // Delete the changes entry explicitly. An unchanged announcement keeps its version, so it
       // wouldn't supersede that entry.
       state.delete(scope.changesKey, &node)
-      pushOwnState(since: previousVersion)
+      pushOwnState(since: previousVersion, isUrgent: true)
     case .changes(let bytes):
       if canStoreChanges(in: scope) { _ = try? setReserved(scope.changesKey, bytes, now: now) }
     }
@@ -112,7 +112,7 @@ extension Engine {
     let previousVersion = node.members.state(node.slot).version
     state.delete(scope.key, &node)
     state.delete(scope.changesKey, &node)
-    pushOwnState(since: previousVersion)
+    pushOwnState(since: previousVersion, isUrgent: true)
   }
 
   /// Returns the members of a scope and their entries.

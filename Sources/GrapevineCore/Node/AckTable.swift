@@ -19,13 +19,15 @@ struct AckTable: Sendable {
     case takeover
     /// A member's packets come from an unexpected address.
     case addressCheck
+    /// Flow control is measuring the queue on this node's link.
+    case link
 
     /// Whether the owner removes its entries itself, instead of letting them expire.
     ///
     /// An owner must do so if peers or users control how often it pings.
     fileprivate var removesOwnEntries: Bool {
       switch self {
-      case .challenge, .relay, .reach, .takeover: true
+      case .challenge, .relay, .reach, .takeover, .link: true
       case .probe, .timedPing, .damping, .roundTrips, .addressCheck: false
       }
     }
@@ -73,6 +75,7 @@ struct AckTable: Sendable {
     entries.removeAll {
       !$0.owner.removesOwnEntries && now.since($0.sentAt) > Self.lifetime * interval
     }
+    entries.releaseSpareCapacity()
   }
 }
 

@@ -99,15 +99,7 @@ extension Ping {
   fileprivate func write(version: Version, to bytes: inout [UInt8]) {
     writeHeader(to: &bytes)
     let head = Section.begin(target, in: &bytes)
-    let state = Section.beginState(
-      isSnapshot: false,
-      compacted: 0,
-      base: version,
-      end: version,
-      horizon: version,
-      in: &bytes
-    )
-    Section.end(state, in: &bytes)
+    Section.write(pointerTo: version, to: &bytes)
     Section.end(head, in: &bytes)
   }
 }

@@ -23,6 +23,8 @@ package struct PacketQueue: Sendable {
 
   package var isEmpty: Bool { head == items.count }
   package var count: Int { items.count - head }
+  /// The bytes that were appended since the queue was last empty.
+  var size: Int { bytes.count }
 
   /// Limits the bytes queued for `endpoint` to `size`, until `clearQuota()` is called.
   package mutating func setQuota(for endpoint: Endpoint, to size: Int) {

@@ -6,6 +6,7 @@ extension LocalNode {
     _ bytes: Span<UInt8>,
     to slot: Int
   ) -> (isNew: Bool, isBehind: Bool)? {
+    guard !state.isPointer else { return (false, members.state(slot).version < state.end) }
     guard checkCapacity(for: state.entries.count, slot) else { return nil }
     var log = ChangeLog(isRecording: outbox.reportsEntries)
     let limits = configuration.entryLimits

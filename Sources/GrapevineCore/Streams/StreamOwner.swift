@@ -5,6 +5,8 @@ enum StreamOwner: Sendable, Hashable {
   case join(JoinTicket)
   case leave
   case antiEntropy
+  /// Anti-entropy only fetches entries, and leaves it to the peer to fetch what the peer lacks.
+  case download
   case inquiries
   case courier
   /// The failure detector checks whether a member answers.

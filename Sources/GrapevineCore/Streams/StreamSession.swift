@@ -22,7 +22,7 @@ struct StreamSession: Sendable {
   var peerID: MemberID?
   /// When the stream times out.
   var deadline: Instant
-  /// When the stream started or last delivered an update.
+  /// When the stream started, or last brought a part of an update.
   var progressAt: Instant
   /// The number of messages queued, excluding this node's opening hello.
   var sentCount = 0

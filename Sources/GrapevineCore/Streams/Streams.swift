@@ -30,7 +30,7 @@ struct Streams: Sendable {
   private let messageLimit: Int
 
   /// How many bytes a stream must transfer to extend its deadline without completing a message.
-  private static let progressSize = 16_384
+  static let progressSize = 16_384
 
   init(_ configuration: GossipConfiguration) {
     timeout = TimeAmount(configuration.streamTimeout)

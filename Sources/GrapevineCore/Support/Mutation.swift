@@ -33,6 +33,8 @@ package enum Mutation: String, CaseIterable, Sendable {
   case lockStandsInImmediately = "lock-stands-in-at-once"
   case messageWaitsForSlowest = "message-waits-for-slowest"
   case messageIgnoresCongestion = "message-ignores-congestion"
+  case loadNeverShares = "load-never-shares"
+  case loadNeverDetaches = "load-never-detaches"
 
   /// A description of the bug.
   package var reason: String {
@@ -68,6 +70,8 @@ package enum Mutation: String, CaseIterable, Sendable {
     case .lockStandsInImmediately: "stand-ins take held keys while their owner is starting"
     case .messageWaitsForSlowest: "broadcasts keep to the pace of the slowest member"
     case .messageIgnoresCongestion: "a sender has no congestion window"
+    case .loadNeverShares: "each change has a push of its own, however busy the cluster is"
+    case .loadNeverDetaches: "a node with a full link stays in the trees"
     }
   }
 

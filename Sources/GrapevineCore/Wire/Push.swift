@@ -37,6 +37,26 @@ package struct PushHeader: Hashable, Sendable {
     repeat { _ = try Section.read(bytes, &reader) } while !reader.isAtEnd
   }
 
+  /// Reads the turn with which a validated push begins if it is shared.
+  @inline(__always)
+  static func readTurn(_ bytes: Span<UInt8>, _ reader: inout WireReader) -> UInt32? {
+    var rest = reader
+    guard rest.remaining > Signal.turnSectionSize, bytes[rest.offset + 11] == Section.Tag.turn,
+      case .turn(let turn) = (try? Section.readValidated(bytes, &rest))?.signal
+    else { return nil }
+    reader = rest
+    return turn
+  }
+
+  /// Returns the member and the version if the rest of a validated push is an offer.
+  static func offer(_ bytes: Span<UInt8>, _ start: WireReader) -> (MemberKey, Version)? {
+    var reader = start
+    guard reader.remaining <= Section.overhead + Section.pointerSize,
+      let section = try? Section.readValidated(bytes, &reader), reader.isAtEnd, section.isOffer
+    else { return nil }
+    return (section.key, section.state?.end ?? 0)
+  }
+
   /// Returns whether a validated push carries only status changes, and so is rate limited.
   ///
   /// A push is exempt if it changes a member's entries, or introduces a member in its first

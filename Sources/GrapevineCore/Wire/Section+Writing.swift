@@ -5,6 +5,9 @@ extension Section {
   /// The maximum size of a state field without its entries.
   package static let stateOverhead = 4 + 1 + 4 * 10
 
+  /// The maximum size of a state field that only points to a version.
+  static let pointerSize: Int = 4 + 3 + 2 * 10
+
   /// The minimum size of a section that introduces a new member.
   ///
   /// This covers the section header, two field headers, a one-byte name, a generation, and a claim
@@ -101,6 +104,19 @@ extension Section {
     bytes.appendVarint(end)
     bytes.appendVarint(horizon - end)
     return mark
+  }
+
+  /// Writes a state field that changes nothing, and only says that `version` exists.
+  package static func write(pointerTo version: Version, to bytes: inout [UInt8]) {
+    let field = beginState(
+      isSnapshot: false,
+      compacted: 0,
+      base: version,
+      end: version,
+      horizon: version,
+      in: &bytes
+    )
+    end(field, in: &bytes)
   }
 
   /// Marks the state field at `mark` as complete: the field has all entries up to its `end`

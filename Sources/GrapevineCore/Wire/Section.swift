@@ -8,6 +8,7 @@ package struct Section: Sendable {
   package var retained: Range<Int>?
   package var state: State?
   package var exit: ExitMark?
+  package var signal: Signal?
 
   package struct Identity: Sendable {
     package var name: Range<Int>
@@ -41,7 +42,13 @@ package struct Section: Sendable {
     /// The horizon equals `end` unless the sender's replica is incomplete.
     package var horizon: Version
     package var entries: Range<Int>
+
+    /// Whether the field only says that the version `end` exists.
+    var isPointer: Bool { base == end && !isComplete && !isSnapshot }
   }
+
+  /// Whether the section only points to a version that its sender has; see ``HeldOffers``.
+  var isOffer: Bool { state?.isPointer == true && signal == nil && claim == nil }
 
   package enum Tag {
     package static let identity: UInt8 = 1
@@ -51,6 +58,10 @@ package struct Section: Sendable {
     /// See ``ChannelSection``.
     package static let channel: UInt8 = 5
     package static let exit: UInt8 = 6
+    package static let turn: UInt8 = 7
+    package static let detached: UInt8 = 8
+    package static let piece: UInt8 = 9
+    package static let answer: UInt8 = 10
   }
 
   package static let completeFlag: UInt8 = 1
@@ -93,6 +104,7 @@ package struct Section: Sendable {
     var retained: Range<Int>?
     var state: State?
     var exit: ExitMark?
+    var signal: Signal?
     var fields = WireReader(try reader.skip(Int(try reader.fixed(bytes, size: 3))))
     while !fields.isAtEnd {
       let tag = try fields.byte(bytes)
@@ -116,6 +128,9 @@ package struct Section: Sendable {
       case Tag.exit:
         guard case nil = exit else { throw .malformed }
         exit = try ExitMark.read(bytes, &field)
+      case Tag.turn...Tag.answer:
+        guard case nil = signal else { throw .malformed }
+        signal = try Signal.read(tag, bytes, &field)
       default:
         break
       }
@@ -126,7 +141,8 @@ package struct Section: Sendable {
       claim: claim,
       retained: retained,
       state: state,
-      exit: exit
+      exit: exit,
+      signal: signal
     )
   }
 

@@ -2,9 +2,9 @@ import GrapevineCore
 
 /// Checks that one input causes no more packets of each kind than the protocol needs.
 ///
-/// It trusts the engine's counts of pushes, observed members, suspected members, replication waits
-/// and lock packets. It also trusts the engine to report the round number, and whether an address
-/// belongs to a member.
+/// It trusts the engine's counts of pushes, pulls, observed members, suspected members, replication
+/// waits and lock packets. It also trusts the engine to say whether an address belongs to a
+/// member.
 package final class ExchangeCheck: Check {
   package override class var name: String { "exchanges" }
   package override class var guarantee: String {
@@ -17,6 +17,8 @@ package final class ExchangeCheck: Check {
   /// All nodes share these counts, because the simulation drains one node's outputs at a time.
   private var counts = [Int](repeating: 0, count: PacketKind.allCases.count + 1)
   private var packets: [(target: Endpoint, size: Int)] = []
+  /// The number of deltas since the last input that carry pieces of an entry.
+  private var pieceCount: Int = 0
   /// The members that joined during the last input.
   private var newMembers: [MemberKey] = []
   private var states = PerNode<State>()
@@ -24,29 +26,14 @@ package final class ExchangeCheck: Check {
   private struct State {
     let limits: PacketLimits
     var pushCount = 0
-    /// The value of `pushCount` at the start of the current round.
-    var pushCountAtRound = 0
-    var round: UInt64 = 0
     var observedCount = 0
     var takeoverCount = 0
-
-    /// Records the engine's load, and returns this round's push count if that is over the limit.
-    mutating func recordLoad(_ engine: Engine, _ newPushCount: Int) -> Int? {
-      pushCount += newPushCount
-      observedCount = engine.observedCount
-      takeoverCount = engine.takeoverCount
-      if engine.roundNumber != round {
-        round = engine.roundNumber
-        pushCountAtRound = pushCount
-      }
-      let count = pushCount - pushCountAtRound
-      return count > limits.pushLimit ? count : nil
-    }
+    var flow: FlowCounts = FlowCounts()
   }
 
   /// The work that an engine had in progress during an input.
   private struct Load {
-    /// The number of pushes that the engine started for this input.
+    /// The number of pushes that the engine started for this input, or sent along further trees.
     var newPushCount: Int
     var observedCount: Int
     /// The number of suspects that the engine may have pinged, round robin or in an exit check.
@@ -64,8 +51,9 @@ package final class ExchangeCheck: Check {
   override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
     // Ignore message packets, which are paced by their window and rate, not by inputs.
     guard !packet.isChannelPacket else { return }
-    counts[Int(packet.kind?.rawValue ?? 0)] += 1
     packets.append((target, packet.count))
+    guard !packet.isPieceOfAnswer else { return pieceCount += 1 }
+    counts[Int(packet.kind?.rawValue ?? 0)] += 1
   }
 
   override func didEmit(_ event: EngineEvent, by node: Int) {
@@ -78,9 +66,13 @@ package final class ExchangeCheck: Check {
 
   override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     let newPushCount = engine.node.outbox.metrics.pushesOut - states[node].pushCount
+    let (flow, previousFlow) = (engine.flowCounts, states[node].flow)
     if !packets.isEmpty {
+      // Flow control sends these on its own account, within the limits of its tables.
+      deduct(flow.pulls - previousFlow.pulls, of: .digest, limit: FlowCounts.neighborLimit)
+      deduct(flow.pings - previousFlow.pings, of: .ping, limit: FlowCounts.neighborLimit)
       let load = Load(
-        newPushCount: newPushCount,
+        newPushCount: newPushCount + (previousFlow.hasUnfinishedPush ? 1 : 0),
         observedCount: max(states[node].observedCount, engine.observedCount),
         suspectedCount: min(engine.suspectedCount, SuspicionList.pingBatchLimit)
           + engine.exitCheckCount,
@@ -94,12 +86,17 @@ package final class ExchangeCheck: Check {
       }
       packets.removeAll(keepingCapacity: true)
       for kind in counts.indices { counts[kind] = 0 }
+      pieceCount = 0
     }
     if !newMembers.isEmpty { newMembers.removeAll(keepingCapacity: true) }
-    if let count = states[node].recordLoad(engine, newPushCount) {
-      let limit = states[node].limits.pushLimit
-      fail(node, "began \(count) pushes in an interval: \(limit) are allowed")
-    }
+    states[node].flow = flow
+    states[node].pushCount += newPushCount
+    states[node].observedCount = engine.observedCount
+    states[node].takeoverCount = engine.takeoverCount
+  }
+
+  private func deduct(_ count: Int, of kind: PacketKind, limit: Int) {
+    counts[Int(kind.rawValue)] -= min(count, limit, counts[Int(kind.rawValue)])
   }
 
   private func verify(_ input: Input, _ limits: PacketLimits, _ load: Load, at node: Int) {
@@ -112,9 +109,10 @@ package final class ExchangeCheck: Check {
         fail(node, "sent \(count) packets of kind \(kind) after \(input): \(limit) are allowed")
       }
     }
-    let limit = limits.limit(after: input)
-    if packets.count > limit {
-      fail(node, "sent \(packets.count) packets after \(input): \(limit) are allowed")
+    if pieceCount > PullRequest.windowLimit { fail(node, "sent \(pieceCount) pieces at once") }
+    let (count, limit) = (counts.reduce(0, +), limits.limit(after: input, load))
+    if count > limit {
+      fail(node, "sent \(count) packets after \(input): \(limit) are allowed")
     }
   }
 
@@ -136,7 +134,6 @@ extension ExchangeCheck {
   /// The maximum number of packets that one input can justify.
   private struct PacketLimits {
     let burst: Int
-    let pushLimit: Int
     let fanout: Int
     /// The number of packets in one push, including the extra tree used under packet loss.
     let push: Int
@@ -155,7 +152,6 @@ extension ExchangeCheck {
 
     init(_ configuration: GossipConfiguration) {
       burst = configuration.burst
-      pushLimit = configuration.pushLimit
       fanout = configuration.pushFanout
       push = (configuration.pushRedundancy + 1) * configuration.pushFanout
       challenges = configuration.verificationLimit
@@ -165,9 +161,9 @@ extension ExchangeCheck {
     }
 
     /// Returns the limit for all kinds together, or `.max` if only the per-kind limits apply.
-    func limit(after input: Input) -> Int {
+    func limit(after input: Input, _ load: Load) -> Int {
       switch input {
-      case .datagram(.digest, _, _): burst
+      case .datagram(.digest, _, _): burst + load.newPushCount * push
       case .datagram(.pingRequest, _, _): 1
       default: .max
       }
@@ -218,7 +214,7 @@ extension ExchangeCheck {
       // A peer that lacks many members gets a heartbeat in reply.
       case (.heartbeat, .digest), (.heartbeat, .heartbeat): 1
       case (.digest, .delta), (.digest, .digest), (.digest, .ping): burst
-      case (.delta, .push), (.ping, .push), (.ack, .push): pushes
+      case (.digest, .push), (.delta, .push), (.ping, .push), (.ack, .push): pushes
       case (.delta, .delta), (.delta, .digest): 1
       case (.delta, .ping): burst + challenges + 1
       // A new member claims a name in use, so relays probe the current holder.

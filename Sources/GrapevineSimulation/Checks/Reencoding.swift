@@ -74,6 +74,7 @@ private func reencodeSection(
   if let claim = section.claim { Section.write(claim, to: &output) }
   if let state = section.state { try reencodeState(state, packet, to: &output) }
   section.exit?.write(to: &output)
+  section.signal?.write(from: packet, to: &output)
   Section.end(mark, in: &output)
 }
 

@@ -42,6 +42,8 @@ package final class HandOverTrial {
   private let episodeCount: Int
   private let suspicionGraces: [Int]
   private let hasSlowWork: Bool
+  /// Chooses the members that write in a busy cluster; nil in a quiet one.
+  private var writerRandom: Xoshiro256?
   private var joiningWorkers: [SimulatedWorker] = []
 
   /// The interval between periodic checks.
@@ -72,6 +74,8 @@ package final class HandOverTrial {
     )
     suspicionGraces = [[2], [2], [2], [10], [6, 10], [2, 10, 10, 10]][random.index(6)]
     hasSlowWork = random.chance(1, outOf: 2)
+    var loadRandom = Xoshiro256(seed: seed ^ 0x4C6F_6164_00)
+    writerRandom = loadRandom.chance(1, outOf: 4) ? loadRandom : nil
     self.episodeCount = episodeCount
     self.random = random
   }
@@ -100,10 +104,23 @@ package final class HandOverTrial {
   func run(for duration: Duration) throws(Violation) {
     let end = simulation.now + duration
     while simulation.now < end {
-      try simulation.run(until: min(end, simulation.now + Self.tick))
+      let tickEnd = min(end, simulation.now + Self.tick)
+      try write(until: tickEnd)
+      try simulation.run(until: tickEnd)
       admitJoiningWorkers()
       checks.checkProgressAndFencing()
       if let violation = simulation.violation { throw violation }
+    }
+  }
+
+  /// Makes the members of a busy cluster write 100 times a second in total.
+  private func write(until end: Instant) throws(Violation) {
+    while simulation.now < end, let number = writerRandom?.next() {
+      let writers = simulation.liveNodes
+      if !writers.isEmpty {
+        _ = try? simulation.set(writers[Int(number % UInt64(writers.count))], "load", "\(number)")
+      }
+      try simulation.run(until: min(end, simulation.now + .milliseconds(10)))
     }
   }
 

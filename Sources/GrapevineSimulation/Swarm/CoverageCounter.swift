@@ -116,6 +116,7 @@ extension CoverageCounter {
     metric("pull", "a packet showed that a peer had more, and the node asked for it at once") {
       $0.pullsOut
     },
+    metric("detached", "a node found its link full, and pulled at its own pace") { $0.detachments },
     metric("gap", "a section built on a version that the receiver did not have") {
       $0.drops[.gap]
     },

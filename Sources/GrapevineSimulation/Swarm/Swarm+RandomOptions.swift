@@ -36,6 +36,11 @@ extension Swarm {
       options.faults.middlebox = Ratio(middleboxRandom.logUniform(in: 2...60), outOf: 1_000)
     }
     options.configuration.fastDetection = middleboxRandom.chance(7, outOf: 8)
+    var loadRandom = Xoshiro256(seed: seed ^ 0x4C6F_6164_00)
+    if options.nodeCount <= 40, loadRandom.chance(1, outOf: 3) {
+      options.work.surgeSize = Int(loadRandom.logUniform(in: 3...20))
+    }
+    options.hasWriteTrial = loadRandom.chance(1, outOf: 8)
     options.core = [.everyone, .everyone, .living, .part][random.index(4)]
     if random.chance(1, outOf: 3) { options.finalCrashCount = 1 + random.index(options.nodeCount) }
     setNameLimit(&options, more: random.index(3 + options.nodeCount / 2))

@@ -40,6 +40,8 @@ extension Swarm {
     /// How many core nodes crash together after convergence.
     package var finalCrashCount = 0
     package var work = Workload()
+    /// Whether the run ends with a ``WriteTrial``, on a cluster of its own.
+    package var hasWriteTrial: Bool = false
     package var faults = Faults()
     /// The enabled fault injection sites, where engines make unusual but legal choices.
     package var injectedFaultSites: [InjectedFaults.Site] = []
@@ -72,6 +74,8 @@ extension Swarm {
     package var longKeySize = 0
     /// The probability in each 100 ms step that a node waits for replication.
     package var replicationWaitChance = Ratio.never
+    /// The number of small updates in each step of a surge, which lasts 5 s of every 20.
+    package var surgeSize: Int = 0
   }
 
   /// The probability of each fault in each 100 ms step.

@@ -40,6 +40,11 @@ extension SwarmRun {
     write(changes, node)
   }
 
+  mutating func writeOneKey() {
+    guard let node = pickActive() else { return }
+    write([randomSetChange(randomKey())], node)
+  }
+
   func write(_ changes: [Change], _ node: Int) {
     do {
       try simulation.update(node, changes)

@@ -67,12 +67,23 @@ struct SwarmRun {
     let end = simulation.now + options.safetyDuration
     while simulation.now < end {
       performRandomActions()
-      try advance(Self.stepDuration)
+      let isSurge = simulation.now.nanoseconds / 5_000_000_000 % 4 == 1
+      let writeCount = isSurge ? options.work.surgeSize : 0
+      for _ in 0..<writeCount {
+        try advance(Self.stepDuration / writeCount)
+        writeOneKey()
+      }
+      if writeCount == 0 { try advance(Self.stepDuration) }
     }
     simulation.trace?.logScenario(at: simulation.now, "the faults end")
     let convergenceTime = try runFaultFreePhase()
     simulation.trace?.logScenario(at: simulation.now, "the nodes have converged")
     try runFinalCrashes()
+    do throws(Violation) {
+      if options.hasWriteTrial { try WriteTrial(seed: simulation.seed).run() }
+    } catch {
+      throw Swarm.Failure(kind: .brokenInvariant, violation: error, pending: [])
+    }
     return report(convergenceTime)
   }
 

@@ -40,7 +40,8 @@ import Testing
       }
       // Make sure that the test is not vacuous: these kinds must get a larger response.
       let isAnswered = sender != .node && [.heartbeat, .digest, .delta, .push].contains(kind)
-      if isAnswered { #expect(worst.answered > worst.sent) }
+      // A member's push leads to a pull from the member's advertised address instead.
+      if isAnswered, kind != .push || sender != .member { #expect(worst.answered > worst.sent) }
       guard Environment.isVerbose else { continue }
       print("\(kind) of \(sender), packets of \(limits.packetSize): \(worst)")
     }

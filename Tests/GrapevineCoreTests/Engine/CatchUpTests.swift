@@ -52,6 +52,8 @@ import Testing
   @Test mutating func `a peer that stays far behind eventually gets a digest and a stream`() {
     learn(crowd + 1)
     for _ in 0..<Exchange.stuckThreshold { #expect(answer(to: 1) == ([.heartbeat], 0)) }
+    #expect(answer(to: 1) == ([.heartbeat], 0))
+    now = now + .seconds(1)
     #expect(answer(to: 1) == ([.digest], 1))
   }
 

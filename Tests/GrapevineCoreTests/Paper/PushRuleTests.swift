@@ -37,6 +37,8 @@ import Testing
     let before = pump.now
     try pump.set(7, "key", "value")
     #expect(Self.holders(pump, "key", of: 7) == 20 && pump.now == before)
+    #expect(pump.packets(.push).count == 19)
+    pump.run(for: .milliseconds(5))
     #expect(pump.packets(.push).count == redundancy * 19)
     for index in 0..<20 where index != 7 {
       #expect((1...2).contains(pump.engines[index].metrics.pushHopsLast))
@@ -61,6 +63,7 @@ import Testing
         return counter.count == lost + 1
       }
       try pump.set(7, "key-\(lost)", "value")
+      pump.run(for: .milliseconds(5))
       let count = Self.holders(pump, "key-\(lost)", of: 7)
       #expect(count == 20, "\(count) hold what packet \(lost) carried")
     }
@@ -86,48 +89,39 @@ import Testing
     #expect(pump.engines[0].metrics.pushesOut == pushes + 1)
   }
 
-  /// “at most 20 pushes per interval; beyond it … heartbeats and pulls carry them”.
   @Test(arguments: [1, 20])
-  func `the number of pushes per interval is limited`(limit: Int) throws {
+  func `changes beyond half of pushLimit take one tree, and wait for a collector`(limit: Int) throws
+  {
     var configuration = GossipConfiguration()
     configuration.pushPause = .zero
     configuration.pushLimit = limit
     var pump = Self.cluster(4, configuration)
-    let before = pump.engines[0].metrics.pushesOut
-    for index in 0..<limit { try pump.set(0, "key-\(index)", "1") }
-    #expect(pump.engines[0].metrics.pushesOut == before + limit)
-    #expect(Self.holders(pump, "key-\(limit - 1)", of: 0) == 4)
-    try pump.set(0, "beyond", "1")
-    #expect(pump.engines[0].metrics.pushesOut == before + limit)
-    #expect(Self.holders(pump, "beyond", of: 0) == 1)
-    pump.isLost = { _ in false }
-    pump.run(for: .seconds(1))
-    #expect(Self.holders(pump, "beyond", of: 0) == 4)
-    pump.isLost = { $0.kind == .heartbeat }
-    try pump.set(0, "again", "1")
+    pump.run(for: .seconds(5))
+    for index in 0...limit / 2 {
+      try pump.set(0, "key-\(index)", "1")
+      #expect(Self.holders(pump, "key-\(index)", of: 0) == 4)
+    }
+    pump.run(for: .milliseconds(5))
+    try pump.set(0, "first", "1")
+    pump.forget()
+    for index in 0..<5 { try pump.set(0, "shared-\(index)", "1") }
+    #expect(Self.holders(pump, "first", of: 0) == 4 && Self.holders(pump, "shared-0", of: 0) <= 2)
+    pump.run(for: .milliseconds(20))
+    #expect(Self.holders(pump, "shared-4", of: 0) == 4 && pump.packets(.push).count <= 5 + 3)
+    pump.run(for: .seconds(5))
+    for key in ["again", "once-more"].prefix(limit) { try pump.set(0, key, "1") }
     #expect(Self.holders(pump, "again", of: 0) == 4)
   }
 
-  /// “and for changes larger than a packet, heartbeats and pulls carry them”.
-  @Test func `a change that fills a packet is pushed, and one byte more is left to heartbeats`()
+  @Test func `changes around the size of a packet arrive at once, and no packet is too large`()
     throws
   {
     var pump = Self.cluster(4)
-    var largest = 0
     for size in 1_112..<1_212 {
-      pump.run(for: .milliseconds(200))
-      pump.forget()
+      pump.run(for: .milliseconds(400))
       try pump.set(0, "k", String(repeating: "v", count: size))
-      guard !pump.packets(.push).isEmpty else { break }
-      largest = pump.packets(.push).map(\.bytes.count).max() ?? 0
+      #expect(pump.engines.allSatisfy { $0.entry("k", of: "node-0")?.value.count == size })
     }
-    #expect(largest == 1_232)
-    #expect(pump.packets(.push).isEmpty && pump.engines[1].entry("k", of: "node-0") != nil)
-    let size = pump.engines[0].entry("k", of: "node-0")?.value.count
-    #expect(pump.engines[1].entry("k", of: "node-0")?.value.count != size)
-    pump.isLost = { _ in false }
-    pump.run(for: .seconds(1))
-    #expect(pump.engines.allSatisfy { $0.entry("k", of: "node-0")?.value.count == size })
     #expect(pump.largestDatagram <= 1_232)
   }
 
@@ -221,16 +215,13 @@ struct ForwardingTests {
     let bytes = try #require(digests.first).bytes
     var reader = WireReader(PacketHeader.size..<bytes.count)
     let range = try DigestRange.read(bytes.span, &reader)
-    #expect(range.body == .wanted(count: 1))
+    #expect(range.body == .wanted(count: 2))
+    #expect(try DigestEntry.read(bytes.span, &reader).key == .lowest)
     let wanted = try DigestEntry.read(bytes.span, &reader)
     #expect(wanted.key == stage.key(2) && wanted.progress == .none)
-    // A push with a higher version is a new gap, and a pull that timed out is repeated.
-    stage.send(0, .push, Self.push(2, Self.state(6, 7, of: stage.key(2))))
-    #expect(stage.packets(.digest).count == 2 && stage.packets(.digest).last?.member == 0)
-    stage.run(for: .milliseconds(25))
-    stage.forget()
-    stage.send(0, .push, Self.push(2, Self.state(6, 7, of: stage.key(2))))
-    #expect(stage.packets(.digest).count == 1)
+    // A pull without an answer is repeated twice, and then the gap is left to heartbeats.
+    stage.run(for: .seconds(3))
+    #expect(stage.engine.metrics.pullsOut == 3)
   }
 
   @Test func `a push about an unknown member triggers a pull`() {

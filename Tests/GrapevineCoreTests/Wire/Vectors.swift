@@ -10,8 +10,10 @@ enum Vectors {
     [
       ("label", labelBytes), ("key", keyBytes), ("varint", varints), ("heartbeat", heartbeat),
       ("digest-entries", digestOfEntries), ("digest-fingerprint", digestOfSums),
-      ("digest-wanted", digestOfWanted), ("delta", delta), ("delta-accused", accused),
-      ("push", push), ("section-exit", exit), ("ping", ping), ("ping-accused", pingOfAccused),
+      ("digest-wanted", digestOfWanted), ("digest-pull", pull), ("delta", delta),
+      ("delta-accused", accused), ("push", push), ("section-exit", exit),
+      ("push-submission", submission), ("section-detached", notice), ("section-piece", piece),
+      ("delta-answer", answer), ("ping", ping), ("ping-accused", pingOfAccused),
       ("ping-request", pingRequest), ("ack", ack), ("ack-refuted", ackOfRefuted),
       ("request", request), ("request-relayed", relayedRequest), ("reply", reply),
       ("request-locks", lockRequests), ("reply-locks", lockReplies),
@@ -19,6 +21,55 @@ enum Vectors {
       ("frame-continued", continued), ("frame-inquiry", inquiry), ("snapshot", snapshot),
       ("push-segment", segment),
     ]
+  }
+
+  private static var submission: [UInt8] {
+    packet(.push) { bytes in
+      PushHeader(hops: 1, arc: Arc(submittingTo: MemberKey(bob))).write(to: &bytes)
+      Signal.turn(6).writeSection(of: MemberKey(alice), to: &bytes)
+      let entry = Samples.entry("role", "db", at: 4)
+      bytes += HandMadeSection(base: 3, end: 4, entries: [entry]).bytes(MemberKey(alice))
+    }
+  }
+
+  private static var pull: [UInt8] {
+    packet(.digest) { bytes in
+      DigestRange(lower: .lowest, upper: .highest, body: .wanted(count: 2)).write(to: &bytes)
+      PullRequest(sequence: 0x1122_3344, window: 32, isPaced: true).entry.write(to: &bytes)
+      let progress = Progress(version: 7, compacted: 0)
+      DigestEntry(key: MemberKey(bob), progress: progress, statusHash: 0xAABB_CCDD).write(
+        to: &bytes
+      )
+    }
+  }
+
+  private static var answer: [UInt8] {
+    packet(.delta) { bytes in
+      bytes.append(Delta.Flags.final.rawValue)
+      Signal.answer(0x1122_3344, packetCount: 1).writeSection(of: MemberKey(alice), to: &bytes)
+    }
+  }
+
+  private static var notice: [UInt8] {
+    var bytes: [UInt8] = []
+    Signal.detached(milliseconds: 30_000).writeSection(
+      of: MemberKey(bob),
+      pointingTo: 0,
+      to: &bytes
+    )
+    return bytes
+  }
+
+  private static var piece: [UInt8] {
+    var bytes: [UInt8] = []
+    let piece = Piece(hash: 0x1122_3344_5566_7788, totalSize: 1_500, offset: 1_498, content: 0..<2)
+    Signal.piece(piece).writeSection(
+      of: MemberKey(bob),
+      pointingTo: 4,
+      from: [104, 105],
+      to: &bytes
+    )
+    return bytes
   }
 
   private static var exit: [UInt8] {

@@ -1,0 +1,109 @@
+/// Keeps replication within what this node's link can carry.
+///
+/// A node whose link is full *detaches* itself: shared pushes leave it out, and it pulls the latest
+/// values at its own pace. It attaches itself again once it keeps up.
+struct FlowControl: Sendable {
+  /// The detached members, including this node.
+  private(set) var detached: DetachedMembers = DetachedMembers()
+  var link: LinkMonitor = LinkMonitor()
+  var pulls: Pulls = Pulls()
+  var detachment: Detachment = Detachment()
+
+  var isDetached: Bool { detachment.since != nil }
+
+  /// Returns how long a missing push may still be on its way.
+  func reorderTime(_ node: borrowing LocalNode) -> TimeAmount {
+    2 * Collector.delay + node.roundTrip.half + 3 * link.jitter
+  }
+
+  /// Returns how long this node waits at least before it repeats a change.
+  ///
+  /// On a strained link, repeating would only add to the load that has delayed or lost the change.
+  func patience(_ node: borrowing LocalNode) -> TimeAmount {
+    isDetached ? .zero : link.isStrained(at: node.clock) ? .max : 4 * link.jitter
+  }
+
+  /// Counts the bytes of pushes that this node has sent or received.
+  mutating func recordPushes(size: Int, _ network: NetworkHealth, _ node: inout LocalNode) {
+    guard !isDetached, node.phase == .active else { return }
+    if link.recordPushes(size: size, &node) { checkLink(network, &node) }
+  }
+
+  /// Returns whether repairs with a peer must not add to the load, because a link may be full.
+  func isPaced(with peer: MemberKey, at now: Instant) -> Bool {
+    isDetached || detached.contains(peer) || link.isStrained(at: now)
+  }
+
+  /// Detaches this node if its link is full.
+  mutating func checkLink(_ network: NetworkHealth, _ node: inout LocalNode) {
+    guard !isDetached, link.isFull(at: node.clock), node.phase == .active,
+      node.configuration.push == .tree,
+      !Mutation.loadNeverDetaches.isEnabled
+    else { return }
+    node.metrics.detachments += 1
+    detachment.begin(now: node.clock)
+    pulls.window.restart(isDetached: true)
+    announce(network, &node)
+    pull(&node)
+  }
+
+  mutating func runRound(_ network: NetworkHealth, _ node: inout LocalNode) {
+    link.expire(&node)
+    detached.expire(now: node.clock, node.members)
+    detachment.recordBacklog(at: pulls.busyAt)
+    if detachment.endIfRecovered(node) {
+      link.reset(&node)
+      pulls.window.restart(isDetached: false)
+      announce(network, &node)
+    } else if isDetached, detachment.allowRenewal(now: node.clock) || !detached.contains(node.key) {
+      announce(network, &node)
+    }
+    if isDetached { pull(&node) } else { checkLink(network, &node) }
+  }
+
+  /// Sends the pulls that are due.
+  mutating func pull(isDownloading: Bool = false, _ node: inout LocalNode) {
+    if isDetached { link.updateNeighbors(&node) }
+    let neighbors = isDetached ? link.neighbors.map(\.key) : []
+    let route: Pulls.Route =
+      isDownloading && !isDetached
+      ? .stream : isPaced(with: node.key, at: node.clock) ? .packets : .either
+    pulls.advance(neighbors: neighbors, route: route, detached, &node)
+  }
+
+  /// Handles a delta packet, which may belong to the answer to a pull.
+  mutating func handle(_ delta: AntiEntropy.DeltaResult, from peer: MemberKey, now: Instant) {
+    if delta.hasProgress { detachment.recordChange(now: now) }
+    pulls.handle(delta, from: peer, isPeerDetached: detached.contains(peer), &link, now: now)
+    if delta.flags.contains(.more) { detachment.recordBacklog(at: now) }
+  }
+
+  mutating func handleNotice(of key: MemberKey, milliseconds: UInt32, _ node: inout LocalNode) {
+    guard key != node.key, node.members.isLive(key) else { return }
+    detached.record(key, for: .milliseconds(UInt64(milliseconds)), now: node.clock)
+  }
+
+  /// Repeats this node's notice to a member that has sent it a shared push.
+  mutating func remind(_ peer: MemberKey, _ node: inout LocalNode) {
+    guard detachment.allowReminder(now: node.clock), let slot = node.members.slot(of: peer) else {
+      return
+    }
+    Trees.send(notice(of: node.key), onlyTo: slot, &node)
+  }
+
+  /// Tells all members whether this node is detached.
+  private mutating func announce(_ network: NetworkHealth, _ node: inout LocalNode) {
+    detached.record(node.key, for: isDetached ? DetachedMembers.lease : .zero, now: node.clock)
+    // Only a lost notice of detachment is followed by reminders.
+    let count = isDetached ? 1 : network.treeCount(node.configuration)
+    Trees(network: network, detached: detached).start(notice(of: node.key), count: count, &node)
+  }
+
+  private func notice(of key: MemberKey) -> [UInt8] {
+    let time = isDetached ? UInt32(DetachedMembers.lease.wholeMilliseconds) : 0
+    var bytes: [UInt8] = []
+    // The pointer keeps the push from being rationed like a change of status.
+    Signal.detached(milliseconds: time).writeSection(of: key, pointingTo: 0, to: &bytes)
+    return bytes
+  }
+}

@@ -1,0 +1,192 @@
+/// Asks members for the changes that this node lacks, no faster than the answers arrive.
+///
+/// An answer has only the latest value of each key, so a node that falls behind skips the others.
+struct Pulls: Sendable {
+  /// Whom to ask for which members.
+  struct Plan {
+    let peer: MemberKey
+    let members: [MemberKey]
+    /// Whether the answer should use packets, however much this node lacks.
+    let isPaced: Bool
+  }
+
+  /// How a large backlog should travel.
+  enum Route {
+    case either
+    /// This node's link may be full.
+    case packets
+    /// A stream is already bringing the backlog, so packets would repeat it.
+    case stream
+  }
+
+  private struct Pull {
+    let plan: Plan
+    let sequence: SequenceNumber
+    let sentAt: Instant
+    var deadline: Instant
+    var packetCount: Int = 0
+    var size: Int = 0
+    var hasProgress: Bool = false
+    /// What the last packet of the answer says; nil until it has arrived.
+    var end: (flags: Delta.Flags, packetCount: Int)?
+  }
+
+  var gaps: Gaps = Gaps()
+  var window: PullWindow = PullWindow()
+  private(set) var dueAt: Instant = .never
+  /// When an answer last waited in queues for `busyDelay`, or was lost.
+  private(set) var busyAt: Instant = .zero
+  private var answeredAt: Instant = .zero
+  private(set) var sentCount: Int = 0
+  /// The unanswered pulls, at most one for each peer.
+  private var open: [Pull] = []
+  /// The neighbors that recently had little to send, and when to ask them again.
+  private var resting: [(peer: MemberKey, until: Instant)] = []
+  /// The member whose turn is next while this node is detached.
+  private var cursor: MemberKey = .lowest
+  /// The number of members that share an answer while this node is detached.
+  private var groupSize: Int = Self.groupSizes.lowerBound
+  /// One bit for each of the last 16 answers, set if that answer had little to bring.
+  private var sparseAnswers: UInt16 = 0
+
+  /// How long a neighbor isn't asked after an answer that was hardly worth its request.
+  private static var restTime: TimeAmount { .milliseconds(25) }
+  /// How long to wait for the packets that the last one of an answer has overtaken.
+  private static var reorderTime: TimeAmount { .milliseconds(25) }
+  /// The time in queues that shows that the answers use much of the link.
+  private static var busyDelay: TimeAmount { .milliseconds(50) }
+  /// The time without any answer after which the path counts as broken instead of full.
+  private static var silenceLimit: TimeAmount { .seconds(10) }
+  private static var groupSizes: ClosedRange<Int> { 4...64 }
+
+  var count: Int { open.count }
+
+  /// Records that `source` has a newer version of a member, to be pulled at `due`.
+  mutating func add(
+    gap key: MemberKey,
+    upTo version: Version,
+    from source: MemberKey,
+    at due: Instant,
+    isBusy: Bool
+  ) {
+    gaps.add(key, upTo: version, from: source, at: due, isBusy: isBusy)
+    dueAt = min(dueAt, due)
+  }
+
+  /// Sends as many pulls as the window allows: for gaps, and then to `neighbors` for all members.
+  mutating func advance(
+    neighbors: [MemberKey],
+    route: Route,
+    _ detached: DetachedMembers,
+    _ node: inout LocalNode
+  ) {
+    while let index = open.firstIndex(where: { $0.deadline <= node.clock }) {
+      finish(open.remove(at: index), detached, &node)
+    }
+    resting.removeAll { $0.until <= node.clock }
+    while open.count < window.pullLimit, let plan = nextPlan(neighbors, &node),
+      let slot = node.members.slot(of: plan.peer)
+    {
+      let sequence = node.nextSequence()
+      // The changes of a detached member come from an overload, which a stream would pass on.
+      let prefersPackets = plan.isPaced || plan.members.contains(where: detached.contains)
+      let isPaced = route == .packets || route == .either && prefersPackets
+      let terms = PullRequest(sequence: sequence, window: window.size, isPaced: isPaced)
+      AntiEntropy.pull(plan.members, on: terms, from: node.members.endpoint(inSlot: slot), &node)
+      let deadline = node.clock.advanced(by: window.timeout(node))
+      open.append(Pull(plan: plan, sequence: sequence, sentAt: node.clock, deadline: deadline))
+      sentCount += 1
+    }
+    dueAt = open.reduce(gaps.nextDue(after: node.clock)) { min($0, $1.deadline) }
+    dueAt = resting.reduce(dueAt) { min($0, $1.until) }
+  }
+
+  /// Counts a delta packet toward the open pull to its sender, if it can be part of the answer.
+  ///
+  /// An older release ends its answer without a signal, and sends none if it has nothing new.
+  mutating func handle(
+    _ delta: AntiEntropy.DeltaResult,
+    from peer: MemberKey,
+    isPeerDetached: Bool,
+    _ link: inout LinkMonitor,
+    now: Instant
+  ) {
+    let isFinal = delta.flags.contains(.final)
+    guard let index = open.firstIndex(where: { $0.plan.peer == peer }),
+      // A detached peer is of no older release, so its packet without a signal ends an exchange.
+      delta.answer.map({ $0.sequence == open[index].sequence }) ?? !(isFinal && isPeerDetached)
+    else { return }
+    var pull = open[index]
+    (pull.packetCount, pull.size) = (pull.packetCount + 1, pull.size + delta.size)
+    pull.hasProgress = pull.hasProgress || delta.hasProgress
+    if isFinal, pull.end == nil {
+      pull.end = (delta.flags, delta.answer?.packetCount ?? 0)
+      pull.deadline = now.advanced(by: Self.reorderTime)
+      if let count = delta.answer?.packetCount {
+        let delay = link.queueingDelay(of: now.since(pull.sentAt), to: peer)
+        if delay ?? .zero >= Self.busyDelay { busyAt = now }
+        window.recordAnswer(packetCount: count, sentAt: pull.sentAt, delay: delay, now: now)
+      }
+    }
+    if pull.packetCount >= pull.end?.packetCount ?? .max { pull.deadline = now }
+    open[index] = pull
+    dueAt = min(dueAt, pull.deadline)
+  }
+
+  /// Learns from a pull that was answered or has timed out, and continues its gaps.
+  private mutating func finish(_ pull: Pull, _ detached: DetachedMembers, _ node: inout LocalNode) {
+    var pause = TimeAmount.zero
+    if let (flags, packetCount) = pull.end {
+      answeredAt = node.clock
+      if pull.packetCount < packetCount { window.recordLoss(sentAt: pull.sentAt, now: node.clock) }
+      groupSize = flags.contains(.more) ? groupSize * 3 / 4 : groupSize + groupSize / 4
+      groupSize = min(max(groupSize, Self.groupSizes.lowerBound), Self.groupSizes.upperBound)
+      let isSparse = pull.size < 256 + 2 * DigestEntry.minimumSize * pull.plan.members.count
+      sparseAnswers = sparseAnswers << 1 | (isSparse ? 1 : 0)
+      if isSparse, !flags.contains(.more) {
+        resting.append((pull.plan.peer, node.clock.advanced(by: Self.restTime)))
+      }
+      // Give a stream time to bring the rest, and the peer time to close the same gap.
+      pause =
+        flags.contains(.stream) ? node.interval.half : pull.hasProgress ? .zero : Self.restTime
+    } else {
+      if node.clock.since(answeredAt) < Self.silenceLimit { busyAt = node.clock }
+      window.recordTimeout(sentAt: pull.sentAt, node)
+    }
+    let due = node.clock.advanced(by: pause)
+    gaps.retry(pull.plan.members, at: due, inVain: !pull.hasProgress, detached, &node)
+  }
+
+  private mutating func nextPlan(_ neighbors: [MemberKey], _ node: inout LocalNode) -> Plan? {
+    let limit = node.configuration.maximumPacketSize / DigestEntry.maximumSize - 3
+    let open = open
+    func isFree(_ peer: MemberKey) -> Bool { !open.contains { $0.plan.peer == peer } }
+    if let plan = gaps.next(limit: limit, node, isFree: isFree) { return plan }
+    let peers = neighbors.filter { peer in isFree(peer) && !resting.contains { $0.peer == peer } }
+    guard !peers.isEmpty else { return nil }
+    let count = node.members.count
+    // No member is in two open pulls. So many pulls need small groups, which pay only if most
+    // answers are worth their requests.
+    let isSparse = sparseAnswers.nonzeroBitCount > sparseAnswers.bitWidth / 3
+    let size = min(groupSize, limit, max(1, (count - 1) / (isSparse ? 2 : window.pullLimit)))
+    let start = node.members.position(atOrAbove: cursor)
+    var keys: [MemberKey] = []
+    for step in 0..<count {
+      let key = node.members.key(at: (start + step) % count)
+      guard key != node.key, !open.contains(where: { $0.plan.members.contains(key) }) else {
+        continue
+      }
+      keys.append(key)
+      cursor = key.next
+      if keys.count == size { break }
+    }
+    guard !keys.isEmpty else { return nil }
+    // An owner has the latest values. But if few members write, each of their links would carry the
+    // same values to all neighbors. Then it is mostly the nearest one that asks the owner.
+    let mayAskAny = !isSparse || node.random.chance(1, outOf: 32)
+    let owner = peers.first { keys.contains($0) && (mayAskAny || $0 == neighbors[0]) }
+    let peer = owner ?? peers[node.random.index(peers.count)]
+    if owner == nil { keys.removeAll { $0 == peer } }
+    return Plan(peer: peer, members: keys, isPaced: true)
+  }
+}

@@ -1,0 +1,120 @@
+import GrapevineHashing
+
+/// A field of a section that steers dissemination, and changes no state.
+///
+/// A release that doesn't know these fields skips them, and forwards them unchanged.
+package enum Signal: Sendable, Hashable {
+  /// The push is shared, and its receivers adopt this turn; see ``Collector``.
+  case turn(UInt32)
+  /// The member wants no shared pushes for this many milliseconds.
+  case detached(milliseconds: UInt32)
+  /// A part of a section that is larger than a packet.
+  case piece(Piece)
+  /// The end of the answer to a pull, with the number of packets in that answer.
+  case answer(SequenceNumber, packetCount: UInt8)
+
+  /// The size of a section that holds only a turn.
+  static let turnSectionSize: Int = Section.overhead + 4
+
+  /// Writes the field, with its tag; a piece's content is taken from `source`.
+  package func write(from source: [UInt8] = [], to bytes: inout [UInt8]) {
+    let field: Int
+    switch self {
+    case .turn(let turn):
+      field = Section.begin(tag: Section.Tag.turn, in: &bytes)
+      bytes.appendFixed(UInt64(turn), size: 4)
+    case .detached(let milliseconds):
+      field = Section.begin(tag: Section.Tag.detached, in: &bytes)
+      bytes.appendFixed(UInt64(milliseconds), size: 4)
+    case .piece(let piece):
+      field = Section.begin(tag: Section.Tag.piece, in: &bytes)
+      bytes.appendFixed(piece.hash, size: 8)
+      bytes.appendFixed(UInt64(piece.totalSize), size: 2)
+      bytes.appendFixed(UInt64(piece.offset), size: 2)
+      bytes += source[piece.content]
+    case .answer(let sequence, let packetCount):
+      field = Section.begin(tag: Section.Tag.answer, in: &bytes)
+      bytes.appendFixed(UInt64(sequence), size: 4)
+      bytes.append(packetCount)
+    }
+    Section.end(field, in: &bytes)
+  }
+
+  /// Writes a section with this field, and with a pointer to `version` if that is given.
+  package func writeSection(
+    of key: MemberKey,
+    pointingTo version: Version? = nil,
+    from source: [UInt8] = [],
+    to bytes: inout [UInt8]
+  ) {
+    let section = Section.begin(key, in: &bytes)
+    if let version { Section.write(pointerTo: version, to: &bytes) }
+    write(from: source, to: &bytes)
+    Section.end(section, in: &bytes)
+  }
+
+  /// Reads the field whose tag is one of the four signal tags.
+  static func read(
+    _ tag: UInt8,
+    _ bytes: Span<UInt8>,
+    _ reader: inout WireReader
+  ) throws(MalformedDatagram) -> Signal {
+    guard tag != Section.Tag.piece else { return .piece(try Piece.read(bytes, &reader)) }
+    let number = UInt32(truncatingIfNeeded: try reader.fixed(bytes, size: 4))
+    let signal: Signal =
+      switch tag {
+      case Section.Tag.turn: .turn(number)
+      case Section.Tag.detached: .detached(milliseconds: number)
+      default: .answer(number, packetCount: try reader.byte(bytes))
+      }
+    guard reader.isAtEnd else { throw .malformed }
+    return signal
+  }
+}
+
+/// A part of a section that is larger than a packet.
+package struct Piece: Sendable, Hashable {
+  /// The XXH64 of the whole section, which identifies its pieces and checks their assembly.
+  package var hash: UInt64
+  package var totalSize: Int
+  package var offset: Int
+  package var content: Range<Int>
+
+  package init(hash: UInt64, totalSize: Int, offset: Int, content: Range<Int>) {
+    self.hash = hash
+    self.totalSize = totalSize
+    self.offset = offset
+    self.content = content
+  }
+
+  /// The largest entry that travels in pieces, in bytes.
+  package static let entrySizeLimit: Int = 32_768
+  /// The maximum size of a piece's section without the content: header, pointer and piece field.
+  static let overhead: Int = Section.overhead + 12 + Section.pointerSize
+
+  /// Cuts a section into sections of at most `size` bytes, each of which points to `version`.
+  static func cut(_ section: [UInt8], of key: MemberKey, at version: Version, size: Int)
+    -> [[UInt8]]
+  {
+    let hash = XXH64.hash(section)
+    return stride(from: 0, to: section.count, by: size - overhead).map { offset in
+      let content = offset..<min(offset + size - overhead, section.count)
+      let piece = Piece(hash: hash, totalSize: section.count, offset: offset, content: content)
+      var bytes: [UInt8] = []
+      Signal.piece(piece).writeSection(of: key, pointingTo: version, from: section, to: &bytes)
+      return bytes
+    }
+  }
+
+  fileprivate static func read(
+    _ bytes: Span<UInt8>,
+    _ reader: inout WireReader
+  ) throws(MalformedDatagram) -> Piece {
+    let hash = try reader.fixed(bytes, size: 8)
+    let totalSize = Int(try reader.fixed(bytes, size: 2))
+    let offset = Int(try reader.fixed(bytes, size: 2))
+    let content = try reader.skip(reader.remaining)
+    guard !content.isEmpty, offset + content.count <= totalSize else { throw .malformed }
+    return Piece(hash: hash, totalSize: totalSize, offset: offset, content: content)
+  }
+}

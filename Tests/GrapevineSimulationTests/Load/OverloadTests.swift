@@ -1,0 +1,79 @@
+import GrapevineCore
+import GrapevineSimulation
+import Pacing
+import Testing
+
+/// Tests flow control, on links of 1 Mbit/s with a queue of 200 ms.
+@Suite(.computing, .slow) struct OverloadTests {
+  /// Returns a load in which each of six members receives `percent` of what its link carries.
+  private static func load(percent: Int) -> WriteLoad {
+    var load = WriteLoad()
+    (load.size, load.thinMembers, load.valueSize, load.keyCount) = (6, 0..<6, 1_000, 20)
+    (load.rate, load.seconds, load.conditions.lineQueueLimit) = (percent / 4, 20, 29_000)
+    return load
+  }
+
+  @Test func `new keys that need half of each link all arrive`() throws {
+    var load = Self.load(percent: 48)
+    load.keyCount = load.rate * load.seconds
+    let report = try load.run(seed: 1)
+    #expect(try #require(report.settlingTime) <= .seconds(2) && report.downCount == 0)
+  }
+
+  @Test func `under overload, most of a link carries updates, and no member falls behind`() throws {
+    var load = Self.load(percent: 200)
+    load.seconds = 30
+    var lags: [Version] = []
+    let report = try load.run(seed: 1) { simulation in
+      let versions = (0..<6).map { writer in
+        (0..<6).compactMap { simulation.engine(at: $0).version(of: "\(writer)") }
+      }
+      lags.append(versions.map { ($0.max() ?? 0) - ($0.min() ?? 0) }.max() ?? 0)
+    }
+    #expect(report.thinUpdateBytes >= load.bandwidth * 7 / 10 && report.downCount == 0)
+    #expect(lags.dropFirst(3).allSatisfy { $0 <= 2 * load.rate })
+    #expect(try #require(report.settlingTime) <= .seconds(3))
+  }
+
+  @Test func `under overload, a lock is granted and a killed process is known within a second`()
+    throws
+  {
+    var load = Self.load(percent: 200)
+    (load.size, load.thinMembers, load.writerCount, load.seconds) = (7, 0..<7, 6, 8)
+    var (second, lock): (Int, LockID) = (0, LockID(prefix: "test", key: "job"))
+    _ = try load.run(seed: 1) { simulation in
+      second += 1
+      switch second {
+      case 4: simulation.mutate(0) { $0.claimLock(lock, now: $1) }
+      case 5:
+        #expect(simulation.engine(at: 0).isDetached)
+        #expect(simulation.engine(at: 0).lockEpoch(of: lock) != nil)
+        simulation.crash(6, .process)
+      case 6: #expect((0..<6).allSatisfy { simulation.member(named: "6", at: $0)?.isDown == true })
+      default: break
+      }
+    }
+  }
+
+  @Test func `one thin link slows no other member, and its member returns to the trees`() throws {
+    var load = Self.load(percent: 200)
+    (load.thinMembers, load.seconds) = (0..<1, 10)
+    var cluster: Simulation?
+    let report = try load.run(seed: 1) { cluster = $0 }
+    #expect(report.staleness.percentile(90) <= 30 && report.detachmentCount == 1)
+    #expect(report.thinUpdateBytes >= load.bandwidth * 7 / 10)
+    let simulation = try #require(cluster)
+    try simulation.run(for: .seconds(5))
+    let pullCount = simulation.sum(\.pullsOut)
+    try simulation.set(1, "k100", "calm")
+    try simulation.requireConvergence(within: .milliseconds(5))
+    try simulation.run(for: .seconds(5))
+    #expect(!simulation.engine(at: 0).isDetached && simulation.sum(\.pullsOut) == pullCount)
+  }
+
+  /// The last seeds found a slow detachment, and streams that filled a thin link.
+  @Test(arguments: [0, 1, 2, 3, 1_436, 3_403, 4_125] as [UInt64])
+  func `random loads keep their bounds`(seed: UInt64) {
+    #expect(throws: Never.self) { try WriteTrial(seed: seed).run() }
+  }
+}
