@@ -71,13 +71,20 @@ extension AntiEntropy {
 // MARK: Deltas
 
 extension AntiEntropy {
+  /// What a digest has shown.
+  struct DigestResult {
+    /// The version of this node's state that the peer has, if the digest shows it.
+    var confirmedVersion: Version?
+    /// Whether the peer has pulled more than fits in the answer.
+    var hasBacklog: Bool = false
+    /// A member that this node has to request from the peer again, with the same entry as before.
+    var stalled: DigestEntry?
+  }
+
   /// Answers a validated digest: sends the updates that the peer lacks, and requests the updates
   /// that this node lacks.
   ///
   /// If `isPaced`, one of the two nodes is detached. Only pulls then carry more than a packet.
-  ///
-  /// Returns the version of this node's state that the peer has, if the digest shows it, and
-  /// whether the peer has pulled more than fits in the answer.
   mutating func handleDigest(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
@@ -85,8 +92,8 @@ extension AntiEntropy {
     at source: Endpoint,
     isPaced: Bool,
     _ node: inout LocalNode
-  ) -> (confirmedVersion: Version?, hasBacklog: Bool) {
-    guard !node.injectedFaults.fires(at: .ignoredDigest) else { return (nil, false) }
+  ) -> DigestResult {
+    guard !node.injectedFaults.fires(at: .ignoredDigest) else { return DigestResult() }
     // There is no need to list more members than fit in the reply.
     let size = min(
       node.configuration.burst * node.configuration.maximumPacketSize,
@@ -97,10 +104,11 @@ extension AntiEntropy {
     // An unknown address has a quota, and so gets the ordinary answer.
     if let pull = diff.pull, node.outbox.packets.remainingQuota(for: source) == .max {
       let isCut = Self.answer(pull, diff, isPaced: isPaced || pull.isPaced, to: source, &node)
-      return (diff.confirmedVersion, isCut)
+      return DigestResult(confirmedVersion: diff.confirmedVersion, hasBacklog: isCut)
     }
+    let stalled = exchanges.find(peer)?.requested.flatMap { diff.wanted.contains($0) ? $0 : nil }
     reply(to: diff, from: peer, at: source, isPaced: isPaced, &node)
-    return (diff.confirmedVersion, false)
+    return DigestResult(confirmedVersion: diff.confirmedVersion, stalled: stalled)
   }
 
   private mutating func reply(

@@ -16,6 +16,12 @@ extension Engine {
       isPaced: isPaced,
       &node
     )
+    // A paced exchange never leads to a stream. If it has brought nothing, a pull has to.
+    if isPaced, !flow.isDetached, let requested = result.stalled, requested.progress.version < .max
+    {
+      let version = requested.progress.version + 1
+      flow.pulls.add(gap: requested.key, upTo: version, from: peer, at: node.clock, isBusy: true)
+    }
     if result.hasBacklog {
       flow.detachment.recordBacklog(at: node.clock)
       flow.recordPushes(size: node.outbox.packets.size - queuedSize, networkHealth, &node)

@@ -14,6 +14,8 @@ struct Detachment: Sendable {
 
   /// The probation quadruples each time that the link fills up again soon after it.
   private static var probationRange: ClosedRange<TimeAmount> { .seconds(2) ... .seconds(32) }
+  /// The time without a change after which even a node with a backlog attaches itself.
+  private static var stallLimit: TimeAmount { .seconds(10) }
   /// The time between two reminders to members that have missed the notice.
   private static var reminderPause: TimeAmount { .milliseconds(50) }
 
@@ -33,7 +35,11 @@ struct Detachment: Sendable {
   /// it did.
   mutating func endIfRecovered(_ node: borrowing LocalNode) -> Bool {
     let isIdle = node.clock.since(max(activeAt, behindAt)) >= Self.probationRange.lowerBound.half
-    guard since != nil, isIdle || node.clock.since(behindAt) >= probation else { return false }
+    // A backlog that doesn't move, such as state over a limit, is no reason to stay detached.
+    let isStalled = node.clock.since(activeAt) >= Self.stallLimit
+    guard since != nil, isIdle || isStalled || node.clock.since(behindAt) >= probation else {
+      return false
+    }
     (since, attachedAt) = (nil, node.clock)
     return true
   }

@@ -36,7 +36,7 @@ struct Pulls: Sendable {
   private(set) var dueAt: Instant = .never
   /// When an answer last waited in queues for `busyDelay`, or was lost.
   private(set) var busyAt: Instant = .zero
-  private var answeredAt: Instant = .zero
+  private var progressAt: Instant = .zero
   private(set) var sentCount: Int = 0
   /// The unanswered pulls, at most one for each peer.
   private var open: [Pull] = []
@@ -55,7 +55,7 @@ struct Pulls: Sendable {
   private static var reorderTime: TimeAmount { .milliseconds(25) }
   /// The time in queues that shows that the answers use much of the link.
   private static var busyDelay: TimeAmount { .milliseconds(50) }
-  /// The time without any answer after which the path counts as broken instead of full.
+  /// The time without progress after which lost answers no longer show a full link.
   private static var silenceLimit: TimeAmount { .seconds(10) }
   private static var groupSizes: ClosedRange<Int> { 4...64 }
 
@@ -124,7 +124,7 @@ struct Pulls: Sendable {
       pull.deadline = now.advanced(by: Self.reorderTime)
       if let count = delta.answer?.packetCount {
         let delay = link.queueingDelay(of: now.since(pull.sentAt), to: peer)
-        if delay ?? .zero >= Self.busyDelay { busyAt = now }
+        if pull.hasProgress, delay ?? .zero >= Self.busyDelay { busyAt = now }
         window.recordAnswer(packetCount: count, sentAt: pull.sentAt, delay: delay, now: now)
       }
     }
@@ -137,7 +137,7 @@ struct Pulls: Sendable {
   private mutating func finish(_ pull: Pull, _ detached: DetachedMembers, _ node: inout LocalNode) {
     var pause = TimeAmount.zero
     if let (flags, packetCount) = pull.end {
-      answeredAt = node.clock
+      if pull.hasProgress { progressAt = node.clock }
       if pull.packetCount < packetCount { window.recordLoss(sentAt: pull.sentAt, now: node.clock) }
       groupSize = flags.contains(.more) ? groupSize * 3 / 4 : groupSize + groupSize / 4
       groupSize = min(max(groupSize, Self.groupSizes.lowerBound), Self.groupSizes.upperBound)
@@ -150,7 +150,7 @@ struct Pulls: Sendable {
       pause =
         flags.contains(.stream) ? node.interval.half : pull.hasProgress ? .zero : Self.restTime
     } else {
-      if node.clock.since(answeredAt) < Self.silenceLimit { busyAt = node.clock }
+      if node.clock.since(progressAt) < Self.silenceLimit { busyAt = node.clock }
       window.recordTimeout(sentAt: pull.sentAt, node)
     }
     let due = node.clock.advanced(by: pause)
