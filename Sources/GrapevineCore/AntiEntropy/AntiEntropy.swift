@@ -34,6 +34,7 @@ extension AntiEntropy {
     from peer: MemberKey,
     at source: Endpoint,
     isPaced: Bool,
+    isUrgent: Bool,
     _ node: inout LocalNode
   ) -> Bool {
     var isPeerFarBehind = false
@@ -46,7 +47,7 @@ extension AntiEntropy {
       requestSync(with: best.key, at: best.source, for: .introduction, &node)
       return false
     }
-    guard isPeerFarBehind || mayRequest(&node) else { return false }
+    guard isPeerFarBehind || isUrgent || mayRequest(&node) else { return false }
     let isStuck = exchanges.update(peer) { exchange in
       exchange.beginWaiting(at: node.clock)
       // Don't count early heartbeats from a peer that is far behind, because that peer may be

@@ -85,15 +85,23 @@ extension Engine {
     let isFarAhead =
       heartbeat.memberCount - node.members.count > node.configuration.catchUpThreshold
     guard heartbeat.isScheduled || isFarAhead || !isFlooded else { return }
+    // The return of the peer, or the refutation of a suspect, may depend on this exchange.
+    let isUrgent = detector.suspicions.count > 0 || !node.members.isLive(peer)
     // A detached node pulls all the members that it knows, so it needs few exchanges.
-    if flow.isDetached || flow.detached.contains(peer), heartbeat.memberCount == node.members.count
-    {
+    let isDetached = flow.isDetached || flow.detached.contains(peer)
+    if isDetached, !isUrgent, heartbeat.memberCount == node.members.count {
       guard heartbeat.isScheduled, node.random.chance(1, outOf: 4) else { return }
     }
     let isPaced = flow.isPaced(with: peer, at: node.clock)
-    if antiEntropy.handleMismatch(in: heartbeat, from: peer, at: source, isPaced: isPaced, &node) {
-      Heartbeats.send(to: source, &node)
-    }
+    let isPeerFarBehind = antiEntropy.handleMismatch(
+      in: heartbeat,
+      from: peer,
+      at: source,
+      isPaced: isPaced,
+      isUrgent: isUrgent,
+      &node
+    )
+    if isPeerFarBehind { Heartbeats.send(to: source, &node) }
   }
 
   /// Limits the size of replies if `source` is not the sender's known address.

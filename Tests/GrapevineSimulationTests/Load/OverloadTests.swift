@@ -55,6 +55,21 @@ import Testing
     }
   }
 
+  @Test func `a partition heals while the overload lasts`() throws {
+    var load = Self.load(percent: 400)
+    load.seconds = 18
+    var second = 0
+    _ = try load.run(seed: 1) { simulation in
+      second += 1
+      if second == 3 { simulation.isolate([0, 1, 2]) }
+      if second == 12 { simulation.healAll() }
+      guard second == 12 || second == 18 else { return }
+      #expect(simulation.engine(at: 0).isDetached)
+      let counts = (0..<6).map { simulation.engine(at: $0).liveMemberCount }
+      #expect(counts == Array(repeating: second == 12 ? 3 : 6, count: 6))
+    }
+  }
+
   @Test func `one thin link slows no other member, and its member returns to the trees`() throws {
     var load = Self.load(percent: 200)
     (load.thinMembers, load.seconds) = (0..<1, 10)
