@@ -141,6 +141,8 @@ extension Simulation {
   func acknowledgementArrived(_ handle: StreamHandle, _ count: Int) -> Int? {
     guard connections.isCurrent(handle) else { return nil }
     connections[handle.connection]?[handle.isForward].unacknowledged -= count
+    connections[handle.connection]?[handle.isForward].congestion
+      .recordAcknowledged(count, limit: conditions.streamWindow, now: time)
     guard flushStream(handle), let sender = connections[handle.connection]?.sender(handle.isForward)
     else { return nil }
     hashInput(sender, code: 7)

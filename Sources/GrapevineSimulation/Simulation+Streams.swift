@@ -6,8 +6,6 @@ extension Simulation {
   ///
   /// Each chunk gets a random size, so that frames arrive in pieces.
   private static var chunkSizeLimit: Int { 16_384 }
-  /// The payload size of one TCP segment, in bytes.
-  private static var segmentSize: Int { 1_448 }
 
   /// Performs an engine's pending stream actions.
   ///
@@ -113,9 +111,17 @@ extension Simulation {
       nodes[sender].state == .running
     else { return false }
     var written = 0
-    while let chunk = nextChunk(handle) {
+    let isThin = queues(from: sender, to: receiver).contains { $0.rate != nil }
+    while let chunk = nextChunk(handle, isThin: isThin) {
       written += chunk.count
+      let overflows = queues(from: sender, to: receiver).contains { queue, rate in
+        rate.flatMap { queue?.isFull(at: time, rate: $0, limit: conditions.lineQueueLimit) } == true
+      }
       let delay = transitTime(from: sender, to: receiver, size: chunk.count)
+      if overflows {
+        connections[handle.connection]?[handle.isForward].congestion
+          .recordOverflow(arrival: time + delay, now: time)
+      }
       transmitChunk(.bytes(chunk), handle, after: delay)
     }
     if let direction = connections[handle.connection]?[handle.isForward],
@@ -131,12 +137,25 @@ extension Simulation {
     return true
   }
 
-  private func nextChunk(_ handle: StreamHandle) -> [UInt8]? {
+  /// Returns the queues that a chunk passes, with their rates.
+  private func queues(from sender: Int, to receiver: Int) -> [(queue: LinkQueue?, rate: UInt64?)] {
+    let link = Link(source: sender, target: receiver)
+    return [
+      (nodes[sender].uplink, nodes[sender].bandwidth ?? conditions.nodeBandwidth),
+      (linkQueues[link], rules[link]?.bandwidth ?? conditions.linkBandwidth),
+      (nodes[receiver].downlink, nodes[receiver].bandwidth ?? conditions.nodeBandwidth),
+    ]
+  }
+
+  private func nextChunk(_ handle: StreamHandle, isThin: Bool) -> [UInt8]? {
     guard let direction = connections[handle.connection]?[handle.isForward],
       !direction.pending.isEmpty
     else { return nil }
-    let window = conditions.streamWindow - direction.unacknowledged
-    guard window > 0 else { return nil }
+    var window = conditions.streamWindow - direction.unacknowledged
+    guard window > 0, !isThin || direction.unacknowledged < direction.congestion.window else {
+      return nil
+    }
+    if isThin { window = min(window, direction.congestion.chunkSizeLimit) }
     let randomSize = 1 + Int(random.below(UInt64(Self.chunkSizeLimit)))
     let size = min(randomSize, window, direction.pending.count)
     connections[handle.connection]?[handle.isForward].unacknowledged += size
@@ -165,7 +184,7 @@ extension Simulation {
     let rule = rules[Link(source: sender, target: receiver)]
     let loss = rule?.loss ?? conditions.loss
     let latency = (rule?.latency ?? conditions.latency).sample(&random)
-    let segmentCount = max(1, (size + Self.segmentSize - 1) / Self.segmentSize)
+    let segmentCount = max(1, (size - 1) / StreamCongestion.segmentSize + 1)
     let wireSize = size + segmentCount * 40
     let departure =
       departureTime(of: wireSize, from: sender, to: receiver, isBounded: false) ?? time

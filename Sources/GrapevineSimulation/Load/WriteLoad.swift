@@ -153,6 +153,8 @@ package struct WriteLoad: Sendable {
       else { return }
       let (round, key) = Int(entry.version - 1).quotientAndRemainder(dividingBy: load.keyCount)
       let place = (observed.node * writeTimes.count + writer) * load.keyCount + key
+      // A member that expires and returns brings its keys again.
+      guard round >= covered[place] else { return }
       let isThin = load.thinMembers.contains(observed.node)
       if isThin { report.thinUpdateBytes += entry.key.utf8.count + entry.value.count }
       for round in Int(covered[place])...round {

@@ -62,6 +62,8 @@ struct Connection {
     var inFlight = PeekableQueue<Chunk>()
     /// The number of bytes sent that the peer has not yet acknowledged.
     var unacknowledged = 0
+    /// The congestion control, which only a path with a bandwidth limit needs.
+    var congestion: StreamCongestion = StreamCongestion()
     var lastArrival: UInt64 = 0
     /// The scheduled delivery time of the first chunk in `inFlight`, or nil if none is scheduled.
     var scheduledAt: UInt64?

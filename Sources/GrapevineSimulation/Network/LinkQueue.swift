@@ -5,13 +5,17 @@ package struct LinkQueue {
 
   package init() {}
 
+  /// Returns whether more than `limit` bytes are waiting.
+  func isFull(at time: UInt64, rate: UInt64, limit: UInt64) -> Bool {
+    freeAt > time + limit * 1_000_000_000 / rate
+  }
+
   /// Queues `size` bytes at `time` and returns their departure time, or nil if the queue is full.
   package mutating func send(_ size: Int, at time: UInt64, rate: UInt64, queueLimit: UInt64?)
     -> UInt64?
   {
-    let start = max(time, freeAt)
-    if let queueLimit, start - time > queueLimit * 1_000_000_000 / rate { return nil }
-    freeAt = start + UInt64(size) * 1_000_000_000 / rate
+    if let queueLimit, isFull(at: time, rate: rate, limit: queueLimit) { return nil }
+    freeAt = max(time, freeAt) + UInt64(size) * 1_000_000_000 / rate
     return freeAt
   }
 }
