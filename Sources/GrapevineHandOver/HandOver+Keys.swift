@@ -110,7 +110,9 @@ extension HandOver {
   private mutating func shouldAcquire(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
     entry.hasHadHolder = entry.hasHadHolder || view.directory.hasHolder(entry.key.lock)
     let startupEnd = max(startupEndsAt, stalledAt.advanced(by: timing.startupGrace))
-    let waitsForStart = entry.serverCount > 0 && !entry.hasHadHolder && !alarm.hasPassed(startupEnd)
+    let waitsForStart =
+      isBeingHandedOver(&entry, &alarm)
+      || entry.serverCount > 0 && !entry.hasHadHolder && !alarm.hasPassed(startupEnd)
     let designated = view.designatedHolder(
       of: entry.key,
       isHeld: false,
@@ -131,6 +133,20 @@ extension HandOver {
     let delay =
       rank < Self.staggeredMemberLimit ? rank * timing.gossipInterval : 5 * timing.takeoverTimeout
     return hasWaited(timing.takeoverTimeout + delay, &entry, &alarm)
+  }
+
+  /// Returns whether a leaving holder has only just released a key.
+  ///
+  /// That holder has probably seen the owner ask for the key, even if this node still sees the
+  /// owner starting.
+  private func isBeingHandedOver(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
+    if let holder = view.directory.firstHolder(of: entry.key.lock, where: { _ in true }) {
+      entry.handedOverAt = view.members[holder].isLeaving ? .never : nil
+      return false
+    }
+    guard let time = entry.handedOverAt.map({ min($0, now) }) else { return false }
+    entry.handedOverAt = time
+    return !alarm.hasPassed(time.advanced(by: timing.gossipInterval))
   }
 
   private func hasWaited(_ time: TimeAmount, _ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool

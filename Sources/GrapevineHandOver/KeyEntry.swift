@@ -31,6 +31,8 @@ struct KeyEntry: Sendable {
   var stragglers: [Straggler] = []
   /// Whether the node has seen a holder of the key.
   var hasHadHolder = false
+  /// When a leaving member released the key; `never` while such a member holds it.
+  var handedOverAt: Instant?
   /// When this node started waiting for another member to acquire the key.
   var waitingSince: Instant?
   /// When the current acquisition started, or nil if it doesn't count against the acquisition
