@@ -77,7 +77,8 @@ package struct DigestDiff: Sendable {
     }
     let offset = bytes.count
     var lowerOffset: Int?
-    for index in Array(start..<ranges.count) + Array(0..<start) {
+    for step in ranges.indices {
+      let index = (start + step) % ranges.count
       if index == 0 { lowerOffset = bytes.count }
       let (lower, upper) = ranges[index]
       guard table.appendDigest(from: lower, through: upper, to: &bytes, limit: limit) else { break }

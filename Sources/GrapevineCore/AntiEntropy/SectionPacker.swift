@@ -36,6 +36,18 @@ struct SectionPacker {
     return outcome == .bufferFull ? addPieces(&pending, of: record, now: now) : outcome
   }
 
+  /// Adds as many of this node's changes as fit, and returns the version that they reach.
+  mutating func addOwnChanges(since base: Version, _ node: borrowing LocalNode)
+    -> (outcome: SectionOutcome, version: Version)
+  {
+    let record = node.members[node.slot]
+    let replica = Progress(version: base, compacted: record.state.compacted)
+    var pending = PendingSection(key: node.key, replica: replica)
+    var outcome = SectionOutcome.partial
+    while outcome == .partial { outcome = add(&pending, of: record, share: size, now: node.clock) }
+    return (outcome, pending.replica.version)
+  }
+
   private mutating func addPieces(
     _ pending: inout PendingSection,
     of record: MemberRecord,

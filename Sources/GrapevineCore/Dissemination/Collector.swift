@@ -24,6 +24,11 @@ struct Collector: Sendable {
       - Signal.turnSectionSize
   }
 
+  /// Returns whether sections are too large to share a push with others of their size.
+  static func isFull(_ sections: [UInt8], _ node: borrowing LocalNode) -> Bool {
+    2 * sections.count > capacity(node)
+  }
+
   /// Returns the first member from a rank on that can collect, or this node if there is none.
   private static func slot(
     from rank: UInt64,
@@ -51,7 +56,7 @@ struct Collector: Sendable {
   @discardableResult
   mutating func submit(_ sections: [UInt8], _ trees: Trees, _ node: inout LocalNode) -> Bool {
     // A full packet leaves any member at once. Random members share that load best.
-    let isFull = 2 * sections.count > Self.capacity(node)
+    let isFull = Self.isFull(sections, node)
     let rank = isFull ? node.random.next() : mix64(UInt64(turn), 0)
     let slot = Self.slot(from: rank, isSelfEligible: !isFull, trees, &node)
     guard slot != node.slot else {

@@ -1,7 +1,7 @@
 /// Holds offers back until this node has the offered change, so that its arc can pull from it.
 ///
 /// An *offer* is a push that only points to a version. It stands for a change that is too large to
-/// push, or whose writer is detached.
+/// push.
 struct HeldOffers: Sendable {
   private struct Offer {
     let key: MemberKey

@@ -1,16 +1,21 @@
 /// Pushes this node's changes of keys: alone while the cluster is quiet, and through a collector
 /// while it is busy.
 ///
-/// A change that is too large for a push is offered instead, and so are the changes of a node that
-/// is detached.
+/// A change that is too large for a push is offered instead. A detached node paces its changes; see
+/// ``Upload``.
 struct StatePush: Sendable {
   var collector: Collector = Collector()
   var offers: HeldOffers = HeldOffers()
   var submissions: Submissions = Submissions()
+  var upload: Upload = Upload()
   /// The version of this node's state before its first unpushed change.
   private var base: Version?
   /// Whether an unpushed change concerns locks or roles, and so waits for no collector.
   private var isUrgent: Bool = false
+  /// Whether members may lag behind this node even in a quiet cluster, because of a large change.
+  private var hasOffered: Bool = false
+  /// How often this node has yet to push its preview.
+  private var previewsLeft: Int = 0
   private var flushAt: Instant = .never
   private var lastFlushAt: Instant?
   /// A lone push that hasn't taken its further trees yet, and the first receivers so far.
@@ -26,8 +31,10 @@ struct StatePush: Sendable {
   private static var busyIntervalLimit: Int { 8 }
   /// The head start of the first tree, so that the further trees don't slow it down.
   private static var repetitionDelay: TimeAmount { .milliseconds(4) }
-  /// The time between two offers of a detached node.
-  private static var offerPause: TimeAmount { .milliseconds(50) }
+  /// How long a detached node gathers its changes, to send fewer packets.
+  private static var uploadPause: TimeAmount { .milliseconds(50) }
+  /// The number of times that a preview is pushed; nothing else repairs its loss.
+  private static var previewCount: Int { 4 }
 
   init(_ node: LocalNode) {
     let limit = node.configuration.pushLimit
@@ -39,9 +46,11 @@ struct StatePush: Sendable {
   }
 
   var hasUnfinishedPush: Bool { repetition != nil }
+  var needsRound: Bool { previewsLeft > 0 || !upload.isEmpty }
 
   func nextDue(_ node: borrowing LocalNode) -> Instant {
-    min(flushAt, collector.dueAt, submissions.dueAt(node), repetition?.dueAt ?? .never)
+    let due = min(min(flushAt, collector.dueAt), min(submissions.dueAt(node), upload.dueAt))
+    return min(due, repetition?.dueAt ?? .never)
   }
 
   /// Returns whether the cluster changes too often for lone pushes, or some link is full.
@@ -70,7 +79,7 @@ struct StatePush: Sendable {
     self.base = min(self.base ?? base, base)
     self.isUrgent = self.isUrgent || isUrgent
     var pause = TimeAmount(node.configuration.pushPause)
-    if !self.isUrgent, trees.detached.contains(node.key) { pause = max(pause, Self.offerPause) }
+    if !self.isUrgent, trees.detached.contains(node.key) { pause = max(pause, Self.uploadPause) }
     flushAt = min(flushAt, lastFlushAt?.advanced(by: pause) ?? node.clock)
     return flushAt <= node.clock ? flush(.collector, trees, &node) : .deferred
   }
@@ -81,6 +90,7 @@ struct StatePush: Sendable {
   {
     if node.clock >= repetition?.dueAt ?? .never { repeatPush(trees, &node) }
     if node.clock >= collector.dueAt { collector.flush(trees, &node) }
+    if node.clock >= upload.dueAt { continueUpload(trees, &node) }
     if node.clock >= submissions.dueAt(node) { submissions.postpone(upTo: patience, node) }
     if node.clock >= submissions.dueAt(node), let lost = submissions.removeAll() {
       base = min(base ?? lost.base, lost.base)
@@ -92,15 +102,20 @@ struct StatePush: Sendable {
     return node.clock >= flushAt ? flush(.collector, trees, &node) : .deferred
   }
 
-  /// Shares sections that this node has pulled from a detached writer.
-  mutating func relay(_ sections: [UInt8], _ trees: Trees, _ node: inout LocalNode)
-    -> TreePush.Outcome
-  {
-    guard node.configuration.push == .tree, sections.count <= Collector.capacity(node) else {
-      return .leftToHeartbeats
+  /// Repeats the preview, and resumes an upload that waits for a collector or for its end.
+  mutating func runRound(_ trees: Trees, _ node: inout LocalNode) {
+    if previewsLeft > 0 { pushPreview(treeCount: 1, trees, &node) }
+    if !upload.isEmpty { continueUpload(trees, &node) }
+  }
+
+  /// Sends what the window has room for; a node that is attached again pushes the rest as usual.
+  mutating func continueUpload(_ trees: Trees, _ node: inout LocalNode) {
+    guard trees.detached.contains(node.key) else {
+      guard let rest = exchange(&upload, with: Upload()).backlog else { return }
+      (base, flushAt) = (min(base ?? rest, rest), node.clock.advanced(by: Collector.delay))
+      return
     }
-    collector.submit(sections, trees, &node)
-    return .pushed
+    if !upload.advance(&collector, trees, &node) { offer(isShared: true, trees, &node) }
   }
 
   /// Pushes all that this node has written or collected, before it leaves.
@@ -134,9 +149,18 @@ extension StatePush {
     flushAt = .never
     guard let base = exchange(&self.base, with: nil) else { return .deferred }
     repeatPush(trees, &node)
-    let isShared = !isUrgent && isBusy(trees.detached, node)
+    let isBusy = isBusy(trees.detached, node)
     lastFlushAt = node.clock
-    let packets = trees.detached.contains(node.key) ? nil : Self.pack(since: base, &node)
+    if isUrgent, isBusy || hasOffered {
+      previewsLeft = Self.previewCount
+      pushPreview(treeCount: trees.network.treeCount(node.configuration), trees, &node)
+    }
+    guard !trees.detached.contains(node.key) else {
+      upload.add(since: base)
+      continueUpload(trees, &node)
+      return .pushed
+    }
+    let (isShared, packets) = (isBusy && !isUrgent, Self.pack(since: base, node))
     recordChanges(1, size: packets?.reduce(0) { $0 + $1.count } ?? 0, now: node.clock)
     guard let packets else {
       offer(isShared: isShared, trees, &node)
@@ -153,19 +177,17 @@ extension StatePush {
   }
 
   /// Returns the bodies of the packets with this node's changes, or nil if they are too large.
-  private static func pack(since base: Version, _ node: inout LocalNode) -> [[UInt8]]? {
-    let (record, size) = (node.members[node.slot], Collector.capacity(node))
+  private static func pack(since base: Version, _ node: borrowing LocalNode) -> [[UInt8]]? {
+    let size = Collector.capacity(node)
     let limit = sizeLimit / size + 1
     var packer = SectionPacker(size: size, packetLimit: limit, pieceLimit: limit)
-    let replica = Progress(version: base, compacted: record.state.compacted)
-    var pending = PendingSection(key: node.key, replica: replica)
-    while true {
-      switch packer.add(&pending, of: record, share: size, now: node.clock) {
-      case .complete: return packer.packets
-      case .partial: continue
-      case .bufferFull, .needsStream: return nil
-      }
-    }
+    return packer.addOwnChanges(since: base, node).outcome == .complete ? packer.packets : nil
+  }
+
+  /// Pushes this node's reserved entries ahead of its other writes; see ``Previews``.
+  private mutating func pushPreview(treeCount: Int, _ trees: Trees, _ node: inout LocalNode) {
+    previewsLeft -= 1
+    if let section = Previews.section(node) { trees.start(section, count: treeCount, &node) }
   }
 
   private mutating func pushAlone(
@@ -210,20 +232,14 @@ extension StatePush {
     )
   }
 
-  private func offer(isShared: Bool, _ trees: Trees, _ node: inout LocalNode) {
+  private mutating func offer(isShared: Bool, _ trees: Trees, _ node: inout LocalNode) {
+    hasOffered = true
     let sections = HeldOffers.sections(
       of: node.key,
       at: node.members.state(node.slot).version,
       turn: isShared ? collector.turn : nil,
       by: node.key
     )
-    guard isShared, trees.detached.contains(node.key) else {
-      trees.start(sections, count: 1, isShared: isShared, &node)
-      return
-    }
-    // This node's link is full, so it serves a single member, which shares what it has pulled.
-    let slots = LiveSlots(on: Arc(excluding: node.key), in: node.members).reversed()
-    guard let slot = slots.first(where: { trees.canCarry($0, in: node.members) }) else { return }
-    Trees.send(sections, onlyTo: slot, &node)
+    trees.start(sections, count: 1, isShared: isShared, &node)
   }
 }

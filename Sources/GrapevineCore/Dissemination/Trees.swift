@@ -5,6 +5,11 @@ struct Trees {
   let detached: DetachedMembers
   /// Whether pings show a queue on this node's link, which copies would lengthen.
   var hasQueue: Bool = false
+  /// Whether links are so well used that shared pushes take narrow trees.
+  var isLoaded: Bool = false
+
+  /// The fanout of a narrow tree; the bursts of a wide one would overflow the queues of thin links.
+  private static var narrowFanout: Int { 2 }
 
   /// Whether packets are lost at random, so that shared pushes are worth repeating.
   var hasRandomLoss: Bool { network.missed > 0 && !hasQueue && detached.isEmpty }
@@ -13,6 +18,9 @@ struct Trees {
   func canCarry(_ slot: Int, in members: MemberTable) -> Bool {
     !members.isSuspected(slot) && !detached.contains(members.key(inSlot: slot))
   }
+
+  /// Returns whether some member isn't detached.
+  func hasCollector(_ node: borrowing LocalNode) -> Bool { detached.count < node.members.liveCount }
 
   /// Starts a push along `count` trees, and returns the slots of their first receivers.
   @discardableResult
@@ -37,7 +45,8 @@ struct Trees {
   ) -> [Int] {
     var used = used
     for _ in 0..<count {
-      for branch in branches(of: Arc(excluding: node.key), avoiding: used, isShared, &node) {
+      let arc = Arc(excluding: node.key)
+      for branch in branches(of: arc, hops: 0, avoiding: used, isShared, &node) {
         Self.send(sections, to: branch, hops: 1, &node)
         used.append(branch.slot)
       }
@@ -57,8 +66,9 @@ struct Trees {
       size <= node.configuration.maximumPacketSize,
       header.arc.lower != node.key || header.arc.upper != node.key
     else { return [] }
-    return branches(of: header.arc, avoiding: [], isShared, &node)
-      .filter { _ in !node.injectedFaults.fires(at: .prunedPush) }
+    var branches = branches(of: header.arc, hops: header.hops, avoiding: [], isShared, &node)
+    branches.removeAll { _ in node.injectedFaults.fires(at: .prunedPush) }
+    return branches
   }
 
   /// Starts a push that its receiver doesn't forward.
@@ -88,14 +98,17 @@ struct Trees {
 
   private func branches(
     of arc: Arc,
+    hops: UInt8,
     avoiding avoided: [Int],
     _ isShared: Bool,
     _ node: inout LocalNode
   ) -> [TreePush.Branch] {
-    TreePush.branches(
+    let fanout = node.configuration.pushFanout
+    let isNarrow = isShared && isLoaded && 2 * Int(hops) < node.configuration.pushHopLimit
+    return TreePush.branches(
       of: arc,
       own: node.key,
-      fanout: node.configuration.pushFanout,
+      fanout: isNarrow ? min(fanout, Self.narrowFanout) : fanout,
       avoiding: avoided,
       lossAt: network.massFailureStart,
       leavingOut: isShared ? detached : DetachedMembers(),

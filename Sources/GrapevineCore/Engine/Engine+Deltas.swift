@@ -8,6 +8,7 @@ extension Engine {
     at source: Endpoint
   ) {
     let (isPaced, queuedSize) = (flow.isPaced(with: peer, at: node.clock), node.outbox.packets.size)
+    let hasBacklog = writes.upload.backlog != nil
     let result = antiEntropy.handleDigest(
       bytes,
       start,
@@ -23,8 +24,11 @@ extension Engine {
       flow.pulls.add(gap: requested.key, upTo: version, from: peer, at: node.clock, isBusy: true)
     }
     if result.hasBacklog {
-      flow.detachment.recordBacklog(at: node.clock)
+      if hasBacklog { flow.detachment.recordBacklog(at: node.clock) }
       flow.recordPushes(size: node.outbox.packets.size - queuedSize, networkHealth, &node)
+    }
+    if hasBacklog, let version = result.confirmedVersion {
+      writes.upload.recordPulled(upTo: version, trees, node)
     }
     recordConfirmedVersion(result.confirmedVersion, by: peer)
   }
@@ -47,7 +51,6 @@ extension Engine {
     let isBusy = writes.isBusy(flow.detached, node) && node.members.contains(peer)
     let isLinkFull = flow.isPaced(with: peer, at: node.clock)
     while !reader.isAtEnd {
-      let offset = reader.offset
       guard let section = try? Section.readValidated(bytes, &reader) else { break }
       if case .answer(let sequence, let count) = section.signal {
         delta.answer = (sequence, Int(count))
@@ -59,7 +62,6 @@ extension Engine {
       delta.hasProgress = delta.hasProgress || outcome.hasProgress
       hasNewStatus = hasNewStatus || outcome.hasProgress && section.claim != nil
       hasEntries = hasEntries || section.state?.entries.isEmpty == false
-      if section.key == peer { relay(section, bytes, offset..<reader.offset, outcome) }
       if outcome.isBehind { delta.behind.append(section.key) }
       if outcome.isBehind, isBusy, !isLinkFull, let end = section.state?.end {
         let due = node.clock.advanced(by: flow.reorderTime(node))
@@ -70,8 +72,10 @@ extension Engine {
       }
     }
     flow.handle(delta, from: peer, now: node.clock)
-    // In a busy cluster, pulls fetch the rest, unless packets can't carry even one entry.
-    let isPaced = delta.answer != nil || isLinkFull || isBusy && hasEntries
+    // In a busy cluster, pulls fetch the rest. But an older release answers a pull without pieces,
+    // so its large entries need a stream.
+    let canPull = hasEntries || !delta.behind.isEmpty && !flow.pulls.isWaiting(for: peer)
+    let isPaced = delta.answer != nil || isLinkFull || isBusy && canPull
     antiEntropy.continueExchange(after: delta, from: peer, at: source, isPaced: isPaced, &node)
     guard !node.isSuperseded else { return }
     if delta.hasProgress {
@@ -79,21 +83,6 @@ extension Engine {
       forwardOffers()
     }
     sendDuePulls()
-  }
-
-  /// Shares what this node has pulled from a detached owner, which can't afford to push it.
-  private mutating func relay(
-    _ section: Section,
-    _ bytes: Span<UInt8>,
-    _ range: Range<Int>,
-    _ outcome: ApplyResult
-  ) {
-    let isNew = outcome.hasProgress || outcome.isBehind && section.signal != nil
-    guard isNew, section.claim == nil, flow.detached.contains(section.key), !flow.isDetached else {
-      return
-    }
-    let sections = copy(bytes, range)
-    pushChanges { $0.relay(sections, $1, &$2) }
   }
 
   /// Applies a section from a packet, and keeps it if it is a piece or has arrived too early.
@@ -118,6 +107,7 @@ extension Engine {
     }
     guard state.base <= node.members.state(slot).version else {
       if !state.isPointer, !state.isSnapshot {
+        result.missingBase = state.base
         antiEntropy.earlySections.add(state, bytes, of: section.key, now: node.clock)
       }
       return result
@@ -135,6 +125,6 @@ extension Engine {
       _ = node.apply(early.state, early.bytes.span, to: slot)
     }
     guard flow.pulls.gaps.count > 0 else { return }
-    flow.pulls.gaps.close(key, at: node.members.state(slot).version)
+    flow.pulls.closeGap(of: key, at: node.members.state(slot).version, now: node.clock)
   }
 }

@@ -116,6 +116,8 @@ extension Engine: SelfVerifying {
       ("submissions", writes.submissions.count, Submissions.limit),
       ("early sections", antiEntropy.earlySections.count, EarlySections.limit),
       ("bytes of early sections", antiEntropy.earlySections.size, EarlySections.sizeLimit),
+      ("bytes of previews", antiEntropy.previews.size, Previews.sizeLimit),
+      ("unacknowledged submissions", writes.upload.count, Upload.limit),
       ("sections in pieces", antiEntropy.pieces.count, PieceAssembly.limit),
     ]
     for (name, count, limit) in counts { try require(count <= limit, "\(count) \(name)") }

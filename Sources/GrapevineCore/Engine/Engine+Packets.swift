@@ -87,9 +87,9 @@ extension Engine {
     guard heartbeat.isScheduled || isFarAhead || !isFlooded else { return }
     // The return of the peer, or the refutation of a suspect, may depend on this exchange.
     let isUrgent = detector.suspicions.count > 0 || !node.members.isLive(peer)
-    // A detached node pulls all the members that it knows, so it needs few exchanges.
-    let isDetached = flow.isDetached || flow.detached.contains(peer)
-    if isDetached, !isUrgent, heartbeat.memberCount == node.members.count {
+    // On a loaded link, an exchange mostly repeats what pushes or pulls are about to bring.
+    let isLoaded = flow.isDetached || flow.detached.contains(peer) || flow.link.isLoaded
+    if isLoaded, !isUrgent, heartbeat.memberCount == node.members.count {
       guard heartbeat.isScheduled, node.random.chance(1, outOf: 4) else { return }
     }
     let isPaced = flow.isPaced(with: peer, at: node.clock)

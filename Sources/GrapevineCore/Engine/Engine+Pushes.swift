@@ -24,15 +24,17 @@ extension Engine {
       hasStatus = hasStatus || section.claim != nil
       if outcome.isBehind { behind.append(section.key) }
       guard isFromMember else { continue }
-      handleSignals(of: section, isShared: turn != nil)
-      if outcome.isBehind { recordGap(section, isShared: turn != nil, from: peer) }
+      handleSignals(of: section, bytes, isShared: turn != nil)
+      if outcome.isBehind { recordGap(section, outcome, isShared: turn != nil, from: peer) }
     }
     // An update about this node may have made it give up its name.
     guard !node.isSuperseded else { return }
+    if !hasStatus, changeCount > 0 || isFromMember && !behind.isEmpty {
+      writes.recordChanges(changeCount, size: bytes.count, now: node.clock)
+    }
     if changeCount > 0 {
       node.metrics.pushesNew += 1
       node.metrics.pushHopsLast = Int(head.hops)
-      if !hasStatus { writes.recordChanges(changeCount, size: bytes.count, now: node.clock) }
       hasStatus ? announceUpdate() : announceChange()
     } else if behind.isEmpty {
       heartbeats.recordRepeatedPush()
@@ -69,7 +71,14 @@ extension Engine {
       guard head.arc != Arc(submittingTo: node.key) else {
         writes.collector.adopt(turn &- 1)
         guard node.configuration.push == .tree else { return }
-        return writes.collector.add(copy(bytes, changes.offset..<changes.end), trees, &node)
+        let sections = copy(bytes, changes.offset..<changes.end)
+        writes.collector.add(sections, trees, &node)
+        if flow.detached.contains(peer) { Upload.acknowledge(sections, of: peer, &node) }
+        return
+      }
+      // A collector of an older release sends no receipt, but the submission itself.
+      if writes.upload.count > 0 {
+        confirmUpload(Upload.number(of: copy(bytes, changes.offset..<changes.end)))
       }
       writes.collector.adopt(turn)
       writes.collector.recordPush(at: node.clock)
@@ -80,27 +89,44 @@ extension Engine {
     writes.offers.add(key, at: version, head, isShared: turn != nil, now: node.clock)
   }
 
-  private mutating func handleSignals(of section: Section, isShared: Bool) {
+  private mutating func handleSignals(of section: Section, _ bytes: Span<UInt8>, isShared: Bool) {
     if let mark = section.exit { detector.record(mark, of: section.key, &node) }
-    if case .detached(let milliseconds) = section.signal {
+    switch section.signal {
+    case .detached(let milliseconds):
       flow.handleNotice(of: section.key, milliseconds: milliseconds, &node)
+    case .preview(let base, let entries):
+      antiEntropy.previews.add(entries, after: base, bytes, of: section.key, &node)
+    case .answer(let number, _): confirmUpload(number)
+    case .turn, .piece, nil: break
     }
     if isShared, section.key == node.key, let state = section.state {
       writes.submissions.confirm(end: state.end, now: node.clock)
     }
   }
 
+  private mutating func confirmUpload(_ number: SequenceNumber) {
+    guard writes.upload.count > 0, !node.isSuperseded else { return }
+    writes.upload.confirm(number, pathTime: flow.link.pathTime, node)
+    writes.continueUpload(trees, &node)
+  }
+
   /// Schedules a pull for a section that has left this node behind.
-  private mutating func recordGap(_ section: Section, isShared: Bool, from peer: MemberKey) {
+  private mutating func recordGap(
+    _ section: Section,
+    _ outcome: ApplyResult,
+    isShared: Bool,
+    from peer: MemberKey
+  ) {
     // A detached node pulls all members in turn anyway.
     guard !isShared || !flow.isDetached else { return }
+    // On loaded links, the rest of a change may take long. Only a later section proves a loss.
+    let isSlow = isShared && !section.isOffer && flow.isPaced(with: section.key, at: node.clock)
+    guard let end = isSlow ? outcome.missingBase : section.state?.end ?? 0 else { return }
     // Wait for the other packets of a large change, and for a push that a shared one has overtaken.
     let isPart = section.state?.isComplete == false
     let mayWait = !section.isOffer && (isShared || isPart)
     let due = node.clock.advanced(by: mayWait ? flow.reorderTime(node) : .zero)
-    let (end, isBusy) = (
-      section.state?.end ?? 0, writes.isBusy(flow.detached, node) && !section.isOffer
-    )
+    let isBusy = writes.isBusy(flow.detached, node) && !section.isOffer
     flow.pulls.add(gap: section.key, upTo: end, from: peer, at: due, isBusy: isBusy)
   }
 }

@@ -141,8 +141,8 @@ extension Engine {
   /// The maximum length of a decimal weight that is parsed, in bytes.
   private static var weightSizeLimit: Int { 20 }
 
-  private func weight(of state: VersionedState) -> Int? {
-    guard let entry = state.find(ReservedKeys.participant), !entry.isDeleted else { return nil }
+  private func weight(in entry: StoredEntry?) -> Int? {
+    guard let entry, !entry.isDeleted else { return nil }
     // Check the length before parsing, because a peer can send a value of up to `valueSizeLimit`.
     let isShort = entry.header.value.count <= Self.weightSizeLimit
     let weight = isShort ? Int(entry.entry.text) : nil
@@ -156,7 +156,9 @@ extension Engine {
     return MemberSealing(text: entry.entry.text)
   }
 
-  func makeMember(_ slot: Int, now: Instant, withEntries: Bool) -> Member {
+  func makeMember(_ slot: Int, now: Instant, withEntries: Bool, previews: Previews = Previews())
+    -> Member
+  {
     let record = node.members[slot]
     let elapsed = max(now, node.clock).since(record.departedAt)
     let remaining = node.configuration.memberExpiry - Duration(elapsed)
@@ -165,9 +167,10 @@ extension Engine {
       address: record.endpoint,
       version: record.state.version,
       hasLeft: record.status.state == .left,
-      isLeaving: record.isLive && record.state.find(ReservedKeys.leaving)?.isDeleted == false,
+      isLeaving: record.isLive
+        && previews.find(ReservedKeys.leaving, of: record)?.isDeleted == false,
       isDown: record.status.state == .down,
-      weight: weight(of: record.state),
+      weight: weight(in: previews.find(ReservedKeys.participant, of: record)),
       sealing: sealing(of: record.state),
       expiry: record.isLive ? nil : max(.zero, remaining),
       isSelf: record.key == node.key,

@@ -5,7 +5,12 @@ extension Engine {
 
   @inline(__always)
   var trees: Trees {
-    Trees(network: networkHealth, detached: flow.detached, hasQueue: flow.link.hasQueue)
+    Trees(
+      network: networkHealth,
+      detached: flow.detached,
+      hasQueue: flow.link.hasQueue,
+      isLoaded: flow.link.isLoaded
+    )
   }
 
   /// Schedules early heartbeats, so that peers learn of an update soon.
@@ -44,7 +49,20 @@ extension Engine {
     guard ownVersion > base, !node.isSuperseded else { return }
     if node.outbox.reportsDetails { node.emitOwnChanges(since: base) }
     flow.detachment.recordChange(now: node.clock)
+    if isLargerThanPacket(since: base) {
+      // Behind this change, a first ping would take the queue for the length of its path.
+      flow.recordPushes(size: LinkMonitor.probeSize, networkHealth, &node)
+    }
     pushChanges { $0.add(since: base, isUrgent: isUrgent, $1, &$2) }
+  }
+
+  private func isLargerThanPacket(since base: Version) -> Bool {
+    var room = node.configuration.maximumPacketSize
+    node.members.state(node.slot).forEach(after: base) { entry in
+      room -= entry.size
+      return room >= 0
+    }
+    return room < 0
   }
 
   /// Runs a step of ``StatePush``, and tells heartbeats and flow control what it has sent.
@@ -77,6 +95,9 @@ extension Engine {
     antiEntropy.earlySections.expire(before: node.clock - 4 * node.interval)
     antiEntropy.pieces.expire(before: node.clock - 4 * node.interval)
     writes.offers.expire(before: node.clock - TimeAmount(node.configuration.streamTimeout))
+    antiEntropy.previews.expire(&node)
+    flow.detachment.recordBacklog(at: writes.upload.limitedAt)
     flow.runRound(networkHealth, &node)
+    if writes.needsRound { writes.runRound(trees, &node) }
   }
 }

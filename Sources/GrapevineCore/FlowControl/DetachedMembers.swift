@@ -9,6 +9,7 @@ package struct DetachedMembers: Sendable {
   package init() {}
 
   var isEmpty: Bool { ends.isEmpty }
+  var count: Int { ends.count }
 
   func contains(_ key: MemberKey) -> Bool { !ends.isEmpty && ends[key] != nil }
 

@@ -5,7 +5,7 @@ struct Detachment: Sendable {
   private var attachedAt: Instant?
   /// How long the node must keep up before it attaches itself.
   private var probation: TimeAmount = Self.probationRange.lowerBound
-  /// When an answer to or from this node last left changes out, or was slow.
+  /// When this node last had more to pull or to upload than its link carried.
   private var behindAt: Instant = .zero
   /// When this node last wrote or pulled a change.
   private var activeAt: Instant = .zero
@@ -46,7 +46,10 @@ struct Detachment: Sendable {
 
   /// Returns whether to repeat the notice to all members now.
   mutating func allowRenewal(now: Instant) -> Bool {
-    guard since != nil, now.since(noticeAt) >= DetachedMembers.lease.half else { return false }
+    // The first notice leaves through a full queue, so the next ones follow soon.
+    guard let since,
+      now.since(noticeAt) >= min(4 * noticeAt.since(since), DetachedMembers.lease.half)
+    else { return false }
     noticeAt = now
     return true
   }

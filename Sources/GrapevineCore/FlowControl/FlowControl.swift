@@ -13,7 +13,7 @@ struct FlowControl: Sendable {
 
   /// Returns how long a missing push may still be on its way.
   func reorderTime(_ node: borrowing LocalNode) -> TimeAmount {
-    2 * Collector.delay + node.roundTrip.half + 3 * link.jitter
+    2 * Collector.delay + node.roundTrip.half + 4 * link.jitter
   }
 
   /// Returns how long this node waits at least before it repeats a change.
@@ -31,7 +31,7 @@ struct FlowControl: Sendable {
 
   /// Returns whether repairs with a peer must not add to the load, because a link may be full.
   func isPaced(with peer: MemberKey, at now: Instant) -> Bool {
-    isDetached || detached.contains(peer) || link.isStrained(at: now)
+    isDetached || detached.contains(peer) || link.isLoaded || link.isStrained(at: now)
   }
 
   /// Detaches this node if its link is full.
@@ -42,7 +42,7 @@ struct FlowControl: Sendable {
     else { return }
     node.metrics.detachments += 1
     detachment.begin(now: node.clock)
-    pulls.window.restart(isDetached: true)
+    pulls.restart(isDetached: true)
     announce(network, &node)
     pull(&node)
   }
@@ -53,7 +53,7 @@ struct FlowControl: Sendable {
     detachment.recordBacklog(at: pulls.busyAt)
     if detachment.endIfRecovered(node) {
       link.reset(&node)
-      pulls.window.restart(isDetached: false)
+      pulls.restart(isDetached: false)
       announce(network, &node)
     } else if isDetached, detachment.allowRenewal(now: node.clock) || !detached.contains(node.key) {
       announce(network, &node)
@@ -75,7 +75,6 @@ struct FlowControl: Sendable {
   mutating func handle(_ delta: AntiEntropy.DeltaResult, from peer: MemberKey, now: Instant) {
     if delta.hasProgress { detachment.recordChange(now: now) }
     pulls.handle(delta, from: peer, isPeerDetached: detached.contains(peer), &link, now: now)
-    if delta.flags.contains(.more) { detachment.recordBacklog(at: now) }
   }
 
   mutating func handleNotice(of key: MemberKey, milliseconds: UInt32, _ node: inout LocalNode) {
@@ -102,8 +101,7 @@ struct FlowControl: Sendable {
   private func notice(of key: MemberKey) -> [UInt8] {
     let time = isDetached ? UInt32(DetachedMembers.lease.wholeMilliseconds) : 0
     var bytes: [UInt8] = []
-    // The pointer keeps the push from being rationed like a change of status.
-    Signal.detached(milliseconds: time).writeSection(of: key, pointingTo: 0, to: &bytes)
+    Signal.detached(milliseconds: time).writePush(of: key, to: &bytes)
     return bytes
   }
 }

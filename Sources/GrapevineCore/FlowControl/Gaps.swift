@@ -11,6 +11,8 @@ struct Gaps: Sendable {
     var failureCount: Int = 0
     /// The time from which a stream may take over.
     let streamAllowedAt: Instant
+    /// A later gap, which gets its own time to close if this one closes without a pull.
+    var next: (version: Version, dueAt: Instant)?
   }
 
   private var gaps: [Gap] = []
@@ -19,6 +21,8 @@ struct Gaps: Sendable {
   static let limit: Int = 256
   /// The number of pulls in vain after which a gap is left to heartbeats.
   static let attemptLimit: Int = 3
+  /// The expected number of members that turn to the owner if all have the same gap.
+  private static var ownerPullCount: Int { 3 }
   /// How long a busy cluster tries pulls before a stream.
   ///
   /// A stream would repeat the pushes that are on their way, on a link that may be about to fill.
@@ -40,6 +44,9 @@ struct Gaps: Sendable {
   ) {
     if let index = gaps.firstIndex(where: { $0.key == key }) {
       guard version > gaps[index].version else { return }
+      guard !isBusy || gaps[index].dueAt == .never else {
+        return gaps[index].next = (max(version, gaps[index].next?.version ?? 0), due)
+      }
       (gaps[index].version, gaps[index].source) = (version, source)
       // The new source may have what the previous one lacked.
       gaps[index].failureCount = gaps[index].dueAt == .never ? -1 : 0
@@ -51,9 +58,15 @@ struct Gaps: Sendable {
     }
   }
 
-  /// Forgets a member's gap if the replica has reached its version.
-  mutating func close(_ key: MemberKey, at version: Version) {
-    gaps.removeAll { $0.key == key && $0.version <= version }
+  /// Forgets a member's gap if the replica has reached its version; returns when the next is due.
+  mutating func close(_ key: MemberKey, at version: Version) -> Instant? {
+    guard let index = gaps.firstIndex(where: { $0.key == key && $0.version <= version }) else {
+      return nil
+    }
+    let gap = gaps.remove(at: index)
+    guard let next = gap.next, next.version > version else { return nil }
+    add(key, upTo: next.version, from: gap.source, at: next.dueAt, isBusy: true)
+    return next.dueAt
   }
 
   /// Returns the due gaps of one source for which `isFree` holds, and marks them as pulled.
@@ -80,7 +93,8 @@ struct Gaps: Sendable {
 
   /// Schedules the next pull of the gaps that a pull has left open.
   ///
-  /// After a pull in vain, the next goes to a random member that isn't detached.
+  /// After a pull in vain, the next goes to a random member that isn't detached. Only the owner may
+  /// have the change, so a few members ask it in any case.
   mutating func retry(
     _ keys: [MemberKey],
     at due: Instant,
@@ -91,7 +105,12 @@ struct Gaps: Sendable {
     for index in gaps.indices where gaps[index].dueAt == .never && keys.contains(gaps[index].key) {
       gaps[index].dueAt = due
       gaps[index].failureCount = inVain ? gaps[index].failureCount + 1 : 0
-      if gaps[index].failureCount > 0, let slot = node.randomLiveMember(),
+      guard gaps[index].failureCount > 0 else { continue }
+      if gaps[index].failureCount > 1, node.members.isLive(gaps[index].key),
+        node.random.index(node.members.liveCount) < Self.ownerPullCount
+      {
+        gaps[index].source = gaps[index].key
+      } else if let slot = node.randomLiveMember(),
         !detached.contains(node.members.key(inSlot: slot))
       {
         gaps[index].source = node.members.key(inSlot: slot)

@@ -36,11 +36,11 @@ struct LinkMonitor: Sendable {
   /// The maximum number of unanswered pings.
   static var probeLimit: Int { 16 }
   /// The bytes of pushes, in and out, that cause a ping.
-  private static var probeSize: Int { 8_192 }
+  static var probeSize: Int { 8_192 }
   private static var probePause: TimeAmount { .milliseconds(40) }
   /// The time in queues below which an ack is timely, and from which it is late.
   private static var delays: (timely: TimeAmount, late: TimeAmount) {
-    (.milliseconds(15), .milliseconds(100))
+    (.milliseconds(15), .milliseconds(150))
   }
   /// The evidence from which a link counts as strained, and from which it counts as full.
   private static var thresholds: (strained: Int, full: Int) { (2, 8) }
@@ -51,6 +51,14 @@ struct LinkMonitor: Sendable {
 
   /// Whether recent pings have waited in queues; without a queue, losses are probably random.
   var hasQueue: Bool { jitter >= Self.delays.timely }
+
+  /// The round trip to the most distant neighbor, without queues.
+  var pathTime: TimeAmount {
+    neighbors.reduce(.zero) { $1.baseline == .max ? $0 : max($0, $1.baseline) }
+  }
+
+  /// Whether the queues are longer than a path varies by itself, so that links are well used.
+  var isLoaded: Bool { hasQueue && jitter >= pathTime.half }
 
   /// Returns whether the link may be full, so that repairs shouldn't add to its load.
   func isStrained(at now: Instant) -> Bool {

@@ -51,7 +51,9 @@ struct PullWindow: Sendable {
     now: Instant
   ) {
     let elapsed = now.since(sentAt)
-    roundTrip = max(elapsed, roundTrip.map { $0.eighth * 7 + elapsed.eighth } ?? .zero)
+    // An answer of one packet says little about the time that a long one takes.
+    let weight = packetCount > 1 ? 8 : 64
+    roundTrip = max(elapsed, roundTrip.map { $0 - $0 / weight + elapsed / weight } ?? .zero)
     backoff = 1
     answerSize = (3 * answerSize + 16 * max(1, packetCount)) / 4
     if delay ?? .zero > Self.delayLimit {

@@ -23,6 +23,7 @@ struct Pulls: Sendable {
     let plan: Plan
     let sequence: SequenceNumber
     let sentAt: Instant
+    let timeout: TimeAmount
     var deadline: Instant
     var packetCount: Int = 0
     var size: Int = 0
@@ -34,7 +35,7 @@ struct Pulls: Sendable {
   var gaps: Gaps = Gaps()
   var window: PullWindow = PullWindow()
   private(set) var dueAt: Instant = .never
-  /// When an answer last waited in queues for `busyDelay`, or was lost.
+  /// When most answers were last slow or incomplete, or one was lost.
   private(set) var busyAt: Instant = .zero
   private var progressAt: Instant = .zero
   private(set) var sentCount: Int = 0
@@ -48,6 +49,10 @@ struct Pulls: Sendable {
   private var groupSize: Int = Self.groupSizes.lowerBound
   /// One bit for each of the last 16 answers, set if that answer had little to bring.
   private var sparseAnswers: UInt16 = 0
+  /// One bit for each of the last 32 answers, set if that answer was slow or left changes out.
+  ///
+  /// If only some are, the bottleneck is the link of a writer, and not this node's.
+  private var busyAnswers: UInt32 = 0
 
   /// How long a neighbor isn't asked after an answer that was hardly worth its request.
   private static var restTime: TimeAmount { .milliseconds(25) }
@@ -61,6 +66,15 @@ struct Pulls: Sendable {
 
   var count: Int { open.count }
 
+  /// Returns whether a pull to a peer is unanswered.
+  func isWaiting(for peer: MemberKey) -> Bool { open.contains { $0.plan.peer == peer } }
+
+  /// Adapts to a node that has just detached or attached itself.
+  mutating func restart(isDetached: Bool) {
+    window.restart(isDetached: isDetached)
+    busyAnswers = .max
+  }
+
   /// Records that `source` has a newer version of a member, to be pulled at `due`.
   mutating func add(
     gap key: MemberKey,
@@ -71,6 +85,12 @@ struct Pulls: Sendable {
   ) {
     gaps.add(key, upTo: version, from: source, at: due, isBusy: isBusy)
     dueAt = min(dueAt, due)
+  }
+
+  /// Closes a member's gap if the replica has reached its version.
+  mutating func closeGap(of key: MemberKey, at version: Version, now: Instant) {
+    guard let due = gaps.close(key, at: version) else { return }
+    dueAt = min(dueAt, max(due, now))
   }
 
   /// Sends as many pulls as the window allows: for gaps, and then to `neighbors` for all members.
@@ -93,8 +113,9 @@ struct Pulls: Sendable {
       let isPaced = route == .packets || route == .either && prefersPackets
       let terms = PullRequest(sequence: sequence, window: window.size, isPaced: isPaced)
       AntiEntropy.pull(plan.members, on: terms, from: node.members.endpoint(inSlot: slot), &node)
-      let deadline = node.clock.advanced(by: window.timeout(node))
-      open.append(Pull(plan: plan, sequence: sequence, sentAt: node.clock, deadline: deadline))
+      let (now, time) = (node.clock, window.timeout(node))
+      let end = now.advanced(by: time)
+      open.append(Pull(plan: plan, sequence: sequence, sentAt: now, timeout: time, deadline: end))
       sentCount += 1
     }
     dueAt = open.reduce(gaps.nextDue(after: node.clock)) { min($0, $1.deadline) }
@@ -119,12 +140,17 @@ struct Pulls: Sendable {
     var pull = open[index]
     (pull.packetCount, pull.size) = (pull.packetCount + 1, pull.size + delta.size)
     pull.hasProgress = pull.hasProgress || delta.hasProgress
+    if pull.end == nil, pull.packetCount <= PullRequest.windowLimit {
+      pull.deadline = max(pull.deadline, now.advanced(by: pull.timeout.half))
+    }
     if isFinal, pull.end == nil {
       pull.end = (delta.flags, delta.answer?.packetCount ?? 0)
       pull.deadline = now.advanced(by: Self.reorderTime)
       if let count = delta.answer?.packetCount {
         let delay = link.queueingDelay(of: now.since(pull.sentAt), to: peer)
-        if pull.hasProgress, delay ?? .zero >= Self.busyDelay { busyAt = now }
+        let isBusy = delay ?? .zero >= Self.busyDelay || delta.flags.contains(.more)
+        busyAnswers = busyAnswers << 1 | (isBusy ? 1 : 0)
+        if isBusy, busyAnswers.nonzeroBitCount >= busyAnswers.bitWidth * 5 / 8 { busyAt = now }
         window.recordAnswer(packetCount: count, sentAt: pull.sentAt, delay: delay, now: now)
       }
     }

@@ -121,12 +121,12 @@ extension Engine {
   package func snapshot(of scope: LockScope, now: Instant) -> RingSnapshot {
     var members: [RingSnapshot.Entries] = []
     for slot in 0..<node.members.count where node.members.isLive(slot) {
-      let state = node.members.state(slot)
-      guard let entry = state.find(scope.key), !entry.isDeleted else { continue }
-      let changes = state.find(scope.changesKey)
+      let (record, previews) = (node.members[slot], antiEntropy.previews)
+      guard let entry = previews.find(scope.key, of: record), !entry.isDeleted else { continue }
+      let changes = previews.find(scope.changesKey, of: record)
       members.append(
         RingSnapshot.Entries(
-          member: makeMember(slot, now: now, withEntries: false),
+          member: makeMember(slot, now: now, withEntries: false, previews: previews),
           announcement: entry,
           changes: changes.flatMap { !$0.isDeleted && $0.version > entry.version ? $0 : nil }
         )

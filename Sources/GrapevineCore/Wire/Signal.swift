@@ -11,12 +11,16 @@ package enum Signal: Sendable, Hashable {
   /// A part of a section that is larger than a packet.
   case piece(Piece)
   /// The end of the answer to a pull, with the number of packets in that answer.
+  ///
+  /// In a push, it is the receipt for a submission; see ``Upload``.
   case answer(SequenceNumber, packetCount: UInt8)
+  /// The member's reserved entries after the version `base`; see ``Previews``.
+  case preview(base: Version, entries: Range<Int>)
 
   /// The size of a section that holds only a turn.
   static let turnSectionSize: Int = Section.overhead + 4
 
-  /// Writes the field, with its tag; a piece's content is taken from `source`.
+  /// Writes the field, with its tag; the content of a piece or preview is taken from `source`.
   package func write(from source: [UInt8] = [], to bytes: inout [UInt8]) {
     let field: Int
     switch self {
@@ -36,6 +40,10 @@ package enum Signal: Sendable, Hashable {
       field = Section.begin(tag: Section.Tag.answer, in: &bytes)
       bytes.appendFixed(UInt64(sequence), size: 4)
       bytes.append(packetCount)
+    case .preview(let base, let entries):
+      field = Section.begin(tag: Section.Tag.preview, in: &bytes)
+      bytes.appendVarint(base)
+      bytes += source[entries]
     }
     Section.end(field, in: &bytes)
   }
@@ -53,13 +61,27 @@ package enum Signal: Sendable, Hashable {
     Section.end(section, in: &bytes)
   }
 
-  /// Reads the field whose tag is one of the four signal tags.
+  /// Writes the section of a push that carries only this field.
+  ///
+  /// A pointer to version 0 keeps the push from being rationed like a change of status.
+  package func writePush(of key: MemberKey, from source: [UInt8] = [], to bytes: inout [UInt8]) {
+    writeSection(of: key, pointingTo: 0, from: source, to: &bytes)
+  }
+
+  /// Reads the field whose tag is one of the signal tags.
   static func read(
     _ tag: UInt8,
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
   ) throws(MalformedDatagram) -> Signal {
     guard tag != Section.Tag.piece else { return .piece(try Piece.read(bytes, &reader)) }
+    guard tag != Section.Tag.preview else {
+      let base = try reader.varint(bytes)
+      let entries = reader.offset..<reader.end
+      var last = base
+      while !reader.isAtEnd { last = try EntryHeader.read(bytes, &reader, after: last).version }
+      return .preview(base: base, entries: entries)
+    }
     let number = UInt32(truncatingIfNeeded: try reader.fixed(bytes, size: 4))
     let signal: Signal =
       switch tag {

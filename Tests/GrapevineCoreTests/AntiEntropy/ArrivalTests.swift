@@ -113,7 +113,7 @@ struct EarlyPushTests {
   @Test func `a shared push leaves out a detached member until its notice ends`() {
     var stage = Stage(6)
     var (notice, shared): ([UInt8], [UInt8]) = ([], [])
-    Signal.detached(milliseconds: .max).writeSection(of: stage.key(3), pointingTo: 0, to: &notice)
+    Signal.detached(milliseconds: .max).writePush(of: stage.key(3), to: &notice)
     Signal.turn(1).writeSection(of: stage.key(1), to: &shared)
     shared += Self.change(1, of: stage.key(2))
     func receivers(of sections: [UInt8]) -> [Int] {

@@ -13,7 +13,8 @@ enum Vectors {
       ("digest-wanted", digestOfWanted), ("digest-pull", pull), ("delta", delta),
       ("delta-accused", accused), ("push", push), ("section-exit", exit),
       ("push-submission", submission), ("section-detached", notice), ("section-piece", piece),
-      ("delta-answer", answer), ("ping", ping), ("ping-accused", pingOfAccused),
+      ("delta-answer", answer), ("section-receipt", receipt), ("section-preview", preview),
+      ("ping", ping), ("ping-accused", pingOfAccused),
       ("ping-request", pingRequest), ("ack", ack), ("ack-refuted", ackOfRefuted),
       ("request", request), ("request-relayed", relayedRequest), ("reply", reply),
       ("request-locks", lockRequests), ("reply-locks", lockReplies),
@@ -52,11 +53,22 @@ enum Vectors {
 
   private static var notice: [UInt8] {
     var bytes: [UInt8] = []
-    Signal.detached(milliseconds: 30_000).writeSection(
-      of: MemberKey(bob),
-      pointingTo: 0,
-      to: &bytes
-    )
+    Signal.detached(milliseconds: 30_000).writePush(of: MemberKey(bob), to: &bytes)
+    return bytes
+  }
+
+  private static var receipt: [UInt8] {
+    var bytes: [UInt8] = []
+    Signal.answer(0x1122_3344, packetCount: 0).writePush(of: MemberKey(bob), to: &bytes)
+    return bytes
+  }
+
+  private static var preview: [UInt8] {
+    var (entries, bytes): ([UInt8], [UInt8]) = ([], [])
+    StoredEntry(key: ReservedKeys.leaving, value: [], version: 9, isDeleted: false)
+      .write(after: 2, to: &entries)
+    Signal.preview(base: 2, entries: entries.indices)
+      .writePush(of: MemberKey(bob), from: entries, to: &bytes)
     return bytes
   }
 

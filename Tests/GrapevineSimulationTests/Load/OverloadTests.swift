@@ -20,6 +20,51 @@ import Testing
     #expect(try #require(report.settlingTime) <= .seconds(2) && report.downCount == 0)
   }
 
+  @Test(arguments: [(6, 1_000), (16, 1_000), (6, 100), (6, 10_000)])
+  func `new keys of one writer that need half of each link all arrive`(size: Int, valueSize: Int)
+    throws
+  {
+    var load = Self.load(percent: 48)
+    (load.size, load.thinMembers, load.writerCount) = (size, 0..<size, 1)
+    (load.valueSize, load.rate) = (valueSize, 60_000 / (valueSize + 10))
+    load.keyCount = load.rate * load.seconds
+    let report = try load.run(seed: 1)
+    #expect(try #require(report.settlingTime) <= .seconds(3) && report.downCount == 0)
+  }
+
+  @Test func `values that travel in streams get no member declared down`() throws {
+    var load = Self.load(percent: 200)
+    (load.valueSize, load.rate, load.keyCount) = (40_000, 1, 2)
+    let report = try load.run(seed: 1)
+    #expect(report.settlingTime != nil && report.downCount == 0)
+  }
+
+  @Test(arguments: [0..<6, 0..<1, 5..<6])
+  func `a ring's announcements overtake their member's backlog`(thinMembers: Range<Int>) throws {
+    var load = Self.load(percent: 400)
+    (load.thinMembers, load.seconds, load.keyCount) = (thinMembers, 10, 10_000)
+    if thinMembers == 0..<1 { (load.writerCount, load.rate) = (1, 400) }
+    var (second, scope): (Int, LockScope) = (0, LockScope(prefix: "test"))
+    _ = try load.run(seed: 1) { simulation in
+      second += 1
+      let entries = simulation.read(5) { $0.snapshot(of: scope, now: $1).members.first }
+      switch second {
+      case 6: simulation.mutate(0) { try? $0.open(scope, announcing: [1], now: $1) }
+      case 7:
+        #expect(entries?.announcement.value == [1] && entries?.member.isLeaving == false)
+        simulation.mutate(0) { $0.announce(.announcement([2]), in: scope, now: $1) }
+        simulation.mutate(0) { _ = try? $0.beginLeaving(now: $1) }
+      case 8:
+        #expect(entries?.announcement.value == [2] && entries?.member.isLeaving == true)
+        simulation.mutate(0) { $0.close(scope, now: $1) }
+      case 9:
+        let versions = [0, 5].map { simulation.engine(at: $0).version(of: "0") ?? 0 }
+        #expect(entries == nil && versions[0] - versions[1] > 3 * load.rate)
+      default: break
+      }
+    }
+  }
+
   @Test func `under overload, most of a link carries updates, and no member falls behind`() throws {
     var load = Self.load(percent: 200)
     load.seconds = 30
