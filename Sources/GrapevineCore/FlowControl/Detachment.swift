@@ -40,15 +40,17 @@ struct Detachment: Sendable {
     guard since != nil, isIdle || isStalled || node.clock.since(behindAt) >= probation else {
       return false
     }
-    (since, attachedAt) = (nil, node.clock)
+    (since, attachedAt, noticeAt) = (nil, node.clock, node.clock)
     return true
   }
 
-  /// Returns whether to repeat the notice to all members now.
+  /// Returns whether to tell all members again that this node is detached, or attached.
   mutating func allowRenewal(now: Instant) -> Bool {
-    // The first notice leaves through a full queue, so the next ones follow soon.
-    guard let since,
-      now.since(noticeAt) >= min(4 * noticeAt.since(since), DetachedMembers.lease.half)
+    guard let changedAt = since ?? attachedAt else { return false }
+    // A full queue may lose the first notice, so the next ones follow soon.
+    let pause = 4 * noticeAt.since(changedAt)
+    guard since != nil || pause < DetachedMembers.lease.half,
+      now.since(noticeAt) >= min(pause, DetachedMembers.lease.half)
     else { return false }
     noticeAt = now
     return true

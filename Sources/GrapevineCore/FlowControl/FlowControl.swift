@@ -55,7 +55,8 @@ struct FlowControl: Sendable {
       link.reset(&node)
       pulls.restart(isDetached: false)
       announce(network, &node)
-    } else if isDetached, detachment.allowRenewal(now: node.clock) || !detached.contains(node.key) {
+    } else if detachment.allowRenewal(now: node.clock) || isDetached && !detached.contains(node.key)
+    {
       announce(network, &node)
     }
     if isDetached { pull(&node) } else { checkLink(network, &node) }

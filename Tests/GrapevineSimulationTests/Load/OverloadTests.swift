@@ -32,6 +32,14 @@ import Testing
     #expect(try #require(report.settlingTime) <= .seconds(3) && report.downCount == 0)
   }
 
+  /// Short queues make members detach and attach again and again, and lose their notices.
+  @Test(arguments: 1...4 as ClosedRange<UInt64>)
+  func `no member is left out after it has attached itself`(seed: UInt64) throws {
+    var load = Self.load(percent: 48)
+    (load.keyCount, load.conditions.lineQueueLimit) = (load.rate * load.seconds, 10_000)
+    #expect(try load.run(seed: seed).thinStaleness.percentile(99) <= 4_000)
+  }
+
   @Test func `values that travel in streams get no member declared down`() throws {
     var load = Self.load(percent: 200)
     (load.valueSize, load.rate, load.keyCount) = (40_000, 1, 2)
