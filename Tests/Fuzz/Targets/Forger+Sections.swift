@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineHashing
 
 extension Forger {
   mutating func appendSections(to bytes: inout [UInt8]) {
@@ -23,7 +24,30 @@ extension Forger {
       bytes += choices.nextBytes(choices.below(12))
       Section.end(field, in: &bytes)
     }
+    if fields & 0xB0 == 0x90 { appendSignal(about: key ?? identity?.key, to: &bytes) }
     Section.end(head, in: &bytes)
+  }
+
+  private mutating func appendSignal(about key: MemberKey?, to bytes: inout [UInt8]) {
+    var content: [UInt8] = []
+    let signal: Signal
+    switch choices.below(5) {
+    case 0: signal = .turn(UInt32(truncatingIfNeeded: choices.number()))
+    case 1: signal = .detached(milliseconds: UInt32(truncatingIfNeeded: choices.number()))
+    case 2: signal = .answer(sequence(), packetCount: choices.byte())
+    case 3:
+      for _ in 0..<choices.below(4) { appendEntry(to: &content) }
+      signal = .preview(base: choices.number(), entries: content.indices)
+    default:
+      // The whole section, or one of its halves.
+      let head = Section.begin(key ?? .lowest, in: &content)
+      appendState(to: &content)
+      Section.end(head, in: &content)
+      let (size, hash) = (content.count, XXH64.hash(content))
+      let range = choices.element(of: [0..<size, 0..<size / 2, size / 2..<size])
+      signal = .piece(Piece(hash: hash, totalSize: size, offset: range.lowerBound, content: range))
+    }
+    signal.write(from: content, to: &bytes)
   }
 
   mutating func claim() -> Section.Claim {

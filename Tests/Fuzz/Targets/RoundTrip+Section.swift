@@ -44,6 +44,7 @@ extension RoundTrip {
       Section.end(field, in: &output)
     }
     if let state = section.state { write(state, bytes, to: &output) }
+    section.signal?.write(from: copy(bytes, 0..<bytes.count), to: &output)
     Section.end(head, in: &output)
     return output
   }
