@@ -18,30 +18,10 @@ package struct Previews: Sendable {
   /// The maximum size of all previews, in bytes; further announcements arrive in their turn.
   package static let sizeLimit: Int = 1 << 20
   /// The maximum number of reserved entries of a member, with the changes of each ring.
-  private static var entryLimit: Int { ReservedKeys.count + LockScope.limit }
+  static var entryLimit: Int { ReservedKeys.count + LockScope.limit }
   private static var entryOverhead: Int { 128 }
   /// How long a preview outlasts the last progress of its replica.
   package static let stallLimit: TimeAmount = .seconds(60)
-
-  /// Returns the section with as many of this node's newest reserved entries as fit in a push.
-  static func section(_ node: borrowing LocalNode) -> [UInt8]? {
-    let state = node.members.state(node.slot)
-    var (entries, base): ([StoredEntry], Version) = ([], 0)
-    state.forEach { entry in
-      if entry.isReserved { entries.append(entry) }
-      return true
-    }
-    let room = Collector.capacity(node) - Section.overhead - Section.pointerSize
-    while entries.count > entryLimit || entries.reduce(0, { $0 + $1.size(after: 0) }) > room {
-      base = entries.removeFirst().version
-    }
-    guard !entries.isEmpty else { return nil }
-    var (content, bytes, last): ([UInt8], [UInt8], Version) = ([], [], base)
-    for entry in entries { entry.write(after: exchange(&last, with: entry.version), to: &content) }
-    Signal.preview(base: base, entries: content.indices)
-      .writePush(of: node.key, from: content, to: &bytes)
-    return bytes
-  }
 
   /// Returns a member's newest known entry for a reserved key.
   func find(_ key: String, of record: MemberRecord) -> StoredEntry? {

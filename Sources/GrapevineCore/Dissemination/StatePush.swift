@@ -14,8 +14,7 @@ struct StatePush: Sendable {
   private var isUrgent: Bool = false
   /// Whether members may lag behind this node even in a quiet cluster, because of a large change.
   private var hasOffered: Bool = false
-  /// How often this node has yet to push its preview.
-  private var previewsLeft: Int = 0
+  private var preview: PreviewPush = PreviewPush()
   private var flushAt: Instant = .never
   private var lastFlushAt: Instant?
   /// A lone push that hasn't taken its further trees yet, and the first receivers so far.
@@ -33,8 +32,6 @@ struct StatePush: Sendable {
   private static var repetitionDelay: TimeAmount { .milliseconds(4) }
   /// How long a detached node gathers its changes, to send fewer packets.
   private static var uploadPause: TimeAmount { .milliseconds(50) }
-  /// The number of times that a preview is pushed; nothing else repairs its loss.
-  private static var previewCount: Int { 4 }
 
   init(_ node: LocalNode) {
     let limit = node.configuration.pushLimit
@@ -46,7 +43,7 @@ struct StatePush: Sendable {
   }
 
   var hasUnfinishedPush: Bool { repetition != nil }
-  var needsRound: Bool { previewsLeft > 0 || !upload.isEmpty }
+  var needsRound: Bool { preview.repeatsLeft > 0 || !upload.isEmpty }
 
   func nextDue(_ node: borrowing LocalNode) -> Instant {
     let due = min(min(flushAt, collector.dueAt), min(submissions.dueAt(node), upload.dueAt))
@@ -104,7 +101,7 @@ struct StatePush: Sendable {
 
   /// Repeats the preview, and resumes an upload that waits for a collector or for its end.
   mutating func runRound(_ trees: Trees, _ node: inout LocalNode) {
-    if previewsLeft > 0 { pushPreview(treeCount: 1, trees, &node) }
+    preview.runRound(trees, &node)
     if !upload.isEmpty { continueUpload(trees, &node) }
   }
 
@@ -151,10 +148,7 @@ extension StatePush {
     repeatPush(trees, &node)
     let isBusy = isBusy(trees.detached, node)
     lastFlushAt = node.clock
-    if isUrgent, isBusy || hasOffered {
-      previewsLeft = Self.previewCount
-      pushPreview(treeCount: trees.network.treeCount(node.configuration), trees, &node)
-    }
+    if isUrgent, isBusy || hasOffered { preview.start(trees, &node) }
     guard !trees.detached.contains(node.key) else {
       upload.add(since: base)
       continueUpload(trees, &node)
@@ -182,12 +176,6 @@ extension StatePush {
     let limit = sizeLimit / size + 1
     var packer = SectionPacker(size: size, packetLimit: limit, pieceLimit: limit)
     return packer.addOwnChanges(since: base, node).outcome == .complete ? packer.packets : nil
-  }
-
-  /// Pushes this node's reserved entries ahead of its other writes; see ``Previews``.
-  private mutating func pushPreview(treeCount: Int, _ trees: Trees, _ node: inout LocalNode) {
-    previewsLeft -= 1
-    if let section = Previews.section(node) { trees.start(section, count: treeCount, &node) }
   }
 
   private mutating func pushAlone(
