@@ -3,6 +3,8 @@ package struct LinkQueue {
   /// The time at which the last queued byte will have been sent.
   private var freeAt: UInt64 = 0
 
+  private static var fullPacketSize: Int { 1_500 }
+
   package init() {}
 
   /// Returns whether more than `limit` bytes are waiting.
@@ -14,7 +16,9 @@ package struct LinkQueue {
   package mutating func send(_ size: Int, at time: UInt64, rate: UInt64, queueLimit: UInt64?)
     -> UInt64?
   {
-    if let queueLimit, isFull(at: time, rate: rate, limit: queueLimit) { return nil }
+    // The queue counts bytes, so a ping still fits where a full packet doesn't.
+    let spare = UInt64(max(0, Self.fullPacketSize - size))
+    if let queueLimit, isFull(at: time, rate: rate, limit: queueLimit + spare) { return nil }
     freeAt = max(time, freeAt) + UInt64(size) * 1_000_000_000 / rate
     return freeAt
   }
