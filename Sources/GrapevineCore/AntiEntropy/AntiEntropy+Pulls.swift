@@ -12,6 +12,7 @@ extension AntiEntropy {
     _ pull: PullRequest,
     _ diff: DigestDiff,
     isPaced: Bool,
+    refusesStream: Bool,
     to target: Endpoint,
     _ node: inout LocalNode
   ) -> Bool {
@@ -42,6 +43,7 @@ extension AntiEntropy {
       case .needsStream: flags.insert(.stream)
       }
     }
+    if refusesStream { flags.remove(.stream) }
     let packets: [[UInt8]] = packer.packets.isEmpty ? [[]] : packer.packets
     let end = Signal.answer(pull.sequence, packetCount: UInt8(packets.count))
     for (index, packet) in packets.enumerated() {

@@ -93,6 +93,7 @@ extension AntiEntropy {
     from peer: MemberKey,
     at source: Endpoint,
     isPaced: Bool,
+    refusesStream: Bool,
     _ node: inout LocalNode
   ) -> DigestResult {
     guard !node.injectedFaults.fires(at: .ignoredDigest) else { return DigestResult() }
@@ -105,7 +106,14 @@ extension AntiEntropy {
     Self.compare(bytes, start, &diff, &node)
     // An unknown address has a quota, and so gets the ordinary answer.
     if let pull = diff.pull, node.outbox.packets.remainingQuota(for: source) == .max {
-      let isCut = Self.answer(pull, diff, isPaced: isPaced || pull.isPaced, to: source, &node)
+      let isCut = Self.answer(
+        pull,
+        diff,
+        isPaced: isPaced || pull.isPaced,
+        refusesStream: refusesStream,
+        to: source,
+        &node
+      )
       return DigestResult(confirmedVersion: diff.confirmedVersion, hasBacklog: isCut)
     }
     let stalled = exchanges.find(peer)?.requested.flatMap { diff.wanted.contains($0) ? $0 : nil }

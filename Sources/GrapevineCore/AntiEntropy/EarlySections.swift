@@ -19,7 +19,17 @@ package struct EarlySections: Sendable {
   /// The maximum size of all their entries, in bytes.
   package static let sizeLimit: Int = 262_144
 
+  /// The number of old sections that shows that repairs don't keep up with the losses.
+  private static var backlogCount: Int { 64 }
+
   var count: Int { items.count }
+
+  /// Returns whether many sections have waited for an interval, or filled half of the room.
+  func isBackedUp(_ node: borrowing LocalNode) -> Bool {
+    items.count >= Self.backlogCount
+      && (node.clock.since(items[Self.backlogCount - 1].arrivedAt) >= node.interval
+        || 2 * size > Self.sizeLimit)
+  }
 
   mutating func add(
     _ state: Section.State,

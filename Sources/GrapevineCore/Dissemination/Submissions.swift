@@ -24,8 +24,18 @@ struct Submissions: Sendable {
   /// Returns when the oldest submission counts as lost.
   func dueAt(_ node: borrowing LocalNode) -> Instant {
     guard let oldest = open.first else { return .never }
-    let timeout = 2 * (roundTrip ?? node.interval.half) + 2 * Collector.delay
-    return max(oldest.sentAt, postponedAt).advanced(by: min(timeout, 4 * node.responseTimeout))
+    return max(oldest.sentAt, postponedAt).advanced(by: timeout(node))
+  }
+
+  /// Returns the number of packets that are probably lost, once the oldest submission is due.
+  func overduePacketCount(_ node: borrowing LocalNode) -> Int {
+    guard node.clock >= dueAt(node) else { return 0 }
+    let limit = node.clock - timeout(node).half
+    return open.reduce(0) { $1.sentAt <= limit ? $0 + $1.packetCount : $0 }
+  }
+
+  private func timeout(_ node: borrowing LocalNode) -> TimeAmount {
+    min(2 * (roundTrip ?? node.interval.half) + 2 * Collector.delay, 4 * node.responseTimeout)
   }
 
   /// Restarts the timeout if the oldest submission is younger than `age`.

@@ -15,6 +15,7 @@ extension Engine {
       from: peer,
       at: source,
       isPaced: isPaced,
+      refusesStream: flow.refusesStream(node),
       &node
     )
     // A paced exchange never leads to a stream. If it has brought nothing, a pull has to.

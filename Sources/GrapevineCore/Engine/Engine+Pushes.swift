@@ -45,6 +45,7 @@ extension Engine {
     }
     forwardOffers()
     if !hasStatus {
+      if antiEntropy.earlySections.isBackedUp(node) { flow.link.recordLostPushes(1) }
       let size = bytes.count + node.outbox.packets.size - queuedSize
       flow.recordPushes(size: size, networkHealth, &node)
     }

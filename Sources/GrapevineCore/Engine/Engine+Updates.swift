@@ -49,11 +49,14 @@ extension Engine {
     guard ownVersion > base, !node.isSuperseded else { return }
     if node.outbox.reportsDetails { node.emitOwnChanges(since: base) }
     flow.detachment.recordChange(now: node.clock)
-    if isLargerThanPacket(since: base) {
+    let isLarge = node.members.liveCount > 1 && isLargerThanPacket(since: base)
+    if isLarge, flow.link.hasUnmeasuredNeighbor(node) {
       // Behind this change, a first ping would take the queue for the length of its path.
       flow.recordPushes(size: LinkMonitor.probeSize, networkHealth, &node)
     }
     pushChanges { $0.add(since: base, isUrgent: isUrgent, $1, &$2) }
+    // An offer is small, but the pulls and streams that follow it aren't.
+    if isLarge { flow.recordPushes(size: LinkMonitor.probeSize, networkHealth, &node) }
   }
 
   private func isLargerThanPacket(since base: Version) -> Bool {

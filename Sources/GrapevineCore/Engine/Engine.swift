@@ -95,6 +95,7 @@ extension Engine {
     if node.clock >= push.pending.dueAt { announceUpdate(after: push.flush(networkHealth, &node)) }
     if node.clock >= writes.nextDue(node) {
       let patience = flow.patience(node)
+      flow.link.recordLostPushes(writes.submissions.overduePacketCount(node))
       pushChanges { $0.advance(patience: patience, $1, &$2) }
     }
     sendDuePulls()

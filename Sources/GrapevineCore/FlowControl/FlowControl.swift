@@ -34,6 +34,14 @@ struct FlowControl: Sendable {
     isDetached || detached.contains(peer) || link.isLoaded || link.isStrained(at: now)
   }
 
+  /// Returns whether a further stream would only slow down the one that this node is serving.
+  ///
+  /// The peer can then fetch the same entries from the member at the other end of that stream.
+  func refusesStream(_ node: borrowing LocalNode) -> Bool {
+    (isDetached || link.isStrained(at: node.clock))
+      && node.streams.contains { $0.isInbound && $0.purpose == .sync }
+  }
+
   /// Detaches this node if its link is full.
   mutating func checkLink(_ network: NetworkHealth, _ node: inout LocalNode) {
     guard !isDetached, link.isFull(at: node.clock), node.phase == .active,
@@ -69,7 +77,7 @@ struct FlowControl: Sendable {
     let route: Pulls.Route =
       isDownloading && !isDetached
       ? .stream : isPaced(with: node.key, at: node.clock) ? .packets : .either
-    pulls.advance(neighbors: neighbors, route: route, detached, &node)
+    pulls.advance(neighbors: neighbors, route: route, detached, &link, &node)
   }
 
   /// Handles a delta packet, which may belong to the answer to a pull.

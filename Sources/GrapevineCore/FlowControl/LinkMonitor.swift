@@ -24,7 +24,8 @@ struct LinkMonitor: Sendable {
   private var lateness: Int = 0
   /// The evidence of a short queue that overflows.
   ///
-  /// A lost ack adds 1, or 2 if others have waited in a queue. A timely ack takes 3.
+  /// A lost ack adds 1. If others have waited in a queue, it adds 2, and a lost push adds 1. A
+  /// timely ack takes 3.
   private var losses: Int = 0
   /// The longest time that recent pings spent in queues; a push may be that late too.
   private(set) var jitter: TimeAmount = .zero
@@ -59,6 +60,11 @@ struct LinkMonitor: Sendable {
 
   /// Whether the queues are longer than a path varies by itself, so that links are well used.
   var isLoaded: Bool { hasQueue && jitter >= pathTime.half }
+
+  /// Returns whether the round trip to some neighbor may be unknown.
+  func hasUnmeasuredNeighbor(_ node: borrowing LocalNode) -> Bool {
+    changeCount != node.members.membershipChanges || neighbors.contains { $0.baseline == .max }
+  }
 
   /// Returns whether the link may be full, so that repairs shouldn't add to its load.
   func isStrained(at now: Instant) -> Bool {
@@ -109,6 +115,11 @@ struct LinkMonitor: Sendable {
     dropProbes(overtaken, &node)
     guard delay < max(Self.delays.timely, roundTrip.quarter) else { return }
     losses = max(0, min(losses, Self.thresholds.full) - 3)
+  }
+
+  /// Counts lost pushes, because a ping is small enough to pass a short queue that drops them.
+  mutating func recordLostPushes(_ count: Int) {
+    if hasQueue { losses += count }
   }
 
   /// Gives up on the pings that are long overdue, and forgets old evidence.

@@ -98,10 +98,14 @@ struct Pulls: Sendable {
     neighbors: [MemberKey],
     route: Route,
     _ detached: DetachedMembers,
+    _ link: inout LinkMonitor,
     _ node: inout LocalNode
   ) {
     while let index = open.firstIndex(where: { $0.deadline <= node.clock }) {
-      finish(open.remove(at: index), detached, &node)
+      let pull = open.remove(at: index)
+      let showsLoss = neighbors.isEmpty && (pull.hasProgress || pull.end == nil)
+      if showsLoss { link.recordLostPushes(1) }
+      finish(pull, detached, &node)
     }
     resting.removeAll { $0.until <= node.clock }
     while open.count < window.pullLimit, let plan = nextPlan(neighbors, &node),
@@ -111,7 +115,8 @@ struct Pulls: Sendable {
       // The changes of a detached member come from an overload, which a stream would pass on.
       let prefersPackets = plan.isPaced || plan.members.contains(where: detached.contains)
       let isPaced = route == .packets || route == .either && prefersPackets
-      let terms = PullRequest(sequence: sequence, window: window.size, isPaced: isPaced)
+      let size = window.request(now: node.clock)
+      let terms = PullRequest(sequence: sequence, window: size, isPaced: isPaced)
       AntiEntropy.pull(plan.members, on: terms, from: node.members.endpoint(inSlot: slot), &node)
       let (now, time) = (node.clock, window.timeout(node))
       let end = now.advanced(by: time)
@@ -161,6 +166,10 @@ struct Pulls: Sendable {
 
   /// Learns from a pull that was answered or has timed out, and continues its gaps.
   private mutating func finish(_ pull: Pull, _ detached: DetachedMembers, _ node: inout LocalNode) {
+    if pull.packetCount > 1 {
+      let isBroken = !pull.hasProgress && pull.packetCount < pull.end?.packetCount ?? .max
+      window.recordLongAnswer(isBroken: isBroken, now: node.clock)
+    }
     var pause = TimeAmount.zero
     if let (flags, packetCount) = pull.end {
       if pull.hasProgress { progressAt = node.clock }

@@ -50,6 +50,12 @@ package struct WriteTrial {
     load.rate = load.bandwidth * (3 + random.index(4)) / 2 / (load.size - 1) / load.valueSize
     load.keyCount = 4 + random.index(30)
     load.seconds = 12
+    guard random.chance(1, outOf: 4) else { return }
+    // One or two members write new keys that need under half of a thin link.
+    load.writerCount = 1 + random.index(2)
+    load.rate =
+      load.bandwidth * (6 + random.index(4)) / 20 / (load.writerCount ?? 1) / load.valueSize
+    load.keyCount = load.rate * load.seconds
   }
 
   /// Runs the trial.
@@ -84,6 +90,10 @@ package struct WriteTrial {
       try require(isCheap, CostCheck.self, "each node sent \(cost)")
       let isFair = report.busiestNodeBytes <= 200_000 + 4 * report.bytes
       return try require(isFair, CostCheck.self, "a node sent \(report.busiestNodeBytes) bytes")
+    }
+    guard load.writtenBytes > load.bandwidth else {
+      let time = report.settlingTime ?? .zero
+      return try require(time <= .seconds(5), OverloadCheck.self, "the nodes agreed after \(time)")
     }
     let share = 100 * report.thinUpdateBytes / load.bandwidth
     // A few keys can be fresh although the link has room to spare.

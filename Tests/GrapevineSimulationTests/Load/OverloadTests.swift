@@ -40,6 +40,23 @@ import Testing
     #expect(try load.run(seed: seed).thinStaleness.percentile(99) <= 4_000)
   }
 
+  /// The queue holds four full packets. It neither delays nor drops pings enough to be noticed.
+  @Test(arguments: [0..<6, 5..<6])
+  func `a short queue carries mostly updates too`(thinMembers: Range<Int>) throws {
+    var load = Self.load(percent: 200)
+    (load.thinMembers, load.conditions.lineQueueLimit) = (thinMembers, 6_500)
+    let report = try load.run(seed: 1)
+    #expect(report.thinUpdateBytes >= load.bandwidth * 6 / 10 && report.downCount == 0)
+  }
+
+  @Test func `values that are larger than the queue keep arriving`() throws {
+    var load = Self.load(percent: 200)
+    (load.writerCount, load.valueSize, load.rate) = (1, 16_000, 16)
+    load.conditions.lineQueueLimit = 10_000
+    let report = try load.run(seed: 1)
+    #expect(report.thinUpdateBytes >= load.bandwidth / 10 && report.downCount == 0)
+  }
+
   @Test func `values that travel in streams get no member declared down`() throws {
     var load = Self.load(percent: 200)
     (load.valueSize, load.rate, load.keyCount) = (40_000, 1, 2)
