@@ -75,12 +75,16 @@ import Testing
 
   @Test func `a link transmits packets one at a time, and drops them when its queue is full`() {
     var line = LinkQueue()
-    // 1,000 bytes per second is one byte per millisecond.
-    #expect(line.send(100, at: 0, rate: 1_000, queueLimit: 150) == 100_000_000)
-    #expect(line.send(100, at: 0, rate: 1_000, queueLimit: 150) == 200_000_000)
-    #expect(line.send(100, at: 0, rate: 1_000, queueLimit: 150) == nil)
-    #expect(line.send(100, at: 50_000_000, rate: 1_000, queueLimit: 150) == 300_000_000)
-    #expect(line.send(10, at: 900_000_000, rate: 1_000, queueLimit: 150) == 910_000_000)
+    // 15,000 bytes per second is one full packet in 100 ms.
+    func send(_ size: Int, at time: UInt64) -> UInt64? {
+      line.send(size, at: time, rate: 15_000, queueLimit: 2_250)
+    }
+    #expect(send(1_500, at: 0) == 100_000_000)
+    #expect(send(1_500, at: 0) == 200_000_000)
+    #expect(send(1_500, at: 0) == nil)
+    #expect(send(1_500, at: 50_000_000) == 300_000_000)
+    #expect(send(1_500, at: 100_000_000) == nil && send(30, at: 100_000_000) == 302_000_000)
+    #expect(send(150, at: 900_000_000) == 910_000_000)
   }
 
   @Test func `a byte queue preserves order for any chunk sizes`() {

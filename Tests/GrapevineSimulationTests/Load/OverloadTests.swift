@@ -40,7 +40,7 @@ import Testing
     #expect(try load.run(seed: seed).thinStaleness.percentile(99) <= 4_000)
   }
 
-  /// The queue holds four full packets. It neither delays nor drops pings enough to be noticed.
+  /// A queue of four full packets neither delays nor drops pings enough to be noticed.
   @Test(arguments: [0..<6, 5..<6])
   func `a short queue carries mostly updates too`(thinMembers: Range<Int>) throws {
     var load = Self.load(percent: 200)
