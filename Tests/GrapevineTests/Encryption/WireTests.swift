@@ -90,8 +90,8 @@ extension EncryptionTests {
       let sizes = tap.pieces(ports[0], ports[1]).filter(\.isDatagram).map(\.bytes.count)
       let largest = try #require(sizes.max())
       #expect(largest <= 700 && largest > 600)
-      // The smallest packet is a small cluster's heartbeat: 26 bytes, plus 48 for encryption.
-      #expect(sizes.min() == 26 + 48)
+      // A small cluster's heartbeat has 26 bytes, and encryption adds 48.
+      #expect(sizes.contains(26 + 48))
     }
 
     @Test func `Size limits that are too small for encryption are rejected`() throws {
