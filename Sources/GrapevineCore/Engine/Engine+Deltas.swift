@@ -73,10 +73,11 @@ extension Engine {
       }
     }
     flow.handle(delta, from: peer, now: node.clock)
-    // In a busy cluster, pulls fetch the rest. But an older release answers a pull without pieces,
-    // so its large entries need a stream.
-    let canPull = hasEntries || !delta.behind.isEmpty && !flow.pulls.isWaiting(for: peer)
-    let isPaced = delta.answer != nil || isLinkFull || isBusy && canPull
+    // An older release answers a pull without pieces, so its large entries need a stream.
+    let isStuck = !hasEntries && delta.flags.contains(.stream) && flow.pulls.isWaiting(for: peer)
+    // In a busy cluster, pulls fetch the rest.
+    let canPull = isLinkFull || isBusy && (hasEntries || !delta.behind.isEmpty)
+    let isPaced = delta.answer != nil || canPull && !isStuck
     antiEntropy.continueExchange(after: delta, from: peer, at: source, isPaced: isPaced, &node)
     guard !node.isSuperseded else { return }
     if delta.hasProgress {

@@ -19,6 +19,8 @@ struct LinkMonitor: Sendable {
   /// The first pings come early, while the link has no queue yet.
   private var unprobedSize: Int = Self.probeSize / 4 * 3
   private var nextProbeAt: Instant = .zero
+  /// Whether pushes have caused a ping within about an interval.
+  private var isActive: Bool = false
   private var cursor: Int = 0
   /// The evidence of a long queue: a late ack adds 2, and any other ack takes 3.
   private var lateness: Int = 0
@@ -59,7 +61,7 @@ struct LinkMonitor: Sendable {
   }
 
   /// Whether the queues are longer than a path varies by itself, so that links are well used.
-  var isLoaded: Bool { hasQueue && jitter >= pathTime.half }
+  var isLoaded: Bool { isActive && hasQueue && jitter >= pathTime.half }
 
   /// Returns whether the round trip to some neighbor may be unknown.
   func hasUnmeasuredNeighbor(_ node: borrowing LocalNode) -> Bool {
@@ -81,6 +83,7 @@ struct LinkMonitor: Sendable {
     unprobedSize += size
     guard unprobedSize >= Self.probeSize, node.clock >= nextProbeAt else { return false }
     (unprobedSize, nextProbeAt) = (0, node.clock.advanced(by: Self.probePause))
+    isActive = true
     if !isStrained(at: node.clock) { relaxedAt = node.clock }
     updateNeighbors(&node)
     guard !neighbors.isEmpty else { return false }
@@ -128,6 +131,7 @@ struct LinkMonitor: Sendable {
       let limit = node.clock - 2 * node.responseTimeout
       dropProbes(probes.partitionPoint { $0.sentAt >= limit }, &node)
     }
+    if node.clock.since(nextProbeAt) > node.interval { isActive = false }
     if node.clock.since(nextProbeAt) > 4 * node.responseTimeout {
       (lateness, losses, jitter) = (0, 0, .zero)
     }
