@@ -16,7 +16,7 @@ extension AntiEntropy {
     to target: Endpoint,
     _ node: inout LocalNode
   ) -> Bool {
-    // The peer may share the sections. That size also leaves room for the end of the answer.
+    // This size leaves room for the end of the answer.
     let size = Collector.capacity(node)
     let limit = min(node.configuration.burst, max(1, pull.window / PullRequest.answersPerWindow))
     var packer = SectionPacker(
