@@ -15,6 +15,16 @@ extension AntiEntropy {
 
   func indexOfSync(on id: StreamID) -> Int? { syncs.lastIndex { $0.stream == id } }
 
+  /// Returns the streams on which members have been downloading for half an interval, oldest first.
+  func slowDownloads(_ node: borrowing LocalNode) -> [StreamID] {
+    var streams: [StreamID] = []
+    for sync in syncs where sync.download == nil && sync.expectedDigestKey == nil && !sync.isJoin {
+      guard let start = node.streams.find(sync.stream)?.progressAt else { continue }
+      if node.clock.since(start) >= node.interval.half { streams.append(sync.stream) }
+    }
+    return streams
+  }
+
   mutating func beginSync(on id: StreamID, _ node: inout LocalNode) {
     guard let session = node.streams.find(id), session.phase != .exchanging else { return }
     node.streams.begin(.exchanging, on: id)

@@ -13,6 +13,7 @@ struct AntiEntropy: Sendable {
   var turnDueAt: Instant = .never
   var earlySections: EarlySections = EarlySections()
   var pieces: PieceAssembly = PieceAssembly()
+  var answers: PullAnswers = PullAnswers()
   var previews: Previews = Previews()
   private(set) var catchUp = CatchUp()
 }
@@ -86,14 +87,13 @@ extension AntiEntropy {
   /// Answers a validated digest: sends the updates that the peer lacks, and requests the updates
   /// that this node lacks.
   ///
-  /// If `isPaced`, a link may be full. Only pulls then carry more than a packet.
+  /// While a link may be full, only pulls carry more than a packet.
   mutating func handleDigest(
     _ bytes: Span<UInt8>,
     _ start: WireReader,
     from peer: MemberKey,
     at source: Endpoint,
-    isPaced: Bool,
-    refusesStream: Bool,
+    _ conditions: PullAnswers.Conditions,
     _ node: inout LocalNode
   ) -> DigestResult {
     guard !node.injectedFaults.fires(at: .ignoredDigest) else { return DigestResult() }
@@ -106,18 +106,11 @@ extension AntiEntropy {
     Self.compare(bytes, start, &diff, &node)
     // An unknown address has a quota, and so gets the ordinary answer.
     if let pull = diff.pull, node.outbox.packets.remainingQuota(for: source) == .max {
-      let isCut = Self.answer(
-        pull,
-        diff,
-        isPaced: isPaced || pull.isPaced,
-        refusesStream: refusesStream,
-        to: source,
-        &node
-      )
+      let isCut = answers.answer(pull, diff, conditions, from: peer, at: source, &node)
       return DigestResult(confirmedVersion: diff.confirmedVersion, hasBacklog: isCut)
     }
     let stalled = exchanges.find(peer)?.requested.flatMap { diff.wanted.contains($0) ? $0 : nil }
-    reply(to: diff, from: peer, at: source, isPaced: isPaced, &node)
+    reply(to: diff, from: peer, at: source, isPaced: conditions.isPaced, &node)
     return DigestResult(confirmedVersion: diff.confirmedVersion, stalled: stalled)
   }
 
@@ -185,6 +178,8 @@ extension AntiEntropy {
     var answer: (sequence: SequenceNumber, packetCount: Int)?
     /// Whether the packet contained anything new.
     var hasProgress = false
+    /// How much has arrived of the large entry to which the packet belongs.
+    var prefix: PieceAssembly.Prefix?
     /// The members for which the sender has further updates.
     var behind: [MemberKey] = []
     /// The members that the sender considers live, but that have a member tombstone here.

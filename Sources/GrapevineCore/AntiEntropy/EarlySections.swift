@@ -15,20 +15,21 @@ package struct EarlySections: Sendable {
   private(set) var size: Int = 0
 
   /// The maximum number of sections; a further one replaces the oldest.
-  package static let limit: Int = 256
+  package static let limit: Int = 1_024
   /// The maximum size of all their entries, in bytes.
-  package static let sizeLimit: Int = 262_144
+  package static let sizeLimit: Int = 1 << 20
 
   /// The number of old sections that shows that repairs don't keep up with the losses.
   private static var backlogCount: Int { 64 }
+  private static var backlogSize: Int { 131_072 }
 
   var count: Int { items.count }
 
-  /// Returns whether many sections have waited for an interval, or filled half of the room.
+  /// Returns whether many sections have waited for an interval, or are large together.
   func isBackedUp(_ node: borrowing LocalNode) -> Bool {
     items.count >= Self.backlogCount
       && (node.clock.since(items[Self.backlogCount - 1].arrivedAt) >= node.interval
-        || 2 * size > Self.sizeLimit)
+        || size > Self.backlogSize)
   }
 
   mutating func add(

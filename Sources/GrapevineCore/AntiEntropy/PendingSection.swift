@@ -8,6 +8,8 @@ package struct PendingSection: Sendable, Hashable {
   let isKnownToPeer: Bool
   /// The number of entries written so far.
   package var sentCount = 0
+  /// The number of entries after which a stream turns to the next member.
+  var entryBudget: Int = 0
 
   package init(
     key: MemberKey,

@@ -19,6 +19,7 @@ extension StreamSync {
     if count > node.configuration.catchUpThreshold { shouldAnnouncePeer = false }
     var diff = DigestDiff()
     AntiEntropy.compare(bytes, start, &diff, &node)
+    isJoin = isJoin || diff.missing.contains(where: \.needsIdentity)
     pending += download?.isOneWay == true ? diff.missing.filter(\.needsStatus) : diff.missing
     // Verify one incomplete replica per piece of the digest. This is the place to do it, because a
     // stalled replica always leads to a stream exchange.

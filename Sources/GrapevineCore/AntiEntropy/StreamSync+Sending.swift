@@ -78,6 +78,11 @@ extension StreamSync {
       return true
     }
     let sentBefore = item.sentCount
+    if sentBefore == 0 {
+      let state = node.members.state(slot)
+      let lag = state.version - min(state.version, item.replica.version)
+      item.entryBudget = 2 * min(state.entryCount, Int(clamping: lag))
+    }
     var outcome = node.members[slot].write(
       &item,
       to: &payload,
@@ -100,9 +105,7 @@ extension StreamSync {
     }
     node.metrics.entriesOut += item.sentCount - sentBefore
     // Don't chase a member that writes faster than the stream carries, while others wait.
-    if outcome == .partial, item.sentCount > 2 * node.members.state(slot).entryCount {
-      outcome = .complete
-    }
+    if outcome == .partial, item.sentCount > item.entryBudget { outcome = .complete }
     if outcome == .needsStream {
       snapshot = SnapshotWriter(
         key: item.key,

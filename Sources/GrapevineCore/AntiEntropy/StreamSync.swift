@@ -15,6 +15,8 @@ struct StreamSync: Sendable {
   var nextDigestKey: MemberKey? = .lowest
   var pending: [PendingSection] = []
   var pendingIndex = 0
+  /// Whether the peer lacks members, and not only their changes.
+  var isJoin: Bool = false
   var snapshot: SnapshotWriter?
   var hasSentDone = false
 

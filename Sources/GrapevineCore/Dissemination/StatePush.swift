@@ -47,7 +47,7 @@ struct StatePush: Sendable {
 
   func nextDue(_ node: borrowing LocalNode) -> Instant {
     let due = min(min(flushAt, collector.dueAt), min(submissions.dueAt(node), upload.dueAt))
-    return min(due, repetition?.dueAt ?? .never)
+    return min(due, min(preview.dueAt, repetition?.dueAt ?? .never))
   }
 
   /// Returns whether the cluster changes too often for lone pushes, or some link is full.
@@ -87,6 +87,7 @@ struct StatePush: Sendable {
   {
     if node.clock >= repetition?.dueAt ?? .never { repeatPush(trees, &node) }
     if node.clock >= collector.dueAt { collector.flush(trees, &node) }
+    if node.clock >= preview.dueAt { preview.pushPiece(&node) }
     if node.clock >= upload.dueAt { continueUpload(trees, &node) }
     if node.clock >= submissions.dueAt(node) { submissions.postpone(upTo: patience, node) }
     if node.clock >= submissions.dueAt(node), let lost = submissions.removeAll() {

@@ -71,6 +71,13 @@ struct Trees {
     return branches
   }
 
+  /// Starts a push at a random member, so that this node's link carries it only once.
+  static func delegate(_ sections: [UInt8], _ node: inout LocalNode) {
+    guard let slot = node.randomLiveMember() else { return }
+    node.metrics.pushesOut += 1
+    send(sections, to: TreePush.Branch(slot: slot, arc: Arc(excluding: node.key)), hops: 1, &node)
+  }
+
   /// Starts a push that its receiver doesn't forward.
   static func send(_ sections: [UInt8], onlyTo slot: Int, _ node: inout LocalNode) {
     let key = node.members.key(inSlot: slot)

@@ -7,17 +7,9 @@ extension Engine {
     from peer: MemberKey,
     at source: Endpoint
   ) {
-    let (isPaced, queuedSize) = (flow.isPaced(with: peer, at: node.clock), node.outbox.packets.size)
-    let hasBacklog = writes.upload.backlog != nil
-    let result = antiEntropy.handleDigest(
-      bytes,
-      start,
-      from: peer,
-      at: source,
-      isPaced: isPaced,
-      refusesStream: flow.refusesStream(node),
-      &node
-    )
+    let (conditions, queuedSize) = (flow.conditions(for: peer, node), node.outbox.packets.size)
+    let (isPaced, hasBacklog) = (conditions.isPaced, writes.upload.backlog != nil)
+    let result = antiEntropy.handleDigest(bytes, start, from: peer, at: source, conditions, &node)
     // A paced exchange never leads to a stream. If it has brought nothing, a pull has to.
     if isPaced, !flow.isDetached, let requested = result.stalled, requested.progress.version < .max
     {
@@ -63,6 +55,11 @@ extension Engine {
       delta.hasProgress = delta.hasProgress || outcome.hasProgress
       hasNewStatus = hasNewStatus || outcome.hasProgress && section.claim != nil
       hasEntries = hasEntries || section.state?.entries.isEmpty == false
+      if outcome.isBehind, case .piece(let piece) = section.signal {
+        let base = node.members.request(for: section.key).progress.version
+        let offset = antiEntropy.pieces.prefixSize(of: piece)
+        delta.prefix = PieceAssembly.Prefix(key: section.key, base: base, offset: offset)
+      }
       if outcome.isBehind { delta.behind.append(section.key) }
       if outcome.isBehind, isBusy, !isLinkFull, let end = section.state?.end {
         let due = node.clock.advanced(by: flow.reorderTime(node))
@@ -99,12 +96,8 @@ extension Engine {
       let slot = node.members.slot(of: section.key)
     else { return result }
     if case .piece(let piece) = section.signal,
-      let whole = antiEntropy.pieces.add(piece, bytes, now: node.clock)
+      let (inner, whole) = assemble(piece, bytes, of: section.key), inner.signal == nil
     {
-      var reader = WireReader(0..<whole.count)
-      guard let inner = try? Section.read(whole.span, &reader), reader.isAtEnd,
-        inner.key == section.key, inner.signal == nil
-      else { return result }
       return applyFromPacket(inner, whole.span, via: origin, from: peer)
     }
     guard state.base <= node.members.state(slot).version else {
@@ -117,6 +110,17 @@ extension Engine {
     applyEarlySections(of: section.key, slot)
     result.isBehind = result.isBehind && node.members.state(slot).version < state.end
     return result
+  }
+
+  /// Stores a piece, and returns the member's section if that is now complete and valid.
+  mutating func assemble(_ piece: Piece, _ bytes: Span<UInt8>, of key: MemberKey)
+    -> (section: Section, bytes: [UInt8])?
+  {
+    guard let whole = antiEntropy.pieces.add(piece, bytes, now: node.clock) else { return nil }
+    var reader = WireReader(0..<whole.count)
+    guard let section = try? Section.read(whole.span, &reader), reader.isAtEnd, section.key == key
+    else { return nil }
+    return (section, whole)
   }
 
   /// Applies the sections that have waited for a replica to reach its current version.

@@ -112,6 +112,7 @@ extension Engine: SelfVerifying {
       ("pulls", flow.pulls.count, LinkMonitor.neighborLimit),
       ("gaps", flow.pulls.gaps.count, Gaps.limit),
       ("pings of neighbors", flow.link.probeCount, LinkMonitor.probeLimit),
+      ("transfers", antiEntropy.answers.transferCount, PullAnswers.transferLimit),
       ("held offers", writes.offers.count, HeldOffers.limit),
       ("submissions", writes.submissions.count, Submissions.limit),
       ("early sections", antiEntropy.earlySections.count, EarlySections.limit),

@@ -98,6 +98,11 @@ extension Engine {
     case .preview(let base, let entries):
       antiEntropy.previews.add(entries, after: base, bytes, of: section.key, &node)
     case .answer(let number, _): confirmUpload(number)
+    case .piece(let piece) where section.state?.end == 0:
+      guard let (inner, whole) = assemble(piece, bytes, of: section.key),
+        case .preview(let base, let entries) = inner.signal
+      else { return }
+      return antiEntropy.previews.add(entries, after: base, whole.span, of: section.key, &node)
     case .turn, .piece, nil: break
     }
     if isShared, section.key == node.key, let state = section.state {

@@ -49,23 +49,29 @@ extension Engine {
     guard ownVersion > base, !node.isSuperseded else { return }
     if node.outbox.reportsDetails { node.emitOwnChanges(since: base) }
     flow.detachment.recordChange(now: node.clock)
-    let isLarge = node.members.liveCount > 1 && isLargerThanPacket(since: base)
-    if isLarge, flow.link.hasUnmeasuredNeighbor(node) {
+    let size = node.members.liveCount > 1 ? sizeOfChanges(since: base) : 0
+    if size >= LinkMonitor.burstChangeSize, flow.link.hasUnmeasuredNeighbor(node) {
       // Behind this change, a first ping would take the queue for the length of its path.
-      flow.recordPushes(size: LinkMonitor.probeSize, networkHealth, &node)
+      probeLink()
     }
     pushChanges { $0.add(since: base, isUrgent: isUrgent, $1, &$2) }
     // An offer is small, but the pulls and streams that follow it aren't.
-    if isLarge { flow.recordPushes(size: LinkMonitor.probeSize, networkHealth, &node) }
+    if size > node.configuration.maximumPacketSize { probeLink() }
   }
 
-  private func isLargerThanPacket(since base: Version) -> Bool {
-    var room = node.configuration.maximumPacketSize
+  /// Returns the size of this node's changes, but stops counting once they exceed a packet.
+  private func sizeOfChanges(since base: Version) -> Int {
+    var size: Int = 0
+    let limit = node.configuration.maximumPacketSize
     node.members.state(node.slot).forEach(after: base) { entry in
-      room -= entry.size
-      return room >= 0
+      size += entry.size
+      return size <= limit
     }
-    return room < 0
+    return size
+  }
+
+  private mutating func probeLink() {
+    flow.recordPushes(size: LinkMonitor.probeSize, networkHealth, &node)
   }
 
   /// Runs a step of ``StatePush``, and tells heartbeats and flow control what it has sent.
@@ -95,12 +101,33 @@ extension Engine {
 
   /// Drops what has waited too long for the rest of a change, and reviews this node's link.
   mutating func runReplicationRound() {
-    antiEntropy.earlySections.expire(before: node.clock - 4 * node.interval)
-    antiEntropy.pieces.expire(before: node.clock - 4 * node.interval)
+    // A node that has fallen behind needs these pushes once it has pulled the versions before them.
+    antiEntropy.earlySections.expire(before: node.clock - 20 * node.interval)
+    antiEntropy.answers.expire(before: node.clock - 4 * node.interval)
+    antiEntropy.pieces.expire(before: node.clock - 8 * node.interval)
     writes.offers.expire(before: node.clock - TimeAmount(node.configuration.streamTimeout))
     antiEntropy.previews.expire(&node)
     flow.detachment.recordBacklog(at: writes.upload.limitedAt)
     flow.runRound(networkHealth, &node)
+    if exchange(&flow.pulls.needsStream, with: false) { fallBackToStream() }
+    if antiEntropy.syncs.count > 1 { reviewDownloads() }
     if writes.needsRound { writes.runRound(trees, &node) }
+  }
+
+  /// Opens a stream to a random member, so that many nodes don't turn to one overloaded writer.
+  private mutating func fallBackToStream() {
+    guard let slot = node.randomLiveMember() else { return }
+    let (peer, endpoint) = (node.members.key(inSlot: slot), node.members.endpoint(inSlot: slot))
+    antiEntropy.requestSync(with: peer, at: endpoint, for: .fallback, &node)
+  }
+
+  /// Checks the link while several members download slowly.
+  ///
+  /// If this node's own changes have to wait, it serves only one member, which serves the others.
+  private mutating func reviewDownloads() {
+    let further = antiEntropy.slowDownloads(node).dropFirst()
+    if !further.isEmpty { probeLink() }
+    guard flow.isDetached, node.clock.since(writes.upload.limitedAt) < node.interval else { return }
+    for stream in further { fail(stream, .interrupted, .abort) }
   }
 }

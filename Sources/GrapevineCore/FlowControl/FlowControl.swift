@@ -34,12 +34,12 @@ struct FlowControl: Sendable {
     isDetached || detached.contains(peer) || link.isLoaded || link.isStrained(at: now)
   }
 
-  /// Returns whether a further stream would only slow down the one that this node is serving.
-  ///
-  /// The peer can then fetch the same entries from the member at the other end of that stream.
-  func refusesStream(_ node: borrowing LocalNode) -> Bool {
-    (isDetached || link.isStrained(at: node.clock))
-      && node.streams.contains { $0.isInbound && $0.purpose == .sync }
+  /// Returns what the links allow an answer to a peer.
+  func conditions(for peer: MemberKey, _ node: borrowing LocalNode) -> PullAnswers.Conditions {
+    PullAnswers.Conditions(
+      isPaced: isPaced(with: peer, at: node.clock),
+      isScarce: isPaced(with: node.key, at: node.clock)
+    )
   }
 
   /// Detaches this node if its link is full.

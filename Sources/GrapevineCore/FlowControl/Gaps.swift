@@ -13,6 +13,8 @@ struct Gaps: Sendable {
     let streamAllowedAt: Instant
     /// A later gap, which gets its own time to close if this one closes without a pull.
     var next: (version: Version, dueAt: Instant)?
+    /// The large entry that `source` has begun to send.
+    var prefix: PieceAssembly.Prefix?
   }
 
   private var gaps: [Gap] = []
@@ -47,8 +49,10 @@ struct Gaps: Sendable {
       guard !isBusy || gaps[index].dueAt == .never else {
         return gaps[index].next = (max(version, gaps[index].next?.version ?? 0), due)
       }
-      (gaps[index].version, gaps[index].source) = (version, source)
+      gaps[index].version = version
+      guard !isBusy, gaps[index].prefix == nil else { return }
       // The new source may have what the previous one lacked.
+      gaps[index].source = source
       gaps[index].failureCount = gaps[index].dueAt == .never ? -1 : 0
     } else if gaps.count < Self.limit {
       let allowedAt = isBusy ? due.advanced(by: Self.busyStreamDelay) : .zero
@@ -56,6 +60,20 @@ struct Gaps: Sendable {
         Gap(key: key, version: version, source: source, dueAt: due, streamAllowedAt: allowedAt)
       )
     }
+  }
+
+  /// Asks `source` for the rest of a large entry next, unless the replica has grown meanwhile.
+  mutating func resume(
+    _ prefix: PieceAssembly.Prefix,
+    hasGrown: Bool,
+    from source: MemberKey,
+    at due: Instant,
+    _ node: borrowing LocalNode
+  ) {
+    guard prefix.offset > 0, prefix.isCurrent(node), prefix.base < .max else { return }
+    if hasGrown { add(prefix.key, upTo: prefix.base + 1, from: source, at: due, isBusy: true) }
+    guard let index = gaps.firstIndex(where: { $0.key == prefix.key }) else { return }
+    (gaps[index].source, gaps[index].prefix) = (source, prefix)
   }
 
   /// Forgets a member's gap if the replica has reached its version; returns when the next is due.
@@ -86,6 +104,14 @@ struct Gaps: Sendable {
     else { return nil }
     let indices = gaps.indices
       .filter { gaps[$0].dueAt <= node.clock && gaps[$0].source == source }.prefix(limit)
+    for index in indices {
+      guard let prefix = gaps[index].prefix, prefix.isCurrent(node) else {
+        gaps[index].prefix = nil
+        continue
+      }
+      gaps[index].dueAt = .never
+      return Pulls.Plan(peer: source, members: [prefix.key], isPaced: true, offset: prefix.offset)
+    }
     let isPaced = indices.allSatisfy { gaps[$0].streamAllowedAt > node.clock }
     for index in indices { gaps[index].dueAt = .never }
     return Pulls.Plan(peer: source, members: indices.map { gaps[$0].key }, isPaced: isPaced)
@@ -105,7 +131,7 @@ struct Gaps: Sendable {
     for index in gaps.indices where gaps[index].dueAt == .never && keys.contains(gaps[index].key) {
       gaps[index].dueAt = due
       gaps[index].failureCount = inVain ? gaps[index].failureCount + 1 : 0
-      guard gaps[index].failureCount > 0 else { continue }
+      guard gaps[index].failureCount > 0, gaps[index].prefix == nil else { continue }
       if gaps[index].failureCount > 1, node.members.isLive(gaps[index].key),
         node.random.index(node.members.liveCount) < Self.ownerPullCount
       {

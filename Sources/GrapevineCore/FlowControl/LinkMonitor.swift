@@ -40,6 +40,8 @@ struct LinkMonitor: Sendable {
   static var probeLimit: Int { 16 }
   /// The bytes of pushes, in and out, that cause a ping.
   static var probeSize: Int { 8_192 }
+  /// The size of a change from which the copies for a wide tree can fill a short queue.
+  static var burstChangeSize: Int { 200 }
   private static var probePause: TimeAmount { .milliseconds(40) }
   /// The time in queues below which an ack is timely, and from which it is late.
   private static var delays: (timely: TimeAmount, late: TimeAmount) {

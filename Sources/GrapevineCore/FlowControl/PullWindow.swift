@@ -14,8 +14,6 @@ struct PullWindow: Sendable {
   private var isCautious: Bool = false
   /// The time before which pulls were sent that still reflect a larger window.
   private var shrunkAt: Instant = .zero
-  /// The number of long answers in a row that losses have made useless, and the time of the last.
-  private var broken: (count: Int, at: Instant) = (0, .zero)
 
   /// The time in queues above which the window shrinks, to keep pings and locks on time.
   private static var delayLimit: TimeAmount { .milliseconds(150) }
@@ -23,25 +21,14 @@ struct PullWindow: Sendable {
   private static var cautiousSize: Int { 8 }
   /// The smallest window of an attached node, whose losses may well be random.
   private static var attachedMinimum: Int { 16 }
-  /// How long large entries take streams after their pieces have been lost twice.
-  private static var streamTime: TimeAmount { .seconds(2) }
+  private static var cautiousMinimum: Int { 2 }
   private static var backoffLimit: Int { 16 }
 
   var size: Int { fineSize / 16 }
   /// The number of pulls that may be unanswered.
   var pullLimit: Int {
-    let minimum = size > PullRequest.windowMinimum ? 2 : 1
+    let minimum = size > Self.cautiousMinimum ? 2 : 1
     return min(max(minimum, fineSize / answerSize), LinkMonitor.neighborLimit)
-  }
-
-  /// Returns the window to name in a pull; the smallest makes the peer offer a stream for pieces.
-  func request(now: Instant) -> Int {
-    broken.count >= 2 && now.since(broken.at) < Self.streamTime ? PullRequest.windowMinimum : size
-  }
-
-  /// Records an answer of several packets; a short queue breaks the same pieces again and again.
-  mutating func recordLongAnswer(isBroken: Bool, now: Instant) {
-    broken = (isBroken ? min(2, broken.count + 1) : 0, now)
   }
 
   func timeout(_ node: borrowing LocalNode) -> TimeAmount {
@@ -95,7 +82,7 @@ struct PullWindow: Sendable {
 
   private mutating func shrink(toEighths eighths: Int, sentAt: Instant, now: Instant) {
     guard sentAt >= shrunkAt else { return }
-    let minimum = isCautious ? PullRequest.windowMinimum : Self.attachedMinimum
+    let minimum = isCautious ? Self.cautiousMinimum : Self.attachedMinimum
     (fineSize, shrunkAt) = (max(fineSize * eighths / 8, 16 * minimum), now)
   }
 }

@@ -8,6 +8,8 @@ struct Pulls: Sendable {
     let members: [MemberKey]
     /// Whether the answer should use packets, however much this node lacks.
     let isPaced: Bool
+    /// Where the only member's large entry continues; 0 for a new answer.
+    var offset: Int = 0
   }
 
   /// How a large backlog should travel.
@@ -28,12 +30,17 @@ struct Pulls: Sendable {
     var packetCount: Int = 0
     var size: Int = 0
     var hasProgress: Bool = false
+    /// The large entry of which the answer has brought only a part.
+    var unfinished: PieceAssembly.Prefix?
     /// What the last packet of the answer says; nil until it has arrived.
     var end: (flags: Delta.Flags, packetCount: Int)?
   }
 
   var gaps: Gaps = Gaps()
   var window: PullWindow = PullWindow()
+  /// Whether to open a stream, because packets bring no updates.
+  var needsStream: Bool = false
+  private var failures: FailedPulls = FailedPulls()
   private(set) var dueAt: Instant = .never
   /// When most answers were last slow or incomplete, or one was lost.
   private(set) var busyAt: Instant = .zero
@@ -41,7 +48,7 @@ struct Pulls: Sendable {
   private(set) var sentCount: Int = 0
   /// The unanswered pulls, at most one for each peer.
   private var open: [Pull] = []
-  /// The neighbors that recently had little to send, and when to ask them again.
+  /// The neighbors that recently had little to send or were silent, and when to ask them again.
   private var resting: [(peer: MemberKey, until: Instant)] = []
   /// The member whose turn is next while this node is detached.
   private var cursor: MemberKey = .lowest
@@ -103,20 +110,27 @@ struct Pulls: Sendable {
   ) {
     while let index = open.firstIndex(where: { $0.deadline <= node.clock }) {
       let pull = open.remove(at: index)
-      let showsLoss = neighbors.isEmpty && (pull.hasProgress || pull.end == nil)
-      if showsLoss { link.recordLostPushes(1) }
+      // The pushes of a detached writer were probably lost on its own link.
+      let showsLoss = neighbors.isEmpty && !pull.plan.members.allSatisfy(detached.contains)
+      if showsLoss, pull.hasProgress || pull.unfinished != nil || pull.end == nil {
+        link.recordLostPushes(1)
+      }
       finish(pull, detached, &node)
     }
     resting.removeAll { $0.until <= node.clock }
-    while open.count < window.pullLimit, let plan = nextPlan(neighbors, &node),
+    while hasRoom(node.members), let plan = nextPlan(neighbors, &node),
       let slot = node.members.slot(of: plan.peer)
     {
       let sequence = node.nextSequence()
       // The changes of a detached member come from an overload, which a stream would pass on.
       let prefersPackets = plan.isPaced || plan.members.contains(where: detached.contains)
       let isPaced = route == .packets || route == .either && prefersPackets
-      let size = window.request(now: node.clock)
-      let terms = PullRequest(sequence: sequence, window: size, isPaced: isPaced)
+      let terms = PullRequest(
+        sequence: sequence,
+        window: window.size,
+        isPaced: isPaced,
+        offset: plan.offset
+      )
       AntiEntropy.pull(plan.members, on: terms, from: node.members.endpoint(inSlot: slot), &node)
       let (now, time) = (node.clock, window.timeout(node))
       let end = now.advanced(by: time)
@@ -138,6 +152,8 @@ struct Pulls: Sendable {
     now: Instant
   ) {
     let isFinal = delta.flags.contains(.final)
+    // Even an answer that comes too late shows that the path works.
+    failures.record(peer, isSilent: false)
     guard let index = open.firstIndex(where: { $0.plan.peer == peer }),
       // A detached peer is of no older release, so its packet without a signal ends an exchange.
       delta.answer.map({ $0.sequence == open[index].sequence }) ?? !(isFinal && isPeerDetached)
@@ -145,6 +161,7 @@ struct Pulls: Sendable {
     var pull = open[index]
     (pull.packetCount, pull.size) = (pull.packetCount + 1, pull.size + delta.size)
     pull.hasProgress = pull.hasProgress || delta.hasProgress
+    if let prefix = delta.prefix { pull.unfinished = prefix }
     if pull.end == nil, pull.packetCount <= PullRequest.windowLimit {
       pull.deadline = max(pull.deadline, now.advanced(by: pull.timeout.half))
     }
@@ -164,15 +181,28 @@ struct Pulls: Sendable {
     dueAt = min(dueAt, pull.deadline)
   }
 
+  /// Returns whether the window allows another pull; answers that are unlikely take no room.
+  private func hasRoom(_ members: MemberTable) -> Bool {
+    open.count < LinkMonitor.neighborLimit
+      && open.count { failures.isResponsive($0.plan.peer, members) } < window.pullLimit
+  }
+
   /// Learns from a pull that was answered or has timed out, and continues its gaps.
   private mutating func finish(_ pull: Pull, _ detached: DetachedMembers, _ node: inout LocalNode) {
-    if pull.packetCount > 1 {
-      let isBroken = !pull.hasProgress && pull.packetCount < pull.end?.packetCount ?? .max
-      window.recordLongAnswer(isBroken: isBroken, now: node.clock)
+    let hasGrown = pull.unfinished?.offset ?? 0 > pull.plan.offset
+    let hasProgress = pull.hasProgress || hasGrown
+    let wasResponsive = failures.isResponsive(pull.plan.peer, node.members)
+    failures.record(pull.plan.peer, isSilent: pull.packetCount == 0)
+    if hasProgress {
+      failures.recordProgress()
+    } else if pull.packetCount < pull.end?.packetCount ?? .max,
+      failures.recordLoss(from: pull.plan.peer, node)
+    {
+      needsStream = true
     }
     var pause = TimeAmount.zero
     if let (flags, packetCount) = pull.end {
-      if pull.hasProgress { progressAt = node.clock }
+      if hasProgress { progressAt = node.clock }
       if pull.packetCount < packetCount { window.recordLoss(sentAt: pull.sentAt, now: node.clock) }
       groupSize = flags.contains(.more) ? groupSize * 3 / 4 : groupSize + groupSize / 4
       groupSize = min(max(groupSize, Self.groupSizes.lowerBound), Self.groupSizes.upperBound)
@@ -183,13 +213,17 @@ struct Pulls: Sendable {
       }
       // Give a stream time to bring the rest, and the peer time to close the same gap.
       pause =
-        flags.contains(.stream) ? node.interval.half : pull.hasProgress ? .zero : Self.restTime
+        flags.contains(.stream) ? node.interval.half : hasProgress ? .zero : Self.restTime
+    } else if !wasResponsive, pull.packetCount == 0 {
+      resting.append((pull.plan.peer, node.clock.advanced(by: 2 * pull.timeout + node.interval)))
     } else {
       if node.clock.since(progressAt) < Self.silenceLimit { busyAt = node.clock }
       window.recordTimeout(sentAt: pull.sentAt, node)
     }
     let due = node.clock.advanced(by: pause)
-    gaps.retry(pull.plan.members, at: due, inVain: !pull.hasProgress, detached, &node)
+    gaps.retry(pull.plan.members, at: due, inVain: !hasProgress, detached, &node)
+    guard let prefix = pull.unfinished else { return }
+    gaps.resume(prefix, hasGrown: hasGrown, from: pull.plan.peer, at: due, node)
   }
 
   private mutating func nextPlan(_ neighbors: [MemberKey], _ node: inout LocalNode) -> Plan? {

@@ -8,31 +8,37 @@ package struct PullRequest: Sendable, Hashable {
   package var window: Int
   /// Whether the sender's link may be full, so that it prefers packets to a stream.
   package var isPaced: Bool
+  /// The number of leading bytes that the sender has of a section that arrives in pieces.
+  ///
+  /// It is nil if the sender needs all pieces in one answer.
+  package var offset: Int?
 
   /// The largest window, in packets.
   package static let windowLimit: Int = 64
   /// The number of answers that share a window.
   static let answersPerWindow: Int = 4
-  /// The smallest window, which shows that too many packets are lost for entries in pieces.
-  static let windowMinimum: Int = 2
 
-  package init(sequence: SequenceNumber, window: Int, isPaced: Bool) {
+  package init(sequence: SequenceNumber, window: Int, isPaced: Bool, offset: Int? = nil) {
     self.sequence = sequence
     self.window = window
     self.isPaced = isPaced
+    self.offset = offset
   }
 
   init?(_ entry: DigestEntry) {
     guard entry.key == .lowest, entry.progress.version > 0 else { return nil }
+    let bits = entry.progress.compacted
     self.init(
       sequence: entry.statusHash,
       window: Int(min(entry.progress.version, UInt64(Self.windowLimit))),
-      isPaced: entry.progress.compacted & 1 == 1
+      isPaced: bits & 1 != 0,
+      offset: bits & 2 != 0 ? Int(UInt16(truncatingIfNeeded: bits >> 2)) : nil
     )
   }
 
   package var entry: DigestEntry {
-    let terms = Progress(version: Version(window), compacted: isPaced ? 1 : 0)
+    let bits = (offset.map { $0 << 2 | 2 } ?? 0) | (isPaced ? 1 : 0)
+    let terms = Progress(version: Version(window), compacted: Version(bits))
     return DigestEntry(key: .lowest, progress: terms, statusHash: sequence)
   }
 }

@@ -109,8 +109,8 @@ package struct Piece: Sendable, Hashable {
     self.content = content
   }
 
-  /// The largest entry that travels in pieces, in bytes.
-  package static let entrySizeLimit: Int = 32_768
+  /// The largest entry that travels in pieces, in bytes; its section must stay below 64 KiB.
+  package static let entrySizeLimit: Int = 65_000
   /// The maximum size of a piece's section without the content: header, pointer and piece field.
   static let overhead: Int = Section.overhead + 12 + Section.pointerSize
 

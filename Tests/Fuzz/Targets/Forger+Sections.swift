@@ -28,10 +28,14 @@ extension Forger {
     Section.end(head, in: &bytes)
   }
 
-  private mutating func appendSignal(about key: MemberKey?, to bytes: inout [UInt8]) {
+  private mutating func appendSignal(
+    about key: MemberKey?,
+    isNested: Bool = false,
+    to bytes: inout [UInt8]
+  ) {
     var content: [UInt8] = []
     let signal: Signal
-    switch choices.below(5) {
+    switch choices.below(isNested ? 4 : 5) {
     case 0: signal = .turn(UInt32(truncatingIfNeeded: choices.number()))
     case 1: signal = .detached(milliseconds: UInt32(truncatingIfNeeded: choices.number()))
     case 2: signal = .answer(sequence(), packetCount: choices.byte())
@@ -42,6 +46,7 @@ extension Forger {
       // The whole section, or one of its halves.
       let head = Section.begin(key ?? .lowest, in: &content)
       appendState(to: &content)
+      if choices.below(4) == 3 { appendSignal(about: key, isNested: true, to: &content) }
       Section.end(head, in: &content)
       let (size, hash) = (content.count, XXH64.hash(content))
       let range = choices.element(of: [0..<size, 0..<size / 2, size / 2..<size])

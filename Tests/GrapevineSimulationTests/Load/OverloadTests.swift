@@ -32,6 +32,44 @@ import Testing
     #expect(try #require(report.settlingTime) <= .seconds(3) && report.downCount == 0)
   }
 
+  /// The copies of the first write fill such a queue, and so do the pieces of one large value.
+  @Test(arguments: [(16, 1_000), (6, 10_000), (16, 10_000)], 1...2 as ClosedRange<UInt64>)
+  func `one writer at half a link doesn't collapse a short queue`(
+    shape: (size: Int, valueSize: Int),
+    seed: UInt64
+  ) throws {
+    var load = Self.load(percent: 48)
+    (load.size, load.thinMembers, load.writerCount) = (shape.size, 0..<shape.size, 1)
+    (load.valueSize, load.rate) = (shape.valueSize, 60_000 / (shape.valueSize + 10))
+    (load.keyCount, load.conditions.lineQueueLimit) = (load.rate * load.seconds, 10_250)
+    let report = try load.run(seed: seed)
+    // The average includes the writer, which receives nothing.
+    let received = report.thinUpdateBytes * load.size / (load.size - 1)
+    #expect(received >= load.writtenBytes * 2 / 3 && report.downCount == 0)
+  }
+
+  /// One member loses all large packets, all packets, or those of one peer.
+  @Test(arguments: [(972, 0..<3), (0, 0..<3), (0, 0..<1)])
+  func `updates keep arriving beside a broken path`(sizeLimit: Int, peers: Range<Int>) throws {
+    var load = Self.load(percent: 100)
+    (load.size, load.thinMembers, load.valueSize) = (4, 0..<4, 3_000)
+    (load.keyCount, load.seconds) = (5, 25)
+    let rule = LinkRule(datagramSizeLimit: sizeLimit)
+    let report = try load.run(seed: 1) { simulation in
+      for peer in peers { simulation.setLink(between: 3, and: peer, rule) }
+    }
+    #expect(report.thinStaleness.percentile(90) <= (peers.count == 1 ? 3_000 : 10_000))
+    #expect(report.downCount == 0)
+  }
+
+  @Test func `streams from the start of an overload don't crowd out the writer`() throws {
+    var load = Self.load(percent: 600)
+    (load.size, load.thinMembers, load.writerCount) = (16, 0..<16, 1)
+    (load.valueSize, load.rate) = (10_000, 75)
+    let report = try load.run(seed: 1)
+    #expect(report.thinUpdateBytes >= load.bandwidth * 3 / 10 && report.downCount == 0)
+  }
+
   /// Short queues make members detach and attach again and again, and lose their notices.
   @Test(arguments: 1...4 as ClosedRange<UInt64>)
   func `no member is left out after it has attached itself`(seed: UInt64) throws {
@@ -54,12 +92,12 @@ import Testing
     (load.writerCount, load.valueSize, load.rate) = (1, 16_000, 16)
     load.conditions.lineQueueLimit = 10_000
     let report = try load.run(seed: 1)
-    #expect(report.thinUpdateBytes >= load.bandwidth / 10 && report.downCount == 0)
+    #expect(report.thinUpdateBytes >= load.bandwidth * 3 / 10 && report.downCount == 0)
   }
 
   @Test func `values that travel in streams get no member declared down`() throws {
     var load = Self.load(percent: 200)
-    (load.valueSize, load.rate, load.keyCount) = (40_000, 1, 2)
+    (load.valueSize, load.rate, load.keyCount) = (70_000, 1, 2)
     let report = try load.run(seed: 1)
     #expect(report.settlingTime != nil && report.downCount == 0)
   }
@@ -88,6 +126,22 @@ import Testing
       default: break
       }
     }
+  }
+
+  @Test func `an announcement of a thousand locks overtakes its member's backlog too`() throws {
+    var load = Self.load(percent: 400)
+    (load.seconds, load.keyCount) = (8, 10_000)
+    var (second, scope): (Int, LockScope) = (0, LockScope(prefix: "test"))
+    let value = [UInt8](repeating: 1, count: RingAnnouncement.size(listing: 1_000))
+    var values: [[UInt8]?] = []
+    _ = try load.run(seed: 1) { simulation in
+      second += 1
+      if second == 7 { simulation.mutate(0) { try? $0.open(scope, announcing: value, now: $1) } }
+      values = (0..<6).map { node in
+        simulation.read(node) { $0.snapshot(of: scope, now: $1).members.first?.announcement.value }
+      }
+    }
+    #expect(values.count { $0 == value } == 6)
   }
 
   @Test func `under overload, most of a link carries updates, and no member falls behind`() throws {
