@@ -33,18 +33,24 @@ let package = Package(
   traits: [
     .trait(
       name: "Encryption",
-      description: "Adds Keyring, which seals packets and streams; see docs/encryption.md."
+      description: "Adds Keyring, which seals all traffic; see docs/operations/encryption.md."
     ),
     .trait(name: "Fuzzing", description: "Makes fuzz a libFuzzer program; see CONTRIBUTING.md."),
     .trait(
       name: "PlantedFaults",
       description: "Lets tests enable deliberate bugs in the engine; never use it in production."
     ),
-    .trait(name: "SwiftLog", description: "Adds SwiftLogSink; see docs/integrations.md."),
-    .trait(name: "SwiftMetrics", description: "Adds MetricsPublisher; see docs/integrations.md."),
-    .trait(name: "ServiceLifecycle", description: "Adds NodeService; see docs/integrations.md."),
-    .trait(name: "Etcd", description: "Adds EtcdLockStore; see docs/integrations.md."),
-    .trait(name: "GRPC", description: "Adds GossipService; see docs/transports.md."),
+    .trait(name: "SwiftLog", description: "Adds SwiftLogSink; see docs/guides/integrations.md."),
+    .trait(
+      name: "SwiftMetrics",
+      description: "Adds MetricsPublisher; see docs/guides/integrations.md."
+    ),
+    .trait(
+      name: "ServiceLifecycle",
+      description: "Adds NodeService; see docs/guides/integrations.md."
+    ),
+    .trait(name: "Etcd", description: "Adds EtcdLockStore; see docs/guides/integrations.md."),
+    .trait(name: "GRPC", description: "Adds GossipService; see docs/guides/transports.md."),
     .default(enabledTraits: []),
   ],
   dependencies: [

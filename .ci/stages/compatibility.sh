@@ -25,10 +25,13 @@ its_programs_compile() {
 
 its_packets_are_read() {
   local reading=(swift test --skip-build --disable-xctest --filter 'every documented')
+  local page=$source/docs/internals/wire-format.md
+  # Older releases have all pages in one folder.
+  [[ -e $page ]] || page=$source/docs/wire-format.md
   build_debug
-  WIRE_FORMAT=$source/docs/wire-format.md tested "${reading[@]}"
+  WIRE_FORMAT=$page tested "${reading[@]}"
   # The check must be able to fail: with packets of another version on the page.
-  sed 's/^67 01 /67 02 /' "$source/docs/wire-format.md" >"$results/wire-format.md"
+  sed 's/^67 01 /67 02 /' "$page" >"$results/wire-format.md"
   WIRE_FORMAT=$PWD/$results/wire-format.md exits_with 1 bounded "${reading[@]}"
   grep -aqE 'Test run with [1-9][0-9]* tests? .*failed' "$results/refused" ||
     fail "nobody notices that a packet of $version can't be read"

@@ -2,7 +2,7 @@ import Grapevine
 import GrapevineTesting
 import Testing
 
-/// The examples in docs/testing-your-code.md, verbatim.
+/// The examples in docs/guides/testing-your-code.md, verbatim.
 struct PageTests {
   @Test func `the router forgets a server that crashed`() throws {
     let cluster = try VirtualCluster(["router", "web-1", "web-2"], seed: 7)

@@ -30,18 +30,18 @@ import Testing
   }
 
   @Test func `shows the tutorial's program exactly as it is compiled`() throws {
-    let page = try #require(SourceTree.file("docs/tutorial.md"))
+    let page = try #require(SourceTree.file("docs/guides/tutorial.md"))
     let program = try #require(SourceTree.file("docs/examples/service-registry.swift"))
     #expect(page.text.contains("```swift\n\(program.text)```\n"), "\(program.path) is another")
   }
 
-  @Test func `names each program of docs/examples in the README`() throws {
-    let readme = try #require(SourceTree.file("README.md"))
+  @Test func `names each program of docs/examples in the index`() throws {
+    let index = try #require(SourceTree.file("docs/README.md"))
     let manifest = try #require(SourceTree.file("Tests/Consumer/Package.swift"))
     let programs = SourceTree.files(under: "docs/examples") { $0.hasSuffix(".swift") }
     #expect(programs.count >= 4)
     for program in programs {
-      #expect(readme.text.contains("](\(program.path))"), "\(program.path)")
+      #expect(index.text.contains("](examples/\(program.name))"), "\(program.path)")
       #expect(manifest.text.contains("\"\(program.name)\""), "\(program.path)")
     }
   }
@@ -67,7 +67,7 @@ import Testing
       let home = "Sources/Grapevine/Metrics/\(type)+Families.swift"
       return try #require(SourceTree.file(home)).text.split(separator: "\"")
     }
-    let page = try #require(SourceTree.file("docs/metrics.md")).text
+    let page = try #require(SourceTree.file("docs/operations/metrics.md")).text
       .split { !($0.isLetter || $0.isNumber || $0 == "_") }
     let told = Set(code.filter { $0.hasPrefix("grapevine_") })
     let documented = Set(page.filter { $0.hasPrefix("grapevine_") && !$0.hasSuffix("_") })

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Runs docs/tutorial.md without a person: three nodes in three processes join, one sets a key, is
-# killed and restarts under its name, and all leave. Prints what each process printed, and how long
-# the others took to see each step.
+# Runs docs/guides/tutorial.md without a person: three nodes in three processes join, one sets a
+# key, is killed and restarts under its name, and all leave. Prints what each process printed, and
+# how long the others took to see each step.
 #
 #   docs/examples/three-terminals.sh            builds grapevine and uses it
 #   docs/examples/three-terminals.sh PROGRAM    uses this build of it

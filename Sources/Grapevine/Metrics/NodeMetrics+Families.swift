@@ -6,7 +6,8 @@ extension NodeMetrics {
   /// All metrics, in a fixed order: the basis of ``prometheusText(labels:)`` and of other
   /// exporters.
   ///
-  /// A metric that currently has no samples is omitted. `docs/metrics.md` describes each metric.
+  /// A metric that currently has no samples is omitted. `docs/operations/metrics.md` describes each
+  /// metric.
   ///
   /// - Complexity: O(members).
   public var families: [MetricFamily] {

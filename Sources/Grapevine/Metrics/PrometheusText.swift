@@ -3,7 +3,7 @@ extension NodeMetrics {
   /// Returns the metrics in the Prometheus text format.
   ///
   /// Serve the text with the content type `text/plain; version=0.0.4; charset=utf-8`.
-  /// `docs/metrics.md` describes each metric.
+  /// `docs/operations/metrics.md` describes each metric.
   ///
   /// - Parameter labels: Labels to add to all samples, such as `["cluster": "eu"]`. Invalid
   ///   characters in names become underscores. A name that a built-in metric uses, such as `node`,

@@ -1,6 +1,7 @@
 package import GrapevineCore
 
-/// The size limits and key derivation contexts of the encrypted format; see docs/wire-format.md.
+/// The size limits and key derivation contexts of the encrypted format; see
+/// docs/internals/wire-format.md.
 package enum Seal {
   package static let tagSize = 16
   /// The number of bytes that sealing adds to a packet.

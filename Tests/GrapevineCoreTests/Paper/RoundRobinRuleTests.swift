@@ -2,7 +2,8 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// Tests round-robin heartbeats and how observers alert each other (docs/failure-detection.md).
+/// Tests round-robin heartbeats and how observers alert each other
+/// (docs/internals/failure-detection.md).
 struct RoundRobinRuleTests {
   /// Creates a cluster of four nodes that all observe each other.
   private static func quartet(pace: Int = 3) -> Stage {

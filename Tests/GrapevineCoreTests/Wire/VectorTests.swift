@@ -85,7 +85,8 @@ struct VectorTests {
   /// Reads the current wire format page, or an earlier release's if `WIRE_FORMAT` gives its path.
   private static func readPage(path: String = #filePath) throws -> String {
     let root = "/" + path.split(separator: "/").dropLast(4).joined(separator: "/")
-    let file = getenv("WIRE_FORMAT").map { String(cString: $0) } ?? "\(root)/docs/wire-format.md"
+    let file =
+      getenv("WIRE_FORMAT").map { String(cString: $0) } ?? "\(root)/docs/internals/wire-format.md"
     let stream = try #require(fopen(file, "r"), "\(file) can't be read")
     defer { fclose(stream) }
     var bytes: [UInt8] = []

@@ -1,6 +1,6 @@
 import GrapevineCore
 
-/// The named examples of `docs/wire-format.md`, as the code encodes them.
+/// The named examples of `docs/internals/wire-format.md`, as the code encodes them.
 enum Vectors {
   static let alice = MemberID(name: "alice", generation: 1_000)
   static let bob = MemberID(name: "bob", generation: 2_000)

@@ -73,7 +73,7 @@ extension EncryptionTests {
       #expect(plain.memberCount == 1 && pair.allSatisfy { $0.memberCount == 2 })
     }
 
-    /// Tries the attacks that docs/security.md lists for a plaintext cluster.
+    /// Tries the attacks that docs/operations/security.md lists for a plaintext cluster.
     @Test func `An attacker without a key can't read state, forge packets or steal a name`()
       async throws
     {
@@ -158,7 +158,7 @@ extension EncryptionTests {
       #expect(pair.allSatisfy { $0.liveMemberCount == 2 })
     }
 
-    /// Builds a key holder's packets by hand, following docs/wire-format.md.
+    /// Builds a key holder's packets by hand, following docs/internals/wire-format.md.
     @Test func `Even a key holder's packets are rejected for a wrong sender or a reused number`()
       async throws
     {

@@ -5,7 +5,8 @@ import Pacing
 import Testing
 
 extension HostileTests {
-  /// Demonstrates the attacks on an unauthenticated cluster that docs/security.md admits.
+  /// Demonstrates the attacks on an unauthenticated cluster that docs/operations/security.md
+  /// admits.
   ///
   /// If one of these tests fails because the weakness was fixed, update that page.
   @Suite(.amongFew, .nodesStay, .serialized) struct KnownWeaknesses {

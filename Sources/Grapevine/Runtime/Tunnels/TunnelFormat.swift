@@ -1,6 +1,6 @@
 package import GrapevineCore
 
-/// The wire format of tunnels; see docs/wire-format.md.
+/// The wire format of tunnels; see docs/internals/wire-format.md.
 package enum TunnelFormat {
   /// The first byte of a tunnel; no plain or sealed stream begins with it.
   package static let magic: UInt8 = 0x54

@@ -1,6 +1,7 @@
 import GrapevineCore
 
-/// Builds packets and frames, following `docs/wire-format.md`, that no honest node would send.
+/// Builds packets and frames, following `docs/internals/wire-format.md`, that no honest node would
+/// send.
 struct Forger: Sendable {
   /// The sender that the packets claim.
   var id: MemberID
