@@ -23,6 +23,7 @@ shows CacheInvalidation '^web-3 still caches ..user/2..$'
 shows FileSearch '^store-2 has a.txt: hello$' '^no answer: store-3#'
 shows RollingCommand '^worker-2 runs v2$' '^stopped: worker-3#.*DiskFull' '^worker-1 goes back'
 timeout 120 Tests/Consumer/first-program.sh .build/debug/FirstProgram
+timeout 300 Tests/Consumer/member-watcher.sh .build/debug/MemberWatcher
 timeout 300 Tests/Consumer/services.sh .build/debug
 in_own_network timeout 120 docs/examples/three-terminals.sh "$PWD/.build/debug/grapevine"
 

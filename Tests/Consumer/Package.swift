@@ -16,6 +16,7 @@ let programs = [
   "FileSearch": "file-search.swift",
   "FirstProgram": "first-program.swift",
   "LeaderElection": "leader-election.swift",
+  "MemberWatcher": "member-watcher.swift",
   "Presence": "presence.swift",
   "RollingCommand": "rolling-command.swift",
   "ServiceRegistry": "service-registry.swift",

@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# Runs the example MemberWatcher as two processes. The first must print what the guide shows.
+#
+#   Tests/Consumer/member-watcher.sh PROGRAM
+set -Eeuo pipefail
+# shellcheck source=Tests/Consumer/processes.sh
+source "${BASH_SOURCE[0]%/*}/processes.sh"
+program=$1
+guide=${BASH_SOURCE[0]%/*}/../../docs/guides/members-and-keys.md
+
+# Starts a process with the port $1, and waits until it reads commands from its pipe.
+start_with_input() {
+  : >"$folder/$1"
+  stdbuf -oL "$program" "$1" <>"$folder/input-$1" >"$folder/$1" 2>&1 &
+  shows "$1" '^commands: ' >/dev/null
+}
+
+# Types the command $1 into the second process, and waits until the first prints the pattern $2.
+# Without the wait, the next change could replace this one before it is sent.
+enter() {
+  echo "$1" >"$folder/input-7001"
+  shows 7000 "^node-7001 $2"
+}
+
+mkfifo "$folder"/input-{7000,7001}
+start_with_input 7000
+start_with_input 7001
+shows 7000 '^node-7001 joined$'
+enter 'set role web' 'set role'
+enter 'set status busy' 'set status'
+enter 'delete role' 'deleted role'
+enter 'set status busy 1' 'deleted status'
+enter leave left
+wait $!
+
+start_with_input 7001
+shows 7000 '^node-7001 restarted$'
+kill -9 $!
+wait $! 2>/dev/null || true
+shows 7000 '^node-7001 is down$' 2
+
+# On a machine that stalls, a live member can go down and come up in between.
+diff <(grep -oP '\| `\Knode-7001 [^`]*' "$guide" | grep -v ' is down$') \
+  <(grep '^node-7001 ' "$folder/7000" | grep -vE ' is (down|up)$')
