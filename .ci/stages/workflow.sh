@@ -1,5 +1,11 @@
-# Catches mistakes in the workflow for GitHub Actions.
+# Catches mistakes in the workflows for GitHub Actions, and stages that no nightly job runs.
 source .ci/lib/common.sh
+
+diff <(basename -s .sh .ci/stages/* | sort) \
+  <(sed -n 's/^ *stages: //p' .github/workflows/nightly.yml | xargs -n 1 | sort) ||
+  fail "the jobs of nightly.yml must run each stage once"
+oldest=$(sed -n '1s/.*swift-tools-version: *//p' Package.swift)
+grep -qF "image: swift:$oldest-" .github/workflows/ci.yml || fail "no job tests Swift $oldest"
 
 PATH=$PATH:$PWD/.build-tools/bin
 if ! command -v actionlint >/dev/null; then

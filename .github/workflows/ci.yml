@@ -3,21 +3,14 @@ name: CI
 on:
   push:
   pull_request:
-  schedule:
-    - cron: "17 2 * * *"
-  workflow_dispatch:
 
 permissions:
   contents: read
 
-env:
-  # The gate for each change; everything at night, or when started by hand.
-  STAGES: ${{ contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && 'all' || '' }}
-
 jobs:
-  run:
+  gate:
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 90
     container:
       image: swift:6.3-bookworm
       # Tests make network namespaces.
@@ -25,13 +18,19 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The stage `compatibility` builds earlier releases.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # The stage `workflow` installs actionlint with it.
-      - if: env.STAGES == 'all'
-        uses: mamba-org/setup-micromamba@v2
-        with:
-          micromamba-binary-path: /usr/local/bin/micromamba
-          init-shell: none
-      - run: .ci/run ${STAGES:+"$STAGES"}
+      - run: .ci/run
+
+  # The version that Package.swift asks for. Its formatter and warnings may differ, so only the
+  # tests run.
+  oldest-swift:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: swift:6.2-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: swift test --quiet --disable-xctest

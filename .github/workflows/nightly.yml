@@ -1,0 +1,46 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  all:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # Stages that share a build share a job. The stage `workflow` checks that none is missing.
+        include:
+          - name: gate
+            stages: lint build test packages vectors examples docs release seeds commands workflow
+          - name: slow tests
+            stages: engine slow hostile compatibility
+          - name: optimized programs
+            stages: pinned workers congestion loopback exits shell browser bench explore
+          - name: mutations and sanitizers
+            stages: optimized mutations fuzz asan tsan
+          - name: traits
+            stages: encryption bridges etcd grpc dependents
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    container:
+      image: swift:6.3-bookworm
+      # Tests make network namespaces.
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The stage `compatibility` builds earlier releases.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # Stages use it to install programs that Debian lacks.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/run ${{ matrix.stages }}
