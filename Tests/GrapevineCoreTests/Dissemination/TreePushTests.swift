@@ -113,8 +113,6 @@ struct TreePushTests {
     }
   }
 
-  /// “64 nodes are reached in 2 hops, 4,096 in 4, with N − 1 packets”.
-  ///
   /// With a thousand members or more, a few need one extra hop: no sub-arc contains the sender, so
   /// the sub-arcs on its two sides differ slightly in size.
   @Test(arguments: [(2, 1), (9, 1), (64, 2), (73, 2), (300, 3), (4_096, 4)])

@@ -105,7 +105,7 @@ import Testing
     stage.run(for: .seconds(2))
     stage.forget()
     stage.run(for: .seconds(20))
-    // “together at most one packet per node and two intervals”.
+    // The member gets at most one heartbeat in two intervals.
     let contacts = stage.packets(.heartbeat, to: 0).count
     #expect((15...21).contains(contacts), "\(contacts)")
     stage.push(0, about: 0, MemberStatus(incarnation: 1))

@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// “Before it, an optional `leaving` state (internal entry …) gives a window for hand-over”.
+/// Tests the announcement before a leave (docs/internals/protocol.md#leaving).
 struct LeavingEntryTests {
   private static func cluster() -> Pump {
     var pump = Pump()

@@ -2,8 +2,7 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// “`spread(upTo: version)` returns when every live member holds that version of the local state
-/// (asked by `request`), or when its deadline passes, saying who does not”.
+/// Tests the rules of docs/internals/protocol.md#waiting-for-replication.
 @Suite(.computing) struct ReplicationWaitTests {
   private static func cluster(_ count: Int) -> Pump {
     var pump = Pump()

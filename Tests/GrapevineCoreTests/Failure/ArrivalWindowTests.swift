@@ -97,7 +97,6 @@ struct ArrivalWindowTests {
     abs(Double(held.nanoseconds) - expected) < Double(interval.nanoseconds) / 100
   }
 
-  /// “with a normal model whose mean is at least the interval and whose deviation has a floor”.
   @Test func `faster heartbeats do not shorten the allowed silence`() {
     var fast = ArrivalWindow(limit: 64, gapLimit: 20)
     var usual = fast
@@ -125,7 +124,6 @@ struct ArrivalWindowTests {
     }
   }
 
-  /// “The gap that counts is never more than 20 intervals”.
   @Test func `gaps are capped at the limit, even for extreme input`() {
     for gapLimit in [3, 20, 1_000] {
       for interval in [TimeAmount.milliseconds(10), .milliseconds(500), .seconds(3_600)] {

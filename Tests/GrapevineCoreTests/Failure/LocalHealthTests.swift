@@ -1,7 +1,6 @@
 import GrapevineCore
 import Testing
 
-/// “an engine whose own ticks come late suspects itself”.
 struct LocalHealthTests {
   private static let interval = TimeAmount.milliseconds(500)
   private static let now = Instant(nanoseconds: 10_000_000_000)
@@ -14,7 +13,6 @@ struct LocalHealthTests {
     #expect(health.multiplier == 1 && health.healthyAt == .zero)
   }
 
-  /// “it raises its thresholds (up to 8 ×)”.
   @Test func `each late tick raises the thresholds, up to the limit`() {
     var health = LocalHealth(limit: 8)
     for multiplier in [2, 3, 4, 5, 6, 7, 8, 8, 8] {
@@ -27,7 +25,6 @@ struct LocalHealthTests {
     }
   }
 
-  /// “… and accuses nobody until it has run on time for a while”.
   @Test func `a late tick blocks suspicions for two intervals`() {
     var health = LocalHealth(limit: 8)
     health.recordTick(lateness: Self.interval, interval: Self.interval, now: Self.now)

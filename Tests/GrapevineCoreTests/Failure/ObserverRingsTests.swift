@@ -97,7 +97,6 @@ import Testing
     }
   }
 
-  /// “with ≤ K + 1 members everyone observes everyone”.
   @Test(arguments: 1...8)
   func `in a small cluster everyone observes everyone`(ringCount: Int) {
     var random = Xoshiro256(seed: UInt64(ringCount))
@@ -112,7 +111,6 @@ import Testing
     }
   }
 
-  /// “An accused member keeps the observers it had”.
   @Test func `a suspected member keeps its observers, and observes nobody`() {
     for seed in 0..<60 as Range<UInt64> {
       var random = Xoshiro256(seed: seed)
@@ -194,7 +192,6 @@ import Testing
     }
   }
 
-  /// “After a verdict the rings close over the gap”.
   @Test func `when a member goes down, only the members it observed get a new observer`() {
     for seed in 0..<40 as Range<UInt64> {
       var random = Xoshiro256(seed: seed)

@@ -1,7 +1,9 @@
 import GrapevineCore
 import Testing
 
-/// Tests the rules for compaction and anti-entropy (design, section 3).
+/// Tests the rules for compaction and anti-entropy.
+///
+/// See docs/internals/protocol.md#anti-entropy.
 struct CompactionTests {
   /// a@1, b@2, then b deleted @3, c@4.
   private static func owner() -> MemberRecord {
@@ -23,8 +25,6 @@ struct CompactionTests {
     return try Section.read(bytes.span, &reader).state
   }
 
-  /// “it sets `compacted` to the highest version among them and drops its tombstones ≤ `compacted`;
-  /// live entries keep their versions and nothing is re-sent”.
   @Test func `compaction drops tombstones, and live entries keep their versions`() throws {
     var owner = Self.owner()
     let before = owner.state.live
@@ -37,8 +37,6 @@ struct CompactionTests {
     #expect(section.isComplete && section.entries.isEmpty)
   }
 
-  /// “A replica adopts a higher `compacted` = c when its own version ≥ c and drops its tombstones ≤
-  /// c”.
   @Test func `a replica adopts a compaction only once it has reached that version`() throws {
     let owner = Self.owner()
     var replica = owner.state
@@ -49,9 +47,7 @@ struct CompactionTests {
     #expect(answer == .refused && behind.compacted == 0)
   }
 
-  /// “Every plain section carries its base, c_S and, as its end, m_S: after a compaction no entry
-  /// may bear the highest version any more, and a replica that never reaches it would differ for
-  /// ever”.
+  /// After a compaction, the entry with the highest version may be gone.
   @Test func `a section's end version advances a replica past the last entry`() throws {
     var owner = Samples.record()
     _ = owner.state.set(key: "a", value: [1])
@@ -66,15 +62,13 @@ struct CompactionTests {
     #expect(replica.progress == owner.state.progress && replica.text == owner.state.text)
   }
 
-  /// “a gap if m < base”.
   @Test func `a section whose base is above the replica's version is a gap`() throws {
     var replica = Samples.state { _ = $0.set(key: "a", value: [1]) }
     #expect(try replica.receive(HandMadeSection(base: 2, end: 3)) == .gap)
     #expect(replica.version == 1)
   }
 
-  /// “Refuse if c_S > max(m, c) and m > 0 (it was cut for a replica that held nothing, and lacks
-  /// tombstones that this one needs)”.
+  /// The section lacks tombstones that this replica needs.
   @Test func `a compacted section meant for an empty replica is refused by a non-empty one`()
     throws
   {
@@ -89,7 +83,6 @@ struct CompactionTests {
     #expect(replica.version == 2, "or b would live on here for ever")
   }
 
-  /// “or if c_S < c and m < c”.
   @Test func `a replica that is behind its compaction bound refuses a less compacted section`()
     throws
   {
@@ -106,14 +99,12 @@ struct CompactionTests {
     #expect(try replica.receive(old) == .refused)
   }
 
-  /// “If m = 0, take c := max(c, c_S)”.
   @Test func `an empty replica adopts the sender's compaction bound`() throws {
     var replica = Samples.state()
     try replica.receive(HandMadeSection(isComplete: false, compacted: 9, end: 12))
     #expect(replica.progress == Progress(version: 0, compacted: 9))
   }
 
-  /// “Apply entries above m in order (a tombstone ≤ c just removes the key), each moving m”.
   @Test func `only newer entries are applied, and a compacted tombstone just removes its key`()
     throws
   {
@@ -139,7 +130,6 @@ struct CompactionTests {
     #expect(replica.text == ["a=1@2", "c deleted@10"] && replica.version == 10)
   }
 
-  /// “the complete section moves m to its end”.
   @Test func `only a complete section moves the version to its end`() throws {
     var replica = Samples.state()
     let entries = [Samples.entry("a", "1", at: 2)]
@@ -149,7 +139,6 @@ struct CompactionTests {
     #expect(replica.version == 9)
   }
 
-  /// “ignore unless m_S ≥ m and c_S ≥ c”.
   @Test func `an older snapshot is ignored`() throws {
     var replica = Samples.state {
       _ = $0.set(key: "a", value: [1])
@@ -164,7 +153,6 @@ struct CompactionTests {
     }
   }
 
-  /// “It is staged and applied atomically …; readers never see keys vanish and return”.
   @Test func `an incomplete snapshot changes nothing`() throws {
     var replica = Samples.state { _ = $0.set(key: "a", value: [1]) }
     var section = HandMadeSection(
@@ -179,8 +167,6 @@ struct CompactionTests {
     #expect(replica.live.map(\.key) == ["a"] && replica.version == 1)
   }
 
-  /// “A *grave* (key, name, generation, incarnation, last address) stays for 24 h, at most 4,096 of
-  /// them, oldest out first”.
   @Test func `a member tombstone keeps the member's identity, incarnation and address`() throws {
     let configuration = GossipConfiguration()
     #expect(

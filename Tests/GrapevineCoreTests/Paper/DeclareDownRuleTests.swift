@@ -2,7 +2,9 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// Tests the rules for suspecting a member and declaring it down (design, section 6).
+/// Tests the rules for suspecting a member and declaring it down.
+///
+/// See docs/internals/failure-detection.md#suspicion.
 struct DeclareDownRuleTests {
   /// Creates a cluster with a silent target that the node doesn't observe, so that only other
   /// members suspect it.
@@ -28,7 +30,6 @@ struct DeclareDownRuleTests {
     MemberStatus(incarnation: incarnation, suspectedBy: suspectedBy.map { stage.key($0) })
   }
 
-  /// “the observer adds itself to the accusers and pushes the standing, to the accused as well”.
   @Test func `an observer pushes its suspicion to all, and pings the suspect with back-off`() throws
   {
     var configuration = Stage.wide
@@ -47,7 +48,6 @@ struct DeclareDownRuleTests {
     #expect(section?.claim?.status.suspectedBy == [MemberKey(stage.engine.localID)])
   }
 
-  /// “A member that sees itself accused or down raises its incarnation and pushes”.
   @Test(arguments: [MemberState.alive, .down])
   func `a node that is suspected or declared down refutes in its ack and by push`(
     verdict: MemberState
@@ -72,8 +72,6 @@ struct DeclareDownRuleTests {
     #expect(Set(stage.packets(.push).compactMap(\.member)) == [0, 1, 2, 3])
   }
 
-  /// “A node that has seen min(2, eligible accusers) accusers for `suspicionGrace` (2 intervals) …
-  /// raises the verdict to `down`”.
   @Test func `a member suspected by two observers is down after the grace period, not before`()
     throws
   {
@@ -89,11 +87,10 @@ struct DeclareDownRuleTests {
     let at = try #require(stage.time(of: .down(stage.members[target].id)))
     #expect(at.since(secondAt) >= 2 * Stage.interval)
     #expect(stage.engine.metrics.verdictsOut == 1)
-    // “only the accusers push it”.
+    // Only the suspecting observers push the down status.
     #expect(stage.packets(.push).filter { $0.at >= at }.isEmpty)
   }
 
-  /// “… or one for 20 intervals”.
   @Test func `a member suspected by one observer is down after twenty intervals, not before`()
     throws
   {
@@ -184,9 +181,6 @@ struct DeclareDownRuleTests {
     #expect(stage.claims(to: target).isEmpty == hasLeft)
   }
 
-  /// “Eligible: live, unaccused members, other than the accused, that the judging node has itself
-  /// heard of since shortly before the accusation (so the last survivors of a mass failure can
-  /// still judge), the node itself included”.
   @Test func `in a cluster of two, the survivor declares its peer down on its own`() throws {
     var stage = Stage(1)
     let silentSince = stage.now
@@ -229,7 +223,6 @@ struct DeclareDownRuleTests {
     #expect(stage.engine.metrics.accusationsOut == 1 && stage.isDown(0) == false)
   }
 
-  /// “refuted everywhere in a few hops”.
   @Test func `a refutation ends a suspicion`() {
     var (stage, target, others) = Self.stageOfUnobserved()
     stage.push(others[0], about: target, Self.suspected(by: stage, Array(others[..<2])))
@@ -283,7 +276,6 @@ struct DeclareDownRuleTests {
     #expect(at.since(silentSince) >= Stage.interval && at.since(silentSince) <= 4 * Stage.interval)
   }
 
-  /// “a refuted accuser doubles its own threshold for that member for a while”.
   @Test(.slow) func `each refutation doubles the observer's threshold, up to eight times`()
     throws
   {
@@ -306,7 +298,7 @@ struct DeclareDownRuleTests {
       let expected = silences[0] + added
       #expect(max(silence, expected) - min(silence, expected) < .milliseconds(10), "\(silences)")
     }
-    // “for a while”: after `flapPenaltySpan`, the threshold is back to normal.
+    // After `flapPenaltySpan`, the threshold is back to normal.
     stage.run(for: .seconds(61))
     stage.mute(0)
     let last = stage.silenceUntilSuspected(0)

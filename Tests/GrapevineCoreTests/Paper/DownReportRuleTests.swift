@@ -1,7 +1,9 @@
 import GrapevineCore
 import Testing
 
-/// Tests how a node handles another member's report that a member is down (design, section 6).
+/// Tests how a node handles another member's report that a member is down.
+///
+/// See docs/internals/failure-detection.md#declared-down.
 struct DownReportRuleTests {
   private static let down = MemberStatus(state: .down)
 
@@ -51,9 +53,6 @@ struct DownReportRuleTests {
     #expect(stage.isDown(0) == false && stage.claims(to: 0).count == 1)
   }
 
-  /// “One that comes by anti-entropy, about a member held alive, is put to that member first: a
-  /// ping that carries the standing; it is adopted when no refutation came within
-  /// `suspicionGrace`”.
   @Test func `a down status from anti-entropy is adopted if the member doesn't answer a ping`()
     throws
   {

@@ -1,10 +1,10 @@
 import GrapevineCore
 import Testing
 
-/// Tests that a node that is paused, late or isolated doesn't blame its peers (design, section 6).
+/// Tests that a node that is paused, late or isolated doesn't blame its peers.
+///
+/// See docs/internals/failure-detection.md#when-a-node-doesnt-trust-itself.
 struct LocalHealthRuleTests {
-  /// “a process that was paused must not accuse anyone on waking … it forgets the silence
-  /// that it slept through”.
   @Test(arguments: [1, 10, 600])
   func `a node that was paused probes and suspects nobody when it resumes`(seconds: Int) {
     var stage = Stage(6)
@@ -29,7 +29,6 @@ struct LocalHealthRuleTests {
     #expect(suspectedAt.since(wokenAt) >= 3 * Stage.interval)
   }
 
-  /// “open accusations are prolonged by the pause”.
   @Test func `a pause does not count toward a suspicion's grace period`() {
     var stage = Stage(6)
     let status = MemberStatus(suspectedBy: [stage.key(1), stage.key(2)])
@@ -74,7 +73,6 @@ struct LocalHealthRuleTests {
     #expect(stage.pauseCount == 0)
   }
 
-  /// “it raises its thresholds (up to 8 ×)”.
   @Test func `a node whose ticks run late waits longer before it pings a silent member`() throws {
     func silence(lateTicks: Int) throws -> TimeAmount {
       var configuration = Stage.wide
@@ -95,7 +93,6 @@ struct LocalHealthRuleTests {
     #expect(late > usual && later > late, "\(usual), \(late), \(later)")
   }
 
-  /// “and accuses nobody until it has run on time for a while”.
   @Test func `a node that ran late suspects nobody for two intervals`() throws {
     var stage = Stage(3)
     stage.mute(0)
@@ -109,7 +106,6 @@ struct LocalHealthRuleTests {
     #expect(suspectedAt.since(lateUntil) >= 2 * Stage.interval)
   }
 
-  /// “Hearing nothing at all from anyone for two intervals delays accusations by two more, once”.
   @Test func `suspicions are delayed once if all members fall silent`() throws {
     var one = Stage(3)
     one.mute(0)
@@ -127,7 +123,6 @@ struct LocalHealthRuleTests {
     }
   }
 
-  /// “hearing less from some changes nothing”.
   @Test func `suspicions are not delayed if only some members fall silent`() throws {
     var one = Stage(5)
     one.mute(0)

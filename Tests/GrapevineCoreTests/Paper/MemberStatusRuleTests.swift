@@ -1,7 +1,9 @@
 import GrapevineCore
 import Testing
 
-/// Tests the rules for member statuses and how they merge (design, section 3).
+/// Tests the rules for member statuses and how they merge.
+///
+/// See docs/internals/protocol.md#member-status.
 struct MemberStatusRuleTests {
   private static func status(
     _ incarnation: UInt64,
@@ -21,13 +23,11 @@ struct MemberStatusRuleTests {
     return result
   }
 
-  /// “`(incarnation, verdict: alive | down | left, accusers: ≤ 3 member keys)`”.
   @Test func `a status lists at most three suspecting observers`() {
     #expect(Self.status(0, .alive, [5, 4, 3]).suspectedBy.count == 3)
     #expect(Self.status(0, .alive, [5, 4, 3, 2]).suspectedBy.count == 3)
   }
 
-  /// “with a code reserved for `evicted`”.
   @Test func `the state code reserved for evicted members is rejected as malformed`() throws {
     #expect(MemberState(rawValue: MemberState.reservedForEvicted) == nil)
     var bytes: [UInt8] = []
@@ -43,7 +43,6 @@ struct MemberStatusRuleTests {
     #expect(throws: MalformedDatagram.malformed) { try Section.read(bytes.span, &reader) }
   }
 
-  /// “the higher incarnation wins”.
   @Test func `the higher incarnation wins, whatever the states`() {
     let refuted = Self.status(2, .alive)
     for old in [
@@ -53,7 +52,6 @@ struct MemberStatusRuleTests {
     }
   }
 
-  /// “at equal incarnation verdicts order alive < down < left”.
   @Test func `at equal incarnations, left overrides down and down overrides alive`() {
     for first in MemberState.allCases {
       for second in MemberState.allCases {
@@ -64,7 +62,6 @@ struct MemberStatusRuleTests {
     #expect(MemberState.alive < .down && MemberState.down < .left)
   }
 
-  /// “and accuser sets unite, keeping the three smallest keys”.
   @Test func `merging combines the suspecting observers and keeps the three smallest keys`() {
     let result = Self.merged(
       Self.status(1, .alive, [7, 3]),
@@ -73,7 +70,6 @@ struct MemberStatusRuleTests {
     #expect(result.suspectedBy.map(\.rawValue) == [1, 3, 5])
   }
 
-  /// “Merging in any order gives the same result on every node”.
   @Test func `five statuses merge to the same result in every order`() {
     let all = [
       Self.status(1, .alive, [9]), Self.status(1, .down, [4, 8]), Self.status(2, .alive, [7]),
@@ -97,8 +93,6 @@ struct MemberStatusRuleTests {
     }
   }
 
-  /// “The age of the verdict travels with the standing (a newcomer takes over the age, it does not
-  /// start the clock again …)”.
   @Test func `a sent status carries the time since the member went down, or zero if alive`() {
     var record = Samples.record()
     let now = Instant(nanoseconds: 9_000_000_000)

@@ -2,10 +2,10 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// Tests the rules for probing a silent member (design, section 6).
+/// Tests the rules for probing a silent member.
+///
+/// See docs/internals/failure-detection.md#probe-and-indirect-probe.
 struct ProbeRuleTests {
-  /// “Above `suspicionThreshold` (8) … it verifies: ping directly, ask three random live, unaccused
-  /// members to ping …, and ping by TCP, in two rounds”.
   @Test func `a silent member is probed directly, through relays and by stream, in two rounds`()
     throws
   {
@@ -26,7 +26,7 @@ struct ProbeRuleTests {
     #expect(asked.allSatisfy { $0.member != 0 })
     #expect(stage.packets(.pingRequest).filter { $0.at > first && $0.at < suspectedAt }.count == 3)
     #expect(stage.opened.map(\.member) == [0])
-    // “No answer within max(interval, 4 × the measured round trip)”.
+    // The probe times out after one interval, because round trips are short here.
     let patience = suspectedAt.since(first)
     #expect(patience >= Stage.interval && patience <= Stage.interval * 5 / 4)
     #expect(stage.engine.metrics.suspicions == 1 && stage.engine.metrics.accusationsOut == 1)
@@ -75,7 +75,6 @@ struct ProbeRuleTests {
     #expect(stage.engine.metrics.suspicions == 1)
   }
 
-  /// “Any answer clears the suspicion”.
   @Test func `a member that answers pings is never suspected, even without heartbeats`() {
     var stage = Stage(4)
     stage.silent = [0]
@@ -85,7 +84,6 @@ struct ProbeRuleTests {
     #expect(stage.engine.metrics.relayAnswers == 0 && stage.engine.metrics.streamAnswers == 0)
   }
 
-  /// “both directions proven by the relayed ack; a relay that worked before is asked again first”.
   @Test(.slow)
   func `an indirect ack prevents a suspicion, and the same relay is tried first next time`() {
     var configuration = Stage.wide
@@ -100,7 +98,6 @@ struct ProbeRuleTests {
     #expect(asked.count >= 10 && Set(asked).count == 1)
   }
 
-  /// “ask three random live, unaccused members”.
   @Test func `a relay that is itself suspected is no longer used`() throws {
     var configuration = Stage.wide
     configuration.relayCount = 1
@@ -132,7 +129,6 @@ struct ProbeRuleTests {
     #expect(stage.engine.metrics.accusationsOut >= 1)
   }
 
-  /// “UDP-dead-but-TCP-alive is reported as such”.
   @Test func `a member that answers only by stream is not suspected, and is reported once`() {
     var stage = Stage(4)
     stage.mute(0)
@@ -161,7 +157,6 @@ struct ProbeRuleTests {
     #expect(stage.engine.metrics.streamAnswers == 0)
   }
 
-  /// “The gap that counts is never more than 20 intervals”.
   @Test func `a member is probed at the silence limit, however high the threshold is`() throws {
     var configuration = Stage.wide
     configuration.silenceLimit = 6
@@ -174,7 +169,6 @@ struct ProbeRuleTests {
     #expect((5...6).contains(first.since(silentSince) / Stage.interval))
   }
 
-  /// “early ones and other packets only prove life”.
   @Test func `other packets postpone a probe without changing the heartbeat statistics`() throws {
     var stage = Stage(3)
     stage.silent = [0]
@@ -225,7 +219,6 @@ struct ProbeRuleTests {
     #expect(after <= before + Stage.interval, "\(after), \(before) before")
   }
 
-  /// “and a node that inherits a member to observe from one that fell out pings it at once”.
   @Test func `a node immediately pings a member that it inherits from a failed observer`() throws {
     var configuration = GossipConfiguration()
     configuration.observerCount = 1

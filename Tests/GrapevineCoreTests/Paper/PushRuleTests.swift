@@ -2,7 +2,9 @@ import GrapevineCore
 import Pacing
 import Testing
 
-/// Tests the rules for tree push (design, section 7).
+/// Tests the rules for tree push.
+///
+/// See docs/internals/protocol.md#dissemination.
 @Suite(.computing) struct PushRuleTests {
   /// Creates a converged cluster and then drops all heartbeats, so that only pushes propagate
   /// changes.
@@ -27,8 +29,6 @@ import Testing
     var count = 0
   }
 
-  /// “64 nodes are reached in 2 hops … with N − 1 packets … It is done `redundancy` (2) times with
-  /// other random choices”.
   @Test(.slow, arguments: [1, 2, 4])
   func `a change reaches all members immediately, in at most two hops`(redundancy: Int) throws {
     var configuration = GossipConfiguration()
@@ -48,7 +48,6 @@ import Testing
     #expect(pump.packets(.push).allSatisfy { $0.to != 7 })
   }
 
-  /// “so that a lost packet rarely costs a node”.
   @Test(.slow) func `a change reaches all members even if one first-hop packet is lost`() throws {
     var pump = Self.cluster(20)
     try pump.set(7, "probe", "value")
@@ -69,7 +68,6 @@ import Testing
     }
   }
 
-  /// “own changes are coalesced for 10 ms when more than one comes in that time”.
   @Test func `the first change is pushed immediately, and changes right after it are coalesced`()
     throws
   {
@@ -125,7 +123,6 @@ import Testing
     #expect(pump.largestDatagram <= 1_232)
   }
 
-  /// “`push: .off` leaves pure Scuttlebutt”.
   @Test func `with push turned off, heartbeats and pulls replicate everything`() throws {
     var configuration = GossipConfiguration()
     configuration.push = .off
@@ -141,7 +138,6 @@ import Testing
     #expect(pump.engines.allSatisfy { $0.metrics.pushPacketsOut == 0 && $0.metrics.pushesOut == 0 })
   }
 
-  /// “A change (own write, new standing, new member) is pushed at once”.
   @Test func `leaves and joins are pushed`() {
     var pump = Self.cluster(12)
     pump.leave(5)
@@ -202,7 +198,6 @@ struct ForwardingTests {
     return HandMadeSection(base: base, end: end, entries: [entry]).bytes(key)
   }
 
-  /// “a gap triggers an immediate pull of that member from the sender”.
   @Test func `a gap in a push triggers an immediate pull, only once for duplicates`() throws {
     var stage = Stage(3)
     let section = Self.state(5, 6, of: stage.key(2))
@@ -248,7 +243,6 @@ struct ForwardingTests {
     #expect(stage.engine.metrics.pushPacketsIn == 1)
   }
 
-  /// “Forwarding happens whether or not the content was new; the content is forwarded as it came”.
   @Test func `a push is forwarded unchanged, whether or not its content is new`() {
     var stage = Stage(6)
     var section = Self.state(0, 1, of: stage.key(2))
@@ -271,7 +265,6 @@ struct ForwardingTests {
     #expect(stage.engine.metrics.pushesNew == 1)
   }
 
-  /// “a hop limit of 16”.
   @Test(arguments: [1, 16, 64])
   func `a push that has reached the hop limit is not forwarded`(limit: Int) {
     var configuration = Stage.wide
