@@ -22,6 +22,30 @@ import Testing
     }
   }
 
+  @Test func `is in the index, and in a folder that CI reads`() throws {
+    let index = try #require(SourceTree.file("docs/README.md"))
+    let listed = index.links.map(index.resolve) + [index.path]
+    let paths = SourceTree.pages.map(\.path).filter { $0.hasPrefix("docs/") }
+    #expect(paths.count > 20)
+    expectNone(paths.filter { !listed.contains($0) })
+    // `.ci/snippets` and `.ci/commands` look only one folder deep.
+    expectNone(paths.filter { $0.split(separator: "/").count > 3 })
+  }
+
+  @Test func `exists if code names it, with the heading that the code names`() {
+    let mentions = SourceTree.swiftFiles.filter { $0.text.hasWord("docs/") }.flatMap { file in
+      file.lines.filter { $0.hasWord("docs/") }
+        .flatMap { $0.matches(of: /(docs\/[\w\/-]+\.md)(?:#([\w-]+))?/) }
+        .map { (file, $0) }
+    }
+    #expect(mentions.count > 10)
+    for (file, mention) in mentions {
+      let page = SourceTree.file(String(mention.1))
+      let exists = mention.2.map { page?.anchors.contains(String($0)) == true } ?? (page != nil)
+      #expect(exists, "\(file.path) names \(mention.0)")
+    }
+  }
+
   @Test func `invokes eval with a command that can be pasted into a shell`() {
     // A line that starts with `eval` would run the shell builtin.
     for page in SourceTree.pages {
