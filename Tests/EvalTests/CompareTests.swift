@@ -12,6 +12,11 @@ import Testing
     try Program.measureNested(options, Progress(isTerminal: false, write: { _ in }))
   }
 
+  /// Returns the options of a command line, or nil if it doesn't run a scenario.
+  private func parsed(_ arguments: [String]) throws -> Options? {
+    if case .run(let options) = try Command(arguments: arguments) { options } else { nil }
+  }
+
   @Test func `compare and report take an optional operand with a default`() throws {
     #expect(try options("compare").comparison == .push)
     for set in ComparisonSet.allCases {
@@ -97,7 +102,7 @@ import Testing
     }
     #expect(rows.map { $0.member("name") } == names.map { .string($0) })
     for row in rows {
-      guard case .number(let loss)? = row.member("loss") else { continue }
+      let loss = try #require(row["loss"])
       for (scenario, figure) in [
         (Scenario.propagate, "propagation_ms"), (.detect, "detection_all_ms"),
         (.idle, "bytes_per_node_per_s"),
@@ -107,7 +112,7 @@ import Testing
         alone.givenRuns = 2
         alone.givenDuration = scenario == .idle ? .seconds(5) : nil
         alone.loss = loss
-        let found = try self.outcome(alone).figures.first { $0.name == figure }?.value
+        let found = try #require(try self.outcome(alone).json.member(figure))
         #expect(row.member(figure) == found, "\(scenario) \(loss)")
       }
     }
@@ -135,7 +140,7 @@ import Testing
       for configuration in set.trials(base) {
         for scenario in [Scenario.propagate, .idle, .detect] {
           let wanted = configuration.options.forScenario(scenario)
-          guard case .run(let read) = try Command(arguments: wanted.arguments) else { continue }
+          let read = try #require(try parsed(wanted.arguments))
           #expect(read.nodes == wanted.nodes && read.runs == wanted.runs)
           #expect(read.loss == wanted.loss && read.interval == wanted.interval)
           #expect(read.push == wanted.push && read.seed == wanted.seed)
@@ -143,7 +148,7 @@ import Testing
         }
       }
       let findings = Findings(base: base)
-      guard case .run(let read) = try Command(arguments: findings.command(set)) else { continue }
+      let read = try #require(try parsed(findings.command(set)))
       #expect(read.comparison == set && read.runs == 7 && read.seed == 5)
       #expect(read.nodes == (set == .sizes ? 64 : 12))
     }
