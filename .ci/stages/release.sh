@@ -34,6 +34,7 @@ grep -q GrapevineCommand "$results/symbols.txt"
 ! grep -m 1 -e EvalScenarios -e GrapevineSimulation "$results/symbols.txt" ||
   fail "grapevine links a part of eval"
 
+"$eval_program" | grep '^a crash'
 "$eval_program" --help | grep propagate
 exits_with 2 "$eval_program" propagate --nodes none
 exits_with 2 "$eval_program" propogate

@@ -4,8 +4,8 @@ import Testing
 @testable import GrapevineCommandLine
 
 @Suite struct CommandTests {
-  @Test func `without arguments, eval runs propagate with the defaults`() throws {
-    let options = try options()
+  @Test func `without a scenario, eval runs propagate with the defaults`() throws {
+    let options = try options("--network=simulated")
     #expect(options == Options(scenario: .propagate))
     #expect(options.network == .simulated)
     #expect(options.nodes == 64)

@@ -26,6 +26,7 @@ enum Program {
     case .version: StandardOutput.write(VersionText.text + "\n")
     case .nodeHelp: StandardOutput.write(node.help + "\n")
     case .node(let arguments): return try node.run(arguments)
+    case .tour: StandardOutput.write(lines: try Tour(progress: Progress()).run())
     case .run(let options): return try run(options)
     }
     return 0

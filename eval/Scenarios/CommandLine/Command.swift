@@ -8,6 +8,8 @@ package enum Command: Equatable, Sendable {
   /// All scenarios, options and exit statuses.
   case fullHelp
   case version
+  /// The short demonstration that runs without arguments.
+  case tour
   case run(Options)
   /// The help for `eval node`.
   case nodeHelp
@@ -21,7 +23,9 @@ extension Command {
   /// - Throws: ``UsageError``, which names the invalid argument and the accepted values.
   package init(arguments: [Argument]) throws {
     let rest = arguments.filter { !$0.isGlobalOption }
-    if arguments.first == "help" {
+    if arguments.isEmpty {
+      self = .tour
+    } else if arguments.first == "help" {
       self = try Command.help(on: arguments.dropFirst().filter { !$0.isHelp })
     } else if rest.first != "node" {
       self = try Command.parseScenarioCommand(arguments)

@@ -31,7 +31,7 @@ extension Help {
     ]
     return [
       purpose, "", "usage: \(command) [SCENARIO] [OPTIONS]",
-      "Without a scenario it runs propagate.",
+      "Without arguments it shows a short tour; with only options it runs propagate.",
     ] + section("examples (type “\(command)” before each):", examples, 36)
       + ["", "other scenarios:"] + listed
       + section("more help, typed in the same way:", more, 36)

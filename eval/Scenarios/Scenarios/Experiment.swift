@@ -155,7 +155,7 @@ extension Experiment {
   }
 
   /// Picks one of the nodes at random.
-  func pick(_ nodes: [Int]) -> Int { nodes[measurement.random.index(nodes.count)] }
+  package func pick(_ nodes: [Int]) -> Int { nodes[measurement.random.index(nodes.count)] }
 
   /// Picks `count` of the nodes at random.
   func choose(_ count: Int, of nodes: [Int]) -> [Int] {
@@ -186,7 +186,7 @@ extension Experiment {
 // MARK: Steady writes
 extension Experiment {
   /// Starts the writes of `--writers`, if any, and waits until the cluster has adapted to them.
-  func startBackgroundWrites() throws {
+  package func startBackgroundWrites() throws {
     guard options.writerCount > 0 else { return }
     let writers = choose(options.writerCount, of: nodes)
     cluster.workload = Workload(writers: writers, options, from: cluster.now)
