@@ -32,7 +32,7 @@ extension Simulate {
     lines.append("fingerprint \(hex(tally.fingerprint)) of \(seeds)")
     if missesPaths(tally, options) {
       lines += ["", "failed: no run took these rare paths, though each is expected in 200 seeds:"]
-      lines += tally.neverHit.map { "  \($0.name): \($0.meaning)" }
+      lines += tally.neverHit.map { "  \(PathTitle.of($0.name)): \($0.meaning)" }
     }
     for failed in tally.failures.sorted(by: { $0.index < $1.index }) {
       lines += [""] + Self.lines(failed, options)
@@ -75,10 +75,10 @@ extension Simulate {
     var rows = [["path", "times", "seeds"]]
     for (index, path) in CoverageCounter.all.enumerated()
     where !isSingleSeed || tally.counts[index] > 0 {
-      rows.append([path.name, "\(tally.counts[index])", "\(tally.seedCounts[index])"])
+      rows.append([PathTitle.of(path.name), "\(tally.counts[index])", "\(tally.seedCounts[index])"])
     }
     let table = TextTable.lines(isSingleSeed ? rows.map { $0.dropLast() } : rows)
-    let never = tally.neverHit.map(\.name)
+    let never = tally.neverHit.map { PathTitle.of($0.name) }
     guard !never.isEmpty, !isSingleSeed else { return table }
     return table + [""] + ["never taken:"] + TextLayout.listed(never, 78).map { "  \($0)" }
   }
