@@ -37,9 +37,15 @@ enum Program {
     if [.simulateMessages, .simulateLocks].contains(options.scenario) { TrapReport.install() }
     if options.scenario == .bench { try Bench.validate(options) }
     if let seed = options.exitSeed { try ExitMember.run(joining: seed) }
+    if let name = options.memberName {
+      try PeerMember.run(name: name)
+      return 0
+    }
     // Don't start the signal thread with `--operations`, because a process that runs under
     // callgrind must stay single-threaded.
-    if [.processes, .exits, .report, .bench].contains(options.scenario), options.operations == nil {
+    if [.processes, .exits, .peers, .report, .bench].contains(options.scenario),
+      options.operations == nil
+    {
       try TemporaryFolder.removeAllOnSignal()
     }
     return try Evaluation.run(options, makeCluster, measure)
@@ -60,6 +66,7 @@ enum Program {
     case .bench: try Bench.run(measurement)
     case .processes: try Processes.run(measurement)
     case .exits: try Exits.run(measurement)
+    case .peers: try Peers.run(measurement)
     case .report: try Report.run(measurement)
     default: try Evaluation.measure(measurement)
     }

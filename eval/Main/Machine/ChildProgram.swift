@@ -11,9 +11,15 @@ final class ChildProgram {
   private let folder: TemporaryFolder
   private var process: pid_t = 0
   private var isRunning = false
+  /// The socket that leads to the standard input of the child, if it has one.
+  private var input: CInt?
 
   /// Starts the executable at `words[0]`, with `words` as its argument vector.
-  init(_ words: [String], environment: [String] = ChildProgram.environment()) throws {
+  init(
+    _ words: [String],
+    environment: [String] = ChildProgram.environment(),
+    hasInput: Bool = false
+  ) throws {
     folder = try TemporaryFolder()
     let output = "\(folder.path)/output"
     var actions = posix_spawn_file_actions_t()
@@ -23,6 +29,17 @@ final class ChildProgram {
     posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
     posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, output, flags, 0o600)
     posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO)
+    // Unlike a pipe, a socket can be written without the risk of SIGPIPE.
+    var ends: [CInt] = [-1, -1]
+    if hasInput {
+      let type = CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
+      guard socketpair(AF_UNIX, type, 0, &ends) == 0 else {
+        throw CommandError(action: "make an input for", path: words[0])
+      }
+      input = ends[0]
+      posix_spawn_file_actions_adddup2(&actions, ends[1], STDIN_FILENO)
+    }
+    defer { if hasInput { close(ends[1]) } }
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
@@ -41,7 +58,21 @@ final class ChildProgram {
     isRunning = true
   }
 
-  deinit { kill() }
+  deinit {
+    kill()
+    if let input { close(input) }
+  }
+
+  /// Starts any program with an input, and makes it die with this thread even if it is stopped.
+  static func tethered(_ words: [String], environment: [String] = ChildProgram.environment()) throws
+    -> ChildProgram
+  {
+    guard let setpriv = find("setpriv") else {
+      throw CommandError("setpriv is missing (Debian: util-linux)")
+    }
+    let prefix = [setpriv, "--pdeathsig", "KILL"]
+    return try ChildProgram(prefix + words, environment: environment, hasInput: true)
+  }
 
   /// The process ID.
   var pid: Int { Int(process) }
@@ -56,6 +87,12 @@ final class ChildProgram {
     defer { closedir(folder) }
     // Subtract the entries `.` and `..`.
     return sequence(state: folder) { readdir($0) }.count { _ in true } - 2
+  }
+
+  /// Writes a short line to the child's input; a child that has exited ignores it.
+  func write(_ line: String) {
+    guard let input else { preconditionFailure("process \(process) has no input") }
+    Glibc.send(input, line + "\n", line.utf8.count + 1, CInt(MSG_NOSIGNAL))
   }
 
   func send(_ signal: CInt) {
@@ -82,9 +119,12 @@ final class ChildProgram {
   /// It contains the library paths of this process, and the entry that makes the child exit with
   /// its parent.
   static func environment() -> [String] {
-    ["LD_LIBRARY_PATH", "VALGRIND_LIB"]
-      .compactMap { (name: String) in getenv(name).map { "\(name)=\(String(cString: $0))" } }
-      + [ParentProcess.environmentEntry]
+    inherited(["LD_LIBRARY_PATH", "VALGRIND_LIB"]) + [ParentProcess.environmentEntry]
+  }
+
+  /// Returns the named entries of this process's environment.
+  static func inherited(_ names: [String]) -> [String] {
+    names.compactMap { name in getenv(name).map { "\(name)=\(String(cString: $0))" } }
   }
 
   /// Returns the path of the executable `name` in `PATH`, or nil if it isn't found.

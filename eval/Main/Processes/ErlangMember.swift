@@ -1,4 +1,3 @@
-internal import Glibc
 internal import GrapevineCore
 internal import GrapevineTransport
 
@@ -8,7 +7,11 @@ internal import GrapevineTransport
 /// listen on the same port, each on its own loopback address.
 enum ErlangMember {
   /// Returns a launcher for Erlang nodes, or nil if Erlang isn't installed.
-  static func launcher() throws -> Mesh.Launcher? {
+  ///
+  /// `code` returns the arguments that tell a node what to run.
+  static func launcher(
+    code: @escaping (_ seed: String?) -> [String] = { ["-eval", script(joining: $0)] }
+  ) throws -> Mesh.Launcher? {
     guard let program = ChildProgram.find("erl") else { return nil }
     let port = try StreamListener(bind: Endpoint(ipv4: 0x7F00_0001, port: 0)).boundEndpoint.port
     let cookie = "c\(UInt64.random(in: 0 ... .max))"
@@ -19,16 +22,14 @@ enum ErlangMember {
         program, "+S", "1", "+sbwt", "none", "-noshell", "-name", name, "-setcookie", cookie,
         "-start_epmd", "false", "-erl_epmd_port", "\(port)",
         "-kernel", "inet_dist_use_interface", "{\(host.joined(separator: ","))}",
-        "-kernel", "prevent_overlapping_partitions", "false", "-eval", script(joining: seed),
+        "-kernel", "prevent_overlapping_partitions", "false",
       ]
       let environment = ["PATH=/usr/bin:/bin", "HOME=/nonexistent", "ERL_CRASH_DUMP_SECONDS=0"]
-      return try ChildProgram(words, environment: environment)
+      return try ChildProgram.tethered(words + code(seed), environment: environment)
     }
   }
 
-  /// Returns the Erlang code that a node runs.
-  ///
-  /// The code halts the node once this process has exited.
+  /// Returns the Erlang code that a node runs for ``Exits``.
   private static func script(joining seed: String?) -> String {
     """
     Say = fun(Format, Words) ->
@@ -40,7 +41,6 @@ enum ErlangMember {
       receive
         {nodeup, Node} -> Say("joined ~s", [Node]);
         {nodedown, Node} -> Say("down ~s", [Node])
-      after 5000 -> filelib:is_dir("/proc/\(getpid())") orelse halt()
       end,
       Loop()
     end)().

@@ -1,6 +1,5 @@
 internal import Glibc
 internal import Grapevine
-internal import GrapevineCommandLine
 
 /// One child process of ``Exits``: a node that takes part in a leader election and prints its
 /// events.
@@ -21,13 +20,13 @@ enum ExitMember {
     var configuration = Node.Configuration()
     (configuration.name, configuration.bind) = ("process-\(getpid())", "127.0.0.1:0")
     let node = try Node(configuration)
-    node.watch(.joined) { printEvent("joined \($0.name)") }
-    node.watch(.down) { printEvent("down \($0.name)") }
+    node.watch(.joined) { Mesh.printEvent("joined \($0.name)") }
+    node.watch(.down) { Mesh.printEvent("down \($0.name)") }
     Task {
       if seed != "none" { try await node.join([seed]) }
-      printEvent("ready \(node.id.name) \(node.address)")
+      Mesh.printEvent("ready \(node.id.name) \(node.address)")
       try await node.lead("exits") { _ in
-        printEvent("leads \(node.id.name)")
+        Mesh.printEvent("leads \(node.id.name)")
         try await Task.sleep(for: .seconds(86_400))
       }
     }
@@ -37,9 +36,7 @@ enum ExitMember {
       sigwait(&signals, &signal)
       precondition(signal != trapSignal, "the measurement asked for a trap")
       ballast = [UInt8](repeating: 1, count: 1 << 30)
-      printEvent("grown \(ballast.count)")
+      Mesh.printEvent("grown \(ballast.count)")
     }
   }
-
-  private static func printEvent(_ text: String) { StandardOutput.write("\(Mesh.now) \(text)\n") }
 }

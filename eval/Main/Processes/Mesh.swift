@@ -4,7 +4,7 @@ internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineTransport
 
-/// A Grapevine or Erlang cluster with one child process per member.
+/// A cluster of any system, with one child process per member.
 ///
 /// Each process prints one line per event: a timestamp followed by `ready NAME ADDRESS`,
 /// `joined NAME` or `down NAME`.
@@ -33,14 +33,32 @@ final class Mesh {
     self.launch = launch
   }
 
+  /// Prints an event in a member's process.
+  static func printEvent(_ text: String) { StandardOutput.write("\(now) \(text)\n") }
+
+  /// Starts one process, and waits until it is ready.
+  @discardableResult
+  func start(joining seed: String?) throws -> Member {
+    let program = try launch(members.count + killedNames.count + 1, seed)
+    let words = try wait(for: "ready", in: program, after: 0).words
+    let member = Member(name: words[1], address: words[2], program: program)
+    members.append(member)
+    return member
+  }
+
+  /// Removes a member that the caller is about to end.
+  func remove(_ index: Int) -> Member {
+    killedNames.insert(members[index].name)
+    return members.remove(at: index)
+  }
+
   /// Starts processes until there are `count`, and waits until the cluster is idle.
   func grow(to count: Int) throws {
     while members.count < count {
-      let program = try launch(members.count + killedNames.count + 1, members.first?.address)
-      let words = try wait(for: "ready", in: program, after: 0).words
-      let member = Member(name: words[1], address: words[2], program: program)
-      for other in members { try wait(for: "joined \(member.name)", in: other.program, after: 0) }
-      members.append(member)
+      let name = try start(joining: members.first?.address).name
+      for other in members.dropLast() {
+        try wait(for: "joined \(name)", in: other.program, after: 0)
+      }
     }
     // Wait longer than `lockGrace`, and long enough for observers to connect.
     MachineClock.sleep(.seconds(3))
@@ -50,8 +68,7 @@ final class Mesh {
   ///
   /// - Returns: The time of the signal, and the milliseconds until the last report.
   func kill(_ index: Int, with signal: CInt) throws -> (at: Int, known: Double) {
-    let victim = members.remove(at: index)
-    killedNames.insert(victim.name)
+    let victim = remove(index)
     let begin = Self.now
     victim.program.send(signal)
     // Don't poll yet: reading the output would take processor time away from the members.
@@ -100,7 +117,8 @@ final class Mesh {
 
   typealias Line = (time: Int, words: [String])
 
-  private static func lines(of program: ChildProgram, _ text: String, after time: Int) -> [Line] {
+  /// Returns the events since `time` that begin with the words of `text`.
+  static func lines(of program: ChildProgram, _ text: String, after time: Int) -> [Line] {
     let start = text.split(separator: " ")
     // Skip the last line, which may be incomplete.
     return program.output.split(separator: "\n", omittingEmptySubsequences: false).dropLast()

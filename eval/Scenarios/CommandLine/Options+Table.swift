@@ -46,7 +46,9 @@ extension Options {
       $0.givenSeed = try ValueText.seed($1.text()).validated()
     }
       .describingDefault { $0.scenario == .simulate ? "0, or random with --seeds" : "\($0.seed)" }
-      .only(for: Scenario.allCases.filter { !(Scenario.fixed + [.ring, .exits]).contains($0) }),
+      .only(
+        for: Scenario.allCases.filter { !(Scenario.fixed + [.ring, .exits, .peers]).contains($0) }
+      ),
     Row("--interval TIME", "The gossip interval of all nodes.")
       .duration(\.interval, "10ms..60min", "500ms or 2s").only(
         for: Scenario.configurable + [.processes]
@@ -110,12 +112,16 @@ extension Options {
       let times = Network.allCases.map { options.defaultDuration(on: $0).text }
       return times[0] == times[1] ? times[0] : "\(times[0]) simulated, \(times[1]) loopback"
     }
-    .only(for: [.idle, .churn, .throughput, .load, .simulate, .processes, .compare, .messages]),
+    .only(for: [
+      .idle, .churn, .throughput, .load, .simulate, .processes, .compare, .messages, .peers,
+    ]),
     Row("--slow-interval TIME", "The gossip interval of the second measurement.")
       .duration(\.slowInterval, "10ms..60min", "10s").only(for: [.processes]),
     Row("--member-of ADDRESS", "Runs as one process of exits, which starts it.")
       .accepts("the address of another process", default: "none") { $0.exitSeed = try $1.text() }
       .only(for: [.exits]),
+    Row("--member NAME", "Runs as one process of peers, which starts it.")
+      .accepts("a name", default: "none") { $0.memberName = try $1.text() }.only(for: [.peers]),
     Row("--writers N", "How many nodes write steadily, each at --rate: a number, or all.")
       .accepts("all or a whole number up to that of the nodes, for load at least 1") {
         options,

@@ -37,6 +37,8 @@ package struct Options: Sendable, Equatable {
   package var speedSender: String?
   /// The address that this process joins as a member of `exits`.
   package var exitSeed: String?
+  /// The name of this process as a member of `peers`.
+  package var memberName: String?
   package var oneWayCuts = 0
   package var runsChecks = false
   package var expiry: Duration = .seconds(60)
@@ -59,7 +61,7 @@ package struct Options: Sendable, Equatable {
 
   package init(scenario: Scenario) {
     self.scenario = scenario
-    let isReal = [.processes, .exits, .handover, .ring, .messages].contains(scenario)
+    let isReal = [.processes, .exits, .peers, .handover, .ring, .messages].contains(scenario)
     network = isReal ? .loopback : .simulated
     let hasWorkload = Scenario.withWorkload.contains(scenario)
     keyCount =
@@ -110,6 +112,7 @@ package struct Options: Sendable, Equatable {
   func defaultDuration(on network: Network) -> Duration {
     switch (scenario, network) {
     case (.processes, _), (.messages, _), (.load, _): .seconds(10)
+    case (.peers, _): .seconds(15)
     case (.throughput, _): .seconds(20)
     case (.simulate, _), (.locks, _), (.churn, .loopback): .seconds(60)
     case (.churn, .simulated): .seconds(600)

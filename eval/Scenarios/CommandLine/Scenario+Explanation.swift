@@ -175,6 +175,16 @@ extension Scenario {
     Then as many Erlang nodes form a full mesh, and one is killed in each run. A run fails if a \
     live member is reported as down.
     """,
+    .peers: """
+    Runs the same steps with each system, with one process per node on loopback, and prints a \
+    Markdown table. All nodes join one seed at once, settle for --duration, and are idle for as \
+    long again. For each run, it times 5 updates, 5 more while all nodes write once a second, a \
+    join that brings 10,000 keys, a process that gets SIGKILL, and one that gets SIGSTOP and so \
+    is silent like a dead host. Traffic is all that the loopback device carries, so use a quiet \
+    machine. It compiles the programs in eval/Peers, and needs Debian's golang-go, \
+    golang-github-hashicorp-memberlist-dev and erlang-base. If one is missing, it measures the \
+    other systems and then fails. It also fails if a live member is reported as down.
+    """,
     .compare: """
     Runs propagate, idle and detect with each configuration of a set, and prints one table. The \
     sets are \(sets). The default is push. The options apply to all configurations. \

@@ -3,7 +3,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput, load
   case compareDetection = "compare-detection"
   case simulate, shard, locks, handover, ring, bench, processes, compare, report, scale, messages
-  case exits
+  case exits, peers
   case simulateMessages = "simulate-messages"
   case simulateLocks = "simulate-locks"
 
@@ -46,6 +46,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .bench: ("microbenchmarks: instructions, allocations and time", 2, nil)
     case .processes: ("nodes in separate processes: memory, traffic and a crash", 151, nil)
     case .exits: ("time until all know of a killed process, beside Erlang", 12, 5)
+    case .peers: ("Grapevine beside memberlist and Erlang, on the same work", 64, 3)
     case .compare: ("configurations side by side: updates, idle traffic, crashes", 64, 30)
     case .report: ("an HTML page with plots, beside figures of other systems", 1_024, 100)
     case .scale: ("clusters from 64 to many nodes, beside a model's predictions", 1_000, 10)
@@ -73,7 +74,8 @@ package enum Scenario: String, Sendable, CaseIterable {
   /// The scenarios whose cluster is configured by the options, rather than fixed or generated from
   /// a seed.
   static let configurable = allCases.filter {
-    !(fixed + seededTrials + [.simulate, .shard, .ring, .processes, .exits, .report]).contains($0)
+    !(fixed + seededTrials + [.simulate, .shard, .ring, .processes, .exits, .peers, .report])
+      .contains($0)
   }
 }
 

@@ -1,9 +1,9 @@
 internal import GrapevineCommandLine
 
 /// Reads the kernel's traffic counters for this process's network namespace.
-enum KernelCounters {
+package enum KernelCounters {
   /// The UDP packets sent and the bytes sent over loopback, or nil if `/proc` can't be read.
-  static var current: TrafficCount? {
+  package static var current: TrafficCount? {
     guard let packets = try? udpPacketsOut(readFile("/proc/net/snmp")),
       let bytes = try? loopbackBytesOut(readFile("/proc/net/dev"))
     else { return nil }

@@ -9,6 +9,11 @@ package enum ProcessMemory {
     procSize("VmRSS", in: "/proc/\(pid)/status")
   }
 
+  /// Like ``resident(of:)``, but divides each shared page among the processes that share it.
+  package static func proportional(of pid: Int) -> Int {
+    procSize("Pss", in: "/proc/\(pid)/smaps_rollup")
+  }
+
   /// The peak resident memory of this process since the last ``resetPeak()``.
   package static var peak: Int { procSize("VmHWM", in: "/proc/self/status") }
 

@@ -28,6 +28,7 @@ extension Evaluation {
     case .bench: return []
     case .messages where options.comparesWithTCP: return ["2 processes", "loopback"]
     case .exits: return ["\(options.nodes) processes", "loopback", interval, extent]
+    case .peers: return ["\(options.nodes) processes", "loopback", extent, "times are medians"]
     case .handover: return ["loopback", interval]
     case .ring: return [nodes, "\(options.keyCount) keys", "loopback", interval]
     case .report: return ["up to \(nodes)", "simulated", "and real sockets", extent, seed]
