@@ -21,7 +21,7 @@ jobs:
           - name: slow tests
             stages: engine slow hostile compatibility
           - name: optimized programs
-            stages: pinned workers congestion loopback exits shell browser bench explore
+            stages: pinned workers congestion loopback exits peers shell browser bench explore
           - name: mutations and sanitizers
             stages: optimized mutations fuzz asan tsan
           - name: traits
