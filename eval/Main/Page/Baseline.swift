@@ -1,13 +1,27 @@
+internal import EvalScenarios
+internal import GrapevineCommandLine
+
 /// The other gossip systems that the HTML report compares Grapevine with.
 enum System: String, CaseIterable, Sendable {
   case kite, memberlist, scuttlebutt, chitchat, ckit
   case swimSwift = "SWIM Swift"
+
+  /// The version that was measured, or else the month in which it was the latest.
+  var version: String {
+    switch self {
+    case .memberlist: PeerTable.version(in: Baseline.memberlist)
+    case .chitchat: "0.10.1"
+    case .kite, .scuttlebutt, .ckit, .swimSwift: "November 2026"
+    }
+  }
 }
 
 /// A result of another system on the same workload, used as a reference point.
 ///
-/// Each system ran unmodified at its latest public version, with all nodes in one process over
-/// loopback sockets. Settings were the defaults, except as stated in `settings`.
+/// This file is the one source of such figures: the report plots them, and a test compares the
+/// README and the manual with them. Those of memberlist come from `eval peers`. The other systems
+/// ran unmodified, with all nodes in one process over loopback sockets. Settings were the defaults,
+/// except as stated in `settings`.
 struct Baseline: Sendable {
   let system: System
   /// The gossip interval, and any other settings that were changed.
@@ -19,7 +33,7 @@ struct Baseline: Sendable {
   var range: ClosedRange<Double>?
 
   /// The provenance that the report states for all baselines.
-  static let source = "measured separately on the same workload in November 2026"
+  static let source = "measured separately on the same workload"
 
   var lowest: Double { range?.lowerBound ?? value }
   var name: String { "\(system.rawValue) (\(settings))" }
@@ -32,8 +46,11 @@ extension Baseline {
   static let updates = [
     update(.kite, "100 ms", nodes: [16: 268...402, 64: 1_071...1_714, 151: 3_137...4_014]),
     update(.kite, "100 ms", loss: [0.1: 1_413...1_986, 0.25: 2_199...3_227]),
-    update(.memberlist, "100 ms", nodes: [16: 246...300, 64: 312...411, 151: 340...474]),
-    update(.memberlist, "100 ms", loss: [0.1: 346...452, 0.25: 362...39_745]),
+    update(
+      .memberlist,
+      probeSettings,
+      nodes: [64: memberlistFigure("update_ms.p50")...memberlistFigure("update_ms.max")]
+    ),
     update(
       .scuttlebutt,
       noDetectorSettings,
@@ -46,7 +63,12 @@ extension Baseline {
 
   /// Seconds from a crash until all other nodes report it, as the range across runs.
   static let crashes = [
-    crash(.kite, "100 ms", 79...82), crash(.memberlist, probeSettings, 9.2...12.4),
+    crash(.kite, "100 ms", 79...82),
+    Baseline(
+      system: .memberlist,
+      settings: probeSettings,
+      value: memberlistFigure("silence_ms.p50") / 1_000
+    ),
     crash(.scuttlebutt, "500 ms, a third of them", 48...71),
     crash(.chitchat, "1 s", 8...11), crash(.chitchat, "100 ms", 0.99...1.25),
     crash(.ckit, "200 ms", 45...56), crash(.swimSwift, "1 s", 14...25),
@@ -58,7 +80,7 @@ extension Baseline {
   /// resident size in KiB.
   private static let idle: [(System, String, bytes: [Int: Double], memory: [Int: Double])] = [
     (.kite, "100 ms", [64: 29_583, 151: 29_589], [64: 365, 151: 298]),
-    (.memberlist, probeSettings, [64: 195, 151: 201, 256: 167], [64: 355, 151: 294]),
+    (.memberlist, probeSettings, [64: memberlistFigure("idle.bytes_per_s")], [:]),
     (.scuttlebutt, "500 ms, no detector", [64: 2_132], [64: 676]),
     (.chitchat, "1 s", [64: 18_800, 151: 44_200], [64: 662, 151: 1_459]),
     (.ckit, "200 ms", [64: 972], [64: 3_131]),
@@ -90,5 +112,56 @@ extension Baseline {
   private static func crash(_ system: System, _ settings: String, _ times: Times) -> Baseline {
     let middle = (times.lowerBound + times.upperBound) / 2
     return Baseline(system: system, settings: settings, value: middle, range: times)
+  }
+}
+
+// The run of `eval peers --json` that the README and the manual show.
+extension Baseline {
+  static let peers: Column.Rows = [
+    ("Grapevine", grapevine), ("memberlist", memberlist), ("Erlang", erlang),
+  ]
+
+  private static let grapevine: JSON = [
+    "version": "0.4.0-dev",
+    "update_ms": ["p50": 7.243, "max": 10.484] as JSON,
+    "busy_update_ms": ["p50": 14.502, "max": 23.553] as JSON,
+    "kill_ms": ["p50": 18.965, "max": 30.676] as JSON,
+    "silence_ms": ["p50": 2_420.311, "max": 2_573.568] as JSON,
+    "join_ms": 116.056,
+    "sync_ms": ["p50": 26.488, "max": 36.087] as JSON,
+    "idle": ["bytes_per_s": 130.05, "cpu_ms_per_s": 0.474] as JSON,
+    "busy": ["bytes_per_s": 6_429.099, "cpu_ms_per_s": 7.555] as JSON,
+    "memory_bytes": 1_782_176,
+  ]
+
+  fileprivate static let memberlist: JSON = [
+    "version": "0.2.2",
+    "update_ms": ["p50": 524.328, "max": 776.987] as JSON,
+    "busy_update_ms": ["p50": 721.458, "max": 1_602.608] as JSON,
+    "kill_ms": ["p50": 9_491.401, "max": 9_576.969] as JSON,
+    "silence_ms": ["p50": 9_793.76, "max": 10_052.77] as JSON,
+    "join_ms": 595.662,
+    "sync_ms": ["p50": 85.695, "max": 92.909] as JSON,
+    "idle": ["bytes_per_s": 147.657, "cpu_ms_per_s": 1.616] as JSON,
+    "busy": ["bytes_per_s": 9_693.474, "cpu_ms_per_s": 11.967] as JSON,
+    "memory_bytes": 6_162_400,
+  ]
+
+  private static let erlang: JSON = [
+    "version": "OTP 25",
+    "update_ms": ["p50": 8.912, "max": 11.571] as JSON,
+    "busy_update_ms": ["p50": 7.888, "max": 9.91] as JSON,
+    "kill_ms": ["p50": 15.522, "max": 18.377] as JSON,
+    "silence_ms": ["p50": 65_401.197, "max": 67_071.306] as JSON,
+    "join_ms": 5_118.493,
+    "sync_ms": ["p50": 46.504, "max": 50.39] as JSON,
+    "idle": ["bytes_per_s": 453.463, "cpu_ms_per_s": 0.389] as JSON,
+    "busy": ["bytes_per_s": 9_510.193, "cpu_ms_per_s": 6.637] as JSON,
+    "memory_bytes": 28_226_176,
+  ]
+
+  private static func memberlistFigure(_ path: String) -> Double {
+    guard let value = memberlist[path] else { preconditionFailure("memberlist has no \(path)") }
+    return value
   }
 }

@@ -26,7 +26,7 @@ extension Findings {
         "spread-by-size",
         "Updates by number of nodes",
         "The time until all nodes have an update. Bars of other systems go from p50 to p99; "
-          + "they gossip every 100 ms, ckit every 200 ms and Grapevine every 500 ms."
+          + "they gossip every 100 ms, ckit and memberlist every 200 ms, Grapevine every 500 ms."
       ),
       trend(of: .update, by: .losses, curves(.losses, figures)).captioned(
         "spread-by-loss",

@@ -109,9 +109,10 @@ struct Page: Sendable {
 
   private static let footer = """
     <footer>
-    <p>The other systems ran unchanged at their newest public versions, with all nodes in one \
-    process over loopback sockets. kite is the gossip package of piko. Machines differ, so compare \
-    ratios rather than last digits.</p>
+    <p>The other systems ran unchanged over loopback sockets: memberlist in eval peers, with one \
+    process per node, and the rest with all nodes in one process. Versions: \
+    \(System.allCases.map { "\($0.rawValue) (\($0.version))" }.joined(separator: ", ")). kite is \
+    the gossip package of piko. Machines differ, so compare ratios rather than last digits.</p>
     <p>Percentiles are measured values, by the nearest rank: with fewer than 100 runs, p99 is the \
     slowest one.</p>
     </footer>

@@ -19,9 +19,7 @@ enum PeerTable {
 
   /// Returns the table, with one column for each system.
   static func lines(_ systems: Column.Rows) -> [String] {
-    let versions = systems.map {
-      if case .string(let version)? = $0.value.member("version") { version } else { "-" }
-    }
+    let versions = systems.map { version(in: $0.value) }
     let cells =
       [[""] + systems.map(\.name), ["version"] + versions]
       + rows.map { row in [row.title] + systems.map { row.cell(in: $0.value) } }
@@ -30,6 +28,10 @@ enum PeerTable {
     return ([cells[0], rule] + cells.dropFirst()).map { row in
       "| " + zip(row, widths).map { $0.padded(to: $1) }.joined(separator: " | ") + " |"
     }
+  }
+
+  static func version(in figures: JSON) -> String {
+    if case .string(let version)? = figures.member("version") { version } else { "-" }
   }
 
   private static func time(_ milliseconds: Double) -> String {
