@@ -7,6 +7,8 @@ struct LinkMonitor: Sendable {
     let key: MemberKey
     /// The shortest round trip, which is taken to include no queue.
     fileprivate var baseline: TimeAmount = .max
+    /// Since when all round trips have been late, and the shortest of them.
+    fileprivate var lateSpell: (start: Instant, shortest: TimeAmount) = (.never, .max)
   }
 
   private(set) var neighbors: [Neighbor] = []
@@ -51,6 +53,8 @@ struct LinkMonitor: Sendable {
   private static var thresholds: (strained: Int, full: Int) { (2, 8) }
   /// How long a link must be strained before it counts as full, so that a burst doesn't.
   private static var strainTime: TimeAmount { .milliseconds(500) }
+  /// How long a delay must outlast flow control to count as a longer route, and not as a queue.
+  private static var routeChangeTime: TimeAmount { .seconds(5) }
 
   var probeCount: Int { probes.count }
 
@@ -112,7 +116,7 @@ struct LinkMonitor: Sendable {
     let probe = probes.remove(at: index)
     node.acks.remove(sequence)
     let roundTrip = node.clock.since(probe.sentAt)
-    guard let delay = queueingDelay(of: roundTrip, to: peer) else { return }
+    guard let delay = queueingDelay(of: roundTrip, to: peer, now: node.clock) else { return }
     jitter = min(max(delay, jitter - jitter.sixteenth), node.interval)
     guard !isLate(roundTrip, to: peer) else { return lateness += 2 }
     lateness = max(0, min(lateness, Self.thresholds.full) - 3)
@@ -140,11 +144,21 @@ struct LinkMonitor: Sendable {
   }
 
   /// Records a round trip, and returns how much of it was spent in queues, if that is known.
-  mutating func queueingDelay(of roundTrip: TimeAmount, to peer: MemberKey) -> TimeAmount? {
+  mutating func queueingDelay(of roundTrip: TimeAmount, to peer: MemberKey, now: Instant)
+    -> TimeAmount?
+  {
     guard let index = neighbors.firstIndex(where: { $0.key == peer }) else { return nil }
-    let isFirst = neighbors[index].baseline == .max
-    neighbors[index].baseline = min(neighbors[index].baseline, roundTrip)
-    return isFirst ? nil : roundTrip - neighbors[index].baseline
+    var (baseline, spell) = (neighbors[index].baseline, neighbors[index].lateSpell)
+    let isFirst = baseline == .max
+    baseline = min(baseline, roundTrip)
+    spell = (min(spell.start, now), min(spell.shortest, roundTrip))
+    if roundTrip - baseline < Self.delays.late {
+      spell = (.never, .max)
+    } else if now.since(spell.start) >= Self.routeChangeTime {
+      (baseline, spell) = (spell.shortest, (.never, .max))
+    }
+    (neighbors[index].baseline, neighbors[index].lateSpell) = (baseline, spell)
+    return isFirst ? nil : roundTrip - baseline
   }
 
   /// Starts afresh on a link that has drained, so that a longer route doesn't pass for a queue.

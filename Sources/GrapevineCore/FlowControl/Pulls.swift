@@ -169,7 +169,7 @@ struct Pulls: Sendable {
       pull.end = (delta.flags, delta.answer?.packetCount ?? 0)
       pull.deadline = now.advanced(by: Self.reorderTime)
       if let count = delta.answer?.packetCount {
-        let delay = link.queueingDelay(of: now.since(pull.sentAt), to: peer)
+        let delay = link.queueingDelay(of: now.since(pull.sentAt), to: peer, now: now)
         let isBusy = delay ?? .zero >= Self.busyDelay || delta.flags.contains(.more)
         busyAnswers = busyAnswers << 1 | (isBusy ? 1 : 0)
         if isBusy, busyAnswers.nonzeroBitCount >= busyAnswers.bitWidth * 5 / 8 { busyAt = now }

@@ -48,6 +48,16 @@ import Testing
     #expect(received >= load.writtenBytes * 2 / 3 && report.downCount == 0)
   }
 
+  @Test(arguments: [1, 6])
+  func `a route that gets longer doesn't pass for a full link for long`(writerCount: Int) throws {
+    var load = Self.load(percent: 48)
+    (load.thinMembers, load.writerCount, load.seconds) = (0..<0, writerCount, 40)
+    load.rate = 60 / writerCount
+    load.keyCount = load.rate * load.seconds
+    let report = try load.run(seed: 1) { $0.conditions.latency = .fixed(.milliseconds(120)) }
+    #expect(try #require(report.settlingTime) <= .seconds(2) && report.downCount == 0)
+  }
+
   /// One member loses all large packets, all packets, or those of one peer.
   @Test(arguments: [(972, 0..<3), (0, 0..<3), (0, 0..<1)])
   func `updates keep arriving beside a broken path`(sizeLimit: Int, peers: Range<Int>) throws {
