@@ -176,13 +176,11 @@ extension FailureDetector {
 
   /// Returns when to ping a suspect next, given the `age` of its grace period.
   ///
-  /// There are three pings within the grace period, the first at about the time a pushed refutation
-  /// would have arrived. After that the delay grows exponentially.
+  /// The first ping leaves at about the time a pushed refutation would have arrived. Five more
+  /// follow within the grace period, so that heavy loss rarely takes all. Then the delay doubles.
   static func nextPingTime(after age: TimeAmount = .zero, _ node: LocalNode) -> Instant {
-    let delay = grace(node).quarter
-    return evaluationTime(
-      node.clock.advanced(by: age < 3 * delay ? delay : age),
-      interval: node.interval
-    )
+    let step = grace(node).eighth
+    let delay = age == .zero ? 2 * step : age < 7 * step ? step : age
+    return evaluationTime(node.clock.advanced(by: delay), interval: node.interval)
   }
 }

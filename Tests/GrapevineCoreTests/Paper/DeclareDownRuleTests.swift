@@ -41,8 +41,8 @@ struct DeclareDownRuleTests {
     let first = try #require(claims.first)
     let pushes = stage.packets(.push).filter { $0.at >= first.at }
     #expect(Set(pushes.compactMap(\.member)).isSuperset(of: [1, 2, 3]))
-    let quarters = claims.map { $0.at.since(first.at) / (Stage.interval / 2) }
-    #expect(quarters.prefix(5) == [0, 1, 2, 3, 6] && claims.count == 7, "\(quarters)")
+    let eighths = claims.map { $0.at.since(first.at) / (Stage.interval / 4) }
+    #expect(eighths.prefix(8) == [0, 2, 3, 4, 5, 6, 7, 14] && claims.count == 10, "\(eighths)")
     var reader = WireReader(PacketHeader.size..<first.bytes.count)
     let section = try Ping.read(first.bytes.span, &reader).section
     #expect(section?.claim?.status.suspectedBy == [MemberKey(stage.engine.localID)])
@@ -104,14 +104,14 @@ struct DeclareDownRuleTests {
     #expect(at.since(firstAt) >= 20 * Stage.interval)
   }
 
-  @Test func `a node pings a suspected member three times before it declares it down`() throws {
+  @Test func `a node pings a suspected member six times before it declares it down`() throws {
     var (stage, target, others) = Self.stageOfUnobserved()
     let suspectedAt = stage.now
     stage.push(others[0], about: target, Self.suspected(by: stage, Array(others[..<2])))
     stage.run(for: .seconds(5))
     #expect(stage.isDown(target) == true)
-    let quarters = stage.claims(to: target).map { $0.at.since(suspectedAt) / (Stage.interval / 2) }
-    #expect(quarters == [1, 2, 3])
+    let eighths = stage.claims(to: target).map { $0.at.since(suspectedAt) / (Stage.interval / 4) }
+    #expect(eighths == [2, 3, 4, 5, 6, 7])
   }
 
   @Test func `a suspicion that arrives repeatedly by anti-entropy causes no extra pings`() {
@@ -119,18 +119,18 @@ struct DeclareDownRuleTests {
     for count in [1, 1, 2, 3] {
       stage.sendDelta(others[0], about: target, Self.suspected(by: stage, Array(others[..<count])))
     }
-    stage.run(for: .milliseconds(400))
+    stage.run(for: .milliseconds(350))
     #expect(stage.claims(to: target).count == 1)
   }
 
-  @Test func `a second suspecting observer causes three more pings to the suspect`() {
+  @Test func `a second suspecting observer causes six more pings to the suspect`() {
     var (stage, target, others) = Self.stageOfUnobserved()
     stage.push(others[0], about: target, Self.suspected(by: stage, [others[0]]))
     stage.run(for: .seconds(4))
     stage.forget()
     stage.push(others[1], about: target, Self.suspected(by: stage, Array(others[..<2])))
     stage.run(for: .seconds(2))
-    #expect(stage.claims(to: target).count == 3 && stage.isDown(target) == true)
+    #expect(stage.claims(to: target).count == 6 && stage.isDown(target) == true)
   }
 
   @Test func `a node that ran late pings a suspect before it declares it down`() {
