@@ -10,8 +10,6 @@ struct Recipient: Sendable {
   ///
   /// The offset is nil until the member replies. A release without message support never replies.
   private(set) var offset: UInt64?
-  /// Whether the member has asked where to start, which proves that it supports messages.
-  var hasRequestedStart = false
   private(set) var nextPollAt = Instant.zero
   /// Whether a poll is waiting for capacity on the member's path.
   private(set) var hasQueuedPoll = false
@@ -105,7 +103,8 @@ extension Recipient {
     }
     let (stall, roundTrip) = (stallDuration(at: now), courier.paths[key].delay.average ?? .zero)
     // A member that still hasn't replied at all probably runs a release without message support.
-    let isUnsupported = offset == nil && !hasRequestedStart && stalledAt < node.retentionStart
+    let isUnsupported =
+      offset == nil && !courier.paths[key].hasReplied && stalledAt < node.retentionStart
     let backOff = isUnsupported ? stall / 2 : min(stall / 16, Self.maximumBackOff)
     nextPollAt = now.advanced(by: max(backOff, 2 * roundTrip))
     courier.poll(key, with: record, clock: clock, &node)

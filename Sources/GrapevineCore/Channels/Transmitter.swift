@@ -129,7 +129,6 @@ struct Transmitter: Sendable {
     guard let index = index(of: peer.key) else { return }
     switch record {
     case .startRequest(let id, var since):
-      recipients[index].hasRequestedStart = true
       // Use the earlier time, since this node may have learned of the new member before that member
       // recorded its join time.
       if recipients[index].offset == nil { since = min(since, recipients[index].addedAt) }

@@ -4,6 +4,21 @@ import Pacing
 import Testing
 
 @Suite(.computing) struct BroadcastTests {
+  @Test func `A member that has replied on one topic isn't taken for an old release`() throws {
+    let cluster = try MessageCluster(2) { $0.memberExpiry = .seconds(600) }
+    try cluster.broadcast(["first"], on: "other")
+    try cluster.run(for: .seconds(1))
+    let cut = cluster.simulation.isolate([1])
+    try cluster.broadcast(["lost"])
+    try cluster.run(for: .milliseconds(100))
+    cluster.simulation.pause(0)
+    try cluster.run(for: .seconds(60))
+    cluster.simulation.resume(0)
+    try cluster.run(for: .milliseconds(100))
+    cluster.simulation.heal(cut)
+    try cluster.run(atMost: .seconds(5)) { cluster[1] == ["first", "-1"] }
+  }
+
   @Test func `A broadcast arrives in two hops and costs two packets per member in total`() throws {
     let cluster = try MessageCluster(20)
     try cluster.broadcast(["hello"])
