@@ -6,10 +6,10 @@ package struct PendingSection: Sendable, Hashable {
   package var needsStatus: Bool
   /// Whether the peer already knew the member when this value was created.
   let isKnownToPeer: Bool
+  /// The number of entries after which a stream turns to the next member.
+  var entryBudget: UInt32 = 0
   /// The number of entries written so far.
   package var sentCount = 0
-  /// The number of entries after which a stream turns to the next member.
-  var entryBudget: Int = 0
 
   package init(
     key: MemberKey,

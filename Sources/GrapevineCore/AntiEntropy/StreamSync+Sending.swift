@@ -81,7 +81,7 @@ extension StreamSync {
     if sentBefore == 0 {
       let state = node.members.state(slot)
       let lag = state.version - min(state.version, item.replica.version)
-      item.entryBudget = 2 * min(state.entryCount, Int(clamping: lag))
+      item.entryBudget = UInt32(clamping: 2 * min(state.entryCount, Int(clamping: lag)))
     }
     var outcome = node.members[slot].write(
       &item,
