@@ -64,6 +64,8 @@ struct Pulls: Sendable {
   /// How long a neighbor isn't asked after an answer that was hardly worth its request.
   private static var restTime: TimeAmount { .milliseconds(25) }
   /// How long to wait for the packets that the last one of an answer has overtaken.
+  ///
+  /// A long path varies more, so it gets a quarter of its round trip.
   private static var reorderTime: TimeAmount { .milliseconds(25) }
   /// The time in queues that shows that the answers use much of the link.
   private static var busyDelay: TimeAmount { .milliseconds(50) }
@@ -167,7 +169,7 @@ struct Pulls: Sendable {
     }
     if isFinal, pull.end == nil {
       pull.end = (delta.flags, delta.answer?.packetCount ?? 0)
-      pull.deadline = now.advanced(by: Self.reorderTime)
+      pull.deadline = now.advanced(by: max(Self.reorderTime, link.pathTime.quarter))
       if let count = delta.answer?.packetCount {
         let delay = link.queueingDelay(of: now.since(pull.sentAt), to: peer, now: now)
         let isBusy = delay ?? .zero >= Self.busyDelay || delta.flags.contains(.more)

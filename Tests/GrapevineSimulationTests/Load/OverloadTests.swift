@@ -58,6 +58,14 @@ import Testing
     #expect(try #require(report.settlingTime) <= .seconds(2) && report.downCount == 0)
   }
 
+  @Test func `reordering on a long route doesn't pass for loss`() throws {
+    var load = Self.load(percent: 40)
+    (load.thinMembers, load.seconds, load.keyCount) = (0..<0, 40, 400)
+    let latency = Latency.uniform(.milliseconds(180) ... .milliseconds(240))
+    let report = try load.run(seed: 1) { $0.conditions.latency = latency }
+    #expect(try #require(report.settlingTime) <= .seconds(2) && report.downCount == 0)
+  }
+
   /// One member loses all large packets, all packets, or those of one peer.
   @Test(arguments: [(972, 0..<3), (0, 0..<3), (0, 0..<1)])
   func `updates keep arriving beside a broken path`(sizeLimit: Int, peers: Range<Int>) throws {
