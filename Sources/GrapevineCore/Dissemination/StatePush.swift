@@ -45,6 +45,7 @@ struct StatePush: Sendable {
   var hasUnfinishedPush: Bool { repetition != nil }
   var needsRound: Bool { preview.repeatsLeft > 0 || !upload.isEmpty }
 
+  @inline(__always)
   func nextDue(_ node: borrowing LocalNode) -> Instant {
     let due = min(min(flushAt, collector.dueAt), min(submissions.dueAt(node), upload.dueAt))
     return min(due, min(preview.dueAt, repetition?.dueAt ?? .never))

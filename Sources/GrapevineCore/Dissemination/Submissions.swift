@@ -22,6 +22,7 @@ struct Submissions: Sendable {
   var count: Int { open.count }
 
   /// Returns when the oldest submission counts as lost.
+  @inline(__always)
   func dueAt(_ node: borrowing LocalNode) -> Instant {
     guard let oldest = open.first else { return .never }
     return max(oldest.sentAt, postponedAt).advanced(by: timeout(node))
