@@ -167,8 +167,14 @@ let package = Package(
     ),
     .target(
       name: "GrapevineSimulation",
+      dependencies: ["GrapevineCore", "GrapevineHashing"],
+      swiftSettings: strict
+    ),
+    .target(
+      name: "GrapevineTrials",
       dependencies: [
         "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding",
+        "GrapevineSimulation",
       ],
       swiftSettings: strict
     ),
@@ -208,7 +214,7 @@ let package = Package(
       dependencies: [
         "CAllocations", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
         "GrapevineCore", "GrapevineGRPC", "GrapevineSharding", "GrapevineSimulation",
-        "GrapevineTransport",
+        "GrapevineTransport", "GrapevineTrials",
       ],
       path: "eval/Main",
       swiftSettings: strict
@@ -282,7 +288,7 @@ let package = Package(
     ),
     .testTarget(
       name: "GrapevineSimulationTests",
-      dependencies: ["Pacing", "GrapevineSimulation", "GrapevineCore"],
+      dependencies: ["Pacing", "GrapevineSimulation", "GrapevineCore", "GrapevineTrials"],
       swiftSettings: strict
     ),
     .testTarget(
@@ -296,7 +302,8 @@ let package = Package(
       name: "EvalTests",
       dependencies: [
         "Pacing", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
-        "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport", "eval",
+        "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport",
+        "GrapevineTrials", "eval",
       ],
       swiftSettings: strict
     ),

@@ -71,7 +71,7 @@ build_sanitized() {
     let unused = [
       "eval", "EvalScenarios", "EvalTests", "grapevine", "GrapevineCommand", "GrapevineCommandLine",
       "GrapevineCoreTests", "GrapevineHandOverTests", "GrapevineShardingTests",
-      "GrapevineSimulationTests", "RingProcess", "sealing", "TidyTests",
+      "GrapevineSimulationTests", "GrapevineTrials", "RingProcess", "sealing", "TidyTests",
     ]
     package.targets.removeAll { unused.contains($0.name) }'
   built --build-tests --disable-xctest "${sanitized[@]}"

@@ -185,6 +185,8 @@ extension Simulation {
     updateFaultLog()
   }
 
+  package var hasPartition: Bool { !partitions.isEmpty }
+
   /// Heals all partitions.
   package func healAll() {
     trace?.logFault(at: now, nil, "all partitions heal")

@@ -50,12 +50,14 @@ extension Simulation {
   }
 
   /// Records the first violation, which the run then throws.
-  func fail(_ check: Check.Type, _ node: Int, _ detail: String) {
+  package func fail(_ check: any Guarantee.Type, _ node: Int, _ detail: String) {
     if violation == nil { violation = makeViolation(check, node, detail) }
   }
 
   /// Creates a violation of `check` by a node at the current time.
-  func makeViolation(_ check: Check.Type, _ node: Int, _ detail: String) -> Violation {
+  package func makeViolation(_ check: any Guarantee.Type, _ node: Int, _ detail: String)
+    -> Violation
+  {
     Violation(
       check: check.name,
       reason: check.guarantee,

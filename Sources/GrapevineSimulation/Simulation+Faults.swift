@@ -59,7 +59,7 @@ extension Simulation {
   }
 
   /// Returns whether a node's process is alive, has not left and has not given up its name.
-  func isMember(_ node: Int) -> Bool {
+  package func isMember(_ node: Int) -> Bool {
     nodes[node].state.isAlive && !nodes[node].hasLeft && !nodes[node].isSuperseded
   }
 
@@ -98,7 +98,7 @@ extension Simulation {
   }
 
   /// Returns whether another live process uses the node's name.
-  func hasNameConflict(_ node: Int) -> Bool {
+  package func hasNameConflict(_ node: Int) -> Bool {
     let candidates = nodesByName[NameKey(name: nodes[node].engine.localID.name)] ?? []
     return candidates.contains { $0 != node && nodes[$0].state.isAlive }
   }

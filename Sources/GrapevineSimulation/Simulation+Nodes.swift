@@ -183,6 +183,9 @@ extension Simulation {
     mutate(node) { engine, now in engine.leave(now: now) }
   }
 
+  /// Breaks the reference cycles of actions that never ran; the run must be over.
+  package func releaseScheduledActions() { scheduledActions = [] }
+
   /// Schedules `body` to run at `time`.
   ///
   /// If `node` is given, the step counts as a call to that node's engine.

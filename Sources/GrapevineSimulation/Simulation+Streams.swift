@@ -229,3 +229,22 @@ extension Simulation {
     connections.remove(handle.connection)
   }
 }
+
+extension Simulation {
+  /// Describes the open connections that nodes in `group` initiated.
+  package func describeOpenStreams(among group: [Int]) -> [String] {
+    connections.indices.compactMap { index in
+      guard let connection = connections[index], group.contains(connection.opener),
+        connection.openerStream != nil || connection.acceptorStream != nil
+      else { return nil }
+      let target = connection.acceptor.map { "node \($0)" } ?? "\(connection.target)"
+      let age = (time - connection.openedAt) / 1_000_000
+      let state =
+        connection.stalledSince != nil
+        ? "stalled" : connection.openerIsConnected ? "connected" : "connecting"
+      let waiting = connection.forward.pending.count + connection.backward.pending.count
+      return "node \(connection.opener) opened a stream to \(target) \(age) ms ago: \(state), "
+        + "\(waiting) bytes are waiting"
+    }
+  }
+}

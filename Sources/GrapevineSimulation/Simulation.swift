@@ -51,7 +51,7 @@ package final class Simulation {
   /// The first violation, which the next step throws.
   package var violation: Violation?
   /// The last two nodes found to differ, which the next convergence test compares first.
-  var divergentPair = (0, 1)
+  package var divergentPair = (0, 1)
   var nextInspectionTime: UInt64 = 0
   var inspectionCount = 0
 
@@ -137,7 +137,7 @@ extension Simulation {
   }
 
   /// Returns the hash of the run so far, including the metrics of all past and current processes.
-  func completeFingerprint() -> UInt64 {
+  package func completeFingerprint() -> UInt64 {
     var complete = fingerprint
     for counters in previousMetrics { complete.absorb(counters) }
     for node in nodes.indices { complete.absorb(nodes[node].engine.node.outbox.metrics) }

@@ -1,3 +1,4 @@
+import GrapevineTrials
 import GrapevineSimulation
 import Pacing
 import Testing

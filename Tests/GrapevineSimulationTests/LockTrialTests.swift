@@ -1,3 +1,4 @@
+import GrapevineTrials
 import Glibc
 import GrapevineSimulation
 import Pacing

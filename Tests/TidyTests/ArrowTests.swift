@@ -19,9 +19,13 @@ private let arrows = [
   Arrow("Sources/GrapevineCore", ["GrapevineHashing"]),
   Arrow("Sources/GrapevineSharding", ["GrapevineHashing"]),
   Arrow("Sources/GrapevineHandOver", ["GrapevineCore", "GrapevineSharding"]),
+  Arrow("Sources/GrapevineSimulation", ["GrapevineCore", "GrapevineHashing"]),
   Arrow(
-    "Sources/GrapevineSimulation",
-    ["GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding"]
+    "Sources/GrapevineTrials",
+    [
+      "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding",
+      "GrapevineSimulation",
+    ]
   ),
   Arrow(
     "Sources/GrapevineTesting",
@@ -78,7 +82,8 @@ private let arrows = [
     [
       "CAllocations", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
       "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport", "Glibc",
-      "Synchronization", "GrapevineGRPC", "GRPCCore", "GRPCNIOTransportHTTP2Posix",
+      "GrapevineTrials", "Synchronization", "GrapevineGRPC", "GRPCCore",
+      "GRPCNIOTransportHTTP2Posix",
     ]
   ),
 ]

@@ -63,7 +63,8 @@ private struct Exception: Sendable {
       under: "Sources/GrapevineCore",
       "Sources/GrapevineHandOver",
       "Sources/GrapevineSharding",
-      "Sources/GrapevineSimulation"
+      "Sources/GrapevineSimulation",
+      "Sources/GrapevineTrials"
     )
   }
 

@@ -14,10 +14,8 @@ import GrapevineCore
 /// Work after each input must be cheap, about a hundred instructions. Do more expensive work on a
 /// sample or in a full inspection. One node is inspected each second, round robin, and all nodes
 /// are inspected whenever a scenario calls `verify`.
-package class Check {
-  /// The name shown in a failure.
+package class Check: Guarantee {
   package class var name: String { preconditionFailure("\(self) has no name") }
-  /// The guarantee, as a sentence.
   package class var guarantee: String { preconditionFailure("\(self) has no guarantee") }
   /// Whether the check also runs at the `limits` level.
   ///

@@ -63,11 +63,13 @@ final class Checks {
 }
 
 /// State kept for each node's current process.
-struct PerNode<State> {
+package struct PerNode<State> {
   private var states: [State] = []
 
+  package init() {}
+
   /// Sets the initial state for a node's first or restarted process.
-  mutating func reset(_ node: Int, _ state: State) {
+  package mutating func reset(_ node: Int, _ state: State) {
     if node == states.count {
       states.append(state)
     } else {
@@ -75,7 +77,7 @@ struct PerNode<State> {
     }
   }
 
-  subscript(node: Int) -> State {
+  package subscript(node: Int) -> State {
     _read { yield states[node] }
     _modify { yield &states[node] }
   }

@@ -37,7 +37,7 @@ package final class FalsePositiveCheck: Check {
   /// The longest pause that doesn't explain a down report, in intervals.
   ///
   /// A member is suspected after 2.4 intervals of silence, and declared down three intervals later.
-  static let pauseIntervals: UInt64 = 2
+  package static let pauseIntervals: UInt64 = 2
   /// The number of intervals within which a resumed node reads its backlog.
   static let backlogIntervals: UInt64 = 2
   /// The packet loss rate that members must tolerate.

@@ -11,6 +11,18 @@ package struct Violation: Error, Sendable, CustomStringConvertible {
   package let node: Int
   package let detail: String
 
+  package init(
+    check: String,
+    reason: String,
+    seed: UInt64,
+    time: Instant,
+    node: Int,
+    detail: String
+  ) {
+    (self.check, self.reason, self.seed) = (check, reason, seed)
+    (self.time, self.node, self.detail) = (time, node, detail)
+  }
+
   package var description: String {
     let milliseconds = time.nanoseconds / 1_000_000
     return "\(check): node \(node) after \(milliseconds) ms: \(detail) (\(reason)); "

@@ -1,4 +1,4 @@
-import GrapevineCore
+package import GrapevineCore
 
 /// Logs the events of a run, one aligned line per event.
 ///
@@ -51,12 +51,12 @@ extension Trace {
   }
 
   /// Logs a process event.
-  func process(at time: Instant, _ node: Int, _ text: String) {
+  package func process(at time: Instant, _ node: Int, _ text: String) {
     writeLine(time, Self.name(node), "process", [text])
   }
 
   /// Logs the start or end of a fault.
-  func logFault(at time: Instant, _ node: Int?, _ text: String) {
+  package func logFault(at time: Instant, _ node: Int?, _ text: String) {
     writeLine(time, node.map(Self.name) ?? "", "fault", [text])
   }
 
@@ -66,7 +66,7 @@ extension Trace {
   }
 
   /// Logs the start of a scenario phase.
-  func logScenario(at time: Instant, _ text: String) {
+  package func logScenario(at time: Instant, _ text: String) {
     writeLine(time, "", "scenario", [text])
   }
 

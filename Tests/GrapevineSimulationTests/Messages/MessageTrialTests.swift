@@ -1,3 +1,4 @@
+import GrapevineTrials
 import GrapevineCore
 import GrapevineSimulation
 import Pacing

@@ -1,3 +1,4 @@
+internal import GrapevineTrials
 internal import EvalScenarios
 internal import GrapevineCommandLine
 internal import GrapevineCore

@@ -1,3 +1,4 @@
+import GrapevineSimulation
 import GrapevineCore
 import GrapevineHandOver
 
@@ -199,7 +200,7 @@ extension RingChecks {
 
   private var isStable: Bool {
     let members = trial.members
-    guard simulation.partitions.isEmpty else { return false }
+    guard !simulation.hasPartition else { return false }
     return members.allSatisfy { node in
       simulation.state(of: node) == .running
         && simulation.read(node) { engine, _ in

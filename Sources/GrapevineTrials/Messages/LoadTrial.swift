@@ -1,3 +1,4 @@
+package import GrapevineSimulation
 import GrapevineCore
 
 /// A seeded simulation of broadcasts under load, with slow members or a low-bandwidth link.
@@ -9,14 +10,14 @@ package final class LoadTrial {
     package var longestDelay = Duration.zero
   }
 
-  private final class DelayCheck: Check {
-    override class var name: String { "delay" }
-    override class var guarantee: String { "a slow member delays no other, and catches up" }
+  private enum DelayCheck: Guarantee {
+    static var name: String { "delay" }
+    static var guarantee: String { "a slow member delays no other, and catches up" }
   }
 
-  private final class TrafficCheck: Check {
-    override class var name: String { "traffic" }
-    override class var guarantee: String { "a flood fills a thin link, mostly with its payload" }
+  private enum TrafficCheck: Guarantee {
+    static var name: String { "traffic" }
+    static var guarantee: String { "a flood fills a thin link, mostly with its payload" }
   }
 
   private let simulation: Simulation
@@ -125,7 +126,8 @@ package final class LoadTrial {
     if let refusal { throw simulation.makeViolation(DelayCheck.self, 0, "was refused: \(refusal)") }
   }
 
-  private func awaitDelivery(within limit: Duration, _ check: Check.Type) throws(Violation) {
+  private func awaitDelivery(within limit: Duration, _ check: any Guarantee.Type) throws(Violation)
+  {
     let end = simulation.now + limit
     while let node = progress.firstIndex(where: { $0.count < sentAt.count }) {
       guard simulation.now < end else {

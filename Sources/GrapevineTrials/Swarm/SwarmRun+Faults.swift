@@ -1,3 +1,4 @@
+import GrapevineSimulation
 import GrapevineCore
 
 // The fault phase: generates the random workload and process faults for each step.

@@ -1,3 +1,4 @@
+import GrapevineSimulation
 import GrapevineCore
 
 // Injects random network faults: partitions, degraded links, firewalls and proxies.

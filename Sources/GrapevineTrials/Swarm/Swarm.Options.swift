@@ -1,3 +1,4 @@
+package import GrapevineSimulation
 package import GrapevineCore
 
 /// The options of a randomized run: its profile, workload and fault probabilities.

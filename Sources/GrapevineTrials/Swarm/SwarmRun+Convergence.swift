@@ -1,3 +1,4 @@
+import GrapevineSimulation
 import GrapevineCore
 
 // The fault-free phase: ends all faults and requires the core nodes to converge.
@@ -281,7 +282,7 @@ extension SwarmRun {
     }
   }
 
-  private func convergenceFailure(_ check: Check.Type, _ node: Int, _ detail: String)
+  private func convergenceFailure(_ check: any Guarantee.Type, _ node: Int, _ detail: String)
     -> Swarm.Failure
   {
     Swarm.Failure(

@@ -1,3 +1,4 @@
+package import GrapevineSimulation
 import GrapevineCore
 import GrapevineHandOver
 import GrapevineSharding
@@ -89,7 +90,7 @@ package final class HandOverTrial {
       worker(at: observed.node)?.handle(observed.event)
     }
     // Break the reference cycle between scheduled actions and workers.
-    defer { simulation.scheduledActions = [] }
+    defer { simulation.releaseScheduledActions() }
     for _ in 0..<random.index(3) { outsiders.append(addNode()) }
     for _ in 0..<2 + random.index(Self.workerLimit - 1) { addWorker() }
     try settle()
@@ -205,7 +206,7 @@ extension HandOverTrial {
       let key = simulation.read(member) { engine, _ in engine.ownKey }
       return simulation.read(node) { engine, _ in engine.status(of: key) != nil }
     }
-    return simulation.partitions.isEmpty ? knownCount == members.count : knownCount > 1
+    return simulation.hasPartition ? knownCount > 1 : knownCount == members.count
   }
 
   /// Lets new workers enter the ring once they know the cluster, as `waitForSize` does.

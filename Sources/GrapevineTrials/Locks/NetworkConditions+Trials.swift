@@ -1,3 +1,4 @@
+import GrapevineSimulation
 import GrapevineCore
 
 extension NetworkConditions {

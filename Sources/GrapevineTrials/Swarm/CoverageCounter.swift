@@ -1,3 +1,4 @@
+import GrapevineSimulation
 import GrapevineCore
 
 /// Counts how often a rare code path is taken.

@@ -1,3 +1,4 @@
+package import GrapevineSimulation
 import GrapevineCore
 
 /// A seeded simulation of nodes that claim and release locks under crashes, pauses and partitions.

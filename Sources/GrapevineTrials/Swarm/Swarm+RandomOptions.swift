@@ -1,3 +1,4 @@
+import GrapevineSimulation
 import GrapevineCore
 
 // Generates a run's random options from its seed: cluster size, network, workload, faults and

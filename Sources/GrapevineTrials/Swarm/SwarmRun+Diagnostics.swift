@@ -1,3 +1,4 @@
+import GrapevineSimulation
 import GrapevineCore
 
 // Describes why the nodes have not converged, for the failure report.
@@ -67,24 +68,5 @@ extension SwarmRun {
 
   private static func state(of member: Member) -> String {
     member.hasLeft ? "left" : member.isDown ? "down" : "live"
-  }
-}
-
-extension Simulation {
-  /// Describes the open connections that nodes in `group` initiated.
-  func describeOpenStreams(among group: [Int]) -> [String] {
-    connections.indices.compactMap { index in
-      guard let connection = connections[index], group.contains(connection.opener),
-        connection.openerStream != nil || connection.acceptorStream != nil
-      else { return nil }
-      let target = connection.acceptor.map { "node \($0)" } ?? "\(connection.target)"
-      let age = (time - connection.openedAt) / 1_000_000
-      let state =
-        connection.stalledSince != nil
-        ? "stalled" : connection.openerIsConnected ? "connected" : "connecting"
-      let waiting = connection.forward.pending.count + connection.backward.pending.count
-      return "node \(connection.opener) opened a stream to \(target) \(age) ms ago: \(state), "
-        + "\(waiting) bytes are waiting"
-    }
   }
 }

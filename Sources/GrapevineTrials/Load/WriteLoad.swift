@@ -1,3 +1,4 @@
+package import GrapevineSimulation
 package import GrapevineCore
 
 /// A cluster in which members overwrite their keys at a steady rate, on links that may be thin.

@@ -1,12 +1,13 @@
+package import GrapevineSimulation
 package import GrapevineCore
 
 /// Checks the messages that nodes receive against the messages that a ``MessageTrial`` sent.
 ///
-/// The check isn't in ``allChecks``, because it recognizes only the payloads that it generates
-/// itself. It trusts an engine only to report when the node first learned of another member.
-package final class MessageCheck: Check {
-  package override class var name: String { "messages" }
-  package override class var guarantee: String {
+/// The check recognizes only the payloads that it generates itself. It trusts an engine only to
+/// report when the node first learned of another member.
+package final class MessageCheck: Guarantee {
+  package static var name: String { "messages" }
+  package static var guarantee: String {
     "no message arrives twice, changed or out of order, no broadcast is missing without being "
       + "counted, and each recipient of a call has one outcome"
   }
@@ -36,12 +37,15 @@ package final class MessageCheck: Check {
   /// Whether missing a broadcast from a live sender is a violation.
   package var forbidsMisses = false
 
+  private let simulation: Simulation
   private var processes: [Process] = []
   private var current = PerNode<Int>()
   private var processIndices: [MemberID: Int] = [:]
   private var calls: [CallID: (payload: [UInt8], waiting: [MemberID])] = [:]
 
-  package override func didStart(_ node: Int) {
+  package init(_ simulation: Simulation) { self.simulation = simulation }
+
+  package func didStart(_ node: Int) {
     current.reset(node, processes.count)
     processIndices[simulation.engine(at: node).localID] = processes.count
     processes.append(Process())
@@ -66,7 +70,7 @@ package final class MessageCheck: Check {
 
   package func isOpen(_ call: CallID) -> Bool { calls[call]?.waiting.isEmpty == false }
 
-  package override func didEmit(_ event: EngineEvent, by node: Int) {
+  package func didEmit(_ event: EngineEvent, by node: Int) {
     let process = processes[current[node]]
     switch event {
     case .member(.joined): process.joinedAt = min(process.joinedAt, simulation.now)
@@ -106,6 +110,8 @@ package final class MessageCheck: Check {
     }
     return nil
   }
+
+  private func fail(_ node: Int, _ detail: String) { simulation.fail(Self.self, node, detail) }
 
   private func verifyBroadcast(_ message: ClusterMessage, at node: Int) {
     guard let source = source(message.sender, message.topic, at: node) else { return }

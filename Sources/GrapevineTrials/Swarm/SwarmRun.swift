@@ -1,3 +1,4 @@
+import GrapevineSimulation
 import GrapevineCore
 
 /// Executes a ``Swarm``: starts the nodes, then runs the fault phase and the fault-free phase.

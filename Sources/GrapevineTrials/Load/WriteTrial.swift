@@ -1,24 +1,25 @@
+package import GrapevineSimulation
 import GrapevineCore
 
 /// A seeded simulation of steady writes, which checks their cost and their delay.
 package struct WriteTrial {
-  private final class CostCheck: Check {
-    override class var name: String { "cost" }
-    override class var guarantee: String {
+  private enum CostCheck: Guarantee {
+    static var name: String { "cost" }
+    static var guarantee: String {
       "changes share packets, reach each member about once, and load no member far above the rest"
     }
   }
 
-  private final class DelayCheck: Check {
-    override class var name: String { "staleness" }
-    override class var guarantee: String {
+  private enum DelayCheck: Guarantee {
+    static var name: String { "staleness" }
+    static var guarantee: String {
       "a write arrives within a few hops, and a thin link delays no member on another link"
     }
   }
 
-  private final class OverloadCheck: Check {
-    override class var name: String { "overload" }
-    override class var guarantee: String {
+  private enum OverloadCheck: Guarantee {
+    static var name: String { "overload" }
+    static var guarantee: String {
       "an overloaded link carries mostly updates, no member is declared down, and all catch up"
     }
   }
@@ -63,7 +64,7 @@ package struct WriteTrial {
   /// - Throws: The first violation.
   package func run() throws(Violation) {
     let report = try load.run(seed: seed)
-    func require(_ holds: Bool, _ check: Check.Type, _ detail: String) throws(Violation) {
+    func require(_ holds: Bool, _ check: any Guarantee.Type, _ detail: String) throws(Violation) {
       guard !holds else { return }
       let writers = "\(load.writerCount ?? load.size) of \(load.size) members"
       throw Violation(

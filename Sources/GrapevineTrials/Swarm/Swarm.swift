@@ -1,3 +1,4 @@
+package import GrapevineSimulation
 import GrapevineCore
 import GrapevineHashing
 

@@ -1,3 +1,4 @@
+import GrapevineSimulation
 import GrapevineCore
 
 // The episodes of a hand-over trial: harmless faults, planned changes, crashes and partitions.

@@ -1,3 +1,4 @@
+package import GrapevineSimulation
 import GrapevineCore
 
 /// A seeded simulation of broadcasts and calls under crashes, restarts, pauses and partitions.
