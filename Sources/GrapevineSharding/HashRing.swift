@@ -15,7 +15,7 @@ import GrapevineHashing
 ///
 /// - Complexity: O(1) to find an owner, O(peers × tokens) to replace the peers.
 public struct HashRing<Peer: ShardPeer>: Sharder {
-  @usableFromInline var placement: Placement<Peer, RingTable>
+  @usableFromInline var placement: Placement<Peer, HashRingTable>
 
   /// The number of tokens of a peer with the weight 100.
   public var tokensPerNode: Int { placement.settings }

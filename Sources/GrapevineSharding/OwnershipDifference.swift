@@ -52,13 +52,13 @@ extension HashRing {
     let names = (placement.peers(for: operation) + other.placement.peers(for: operation))
       .map(\.name)
     var tally = MoveTally(names: names)
-    let comparison = RingComparison(
+    let comparison = HashRingComparison(
       before: placement.table(for: operation).tokens,
       beforeIDs: tally.ids(of: names.prefix(placement.peers(for: operation).count)),
       after: other.placement.table(for: operation).tokens,
       afterIDs: tally.ids(of: names.dropFirst(placement.peers(for: operation).count))
     )
-    var runs: [RingComparison.Run] = []
+    var runs: [HashRingComparison.Run] = []
     comparison.forEachRun { run in
       tally.add(run.from, run.to, count: UInt128(run.last - run.first) + 1)
       // Merge adjacent runs with the same old and new owner into one arc.
@@ -84,7 +84,7 @@ extension HashRing {
 }
 
 /// Walks two rings in parallel to find the key ranges whose owner differs.
-private struct RingComparison {
+private struct HashRingComparison {
   /// A contiguous range of keys whose owner changed.
   struct Run {
     let first: UInt64

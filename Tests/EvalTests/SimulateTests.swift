@@ -42,7 +42,7 @@ import Testing
   // MARK: Arguments
 
   @Test func `the locks scenario reports the maximum node count of its trials`() {
-    #expect(Options(scenario: .locks).nodes == LockTrial.nodeLimit)
+    #expect(Options(scenario: .locks).nodes == LockGrantTrial.nodeLimit)
   }
 
   @Test func `a seed is a decimal number, a hexadecimal number or a full commit hash`() throws {

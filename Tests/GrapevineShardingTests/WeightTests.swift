@@ -2,7 +2,7 @@ import GrapevineSharding
 import Pacing
 import Testing
 
-@testable import struct GrapevineSharding.RingTable
+@testable import struct GrapevineSharding.HashRingTable
 @testable import func GrapevineSharding.negativeLog
 
 /// Tests how weights change the peers' shares of the keys.
@@ -32,11 +32,11 @@ struct WeightTests {
 
   @Test func `a ring's token counts are proportional to the weights`() throws {
     #expect(
-      RingTable.tokenCounts([100, 50, 200, 1, 10_000], 256, limit: .max) == [
+      HashRingTable.tokenCounts([100, 50, 200, 1, 10_000], 256, limit: .max) == [
         256, 128, 512, 2, 25_600,
       ]
     )
-    #expect(RingTable.tokenCounts([1, 99, 100, 199], 1, limit: .max) == [1, 1, 1, 1])
+    #expect(HashRingTable.tokenCounts([1, 99, 100, 199], 1, limit: .max) == [1, 1, 1, 1])
     let peers = (0..<20).map { TestPeer("node-\($0)", weight: $0 < 10 ? 100 : 300) }
     let counts = try counts(Algorithm.ring512.sharder(peers), numberedKeys(40_000))
     let heavy = peers.filter { $0.weight == 300 }.reduce(0) { $0 + (counts[$1.name] ?? 0) }
@@ -44,11 +44,15 @@ struct WeightTests {
   }
 
   @Test func `a ring scales token counts down proportionally to stay within its limit`() {
-    #expect(RingTable.tokenCounts([100, 100, 200], 256, limit: 1_024) == [256, 256, 512])
-    #expect(RingTable.tokenCounts([100, 100, 200], 256, limit: 1_023) == [128, 128, 256])
-    #expect(RingTable.tokenCounts([1, 10_000], 256, limit: 100) == [1, 50])
-    #expect(RingTable.tokenCounts([100, 100, 100], 256, limit: 1) == [1, 1, 1])
-    let most = RingTable.tokenCounts(Array(repeating: 10_000, count: 1_000), 65_536, limit: 1 << 26)
+    #expect(HashRingTable.tokenCounts([100, 100, 200], 256, limit: 1_024) == [256, 256, 512])
+    #expect(HashRingTable.tokenCounts([100, 100, 200], 256, limit: 1_023) == [128, 128, 256])
+    #expect(HashRingTable.tokenCounts([1, 10_000], 256, limit: 100) == [1, 50])
+    #expect(HashRingTable.tokenCounts([100, 100, 100], 256, limit: 1) == [1, 1, 1])
+    let most = HashRingTable.tokenCounts(
+      Array(repeating: 10_000, count: 1_000),
+      65_536,
+      limit: 1 << 26
+    )
     #expect(most.reduce(0, +) <= 1 << 26)
     #expect(most.reduce(0, +) > 1 << 25)
   }

@@ -55,14 +55,14 @@ enum Program {
   static func measure(_ measurement: Measurement) throws -> Outcome {
     switch measurement.options.scenario {
     case .shard: try Shard.run(measurement)
-    case .locks: try LockTrials.run(measurement)
+    case .locks: try LockGrants.run(measurement)
     case .handover: try HandOver.run(measurement)
     case .ring: try RingLoad.run(measurement)
     case .messages where measurement.options.comparesWithTCP: try SendSpeed.run(measurement)
     case .messages where measurement.options.speedSender != nil: try SendSpeed.receive(measurement)
     case .messages: try MessageLoad(measurement).run()
-    case .simulateMessages: try MessageTrials.run(measurement)
-    case .simulateLocks: try RingTrials.run(measurement)
+    case .simulateMessages: try SimulateMessages.run(measurement)
+    case .simulateLocks: try SimulateLocks.run(measurement)
     case .bench: try Bench.run(measurement)
     case .processes: try Processes.run(measurement)
     case .exits: try Exits.run(measurement)

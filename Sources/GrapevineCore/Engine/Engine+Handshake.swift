@@ -63,7 +63,7 @@ extension Engine {
   private mutating func handleInboundHello(
     _ hello: Hello,
     _ peer: MemberID,
-    _ claim: Section.Claim,
+    _ claim: Section.StatusClaim,
     _ section: Section,
     _ bytes: Span<UInt8>,
     _ id: StreamID
@@ -106,7 +106,7 @@ extension Engine {
   /// newer of the two processes.
   private mutating func resolveNameConflict(
     _ competitor: MemberID,
-    _ claim: Section.Claim,
+    _ claim: Section.StatusClaim,
     _ id: StreamID,
     isNameCheck: Bool
   ) {
@@ -155,7 +155,7 @@ extension Engine {
   }
 
   /// Returns the slot of a member or instance whose name conflicts with that of a joining peer.
-  private func conflictingMember(for peer: MemberID, _ claim: Section.Claim) -> Int? {
+  private func conflictingMember(for peer: MemberID, _ claim: Section.StatusClaim) -> Int? {
     guard let key = node.members.key(named: peer.name), let slot = node.members.slot(of: key) else {
       return nil
     }
@@ -168,7 +168,9 @@ extension Engine {
   }
 
   /// Encodes a `nameHeld` refusal, with the name's holder and whether that holder answered.
-  func nameHeldRefusal(by holder: MemberID, _ claim: Section.Claim, hasAnswered: Bool) -> [UInt8] {
+  func nameHeldRefusal(by holder: MemberID, _ claim: Section.StatusClaim, hasAnswered: Bool)
+    -> [UInt8]
+  {
     var payload = [RefusalCode.nameHeld.rawValue]
     let head = Section.begin(MemberKey(holder), in: &payload)
     Section.write(identity: holder, to: &payload)
@@ -190,7 +192,7 @@ extension Engine {
   private mutating func handleHelloReply(
     _ hello: Hello,
     _ peer: MemberID,
-    _ claim: Section.Claim,
+    _ claim: Section.StatusClaim,
     _ session: StreamSession
   ) {
     let id = session.id
@@ -272,7 +274,7 @@ extension Engine {
   /// name.
   private mutating func handleNameHeld(
     _ holder: MemberID,
-    _ claim: Section.Claim,
+    _ claim: Section.StatusClaim,
     _ session: StreamSession,
     hasAnswered: Bool
   ) {

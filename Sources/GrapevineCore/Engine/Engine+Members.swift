@@ -91,7 +91,7 @@ extension Engine {
   private mutating func admit(
     _ id: MemberID,
     _ key: MemberKey,
-    _ claim: Section.Claim,
+    _ claim: Section.StatusClaim,
     isFirstHand: Bool
   ) -> Int? {
     if let tombstone = node.tombstones.find(key), !Mutation.ignoreMemberTombstones.isEnabled {
@@ -146,7 +146,8 @@ extension Engine {
   ///
   /// A report that the member is down is challenged first, unless this node has evidence that
   /// supports the report.
-  mutating func merge(_ claim: Section.Claim, _ slot: Int, via origin: SectionOrigin) -> Bool {
+  mutating func merge(_ claim: Section.StatusClaim, _ slot: Int, via origin: SectionOrigin) -> Bool
+  {
     if origin != .challenge,
       let isNew = detector.challenge(claim, slot, isPushed: origin == .push, &node)
     {

@@ -6,7 +6,7 @@ struct Challenges: Sendable {
     let key: MemberKey
     /// The sequence number that identifies acks to this challenge.
     let sequence: SequenceNumber
-    let claim: Section.Claim
+    let claim: Section.StatusClaim
     /// When the member was first pinged.
     var startedAt: Instant
     /// When the report is adopted unless the member refutes it.
@@ -24,7 +24,7 @@ struct Challenges: Sendable {
   ///
   /// Returns false if the member already has a challenge, or if too many are pending.
   mutating func begin(
-    _ claim: Section.Claim,
+    _ claim: Section.StatusClaim,
     _ slot: Int,
     grace: TimeAmount,
     _ node: inout LocalNode
@@ -82,7 +82,7 @@ struct Challenges: Sendable {
   ///
   /// If a packet arrived from the member in the meantime, it is alive and merely missed the pings.
   /// The report is then dropped until anti-entropy delivers it again.
-  mutating func nextUnrefuted(_ node: inout LocalNode) -> (claim: Section.Claim, slot: Int)? {
+  mutating func nextUnrefuted(_ node: inout LocalNode) -> (claim: Section.StatusClaim, slot: Int)? {
     while let index = pending.firstIndex(where: { $0.dueAt <= node.clock }) {
       let challenge = pending[index]
       let slot = node.members.slot(of: challenge.key)

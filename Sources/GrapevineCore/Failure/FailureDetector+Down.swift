@@ -122,7 +122,7 @@ extension FailureDetector {
   ///
   /// Returns whether a new challenge started, or nil if the report needs no challenge.
   mutating func challenge(
-    _ claim: Section.Claim,
+    _ claim: Section.StatusClaim,
     _ slot: Int,
     isPushed: Bool,
     _ node: inout LocalNode
@@ -138,7 +138,7 @@ extension FailureDetector {
   /// report without that history may be forged, or come from a node that can send but not receive.
   /// Such a report must not take down a member that still answers.
   private func needsChallenge(
-    _ claim: Section.Claim,
+    _ claim: Section.StatusClaim,
     _ slot: Int,
     _ node: inout LocalNode
   ) -> Bool {
@@ -156,7 +156,7 @@ extension FailureDetector {
 
   /// Returns whether fault injection forces an unnecessary challenge; see ``InjectedFaults``.
   private func injectsChallenge(
-    _ claim: Section.Claim,
+    _ claim: Section.StatusClaim,
     _ slot: Int,
     _ node: inout LocalNode
   ) -> Bool {

@@ -37,7 +37,7 @@ extension FailureDetector {
       }
     }
     let assignment = newRings.neighborhood()
-    rings = RingCache(
+    rings = ObserverRingCache(
       observers: (heartbeatTargets ?? assignment.observers).map { node.members.key(inSlot: $0) },
       arcs: failureStart == nil ? assignment.reach : nil
     )

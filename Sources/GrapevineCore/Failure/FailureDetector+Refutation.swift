@@ -33,7 +33,7 @@ extension FailureDetector {
   ///
   /// A damped node confirms a claim that it is down. Members that can still reach it then agree
   /// with the rest of the cluster.
-  func ownStatus(inReplyTo claim: Section.Claim, _ node: LocalNode) -> Section.Claim {
+  func ownStatus(inReplyTo claim: Section.StatusClaim, _ node: LocalNode) -> Section.StatusClaim {
     let own = node.members[node.slot].claim(now: node.clock)
     let isConceded =
       damping.isActive && node.phase == .active && claim.status.state == .down

@@ -12,7 +12,7 @@
 struct FailureDetector: Sendable {
   /// The members that this node observes, sorted by key.
   var observations: [Observation] = []
-  var rings = RingCache()
+  var rings = ObserverRingCache()
 
   var suspicions = SuspicionList()
   var challenges = Challenges()
@@ -105,7 +105,7 @@ extension FailureDetector {
     /// This node declared a member down, and doesn't need to push that.
     case declaredDown
     /// The member in the given slot was reported down, and did not refute the report in time.
-    case unrefutedReport(Section.Claim, Int)
+    case unrefutedReport(Section.StatusClaim, Int)
   }
 
   /// The cursor of one pass over all due observations and suspicions.

@@ -8,7 +8,7 @@ extension LocalNode {
   mutating func ping(
     _ slot: Int,
     _ sequence: SequenceNumber,
-    claim: Section.Claim? = nil,
+    claim: Section.StatusClaim? = nil,
     at source: Endpoint? = nil
   ) -> Bool {
     let ping = Ping(sequence: sequence, target: members.key(inSlot: slot))
@@ -29,7 +29,11 @@ extension LocalNode {
 
   /// Forces a live member to continue as a new instance with a higher generation.
   mutating func forceNewGeneration(_ slot: Int) {
-    let claim = Section.Claim(status: .replaced, age: 0, endpoint: members.endpoint(inSlot: slot))
+    let claim = Section.StatusClaim(
+      status: .replaced,
+      age: 0,
+      endpoint: members.endpoint(inSlot: slot)
+    )
     ping(slot, nextSequence(), claim: claim)
   }
 
@@ -55,7 +59,7 @@ extension LocalNode {
     guard let tombstone = tombstones.find(key), tombstone.status.state == .down else { return }
     metrics.pingsOut += 1
     let ping = Ping(sequence: nextSequence(), target: key)
-    let claim = Section.Claim(
+    let claim = Section.StatusClaim(
       status: tombstone.isReplaced ? .replaced : tombstone.status,
       age: tombstone.departureAge(now: clock),
       endpoint: tombstone.endpoint
@@ -78,7 +82,7 @@ extension LocalNode {
     _ sequence: SequenceNumber,
     _ target: MemberKey,
     to endpoint: Endpoint,
-    claim: Section.Claim? = nil
+    claim: Section.StatusClaim? = nil
   ) {
     send(.ack, to: endpoint) {
       Ping(sequence: sequence, target: target).write(claim: claim, to: &$0)
@@ -87,7 +91,7 @@ extension LocalNode {
 }
 
 extension Ping {
-  fileprivate func write(claim: Section.Claim?, to bytes: inout [UInt8]) {
+  fileprivate func write(claim: Section.StatusClaim?, to bytes: inout [UInt8]) {
     writeHeader(to: &bytes)
     guard let claim else { return }
     let head = Section.begin(target, in: &bytes)

@@ -3,7 +3,7 @@ extension LocalNode {
   /// Merges a peer's claim into a known member's status.
   ///
   /// Returns the previous status, or nil if the status did not change.
-  mutating func merge(_ claim: Section.Claim, _ slot: Int) -> MemberStatus? {
+  mutating func merge(_ claim: Section.StatusClaim, _ slot: Int) -> MemberStatus? {
     let before = members.status(slot)
     guard claim.status != before || before.state != .alive else { return nil }
     let oldEndpoint = members.endpoint(inSlot: slot)
@@ -55,7 +55,7 @@ extension LocalNode {
   mutating func add(
     _ id: MemberID,
     _ key: MemberKey,
-    _ claim: Section.Claim,
+    _ claim: Section.StatusClaim,
     replacing replaced: MemberRecord?
   ) {
     let record = MemberRecord(

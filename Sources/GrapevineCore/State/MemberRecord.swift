@@ -70,7 +70,7 @@ package struct MemberRecord: Sendable {
     isLive ? 0 : now.since(departedAt).wholeMilliseconds
   }
 
-  package func claim(now: Instant) -> Section.Claim {
-    Section.Claim(status: status, age: departureAge(now: now), endpoint: endpoint)
+  package func claim(now: Instant) -> Section.StatusClaim {
+    Section.StatusClaim(status: status, age: departureAge(now: now), endpoint: endpoint)
   }
 }

@@ -82,7 +82,7 @@ package struct MemberTombstones: Sendable {
     let head = Section.begin(key, in: &bytes)
     let age = tombstone.departureAge(now: now)
     Section.write(
-      Section.Claim(status: tombstone.status, age: age, endpoint: tombstone.endpoint),
+      Section.StatusClaim(status: tombstone.status, age: age, endpoint: tombstone.endpoint),
       to: &bytes
     )
     Section.end(head, in: &bytes)

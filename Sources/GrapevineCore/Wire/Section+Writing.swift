@@ -41,7 +41,7 @@ extension Section {
     end(field, in: &bytes)
   }
 
-  package static func write(_ claim: Claim, to bytes: inout [UInt8]) {
+  package static func write(_ claim: StatusClaim, to bytes: inout [UInt8]) {
     let field = begin(tag: Tag.status, in: &bytes)
     bytes.appendVarint(claim.status.incarnation)
     bytes.append(claim.status.state.rawValue)

@@ -4,7 +4,7 @@
 package struct Section: Sendable {
   package var key: MemberKey
   package var identity: Identity?
-  package var claim: Claim?
+  package var claim: StatusClaim?
   package var retained: Range<Int>?
   package var state: State?
   package var exit: ExitMark?
@@ -16,7 +16,7 @@ package struct Section: Sendable {
   }
 
   /// A peer's report of a member's status, and of the member's address in that incarnation.
-  package struct Claim: Sendable, Hashable {
+  package struct StatusClaim: Sendable, Hashable {
     package var status: MemberStatus
     /// The milliseconds since the member went down or left; zero while it is alive.
     package var age: UInt64
@@ -101,7 +101,7 @@ package struct Section: Sendable {
   ) throws(MalformedDatagram) -> Section {
     let key = MemberKey(rawValue: try reader.fixed(bytes, size: 8))
     var identity: Identity?
-    var claim: Claim?
+    var claim: StatusClaim?
     var retained: Range<Int>?
     var state: State?
     var exit: ExitMark?
@@ -163,7 +163,7 @@ package struct Section: Sendable {
   private static func readClaim(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
-  ) throws(MalformedDatagram) -> Claim {
+  ) throws(MalformedDatagram) -> StatusClaim {
     let incarnation = try reader.varint(bytes)
     guard let state = MemberState(rawValue: try reader.byte(bytes)) else { throw .malformed }
     let age = try reader.varint(bytes)
@@ -175,7 +175,7 @@ package struct Section: Sendable {
       status.suspect(by: MemberKey(rawValue: try reader.fixed(bytes, size: 8)))
     }
     guard reader.isAtEnd else { throw .malformed }
-    return Claim(status: status, age: age, endpoint: endpoint)
+    return StatusClaim(status: status, age: age, endpoint: endpoint)
   }
 
   /// Reads an endpoint: the IP version (4 or 6), the address in network byte order, and the port.

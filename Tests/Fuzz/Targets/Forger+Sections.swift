@@ -55,14 +55,14 @@ extension Forger {
     signal.write(from: content, to: &bytes)
   }
 
-  mutating func claim() -> Section.Claim {
+  mutating func claim() -> Section.StatusClaim {
     let choice = choices.byte()
     let incarnation = choice & 0x80 == 0 ? UInt64(choice >> 4 & 3) : choices.number()
     let verdict = MemberState(rawValue: choice & 3) ?? .alive
     var status = MemberStatus(incarnation: incarnation, state: verdict)
     for _ in 0..<(choice >> 2 & 3) { status.suspect(by: key()) }
     let age = choice & 0x40 == 0 ? 0 : choices.number()
-    return Section.Claim(status: status, age: age, endpoint: endpoint())
+    return Section.StatusClaim(status: status, age: age, endpoint: endpoint())
   }
 
   private mutating func appendRetained(to bytes: inout [UInt8]) {

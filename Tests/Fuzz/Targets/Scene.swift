@@ -60,7 +60,7 @@ enum Scene {
       Section.write(identity: id, to: &bytes)
       let endpoint = Endpoint(ipv4: 0x0A01_0000 + UInt32(index), port: 7_000)
       Section.write(
-        Section.Claim(status: MemberStatus(), age: 0, endpoint: endpoint),
+        Section.StatusClaim(status: MemberStatus(), age: 0, endpoint: endpoint),
         to: &bytes
       )
       Section.end(head, in: &bytes)

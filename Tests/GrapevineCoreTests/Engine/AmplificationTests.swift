@@ -155,7 +155,7 @@ private struct Scene {
     let head = Section.begin(key(index), in: &bytes)
     if base == 0 { Section.write(identity: identity(index), to: &bytes) }
     Section.write(
-      Section.Claim(status: status, age: age, endpoint: endpoint(index)),
+      Section.StatusClaim(status: status, age: age, endpoint: endpoint(index)),
       to: &bytes
     )
     if entryCount > 0 {
@@ -298,7 +298,7 @@ extension Scene {
       let head = Section.begin(target, in: &section)
       let empty = section
       Section.write(
-        Section.Claim(
+        Section.StatusClaim(
           status: MemberStatus(incarnation: 3, state: .down),
           age: 1,
           endpoint: engine.localEndpoint

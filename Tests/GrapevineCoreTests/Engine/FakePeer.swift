@@ -23,7 +23,7 @@ struct FakePeer {
     let head = Section.begin(MemberKey(id), in: &bytes)
     Section.write(identity: id, to: &bytes)
     Section.write(
-      Section.Claim(status: status, age: age, endpoint: endpoint),
+      Section.StatusClaim(status: status, age: age, endpoint: endpoint),
       to: &bytes
     )
     Section.end(head, in: &bytes)

@@ -71,7 +71,7 @@ struct MemberStatusInputTests {
       var bytes: [UInt8] = [0]
       let head = Section.begin(MemberKey(own), in: &bytes)
       Section.write(
-        Section.Claim(status: claimed, age: 0, endpoint: engine.localEndpoint),
+        Section.StatusClaim(status: claimed, age: 0, endpoint: engine.localEndpoint),
         to: &bytes
       )
       Section.end(head, in: &bytes)

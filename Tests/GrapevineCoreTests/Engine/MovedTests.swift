@@ -89,7 +89,7 @@ struct MovedTests {
   /// Delivers a member's claim that the node's identity is alive at another address.
   private func claimOtherAddress(_ stage: inout Stage) {
     let own = stage.engine.localID
-    let claim = Section.Claim(
+    let claim = Section.StatusClaim(
       status: MemberStatus(incarnation: 7),
       age: 0,
       endpoint: Endpoint(ipv4: 0x0A00_0077, port: 7_000)

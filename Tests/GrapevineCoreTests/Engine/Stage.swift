@@ -92,7 +92,7 @@ struct Stage {
     let head = Section.begin(MemberKey(id), in: &bytes)
     Section.write(identity: id, to: &bytes)
     Section.write(
-      Section.Claim(status: status, age: age, endpoint: endpoint(index)),
+      Section.StatusClaim(status: status, age: age, endpoint: endpoint(index)),
       to: &bytes
     )
     Section.end(head, in: &bytes)

@@ -59,7 +59,7 @@ struct DeclareDownRuleTests {
     Ping(sequence: 5, target: MemberKey(own)).writeHeader(to: &body)
     let head = Section.begin(MemberKey(own), in: &body)
     let endpoint = stage.engine.localEndpoint
-    Section.write(Section.Claim(status: status, age: 0, endpoint: endpoint), to: &body)
+    Section.write(Section.StatusClaim(status: status, age: 0, endpoint: endpoint), to: &body)
     Section.end(head, in: &body)
     stage.send(1, .ping, body)
     #expect(stage.engine.metrics.refutations == 1)

@@ -309,7 +309,7 @@ struct ForwardingTests {
     var body: [UInt8] = []
     Ping(sequence: 5, target: MemberKey(own)).writeHeader(to: &body)
     let head = Section.begin(MemberKey(own), in: &body)
-    let claim = Section.Claim(
+    let claim = Section.StatusClaim(
       status: MemberStatus(state: .down),
       age: 0,
       endpoint: stage.engine.localEndpoint

@@ -14,8 +14,8 @@ struct ProbeRoundTripTests {
     SequenceNumber(truncatingIfNeeded: random.next())
   }
 
-  private static func claim(_ random: inout Xoshiro256) -> Section.Claim {
-    Section.Claim(
+  private static func claim(_ random: inout Xoshiro256) -> Section.StatusClaim {
+    Section.StatusClaim(
       status: MemberStatus(
         incarnation: RoundTripTests.number(&random),
         state: MemberState.allCases[random.index(3)],
@@ -26,7 +26,11 @@ struct ProbeRoundTripTests {
     )
   }
 
-  private static func append(_ claim: Section.Claim, of key: MemberKey, to bytes: inout [UInt8]) {
+  private static func append(
+    _ claim: Section.StatusClaim,
+    of key: MemberKey,
+    to bytes: inout [UInt8]
+  ) {
     let head = Section.begin(key, in: &bytes)
     Section.write(claim, to: &bytes)
     Section.end(head, in: &bytes)
@@ -56,7 +60,7 @@ struct ProbeRoundTripTests {
       var bytes: [UInt8] = []
       head.write(to: &bytes)
       #expect(bytes.count == PushHeader.size)
-      var claims: [(key: MemberKey, claim: Section.Claim)] = []
+      var claims: [(key: MemberKey, claim: Section.StatusClaim)] = []
       for _ in 0...random.index(3) {
         claims.append((Self.key(&random), Self.claim(&random)))
         Self.append(claims[claims.count - 1].claim, of: claims[claims.count - 1].key, to: &bytes)

@@ -208,8 +208,8 @@ enum Vectors {
     }
   }
 
-  private static func claim(of status: MemberStatus, age: UInt64 = 0) -> Section.Claim {
-    Section.Claim(
+  private static func claim(of status: MemberStatus, age: UInt64 = 0) -> Section.StatusClaim {
+    Section.StatusClaim(
       status: status,
       age: age,
       endpoint: Endpoint(ipv4: 0x0A00_0002, port: 7_000)
@@ -223,7 +223,7 @@ enum Vectors {
       let status = MemberStatus(incarnation: 4, state: .down, suspectedBy: [MemberKey(alice)])
       let endpoint = Endpoint(ipv6: 0x2001_0DB8_0000_0000, 1, port: 7_000)
       Section.write(
-        Section.Claim(status: status, age: 1_500, endpoint: endpoint),
+        Section.StatusClaim(status: status, age: 1_500, endpoint: endpoint),
         to: &bytes
       )
       Section.end(head, in: &bytes)
@@ -286,7 +286,7 @@ enum Vectors {
       let head = Section.begin(MemberKey(alice), in: &bytes)
       let endpoint = Endpoint(ipv4: 0x0A00_0001, port: 7_000)
       let status = MemberStatus(incarnation: 5)
-      Section.write(Section.Claim(status: status, age: 0, endpoint: endpoint), to: &bytes)
+      Section.write(Section.StatusClaim(status: status, age: 0, endpoint: endpoint), to: &bytes)
       Section.end(head, in: &bytes)
     }
   }

@@ -65,7 +65,7 @@ extension Simulation {
     let head = Section.begin(key, in: &body)
     Section.write(identity: engine(at: member).localID, to: &body)
     Section.write(
-      Section.Claim(status: status, age: 0, endpoint: endpoint(of: member)),
+      Section.StatusClaim(status: status, age: 0, endpoint: endpoint(of: member)),
       to: &body
     )
     Section.end(head, in: &body)

@@ -13,7 +13,7 @@ import Testing
 
   @Test(.slow, arguments: 1...2 as ClosedRange<UInt64>)
   func `Broadcasts pass the load trial`(seed: UInt64) throws {
-    #expect(try LoadTrial(seed: seed).run().broadcasts > 0)
+    #expect(try MessageLoadTrial(seed: seed).run().broadcasts > 0)
   }
 
   @Test(.slow) func `The same seed gives the same trial report`() throws {

@@ -74,13 +74,13 @@ extension HostileTests {
       let value = [UInt8](repeating: 7, count: 1_000)
       let claims = [
         // Builds on a version that no node has.
-        Forger.Claim(base: 1_000, end: 1_001, entries: [(1_001, "key", value)]),
+        Forger.State(base: 1_000, end: 1_001, entries: [(1_001, "key", value)]),
         // Ends far above its entries, or at the highest possible version.
-        Forger.Claim(end: .max - 1, entries: [(1, "key", value)]),
-        Forger.Claim(base: .max - 1, end: .max, entries: [(.max, "key", value)]),
+        Forger.State(end: .max - 1, entries: [(1, "key", value)]),
+        Forger.State(base: .max - 1, end: .max, entries: [(.max, "key", value)]),
         // Compacted beyond its end version.
-        Forger.Claim(end: 5, compacted: .max, entries: [(1, "key", value)]),
-        Forger.Claim(base: 3, end: 3, compacted: 2),
+        Forger.State(end: 5, compacted: .max, entries: [(1, "key", value)]),
+        Forger.State(base: 3, end: 3, compacted: 2),
       ]
       let packets = claims.flatMap { claim in
         [
@@ -108,7 +108,7 @@ extension HostileTests {
       let key = MemberKey(arena.victimID)
       let member = arena.honest[0].id
       try await arena.withstand("a forged state of a member") {
-        let claim = Forger.Claim(
+        let claim = Forger.State(
           base: 0,
           end: 1_000_000,
           entries: [(1_000_000, "forged", [1])]
@@ -233,7 +233,7 @@ extension HostileTests {
         of: key
       )
       let nobody = MemberID(name: "nobody", generation: 1)
-      let claim = Forger.Claim(base: 7, end: 8, entries: [(8, "key", [1])])
+      let claim = Forger.State(base: 7, end: 8, entries: [(8, "key", [1])])
       let push = Forger(arena.honest[0].id).push(
         hops: hops,
         arc: Arc(lower: .lowest, upper: .highest),
@@ -264,7 +264,7 @@ extension HostileTests.Lies {
     var status: MemberStatus? = MemberStatus()
     var generation: UInt64?
     var isElsewhere = false
-    var claim: Forger.Claim?
+    var claim: Forger.State?
   }
 
   static var liesAboutSelf: [Lie] {
@@ -273,10 +273,10 @@ extension HostileTests.Lies {
       Lie(name: "it is down, later", status: MemberStatus(incarnation: 1 << 40, state: .down)),
       Lie(name: "its last incarnation is used up", status: MemberStatus(incarnation: .max)),
       Lie(name: "it has left", status: MemberStatus(state: .left)),
-      Lie(name: "it wrote more", claim: Forger.Claim(end: 5, entries: [(5, "forged", [1])])),
+      Lie(name: "it wrote more", claim: Forger.State(end: 5, entries: [(5, "forged", [1])])),
       Lie(
         name: "it wrote as much as one can",
-        claim: Forger.Claim(end: .max, entries: [(.max, "forged", [1])])
+        claim: Forger.State(end: .max, entries: [(.max, "forged", [1])])
       ),
       Lie(name: "it is elsewhere", isElsewhere: true),
       Lie(name: "a later life of it lives", generation: 1, isElsewhere: true),

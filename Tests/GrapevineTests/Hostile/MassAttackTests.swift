@@ -57,7 +57,7 @@ extension HostileTests {
       case .heartbeats:
         return [stranger.heartbeat()]
       case .mixture:
-        let gap = Forger.Claim(base: 1_000, end: 1_001, entries: [(1_001, "key", [1])])
+        let gap = Forger.State(base: 1_000, end: 1_001, entries: [(1_001, "key", [1])])
         let sections = others.flatMap { Forger.section($0, isNamed: false, nil, gap) }
         return [
           stranger.heartbeat(), stranger.digest(Forger.entries()),

@@ -45,7 +45,7 @@ extension HostileTests {
     ) -> [[UInt8]] {
       let forger = Forger(sender)
       let keys = members.map { MemberKey($0) } + [key]
-      let gap = Forger.Claim(base: 90_000, end: 90_001, entries: [(90_001, "key", [1])])
+      let gap = Forger.State(base: 90_000, end: 90_001, entries: [(90_001, "key", [1])])
       let lies = members.map { Forger.section($0, isNamed: false, nil, gap) }
       return [
         forger.heartbeat(), forger.digest(), forger.digest(Forger.entries()),

@@ -96,7 +96,7 @@ extension Benchmark {
   private static let record = Sample.record(1, entryCount: entryCount)
   private static let target = Sample.key(1)
   private static let claim =
-    Section.Claim(status: MemberStatus(incarnation: 2), age: 0, endpoint: Sample.endpoint(1))
+    Section.StatusClaim(status: MemberStatus(incarnation: 2), age: 0, endpoint: Sample.endpoint(1))
 
   private static let entries = Sample.inKeyOrder(0..<entryCount).map { index in
     let progress = GrapevineCore.Progress(version: 10_000 + Version(index), compacted: 3_000)

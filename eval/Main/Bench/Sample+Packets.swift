@@ -34,7 +34,7 @@ extension Sample {
     if version > 0 { entry(version).write(after: 0, to: &entries) }
     for index in sorted {
       let id = id(index)
-      let claim = Section.Claim(status: status, age: 0, endpoint: endpoint(index))
+      let claim = Section.StatusClaim(status: status, age: 0, endpoint: endpoint(index))
       let head = Section.begin(MemberKey(id), in: &bytes)
       Section.write(identity: id, to: &bytes)
       Section.write(claim, to: &bytes)

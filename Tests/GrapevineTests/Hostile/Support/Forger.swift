@@ -82,7 +82,7 @@ struct Forger: Sendable {
   // MARK: Sections
 
   /// The member state that a section claims.
-  struct Claim {
+  struct State {
     var base: UInt64 = 0
     var end: UInt64 = 1
     var compacted: UInt64 = 0
@@ -96,20 +96,20 @@ struct Forger: Sendable {
     _ status: MemberStatus? = MemberStatus(),
     at endpoint: Endpoint = Endpoint(ipv4: 0x7F00_0001, port: 9),
     age: UInt64 = 0,
-    _ claim: Claim? = nil
+    _ claim: State? = nil
   ) -> [UInt8] {
     var bytes: [UInt8] = []
     let head = Section.begin(MemberKey(id), in: &bytes)
     if isNamed { Section.write(identity: id, to: &bytes) }
     if let status {
-      Section.write(Section.Claim(status: status, age: age, endpoint: endpoint), to: &bytes)
+      Section.write(Section.StatusClaim(status: status, age: age, endpoint: endpoint), to: &bytes)
     }
     if let claim { write(claim, to: &bytes) }
     Section.end(head, in: &bytes)
     return bytes
   }
 
-  private static func write(_ claim: Claim, to bytes: inout [UInt8]) {
+  private static func write(_ claim: State, to bytes: inout [UInt8]) {
     let mark = Section.beginState(
       isSnapshot: false,
       compacted: claim.compacted,
@@ -137,7 +137,7 @@ struct Forger: Sendable {
     let own = Self.section(
       id,
       at: endpoint,
-      Claim(end: 3, entries: [(2, "role", Array("web".utf8)), (3, "zone", [0, 1, 2, 255])])
+      State(end: 3, entries: [(2, "role", Array("web".utf8)), (3, "zone", [0, 1, 2, 255])])
     )
     return [
       heartbeat(),

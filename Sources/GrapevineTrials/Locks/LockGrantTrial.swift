@@ -5,7 +5,7 @@ import GrapevineCore
 ///
 /// Each node computes a lock's owner by rendezvous hashing over the members that it considers live:
 /// the lowest hash wins. A node claims the locks that it owns and releases the rest.
-package struct LockTrial {
+package struct LockGrantTrial {
   /// The parameters of a trial.
   package struct Options: Sendable {
     package var seed: UInt64

@@ -2,7 +2,7 @@ import GrapevineHashing
 
 /// The lookup table for ``HashRing``, with many tokens per peer.
 @usableFromInline
-struct RingTable: PlacementTable {
+struct HashRingTable: PlacementTable {
   let tokens: TokenTable
   private let peerCount: Int
 
@@ -26,7 +26,7 @@ struct RingTable: PlacementTable {
   }
 }
 
-extension RingTable {
+extension HashRingTable {
   /// The maximum number of tokens on a ring.
   static let limit = 1 << 26
 

@@ -5,7 +5,7 @@ internal import GrapevineCore
 internal import GrapevineSimulation
 
 /// Runs simulated trials that check the guarantees of lock rings under faults.
-enum RingTrials {
+enum SimulateLocks {
   static func run(_ measurement: Measurement) throws -> Outcome {
     let options = measurement.options
     try Simulate.enableMutation(options)

@@ -5,7 +5,7 @@ internal import GrapevineCore
 internal import GrapevineSimulation
 
 /// Runs simulated trials of messaging while senders and receivers crash, pause and are partitioned.
-enum MessageTrials {
+enum SimulateMessages {
   static func run(_ measurement: Measurement) throws -> Outcome {
     let fault = measurement.options.mutation
     try Simulate.enableMutation(measurement.options)
@@ -13,7 +13,7 @@ enum MessageTrials {
     let runs = SeededRuns(measurement) {
       command(repeating: $0, fault: fault)
     } trial: {
-      longestDelay = max(longestDelay, try LoadTrial(seed: $0).run().longestDelay)
+      longestDelay = max(longestDelay, try MessageLoadTrial(seed: $0).run().longestDelay)
       return try MessageTrial(seed: $0).run()
     }
     var outcome = runs.outcome(summing: [

@@ -1,7 +1,7 @@
 /// Caches the result of ``ObserverRings``, and decides when to recompute that result.
 ///
 /// Computing the rings scans all members.
-struct RingCache: Sendable {
+struct ObserverRingCache: Sendable {
   /// The members that observe this node; nil if they must be recomputed.
   private(set) var observers: [MemberKey]?
   private(set) var dueAt = Instant.never

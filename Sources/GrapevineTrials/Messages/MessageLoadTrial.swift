@@ -2,7 +2,7 @@ package import GrapevineSimulation
 import GrapevineCore
 
 /// A seeded simulation of broadcasts under load, with slow members or a low-bandwidth link.
-package final class LoadTrial {
+package final class MessageLoadTrial {
   /// The results of a trial.
   package struct Report: Sendable, Hashable {
     package var broadcasts = 0

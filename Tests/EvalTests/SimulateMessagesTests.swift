@@ -7,9 +7,9 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-@Suite(.computing) struct MessageTrialsTests {
+@Suite(.computing) struct SimulateMessagesTests {
   @Test(.slow) func `the replay command for a seed runs that seed's trial`() throws {
-    let words = MessageTrials.command(repeating: 3).split(separator: " ").map(String.init)
+    let words = SimulateMessages.command(repeating: 3).split(separator: " ").map(String.init)
     let given = try options("simulate-messages", "--seed=3", "--runs=1")
     #expect(try Command(arguments: Array(words[5...])) == .run(given))
     let progress = Progress(isTerminal: false, write: { _ in })

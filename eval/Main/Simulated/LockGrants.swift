@@ -5,7 +5,7 @@ internal import GrapevineCore
 internal import GrapevineSimulation
 
 /// Runs simulated trials of locks under crashes, contention and partitions.
-enum LockTrials {
+enum LockGrants {
   /// The workload and faults of a trial.
   private enum Kind: String, CaseIterable {
     case owned = "owners, crashes"
@@ -15,12 +15,12 @@ enum LockTrials {
 
   static func run(_ measurement: Measurement) throws(CommandError) -> Outcome {
     let options = measurement.options
-    var reports: [Kind: [LockTrial.Report]] = [:]
+    var reports: [Kind: [LockGrantTrial.Report]] = [:]
     var outcome = Outcome()
     for run in 0..<UInt64(options.runs) {
       measurement.progress.report("run \(run + 1) of \(options.runs)")
       for kind in Kind.allCases {
-        var trial = LockTrial(
+        var trial = LockGrantTrial(
           .init(
             seed: options.seed &+ run,
             hasSplits: kind == .split,
@@ -38,7 +38,7 @@ enum LockTrials {
     var rows = [
       ["", "granted", "crashes", "splits", "by two", "contested", "one holder p50 s", "max s"]
     ]
-    let fields: [(name: String, count: KeyPath<LockTrial.Report, Int>)] = [
+    let fields: [(name: String, count: KeyPath<LockGrantTrial.Report, Int>)] = [
       ("grants", \.grants), ("crashes", \.crashes), ("splits", \.splits),
       ("shared_grants", \.sharedGrants), ("contested", \.contested),
     ]
