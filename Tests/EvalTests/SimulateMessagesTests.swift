@@ -9,7 +9,9 @@ import Testing
 
 @Suite(.computing) struct SimulateMessagesTests {
   @Test(.slow) func `the replay command for a seed runs that seed's trial`() throws {
-    let words = SimulateMessages.command(repeating: 3).split(separator: " ").map(String.init)
+    let words = try options("simulate-messages").command(repeating: 3).split(separator: " ").map(
+      String.init
+    )
     let given = try options("simulate-messages", "--seed=3", "--runs=1")
     #expect(try Command(arguments: Array(words[5...])) == .run(given))
     let progress = Progress(isTerminal: false, write: { _ in })
@@ -17,6 +19,11 @@ import Testing
     let report = try MessageTrial(seed: 3).run()
     #expect(outcome.json["passed"] == 1)
     #expect(outcome.json["deliveries"] == Double(report.deliveries))
+  }
+
+  @Test func `the replay command keeps the scenario`() throws {
+    let command = try options("locks", "--runs=9").command(repeating: 3)
+    #expect(command == "swift run -c release eval locks --runs 1 --seed 3")
   }
 
   @Test(arguments: ["--nodes=5", "--loss=0.1", "--duration=5s"])

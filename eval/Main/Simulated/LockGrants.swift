@@ -13,28 +13,23 @@ enum LockGrants {
     case split = "owners, partitions"
   }
 
-  static func run(_ measurement: Measurement) throws(CommandError) -> Outcome {
-    let options = measurement.options
-    var reports: [Kind: [LockGrantTrial.Report]] = [:]
-    var outcome = Outcome()
-    for run in 0..<UInt64(options.runs) {
-      measurement.progress.report("run \(run + 1) of \(options.runs)")
-      for kind in Kind.allCases {
+  static func run(_ measurement: Measurement) throws -> Outcome {
+    let duration = measurement.options.duration
+    let runs = try SeededRuns(measurement) { seed in
+      try Kind.allCases.map { kind in
         var trial = LockGrantTrial(
           .init(
-            seed: options.seed &+ run,
+            seed: seed,
             hasSplits: kind == .split,
             isContended: kind == .contended,
-            duration: options.duration
+            duration: duration
           )
         )
-        do throws(Violation) {
-          reports[kind, default: []].append(try trial.run())
-        } catch {
-          outcome.failures.append("\(kind.rawValue), seed \(options.seed &+ run): \(error)")
-        }
+        return try trial.run()
       }
     }
+    var outcome = Outcome()
+    outcome.failures = runs.failures
     var rows = [
       ["", "granted", "crashes", "splits", "by two", "contested", "one holder p50 s", "max s"]
     ]
@@ -42,8 +37,8 @@ enum LockGrants {
       ("grants", \.grants), ("crashes", \.crashes), ("splits", \.splits),
       ("shared_grants", \.sharedGrants), ("contested", \.contested),
     ]
-    for kind in Kind.allCases {
-      let reports = reports[kind] ?? []
+    for (index, kind) in Kind.allCases.enumerated() {
+      let reports = runs.reports.map { $0[index] }
       let counts = fields.map { field in reports.reduce(0) { $0 + $1[keyPath: field.count] } }
       for (field, count) in zip(fields, counts) { outcome.add(["\(kind)_\(field.name)": count]) }
       let settled = reports.map { $0.settledAfter.milliseconds / 1_000 }.sorted()

@@ -1,27 +1,26 @@
+internal import GrapevineCore
 internal import EvalScenarios
 internal import GrapevineCommandLine
 
 /// Runs a simulated trial once per seed, and collects the reports and failures.
 struct SeededRuns<Report> {
   private(set) var reports: [Report] = []
-  private var failures: [String] = []
+  private(set) var failures: [String] = []
 
-  /// Runs `trial` for each seed, using `command` to build the command line that replays a failure.
-  init(
-    _ measurement: Measurement,
-    command: (_ seed: UInt64) -> String,
-    trial: (_ seed: UInt64) throws -> Report
-  ) {
+  /// Runs `trial` for each seed.
+  init(_ measurement: Measurement, trial: (_ seed: UInt64) throws -> Report) throws {
     let options = measurement.options
+    try Simulate.enableMutation(options)
     defer { TrapReport.setMessage(nil) }
     for run in 0..<UInt64(options.runs) {
       measurement.progress.report("run \(run + 1) of \(options.runs), \(failures.count) failed")
       let seed = options.seed &+ run
-      TrapReport.setMessage("eval: a trap; to repeat it: \(command(seed))\n")
+      let command = options.command(repeating: seed)
+      TrapReport.setMessage("eval: a trap; to repeat it: \(command)\n")
       do {
         reports.append(try trial(seed))
       } catch {
-        failures.append("\(error)\n    \(command(seed))")
+        failures.append("\(error)\n    \(command)")
       }
     }
   }
@@ -35,5 +34,14 @@ struct SeededRuns<Report> {
       outcome.add([name: reports.reduce(0) { $0 + $1[keyPath: count] }])
     }
     return outcome
+  }
+}
+
+extension Options {
+  /// Returns the command line that runs only one seed of this scenario.
+  func command(repeating seed: UInt64) -> String {
+    let program = Simulate.command(withMutations: mutation != nil)
+    let fault = mutation.map { " --fault \($0.rawValue)" } ?? ""
+    return "\(program) \(scenario.rawValue) --runs 1 --seed \(seed)\(fault)"
   }
 }

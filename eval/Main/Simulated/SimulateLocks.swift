@@ -8,11 +8,8 @@ internal import GrapevineSimulation
 enum SimulateLocks {
   static func run(_ measurement: Measurement) throws -> Outcome {
     let options = measurement.options
-    try Simulate.enableMutation(options)
     let trace = options.printsTrace ? Trace { StandardOutput.write(lines: [$0]) } : nil
-    let runs = SeededRuns(measurement) {
-      command(repeating: $0, options)
-    } trial: {
+    let runs = try SeededRuns(measurement) {
       try HandOverTrial(seed: $0, trace: trace).run()
     }
     let reports = runs.reports
@@ -26,11 +23,5 @@ enum SimulateLocks {
     ])
     outcome.lines = TextTable.lines(outcome.figures.map { [$0.name, $0.value.line] })
     return outcome
-  }
-
-  static func command(repeating seed: UInt64, _ options: Options) -> String {
-    let program = Simulate.command(withMutations: options.mutation != nil)
-    let fault = options.mutation.map { " --fault \($0.rawValue)" } ?? ""
-    return "\(program) simulate-locks --runs 1 --seed \(seed)\(fault)"
   }
 }
