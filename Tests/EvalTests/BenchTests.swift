@@ -96,9 +96,8 @@ import Testing
       }
     }
     let figures = try BenchFigures(measuring: benchmark)
-    guard let allocations = figures.allocations, let bytes = figures.bytes else { return }
-    #expect(allocations == 1)
-    #expect(bytes == 968 + 32)
+    #expect(figures.allocations == 1)
+    #expect(try #require(figures.bytes) == 968 + 32)
   }
 }
 
@@ -130,8 +129,7 @@ import Testing
     }
     let figures = try BenchFigures(measuring: benchmark.timedOnly)
     #expect(!figures.isChecked)
-    guard let allocations = figures.allocations else { return }
-    #expect(allocations >= 1)
+    #expect(try #require(figures.allocations) >= 1)
   }
 
   @Test func `the node, sockets and view benchmarks are only timed, not checked`() {

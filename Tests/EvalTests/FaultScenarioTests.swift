@@ -91,7 +91,7 @@ import Testing
     let outcome = try measure(options) { cluster in
       cluster.simulation.schedule(at: .zero + .seconds(10)) { $0.isolate([7]) }
     }
-    guard case .integer(let count)? = figure(outcome, "false_down") else { return }
+    let count = try #require(outcome.json["false_down"])
     // Seven nodes declare the isolated node down, and it declares all seven down.
     #expect(count == 14)
     #expect(outcome.failures.count == 1)
@@ -148,7 +148,7 @@ import Testing
     options.givenDuration = .seconds(60)
     let outcome = try measure(options)
     #expect(outcome.failures.isEmpty)
-    guard case .integer(let writes)? = figure(outcome, "writes") else { return }
+    let writes = try #require(outcome.json["writes"])
     #expect(writes >= 100)
     #expect(try #require(median(outcome, "lag_ms")) > 0)
   }

@@ -75,8 +75,7 @@ import Testing
     options.bigValueSize = 200_000
     let outcome = try await measure(options)
     #expect(outcome.failures.isEmpty)
-    guard case .number(let bytes)? = outcome.figures.first(where: { $0.name == "bytes" })?.value
-    else { return }
+    let bytes = try #require(outcome.json["bytes"])
     #expect(bytes > 250_000)
   }
 }

@@ -106,7 +106,7 @@ import Testing
     #expect(outcome.failures.isEmpty)
     #expect(outcome.figures.map(\.name) == fields)
     #expect(outcome.lines.allSatisfy { $0.count <= 80 }, "\(outcome.lines)")
-    guard case .object(let members) = Evaluation.json(options, outcome) else { return }
+    let members = Evaluation.json(options, outcome).members
     let common = ["scenario", "nodes", "network", "interval_ms", "seed", "loss", "runs"]
     #expect(members.map(\.name) == common + fields + ["failures"])
     #expect(members.last?.value == .array([]))

@@ -103,10 +103,7 @@ import Testing
     #expect(Simulate.replayCommand(42, try options("--seeds=9", "--jobs=2")) == start)
     let narrowed = try options("--nodes=5", "--duration=1500ms")
     #expect(Simulate.replayCommand(42, narrowed) == start + " --nodes 5 --duration 1500ms")
-    guard case .run(let again) = try Command(arguments: ["simulate", "--seed", "0x2a"]) else {
-      return
-    }
-    #expect(again.seed == 42)
+    #expect(try options("--seed", "0x2a").seed == 42)
   }
 
   // MARK: Campaigns
