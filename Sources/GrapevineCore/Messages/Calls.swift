@@ -9,6 +9,7 @@ struct Calls: Sendable {
 
   private struct Call {
     let lane: Lane
+    let isNested: Bool
     /// The recipients that haven't responded, sorted by key.
     var waiting: [(key: MemberKey, id: MemberID)]
   }
@@ -29,6 +30,8 @@ struct Calls: Sendable {
   /// When to check for calls whose recipients are down or have left.
   private var checkAt = Instant.never
   private(set) var failureCount = 0
+  /// The number of open calls that handlers have made, which `callLimit` doesn't refuse.
+  private(set) var nestedCount: Int = 0
 
   var count: Int { calls.count }
   var dueAt: Instant { min(checkAt, timeouts.min?.dueAt ?? .never) }
@@ -41,20 +44,28 @@ struct Calls: Sendable {
     count + laneCounts[lane, default: 0] < limit
   }
 
-  mutating func begin(_ id: CallID, in lane: Lane, deadline: Instant, _ node: inout LocalNode) {
+  mutating func begin(
+    _ id: CallID,
+    in lane: Lane,
+    isNested: Bool,
+    deadline: Instant,
+    _ node: inout LocalNode
+  ) {
     let recipients = lane.recipients
     guard !recipients.isEmpty else { return }
     let waiting = zip(recipients, node.members.identities(of: recipients)).map { (key: $0, id: $1) }
     if timeouts.count > 2 * count + 64 { timeouts.filter { [calls] in calls[$0.id] != nil } }
     timeouts.insert(Timeout(dueAt: deadline, id: id))
-    calls[id] = Call(lane: lane, waiting: waiting)
+    calls[id] = Call(lane: lane, isNested: isNested, waiting: waiting)
+    if isNested { nestedCount += 1 }
     laneCounts[lane, default: 0] += 1
     if !recipients.allSatisfy(node.members.isLive) { checkAt = node.clock }
   }
 
   mutating func remove(_ id: CallID) {
-    guard let lane = calls.removeValue(forKey: id)?.lane else { return }
-    laneCounts[lane] = laneCounts[lane].flatMap { $0 > 1 ? $0 - 1 : nil }
+    guard let call = calls.removeValue(forKey: id) else { return }
+    if call.isNested { nestedCount -= 1 }
+    laneCounts[call.lane] = laneCounts[call.lane].flatMap { $0 > 1 ? $0 - 1 : nil }
     calls.releaseSpareCapacity()
     laneCounts.releaseSpareCapacity()
   }

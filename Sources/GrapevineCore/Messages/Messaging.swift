@@ -40,7 +40,7 @@ struct Messaging: Sendable {
   func verifyLimits(_ limits: GossipConfiguration.Messages) throws(BrokenInvariant) {
     let count = max(outgoing.table.count, incoming.count, dormant.count)
     try require(count <= limits.channelLimit, "\(count) channels")
-    try require(calls.count <= limits.callLimit, "\(calls.count) calls")
+    try require(calls.count - calls.nestedCount <= limits.callLimit, "\(calls.count) calls")
     // The last record may have started a maximum-size message, and completed many empty messages
     // that take only three bytes each on the wire.
     let slack = ClusterMessage.payloadSizeLimit + limits.window * MessageLog.overhead
@@ -120,7 +120,7 @@ extension Messaging {
     )
     try send(message, on: topic, to: keys, &node)
     courier.metrics.callsOut += keys.count
-    calls.begin(message.call, in: lane, deadline: deadline, &node)
+    calls.begin(message.call, in: lane, isNested: isNested, deadline: deadline, &node)
     return (message.call, node.members.identities(of: keys))
   }
 

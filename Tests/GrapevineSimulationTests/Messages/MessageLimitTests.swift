@@ -78,6 +78,25 @@ import Testing
     #expect(cluster.answers.map(\.text) == ["1", "3"])
   }
 
+  @Test func `Nested calls may exceed the call limit, and break no invariant`() throws {
+    let cluster = try MessageCluster(2) { $0.messages.callLimit = 1 }
+    try cluster.ask("outer", of: [1])
+    try cluster.simulation.mutate(0) { engine, now in
+      let end = now + .seconds(1)
+      _ = try engine.call(
+        .ask,
+        [],
+        on: "t",
+        to: ["node-1"],
+        deadline: end,
+        isNested: true,
+        now: now
+      )
+      try engine.verifyLimits(of: engine.configuration)
+    }
+    try cluster.run(atMost: .milliseconds(10)) { cluster.answers.count == 2 }
+  }
+
   @Test func `Calls that are stuck on one topic leave room for another`() throws {
     let cluster = try MessageCluster(3) { $0.messages.callLimit = 4 }
     cluster.simulation.pause(2)
