@@ -5,9 +5,14 @@ import Testing
 /// Tests replicas under random histories; `CASES` sets their number and `SEED` the first seed.
 @Suite(.computing) struct HistoryTests {
   @Test(.slow) func `random histories converge, and never lose a deletion or revert a key`() {
+    check(count: Environment.caseCount(usual: 2_000))
+  }
+
+  @Test func `the first few seeds converge too`() { check(count: 24) }
+
+  private func check(count: Int) {
     Environment.enableMutation()
     var coverage = HistoryCoverage()
-    let count = Environment.caseCount(usual: 2_000)
     for index in 0..<count {
       let seed = Environment.firstSeed &+ UInt64(index)
       var history = History(seed: seed)
