@@ -235,12 +235,12 @@ let package = Package(
     ),
     .testTarget(
       name: "GrapevineCoreTests",
-      dependencies: ["Allocations", "Pacing", "GrapevineCore", "GrapevineHashing"],
+      dependencies: ["TestSupport", "GrapevineCore", "GrapevineHashing"],
       swiftSettings: strict
     ),
     .testTarget(
       name: "GrapevineShardingTests",
-      dependencies: ["Allocations", "Pacing", "GrapevineSharding", "GrapevineHashing"],
+      dependencies: ["TestSupport", "GrapevineSharding", "GrapevineHashing"],
       exclude: ["Vectors"],
       swiftSettings: strict
     ),
@@ -251,22 +251,21 @@ let package = Package(
     ),
     .testTarget(
       name: "GrapevineTransportTests",
-      dependencies: ["GrapevineTesting", "GrapevineTransport", "GrapevineCore", "Pacing"],
+      dependencies: ["GrapevineTesting", "GrapevineTransport", "GrapevineCore", "TestSupport"],
       swiftSettings: strict
     ),
     .testTarget(
       name: "GrapevineTests",
       dependencies: [
         "Grapevine", "GrapevineEncryption", "GrapevineTransport", "GrapevineCore",
-        "GrapevineHashing", "GrapevineTesting", "NodeProcess", "Pacing",
+        "GrapevineHashing", "GrapevineTesting", "NodeProcess", "TestSupport",
       ],
       swiftSettings: strict
     ),
-    .target(name: "Allocations", path: "Tests/Support/Allocations", swiftSettings: strict),
     .target(
-      name: "Pacing",
-      dependencies: ["GrapevineCore", "GrapevineTransport"],
-      path: "Tests/Support/Pacing",
+      name: "TestSupport",
+      dependencies: ["CAllocations", "GrapevineCore", "GrapevineTransport"],
+      path: "Tests/Support/TestSupport",
       swiftSettings: strict
     ),
     .target(name: "ShiftedClock", path: "Tests/Support/ShiftedClock"),
@@ -288,20 +287,20 @@ let package = Package(
     ),
     .testTarget(
       name: "GrapevineSimulationTests",
-      dependencies: ["Pacing", "GrapevineSimulation", "GrapevineCore", "GrapevineTrials"],
+      dependencies: ["TestSupport", "GrapevineSimulation", "GrapevineCore", "GrapevineTrials"],
       swiftSettings: strict
     ),
     .testTarget(
       name: "GrapevineTestingTests",
       dependencies: [
-        "Grapevine", "GrapevineFoundation", "GrapevineTesting", "GrapevineTransport", "Pacing",
+        "Grapevine", "GrapevineFoundation", "GrapevineTesting", "GrapevineTransport", "TestSupport",
       ],
       swiftSettings: strict
     ),
     .testTarget(
       name: "EvalTests",
       dependencies: [
-        "Pacing", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
+        "TestSupport", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
         "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport",
         "GrapevineTrials", "eval",
       ],
@@ -321,11 +320,11 @@ let package = Package(
     ),
     .testTarget(
       name: "FuzzTests",
-      dependencies: ["FuzzTargets", "Pacing"],
+      dependencies: ["FuzzTargets", "TestSupport"],
       path: "Tests/FuzzTests",
       swiftSettings: strict
     ),
-    .testTarget(name: "TidyTests", dependencies: ["Pacing"], swiftSettings: strict),
+    .testTarget(name: "TidyTests", dependencies: ["TestSupport"], swiftSettings: strict),
   ],
   swiftLanguageModes: [.v6]
 )

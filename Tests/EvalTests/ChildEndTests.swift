@@ -1,6 +1,6 @@
+import TestSupport
 import Glibc
 import GrapevineCore
-import Pacing
 import Testing
 
 @testable import EvalScenarios
@@ -27,7 +27,7 @@ import Testing
     let folder = try TemporaryFolder()
     let number = "\(folder.path)/number"
     let script = """
-      GRAPEVINE_EVAL_PARENT=$$ '\(try NodeTerminal.program)' node --bind 127.0.0.1:0 &
+      GRAPEVINE_EVAL_PARENT=$$ '\(try builtProgram("eval"))' node --bind 127.0.0.1:0 &
       echo $! >\(number)
       wait
       """
@@ -45,7 +45,7 @@ import Testing
 
   @Test func `a child exits immediately if its parent is already gone`() throws {
     let child = try ChildProgram(
-      [try NodeTerminal.program, "--help"],
+      [try builtProgram("eval"), "--help"],
       environment: libraries + ["GRAPEVINE_EVAL_PARENT=0"]
     )
     #expect(child.wait() == 1)
@@ -55,7 +55,7 @@ import Testing
   @Test(.slow, arguments: [SIGHUP, SIGINT, SIGTERM])
   func `no temporary folder or child process remains after a signal`(signal: CInt) throws {
     let inside = try TemporaryFolder()
-    let program = try NodeTerminal.program
+    let program = try builtProgram("eval")
     // A test run in the background, or under nohup, ignores some of these signals.
     let child = try ChildProgram(
       ["/usr/bin/env", "--default-signal", program] + [

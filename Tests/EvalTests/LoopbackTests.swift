@@ -1,6 +1,7 @@
+import TestSupport
+
 @testable import GrapevineCommandLine
 import GrapevineCore
-import Pacing
 import Testing
 
 @testable import EvalScenarios

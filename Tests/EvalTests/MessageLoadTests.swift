@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 @testable import EvalScenarios

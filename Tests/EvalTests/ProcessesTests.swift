@@ -1,4 +1,4 @@
-import Pacing
+import TestSupport
 import Testing
 
 @testable import EvalScenarios
@@ -14,7 +14,7 @@ import Testing
     // Long enough that no process is starved of processor time for a whole interval.
     options.interval = .milliseconds(200)
     options.slowInterval = .milliseconds(300)
-    let program = try NodeTerminal.program
+    let program = try builtProgram("eval")
     let outcome = try await BlockingThread.run { [options] in
       let progress = Progress(isTerminal: false, write: { _ in })
       let measurement = Measurement(options: options, progress: progress) { options, seed in
@@ -61,7 +61,7 @@ import Testing
     options.givenNodes = 5
     options.givenDuration = .seconds(1)
     options.interval = .milliseconds(100)
-    let program = try NodeTerminal.program
+    let program = try builtProgram("eval")
     let error = await #expect(throws: CommandError.self) {
       try await BlockingThread.run { [options] in
         let progress = Progress(isTerminal: false, write: { _ in })

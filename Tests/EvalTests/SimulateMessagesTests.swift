@@ -1,6 +1,6 @@
+import TestSupport
 import GrapevineTrials
 import GrapevineSimulation
-import Pacing
 import Testing
 
 @testable import EvalScenarios

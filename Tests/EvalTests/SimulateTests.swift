@@ -1,8 +1,8 @@
+import TestSupport
 import GrapevineTrials
 import Glibc
 import GrapevineCore
 import GrapevineSimulation
-import Pacing
 import Synchronization
 import Testing
 

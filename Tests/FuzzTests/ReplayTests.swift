@@ -1,6 +1,6 @@
+import TestSupport
 import FoundationEssentials
 import FuzzTargets
-import Pacing
 import Testing
 
 /// Replays the fuzzer's corpus and every input that ever caused a crash.

@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineSharding
-import Pacing
 import Testing
 
 /// Tests placement with bounded loads, where no owner exceeds its capacity.

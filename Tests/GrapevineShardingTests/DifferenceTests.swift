@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineSharding
-import Pacing
 import Testing
 
 /// Tests which keys move when peers are added or removed.

@@ -1,6 +1,6 @@
+import TestSupport
 import GrapevineHashing
 import GrapevineSharding
-import Pacing
 import Testing
 
 @testable import func GrapevineSharding.negativeLog

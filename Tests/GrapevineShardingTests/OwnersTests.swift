@@ -1,6 +1,5 @@
-import Allocations
+import TestSupport
 import GrapevineSharding
-import Pacing
 import Testing
 
 /// Properties that all sharding algorithms share.

@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineSharding
-import Pacing
 import Testing
 
 @testable import struct GrapevineSharding.HashRingTable

@@ -1,6 +1,6 @@
+import TestSupport
 import GrapevineCore
 import GrapevineSimulation
-import Pacing
 import Testing
 
 /// Batches of nodes that join and then leave together.

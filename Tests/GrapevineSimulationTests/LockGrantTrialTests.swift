@@ -1,7 +1,7 @@
+import TestSupport
 import GrapevineTrials
 import Glibc
 import GrapevineSimulation
-import Pacing
 import Testing
 
 /// The seeds to run: 1 to 4 (only 1 in a debug build), or `CASES` seeds starting at `SEED`.

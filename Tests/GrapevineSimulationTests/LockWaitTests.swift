@@ -1,6 +1,6 @@
+import TestSupport
 import GrapevineCore
 import GrapevineSimulation
-import Pacing
 import Testing
 
 /// Tests which members a lock claim waits for, in virtual time.

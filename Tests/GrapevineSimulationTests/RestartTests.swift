@@ -1,6 +1,6 @@
+import TestSupport
 import GrapevineCore
 import GrapevineSimulation
-import Pacing
 import Testing
 
 /// Restarts in which a new instance may have a lower generation than the previous one.

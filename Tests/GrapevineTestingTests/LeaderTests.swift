@@ -1,7 +1,7 @@
+import TestSupport
 import Grapevine
 import GrapevineTesting
 import GrapevineTransport
-import Pacing
 import Testing
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct LeaderTests {

@@ -1,150 +1,161 @@
+import TestSupport
 import Grapevine
 import GrapevineTesting
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Real nodes on an in-memory network.
 @Suite(.inTurn, .serialized) struct MemoryNodeTests {
   @Test func `eight nodes form a cluster, and a change reaches all of them`() async throws {
-    let cluster = try await MemoryCluster(count: 8)
-    defer { cluster.close() }
-    let nodes = cluster.nodes
-    #expect(nodes.map(\.address.description) == (1...8).map { "10.0.0.\($0):7000" })
-    try nodes[0].set("role", "web")
-    try await eventually("all know the role") {
-      nodes.allSatisfy { $0.text(of: "role", member: "node-0") == "web" }
+    try await withTestCluster(size: 8) { cluster in
+      let nodes = cluster.nodes
+      #expect(nodes.map(\.address.description) == (1...8).map { "10.0.0.\($0):7000" })
+      try nodes[0].set("role", "web")
+      try await eventually("all know the role") {
+        nodes.allSatisfy { $0.text(of: "role", member: "node-1") == "web" }
+      }
+      #expect(cluster.network.counters.delivered > 0)
+      #expect(cluster.network.counters.cutOff == 0)
     }
-    #expect(cluster.network.counters.delivered > 0)
-    #expect(cluster.network.counters.cutOff == 0)
   }
 
   @Test(arguments: [("127.0.0.1:0", "200"), ("10.9.9.9:0", "403")])
   func `a local status page answers only loopback clients`(source: String, code: String)
     async throws
   {
-    let cluster = try await MemoryCluster(count: 1) { $0.statusPage = .local }
-    defer { cluster.close() }
-    let address = cluster.nodes[0].address.description
-    let connection = try await cluster.network.dial(address, from: source)
-    try await connection.write(Array("GET /status HTTP/1.1\nHost: localhost\n\n".utf8))
-    #expect(try await connection.read(atMost: 12) == Array("HTTP/1.1 \(code)".utf8))
+    try await withTestCluster(size: 1) {
+      $0.statusPage = .local
+    } _: { cluster in
+      let address = cluster.nodes[0].address.description
+      let connection = try await cluster.network.dial(address, from: source)
+      try await connection.write(Array("GET /status HTTP/1.1\nHost: localhost\n\n".utf8))
+      #expect(try await connection.read(atMost: 12) == Array("HTTP/1.1 \(code)".utf8))
+    }
   }
 
   @Test func `a closed node is declared down, and its address refuses connections`() async throws {
-    let cluster = try await MemoryCluster(count: 8)
-    defer { cluster.close() }
-    let (first, last) = (cluster.nodes[0], cluster.nodes[7])
-    let address = last.address.description
-    last.close()
-    try await eventually("all call it down") {
-      cluster.nodes.dropLast().allSatisfy { $0.member(named: "node-7")?.isDown == true }
-    }
-    let error = await #expect(throws: MemoryNetworkError.self) {
-      _ = try await cluster.network.dial(address)
-    }
-    #expect(error?.code == .refused)
-    let failure = await #expect(throws: NodeError.self) { try await first.join([address]) }
-    #expect(failure?.failures.map(\.reason) == [.notJoined(.refused)])
-    // Members still send datagrams to that address for a while, and no socket receives them.
-    #expect(cluster.network.counters.unclaimed > 0)
-    let next = try cluster.start("node-7") { $0.bind = address }
-    #expect(next.address == last.address)
-    try await next.join([first.address.description])
-    try await eventually("the next process is known") {
-      cluster.nodes[3].member(named: "node-7")?.id == next.id
+    try await withTestCluster(size: 8) { cluster in
+      let (first, last) = (cluster.nodes[0], cluster.nodes[7])
+      let address = last.address.description
+      last.close()
+      try await eventually("all call it down") {
+        cluster.nodes.allSatisfy { $0.member(named: "node-8")?.isDown == true }
+      }
+      let error = await #expect(throws: MemoryNetworkError.self) {
+        _ = try await cluster.network.dial(address)
+      }
+      #expect(error?.code == .refused)
+      let failure = await #expect(throws: NodeError.self) { try await first.join([address]) }
+      #expect(failure?.failures.map(\.reason) == [.notJoined(.refused)])
+      // Members still send datagrams to that address for a while, and no socket receives them.
+      #expect(cluster.network.counters.unclaimed > 0)
+      let next = try makeNode("node-8", on: cluster.network) { $0.bind = address }
+      defer { next.close() }
+      #expect(next.address == last.address)
+      try await next.join([first.address.description])
+      try await eventually("the next process is known") {
+        cluster.nodes[3].member(named: "node-8")?.id == next.id
+      }
     }
   }
 
   @Test func `all members report a node that leaves as left`() async throws {
-    let cluster = try await MemoryCluster(count: 4)
-    defer { cluster.close() }
-    _ = try await cluster.nodes[3].leave(handOver: .zero)
-    try await eventually("all see that it has left") {
-      cluster.nodes.dropLast().allSatisfy { $0.member(named: "node-3")?.hasLeft == true }
+    try await withTestCluster(size: 4) { cluster in
+      _ = try await cluster.nodes[3].leave(handOver: .zero)
+      try await eventually("all see that it has left") {
+        cluster.nodes.allSatisfy { $0.member(named: "node-4")?.hasLeft == true }
+      }
     }
   }
 
   @Test func `both sides detect a partition, and converge after it heals`() async throws {
-    let cluster = try await MemoryCluster(count: 8)
-    defer { cluster.close() }
-    let nodes = cluster.nodes
-    let cut = try cluster.network.cut(nodes[..<4].map(\.address.description))
-    try await eventually("each side sees itself alone") {
-      nodes.allSatisfy { $0.liveMemberCount == 4 }
-    }
-    #expect(cluster.network.counters.cutOff > 0)
-    try nodes[0].set("side", "left")
-    try await eventually("its own side knows") {
-      nodes[3].text(of: "side", member: "node-0") == "left"
-    }
-    #expect(nodes[7].text(of: "side", member: "node-0") == nil)
-    cluster.network.heal(cut)
-    try await eventually("all know all again") {
-      cluster.isWhole && nodes[7].text(of: "side", member: "node-0") == "left"
+    try await withTestCluster(size: 8) { cluster in
+      let nodes = cluster.nodes
+      let cut = try cluster.network.cut(nodes[..<4].map(\.address.description))
+      try await eventually("each side sees itself alone") {
+        nodes.allSatisfy { $0.liveMemberCount == 4 }
+      }
+      #expect(cluster.network.counters.cutOff > 0)
+      try nodes[0].set("side", "left")
+      try await eventually("its own side knows") {
+        nodes[3].text(of: "side", member: "node-1") == "left"
+      }
+      #expect(nodes[7].text(of: "side", member: "node-1") == nil)
+      cluster.network.heal(cut)
+      try await eventually("all know all again") {
+        cluster.isWhole && nodes[7].text(of: "side", member: "node-1") == "left"
+      }
     }
   }
 
   @Test func `updates bypass a one-way cut between two nodes`() async throws {
-    let cluster = try await MemoryCluster(count: 3)
-    defer { cluster.close() }
-    let (first, second) = (cluster.nodes[0], cluster.nodes[1])
-    let addresses = (first.address.description, second.address.description)
-    try cluster.network.cut([addresses.0], from: [addresses.1], .oneWay)
-    let cutOff = cluster.network.counters.cutOff
-    try await eventually("something is lost") { cluster.network.counters.cutOff > cutOff + 10 }
-    // The third node relays between the two, so no member stays down.
-    try first.set("said", "around")
-    try await eventually("it gets there") {
-      second.text(of: "said", member: "node-0") == "around" && cluster.isWhole
+    try await withTestCluster(size: 3) { cluster in
+      let (first, second) = (cluster.nodes[0], cluster.nodes[1])
+      let addresses = (first.address.description, second.address.description)
+      try cluster.network.cut([addresses.0], from: [addresses.1], .oneWay)
+      let cutOff = cluster.network.counters.cutOff
+      try await eventually("something is lost") { cluster.network.counters.cutOff > cutOff + 10 }
+      // The third node relays between the two, so no member stays down.
+      try first.set("said", "around")
+      try await eventually("it gets there") {
+        second.text(of: "said", member: "node-1") == "around" && cluster.isWhole
+      }
+      cluster.network.healAll()
     }
-    cluster.network.healAll()
   }
 
   @Test func `a value too large for a datagram replicates over a stream`() async throws {
-    let cluster = try await MemoryCluster(count: 3) { $0.gossip.valueSizeLimit = 1 << 20 }
-    defer { cluster.close() }
-    let value = [UInt8]((0..<600_000).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ $0 >> 8) })
-    try cluster.nodes[0].set("large", value)
-    try await eventually("all hold it") {
-      cluster.nodes.allSatisfy { $0.value(of: "large", member: "node-0") == value }
+    try await withTestCluster(size: 3) {
+      $0.gossip.valueSizeLimit = 1 << 20
+    } _: { cluster in
+      let value = [UInt8]((0..<600_000).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ $0 >> 8) })
+      try cluster.nodes[0].set("large", value)
+      try await eventually("all hold it") {
+        cluster.nodes.allSatisfy { $0.value(of: "large", member: "node-1") == value }
+      }
     }
   }
 
   @Test func `nodes without UDP form a cluster using only streams`() async throws {
-    let cluster = try await MemoryCluster(count: 4) { $0.transport = .streams }
-    defer { cluster.close() }
-    let cut = try cluster.network.cut([cluster.nodes[3].address.description])
-    try await eventually("one is cut off") { cluster.nodes[0].liveMemberCount == 3 }
-    cluster.network.heal(cut)
-    try await eventually("all know all again") { cluster.isWhole }
-    let counters = cluster.network.counters
-    #expect(counters.delivered + counters.cutOff + counters.unclaimed == 0)
+    try await withTestCluster(size: 4) {
+      $0.transport = .streams
+    } _: { cluster in
+      let cut = try cluster.network.cut([cluster.nodes[3].address.description])
+      try await eventually("one is cut off") { cluster.nodes[0].liveMemberCount == 3 }
+      cluster.network.heal(cut)
+      try await eventually("all know all again") { cluster.isWhole }
+      let counters = cluster.network.counters
+      #expect(counters.delivered + counters.cutOff + counters.unclaimed == 0)
+    }
   }
 
   @Test func `two networks with the same addresses are isolated from each other`() async throws {
-    let first = try await MemoryCluster(count: 3)
-    defer { first.close() }
-    let second = try await MemoryCluster(count: 2)
-    defer { second.close() }
-    #expect(first.nodes[1].address == second.nodes[1].address)
-    try first.nodes[0].set("network", "first")
-    try second.nodes[0].set("network", "second")
-    try await eventually("each knows its own") {
-      first.nodes.allSatisfy { $0.text(of: "network", member: "node-0") == "first" }
-        && second.nodes.allSatisfy { $0.text(of: "network", member: "node-0") == "second" }
-        && first.isWhole && second.isWhole
+    try await withTestCluster(size: 3) { first in
+      try await withTestCluster(size: 2) { second in
+        #expect(first.nodes[1].address == second.nodes[1].address)
+        try first.nodes[0].set("network", "first")
+        try second.nodes[0].set("network", "second")
+        try await eventually("each knows its own") {
+          first.nodes.allSatisfy { $0.text(of: "network", member: "node-1") == "first" }
+            && second.nodes.allSatisfy { $0.text(of: "network", member: "node-1") == "second" }
+            && first.isWhole && second.isWhole
+        }
+      }
     }
   }
 
   @Test(.slow) func `64 nodes on one event loop form a cluster`() async throws {
     let loop = try Node.Loop()
-    let cluster = try await MemoryCluster(count: 64) {
-      $0.loop = loop
-      $0.gossip.interval = .milliseconds(200)
+    let network = MemoryNetwork()
+    let nodes = try (0..<64).map { index in
+      try makeNode("node-\(index)", on: network) {
+        $0.loop = loop
+        $0.gossip.interval = .milliseconds(200)
+      }
     }
-    defer { cluster.close() }
-    for node in cluster.nodes { #expect(node.memberCount == 64) }
+    defer { for node in nodes { node.close() } }
+    for node in nodes.dropFirst() { try await node.join([nodes[0].address.description]) }
+    try await eventually("all know all") { nodes.allSatisfy { $0.liveMemberCount == 64 } }
   }
 
   @Test func `an in-memory node opens no real sockets`() throws {

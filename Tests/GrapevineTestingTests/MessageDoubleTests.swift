@@ -1,6 +1,6 @@
+import TestSupport
 import Grapevine
 import GrapevineTesting
-import Pacing
 import Testing
 
 /// Messaging on the two test doubles: the virtual cluster and the in-memory network.
@@ -29,16 +29,18 @@ import Testing
   }
 
   @Test func `nodes in memory broadcast and ask`() async throws {
-    let cluster = try await MemoryCluster(count: 2) { $0.gossip.interval = .seconds(10) }
-    defer { cluster.close() }
-    let (first, second) = (cluster.nodes[0], cluster.nodes[1])
-    var messages = try second.messages("t").makeAsyncIterator()
-    try second.answer("q") { "\($0.payload.count)" }
-    try first.broadcast("t", [1, 2, 3])
-    let message = ClusterMessage(sender: first.id, topic: "t", payload: [1, 2, 3])
-    #expect(await messages.next() == .message(message))
-    let payload = [UInt8](repeating: 1, count: 70_000)
-    let answers = try await first.ask("q", payload, to: .others, timeout: .seconds(120))
-    #expect(await answers.first { _ in true }?.text == "70000")
+    try await withTestCluster(size: 2) {
+      $0.gossip.interval = .seconds(10)
+    } _: { cluster in
+      let (first, second) = (cluster.nodes[0], cluster.nodes[1])
+      var messages = try second.messages("t").makeAsyncIterator()
+      try second.answer("q") { "\($0.payload.count)" }
+      try first.broadcast("t", [1, 2, 3])
+      let message = ClusterMessage(sender: first.id, topic: "t", payload: [1, 2, 3])
+      #expect(await messages.next() == .message(message))
+      let payload = [UInt8](repeating: 1, count: 70_000)
+      let answers = try await first.ask("q", payload, to: .others, timeout: .seconds(120))
+      #expect(await answers.first { _ in true }?.text == "70000")
+    }
   }
 }

@@ -1,7 +1,7 @@
+import TestSupport
 import Grapevine
 import GrapevineTesting
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests `withNode`; Tests/Consumer/services.sh covers signals, with real processes.

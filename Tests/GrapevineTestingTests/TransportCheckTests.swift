@@ -1,6 +1,6 @@
+import TestSupport
 import Grapevine
 import GrapevineTesting
-import Pacing
 import Testing
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct TransportCheckTests {

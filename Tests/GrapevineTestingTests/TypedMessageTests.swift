@@ -1,9 +1,9 @@
+import TestSupport
 import FoundationEssentials
 import Grapevine
 import GrapevineFoundation
 import GrapevineTesting
 import GrapevineTransport
-import Pacing
 import Testing
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct TypedMessageTests {

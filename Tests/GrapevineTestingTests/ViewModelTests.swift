@@ -1,7 +1,7 @@
+import TestSupport
 import Grapevine
 import GrapevineTesting
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Compares the views of real nodes with a model of the members' keys, under random events.

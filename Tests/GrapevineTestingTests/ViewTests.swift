@@ -1,7 +1,7 @@
+import TestSupport
 import Grapevine
 import GrapevineTesting
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// A timeout that is long enough even on a busy machine.

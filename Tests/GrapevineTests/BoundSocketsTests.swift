@@ -1,6 +1,6 @@
+import TestSupport
 import Glibc
 import Grapevine
-import Pacing
 import Testing
 
 /// Tests nodes that run on sockets that the caller or systemd has already bound.

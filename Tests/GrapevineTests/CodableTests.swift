@@ -1,6 +1,6 @@
+import TestSupport
 import Foundation
 import Grapevine
-import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct CodableTests {

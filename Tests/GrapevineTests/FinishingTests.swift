@@ -1,8 +1,8 @@
+import TestSupport
 import Glibc
 import Grapevine
 import GrapevineCore
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests streams that the engine has finished but whose remaining bytes the peer never reads.

@@ -1,5 +1,5 @@
+import TestSupport
 import Grapevine
-import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LeaveTests {

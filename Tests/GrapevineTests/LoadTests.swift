@@ -1,6 +1,6 @@
+import TestSupport
 import Grapevine
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests a node with many watchers and waits, and at its member limit.

@@ -1,7 +1,7 @@
+import TestSupport
 import Grapevine
 import GrapevineEncryption
 import GrapevineTransport
-import Pacing
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LogTests {

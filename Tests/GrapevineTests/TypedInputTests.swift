@@ -1,5 +1,5 @@
+import TestSupport
 import Grapevine
-import Pacing
 import Testing
 
 /// Tests sloppy human input: names and labels read from files, comma-separated lists, and ports

@@ -1,5 +1,5 @@
+import TestSupport
 import Grapevine
-import Pacing
 import Testing
 
 /// Tests every throwing call on a node in the wrong state or with an invalid value.

@@ -1,7 +1,7 @@
+import TestSupport
 import Glibc
 import GrapevineCore
 import GrapevineTransport
-import Pacing
 import Testing
 
 @Suite struct DatagramTests {

@@ -20,7 +20,7 @@ import Testing
     let id = try loop.add(client)
     for expected in 1...100 {
       loop.poke(id)
-      try client.state.eventually { $0.pokeCount == expected ? () : nil }
+      try client.state.waitForChange { $0.pokeCount == expected ? () : nil }
     }
     loop.remove(id)
   }
@@ -34,7 +34,7 @@ import Testing
         for _ in 0..<500 { loop.poke(id) }
       }
     }
-    try client.state.eventually { $0.pokeCount == 2_000 ? () : nil }
+    try client.state.waitForChange { $0.pokeCount == 2_000 ? () : nil }
     loop.remove(id)
   }
 
@@ -48,7 +48,7 @@ import Testing
     )
     let id = try loop.add(client)
     loop.poke(id)
-    #expect(try isOnLoop.eventually { $0 })
+    #expect(try isOnLoop.waitForChange { $0 })
     loop.remove(id)
   }
 
@@ -76,7 +76,7 @@ import Testing
       }
     )
     let id = try loop.add(client)
-    let lateness = try client.state.eventually { $0.due.isEmpty ? $0.lateness : nil }
+    let lateness = try client.state.waitForChange { $0.due.isEmpty ? $0.lateness : nil }
     loop.remove(id)
     // A millisecond timer would be 0.7 ms late on average. Use the best of 40 samples, because a
     // busy machine delays some of them.
@@ -100,7 +100,7 @@ import Testing
     )
     let id = try loop.add(client)
     loop.poke(id)
-    let count = try client.state.eventually { $0.deadlines.isEmpty ? nil : $0.deadlines.count }
+    let count = try client.state.waitForChange { $0.deadlines.isEmpty ? nil : $0.deadlines.count }
     #expect(count == 1)
     loop.remove(id)
   }
@@ -121,7 +121,7 @@ import Testing
     let other = TestClient(Calls(), onPoke: { calls, _ in calls.pokeCount += 1 })
     let otherID = try loop.add(other)
     loop.poke(otherID)
-    try other.state.eventually { $0.pokeCount == 1 ? () : nil }
+    try other.state.waitForChange { $0.pokeCount == 1 ? () : nil }
     loop.remove(greedyID)
     loop.remove(otherID)
   }
@@ -166,7 +166,7 @@ import Testing
     )
     let id = try loop.add(client)
     loop.poke(id)
-    try client.state.eventually { $0.isDetached ? () : nil }
+    try client.state.waitForChange { $0.isDetached ? () : nil }
   }
 
   @Test func `A client that fails to attach is not added to the loop`() throws {
@@ -231,7 +231,7 @@ import Testing
     }
     var metrics = TransportMetrics()
     outbox.send(through: prober, counting: &metrics)
-    for (_, client, _) in clients { try client.state.eventually { $0.1 == 3 ? () : nil } }
+    for (_, client, _) in clients { try client.state.waitForChange { $0.1 == 3 ? () : nil } }
     for (_, _, id) in clients { loop.remove(id) }
     let inbox = DatagramInbox()
     var echoes: [UInt16: [UInt8]] = [:]
@@ -291,9 +291,9 @@ import Testing
     )
     let loop = try EventLoop()
     let id = try loop.add(client)
-    let count = try client.state.eventually { $0.countBeforeListener }
+    let count = try client.state.waitForChange { $0.countBeforeListener }
     #expect(count <= 64)
-    _ = try client.state.eventually { $0.callCount > 900 ? () : nil }
+    _ = try client.state.waitForChange { $0.callCount > 900 ? () : nil }
     loop.remove(id)
     withExtendedLifetime(connection) {}
   }
@@ -317,7 +317,7 @@ import Testing
         // The thread must keep running until the pending removal completes.
         loop.removeSoon(id)
       }
-      let isClean = eventually { ProcessResources().hasNoLeak(since: before) }
+      let isClean = pollBlocking { ProcessResources().hasNoLeak(since: before) }
       precondition(isClean, "\(before) \(ProcessResources())")
     }
   }

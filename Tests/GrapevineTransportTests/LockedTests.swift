@@ -12,7 +12,7 @@ import Testing
         done.withLockNotifying { $0 += 1 }
       }
     }
-    try done.eventually { $0 == 4 ? () : nil }
+    try done.waitForChange { $0 == 4 ? () : nil }
     #expect(count.withLock { $0 } == 40_000)
   }
 

@@ -184,20 +184,20 @@ import Testing
       for _ in 0..<10 {
         let count = watcher.state.withLock { $0.pokeCount }
         loop.poke(id)
-        try watcher.state.eventually { $0.pokeCount > count ? () : nil }
+        try watcher.state.waitForChange { $0.pokeCount > count ? () : nil }
       }
       return watcher.state.withLock { $0.callCounts }
     }
     #expect(try callCountsAfterTurns() == [0, 0, 0])
     send([1, 2, 3], from: near, to: target)
-    try watcher.state.eventually { $0.received == 1 ? () : nil }
+    try watcher.state.waitForChange { $0.received == 1 ? () : nil }
     #expect(try callCountsAfterTurns() == [1, 0, 0])
     let connection = try StreamConnection(connectingTo: target, from: loopback4, on: network)
-    try watcher.state.eventually { $0.connections.count == 1 ? () : nil }
+    try watcher.state.waitForChange { $0.connections.count == 1 ? () : nil }
     #expect(try callCountsAfterTurns() == [1, 1, 0])
     connection.enqueue([1])
     #expect(try connection.flush() == 1)
-    try watcher.state.eventually { $0.received == 2 ? () : nil }
+    try watcher.state.waitForChange { $0.received == 2 ? () : nil }
     #expect(try callCountsAfterTurns() == [1, 1, 1])
     withExtendedLifetime(connection) {}
   }
@@ -241,7 +241,7 @@ import Testing
     func turn() throws {
       let count = writer.state.withLock { $0.pokeCount }
       loop.poke(id)
-      try writer.state.eventually { $0.pokeCount > count ? () : nil }
+      try writer.state.waitForChange { $0.pokeCount > count ? () : nil }
     }
     for _ in 0..<10 { try turn() }
     #expect(writer.state.withLock { $0.writableCount } == 0)
@@ -249,7 +249,7 @@ import Testing
     let buffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 65_536)
     defer { buffer.deallocate() }
     #expect(try reader.read(into: buffer) == .bytes(65_536))
-    try writer.state.eventually { $0.connection.queuedByteCount == 0 ? () : nil }
+    try writer.state.waitForChange { $0.connection.queuedByteCount == 0 ? () : nil }
     for _ in 0..<10 { try turn() }
     #expect(writer.state.withLock { $0.writableCount } == 1)
     #expect(try reader.read(into: buffer) == .bytes(70_000 - 65_536))
@@ -271,11 +271,11 @@ import Testing
         finished.withLockNotifying { $0 += 1 }
       }
     }
-    try finished.eventually { $0 == 4 ? () : nil }
+    try finished.waitForChange { $0 == 4 ? () : nil }
     let counts = network.counts
     #expect(counts.delivered + counts.crowdedOut == 20_000)
     // No wake-up follows the last datagram, yet the loop must receive them all.
-    try watcher.state.eventually { UInt64($0.received) == counts.delivered ? () : nil }
+    try watcher.state.waitForChange { UInt64($0.received) == counts.delivered ? () : nil }
   }
 
   @Test func `In-memory connections leak nothing, however they end`() async {

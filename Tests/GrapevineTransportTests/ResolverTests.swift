@@ -37,7 +37,7 @@ import Testing
         answerCount.withLockNotifying { $0 += (try? answer.get()) == nil ? 0 : 1 }
       }
     }
-    try answerCount.eventually { $0 == 50 ? () : nil }
+    try answerCount.waitForChange { $0 == 50 ? () : nil }
   }
 
   @Test func `A cancelled lookup ends immediately`() async {

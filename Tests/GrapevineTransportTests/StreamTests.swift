@@ -76,7 +76,7 @@ import Testing
   /// Waits for the next incoming connection and accepts it.
   private func accept(from listener: StreamListener) throws -> StreamConnection {
     var accepted: StreamConnection?
-    let hasCome = eventually {
+    let hasCome = pollBlocking {
       accepted = try? listener.accept()?.connection
       return accepted != nil
     }
@@ -103,7 +103,7 @@ import Testing
     far.isEcho = true
     let echo = makeEnd(far)
     let echoID = try loop.add(echo)
-    let received = try client.state.eventually {
+    let received = try client.state.waitForChange {
       $0.received.count >= sent.count ? $0.received : nil
     }
     #expect(received == sent)
@@ -125,7 +125,7 @@ import Testing
     let buffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 65_536)
     defer { buffer.deallocate() }
     var read = 0
-    let hasArrived = eventually {
+    let hasArrived = pollBlocking {
       while case .bytes(let count)? = try? receiver.read(into: buffer) { read += count }
       written += (try? sender.flush()) ?? 0
       return read == size
@@ -150,7 +150,7 @@ import Testing
     let buffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 1_000)
     defer { buffer.deallocate() }
     var received: [UInt8] = []
-    let hasArrived = eventually {
+    let hasArrived = pollBlocking {
       _ = try? sender.flush()
       while case .bytes(let count)? = try? receiver.read(into: buffer) {
         received += buffer[..<count]
@@ -172,7 +172,7 @@ import Testing
     let buffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 10)
     defer { buffer.deallocate() }
     var outcomes: [StreamConnection.ReadOutcome] = []
-    let hasEnded = eventually {
+    let hasEnded = pollBlocking {
       if let outcome = try? receiver.read(into: buffer), outcome != .wouldBlock {
         outcomes.append(outcome)
       }
@@ -193,7 +193,7 @@ import Testing
     receiver?.resetOnClose()
     receiver = nil
     var failure: SystemError?
-    let hasFailed = eventually {
+    let hasFailed = pollBlocking {
       sender.enqueue([1])
       do throws(SystemError) {
         _ = try sender.flush()
@@ -214,7 +214,7 @@ import Testing
     end.isConnecting = true
     let client = makeEnd(end)
     let id = try loop.add(client)
-    let error = try client.state.eventually { $0.error }
+    let error = try client.state.waitForChange { $0.error }
     #expect(StreamClosure(error) == .refused)
     loop.remove(id)
   }
@@ -224,7 +224,7 @@ import Testing
     let source = Endpoint(ipv4: 0x7F00_0002, port: 7_000)
     let connection = try StreamConnection(connectingTo: listener.boundEndpoint, from: source)
     var found: Endpoint?
-    let hasCome = eventually {
+    let hasCome = pollBlocking {
       found = try? listener.accept()?.source
       return found != nil
     }
@@ -278,7 +278,7 @@ import Testing
       #expect(try peer.flush() == 1)
     }
     isReady.withLockNotifying { $0 = true }
-    try client.state.eventually { $0.sources.isEmpty ? nil : () }
+    try client.state.waitForChange { $0.sources.isEmpty ? nil : () }
     loop.remove(id)
     #expect(client.state.withLock { $0.sources.count } == 1)
   }
@@ -292,11 +292,11 @@ import Testing
     #expect(try sender.flush() == 3)
     let buffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 1)
     defer { buffer.deallocate() }
-    let hasRead = eventually { (try? receiver?.read(into: buffer)) == .bytes(1) }
+    let hasRead = pollBlocking { (try? receiver?.read(into: buffer)) == .bytes(1) }
     #expect(hasRead)
     receiver = nil
     var failure: SystemError?
-    let hasFailed = eventually {
+    let hasFailed = pollBlocking {
       do throws(SystemError) {
         _ = try sender.read(into: buffer)
       } catch {
@@ -325,7 +325,7 @@ import Testing
         for _ in 0..<10 { _ = try? StreamConnection(connectingTo: closed) }
         for _ in 0..<10 { _ = try? PortPair(bind: listener.boundEndpoint) }
       }
-      let isClean = eventually { ProcessResources().hasNoLeak(since: before) }
+      let isClean = pollBlocking { ProcessResources().hasNoLeak(since: before) }
       precondition(isClean, "\(before) \(ProcessResources())")
     }
   }

@@ -1,8 +1,8 @@
+import TestSupport
 import Glibc
 import GrapevineCore
 import GrapevineTesting
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// A generous timeout, which a test reaches only when something is broken.
@@ -34,19 +34,16 @@ struct Backend: Sendable, CustomTestStringConvertible {
   }
 }
 
-/// The error thrown when a test times out waiting for a condition.
-struct NeverHappened: Error {}
-
 extension Locked {
   /// Waits until another thread's change makes `body` return a result.
-  func eventually<Result>(_ body: (inout Value) -> Result?) throws -> Result {
-    guard let result = wait(atMost: testTimeout, until: body) else { throw NeverHappened() }
+  func waitForChange<Result>(_ body: (inout Value) -> Result?) throws -> Result {
+    guard let result = wait(atMost: testTimeout, until: body) else { throw TimeIsUp() }
     return result
   }
 }
 
 /// Polls a condition for which no thread sends a notification.
-func eventually(_ condition: () -> Bool) -> Bool {
+func pollBlocking(_ condition: () -> Bool) -> Bool {
   let end = MonotonicClock.now() + testTimeout
   while !condition() {
     guard MonotonicClock.now() < end else { return false }

@@ -1,4 +1,4 @@
-import Pacing
+import TestSupport
 import Testing
 
 /// The modules that a folder may import: its dependencies in the architecture, and system modules.

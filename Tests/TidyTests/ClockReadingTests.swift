@@ -1,4 +1,4 @@
-import Pacing
+import TestSupport
 import Testing
 
 /// The wall clock can jump in either direction, so it must never be used to measure time.

@@ -1,4 +1,4 @@
-import Pacing
+import TestSupport
 import Testing
 
 @Suite(.computing) struct `A documentation page` {

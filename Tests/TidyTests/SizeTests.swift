@@ -1,4 +1,4 @@
-import Pacing
+import TestSupport
 import Testing
 
 private let columnLimit = 100

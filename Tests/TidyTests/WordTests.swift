@@ -1,4 +1,4 @@
-import Pacing
+import TestSupport
 import Testing
 
 /// A file that is exempt from a rule, and the reason.

@@ -1,6 +1,6 @@
+import TestSupport
 import FoundationEssentials
 import Glibc
-import Pacing
 import Testing
 
 @testable import EvalScenarios

@@ -1,6 +1,6 @@
+import TestSupport
 import Glibc
 import GrapevineCore
-import Pacing
 import Testing
 
 @testable import EvalScenarios

@@ -1,3 +1,4 @@
+import TestSupport
 import Glibc
 import GrapevineTransport
 
@@ -43,37 +44,16 @@ final class NodeTerminal: Sendable {
   ) throws {
     self.arguments = arguments
     let (typed, printed, told) = (try Pipe(isSocket: true), try Pipe(), try Pipe())
-    var actions = posix_spawn_file_actions_t()
-    posix_spawn_file_actions_init(&actions)
-    defer { posix_spawn_file_actions_destroy(&actions) }
-    switch input {
-    case .typed: posix_spawn_file_actions_adddup2(&actions, typed.read, STDIN_FILENO)
-    case .empty:
-      posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
-    case .closed: posix_spawn_file_actions_addclose(&actions, STDIN_FILENO)
-    }
-    posix_spawn_file_actions_adddup2(&actions, printed.write, STDOUT_FILENO)
-    posix_spawn_file_actions_adddup2(&actions, told.write, STDERR_FILENO)
-    let program = try Self.program
-    var words = ([Argument(program), "node"] + arguments).map { word in
-      strdup((word.bytes + [0]).map { CChar(bitPattern: $0) })
-    }
-    words.append(nil)
-    defer { for word in words { free(word) } }
-    var id: pid_t = 0
-    // The process exits while its node is still alive, and the leak sanitizer would report objects
-    // that Swift reaches through weak references.
-    let option = strdup("ASAN_OPTIONS=detect_leaks=0")
-    defer { free(option) }
-    var environment = [option]
-    while let variable = environ[environment.count - 1] { environment.append(variable) }
-    environment.append(nil)
-    let code = Self.withDefaultSignals {
-      posix_spawn(&id, program, &actions, &$0, &words, &environment)
-    }
-    for end in [typed.read, printed.write, told.write] { close(end) }
-    guard code == 0 else { throw Failure("eval can't be started: \(code)") }
-    let process = id
+    let empty = open("/dev/null", O_RDONLY | O_CLOEXEC)
+    defer { for end in [empty, typed.read, printed.write, told.write] { close(end) } }
+    let source: CInt? = input == .typed ? typed.read : input == .empty ? empty : nil
+    let process = try spawn(
+      ([Argument(builtProgram("eval")), "node"] + arguments).map(\.bytes),
+      files: [source, printed.write, told.write],
+      // The process exits while its node is still alive, and the leak sanitizer would report
+      // objects that Swift reaches through weak references.
+      variables: ["ASAN_OPTIONS=detect_leaks=0"]
+    )
     self.process = process
     self.input = typed.write
     let state = Locked(State())
@@ -258,29 +238,6 @@ extension NodeTerminal {
       }
       for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
       (read, write) = (ends[0], ends[1])
-    }
-  }
-
-  /// A test run in the background, or under nohup, ignores signals that the node must not ignore.
-  private static func withDefaultSignals(_ spawn: (inout posix_spawnattr_t) -> CInt) -> CInt {
-    var attributes = posix_spawnattr_t()
-    posix_spawnattr_init(&attributes)
-    defer { posix_spawnattr_destroy(&attributes) }
-    var signals = sigset_t()
-    sigfillset(&signals)
-    posix_spawnattr_setsigdefault(&attributes, &signals)
-    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGDEF))
-    return spawn(&attributes)
-  }
-
-  /// The path of `eval`, which is built into the same folder as the test runner.
-  static var program: String {
-    get throws {
-      var path = [CChar](repeating: 0, count: Int(PATH_MAX))
-      let count = readlink("/proc/self/exe", &path, path.count)
-      guard count > 0 else { throw Failure("the test runner has no path") }
-      let runner = String(decoding: path[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
-      return runner.split(separator: "/").dropLast().reduce("") { "\($0)/\($1)" } + "/eval"
     }
   }
 

@@ -1,7 +1,7 @@
+import TestSupport
 import Grapevine
 import GrapevineCore
 import GrapevineTransport
-import Pacing
 import Testing
 
 @testable import EvalScenarios

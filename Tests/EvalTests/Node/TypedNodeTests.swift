@@ -1,5 +1,5 @@
+import TestSupport
 import Glibc
-import Pacing
 import Testing
 
 @testable import EvalScenarios
@@ -64,7 +64,7 @@ import Testing
   @Test func `--version prints the version`() throws {
     let library = getenv("LD_LIBRARY_PATH").map { ["LD_LIBRARY_PATH=\(String(cString: $0))"] }
     let program = try ChildProgram(
-      [try NodeTerminal.program, "--version"],
+      [try builtProgram("eval"), "--version"],
       environment: library ?? []
     )
     #expect(program.wait() == 0)

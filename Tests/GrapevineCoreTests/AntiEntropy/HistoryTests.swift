@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Tests replicas under random histories; `CASES` sets their number and `SEED` the first seed.

@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Tests that a non-member address gets back at most eight times the bytes it sent, or one packet

@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Tests locks and replication waits when some members can't exchange packets or streams.

@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Tests the catch-up between two nodes when one knows far more members than the other.

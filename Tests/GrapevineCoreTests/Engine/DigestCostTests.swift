@@ -1,6 +1,5 @@
-import Allocations
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Tests the cost and content of a response to a digest when the peer lacks far more than fits.

@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Tests the limits on requests that a node relays for others, and on its own unanswered requests.

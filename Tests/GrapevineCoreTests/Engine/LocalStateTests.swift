@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Tests changes to a node's own keys, their expiry and their compaction.

@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Tests the rules of docs/internals/protocol.md#waiting-for-replication.

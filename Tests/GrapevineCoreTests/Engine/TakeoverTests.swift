@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Tests a new node that uses a live member's name: the member keeps it if it answers.

@@ -1,6 +1,6 @@
+import TestSupport
 import GrapevineCore
 import GrapevineHashing
-import Pacing
 import Testing
 
 /// Compares the observer rings with a model that sorts each ring; `CASES` sets the number of

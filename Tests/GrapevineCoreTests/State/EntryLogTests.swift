@@ -1,6 +1,5 @@
-import Allocations
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 @Suite(.computing) struct EntryLogTests {

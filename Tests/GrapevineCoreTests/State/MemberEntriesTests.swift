@@ -1,6 +1,5 @@
-import Allocations
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Tests the content and the cost of a snapshot of the members.

@@ -1,6 +1,5 @@
-import Allocations
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Tests a state's memory footprint and the allocations of its operations.

@@ -1,6 +1,6 @@
+import TestSupport
 import GrapevineCore
 import GrapevineHashing
-import Pacing
 import Testing
 
 /// A reference model that stores a state as a sorted list and reads it by linear search.

@@ -1,4 +1,4 @@
-import Allocations
+import TestSupport
 import Testing
 
 struct AllocationsTests {

@@ -1,6 +1,5 @@
-import Allocations
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Fuzzes the decoder and the engine with corrupted datagrams; `CASES` sets their number and `SEED`

@@ -1,4 +1,4 @@
-import Allocations
+import TestSupport
 import GrapevineCore
 import Testing
 

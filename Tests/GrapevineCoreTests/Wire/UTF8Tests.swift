@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineCore
-import Pacing
 import Testing
 
 /// Compares the UTF-8 validation of names and keys with the standard library's.

@@ -1,6 +1,6 @@
+import TestSupport
 import GrapevineCore
 import GrapevineSimulation
-import Pacing
 import Testing
 
 /// Tests `FalsePositiveCheck` with faked down events, which only a sufficient fault may excuse.

@@ -1,7 +1,7 @@
+import TestSupport
 import GrapevineTrials
 import GrapevineCore
 import GrapevineSimulation
-import Pacing
 import Testing
 
 /// Tests replication while members write steadily on links with room to spare.

@@ -1,7 +1,7 @@
+import TestSupport
 import GrapevineTrials
 import GrapevineCore
 import GrapevineSimulation
-import Pacing
 import Testing
 
 /// Tests flow control, on links of 1 Mbit/s with a queue of 200 ms.

@@ -1,6 +1,6 @@
+import TestSupport
 import GrapevineCore
 import GrapevineSimulation
-import Pacing
 import Testing
 
 /// Congestion control with slow links, slow members, and more topics than a path can carry.

@@ -1,7 +1,7 @@
+import TestSupport
 import GrapevineTrials
 import GrapevineCore
 import GrapevineSimulation
-import Pacing
 import Testing
 
 @Suite(.computing) struct MessageTrialTests {

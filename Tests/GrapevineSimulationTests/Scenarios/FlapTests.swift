@@ -1,6 +1,6 @@
+import TestSupport
 import GrapevineCore
 import GrapevineSimulation
-import Pacing
 import Testing
 
 /// Flap damping: a partly reachable member doesn't flap, and a fully reachable one recovers.

@@ -1,4 +1,4 @@
-import Pacing
+import TestSupport
 import Testing
 
 /// Tests on real sockets what encryption protects a node from.

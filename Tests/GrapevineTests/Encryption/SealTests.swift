@@ -1,8 +1,8 @@
+import TestSupport
 import Grapevine
 import GrapevineCore
 import GrapevineEncryption
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests the building blocks of encryption, without sockets.

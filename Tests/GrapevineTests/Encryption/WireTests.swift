@@ -1,3 +1,4 @@
+import TestSupport
 import Grapevine
 import GrapevineCore
 import GrapevineEncryption

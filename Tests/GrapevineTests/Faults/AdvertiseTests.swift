@@ -1,7 +1,7 @@
+import TestSupport
 import Glibc
 import Grapevine
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests which address a node advertises when it is bound to a wildcard address.

@@ -1,6 +1,6 @@
+import TestSupport
 import Grapevine
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests two members that can't reach each other, over UDP or at all, while others reach both.

@@ -1,7 +1,7 @@
+import TestSupport
 import Glibc
 import Grapevine
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests nodes that run out of socket buffer space or file descriptors.

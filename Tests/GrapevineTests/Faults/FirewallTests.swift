@@ -1,7 +1,7 @@
+import TestSupport
 import Glibc
 import Grapevine
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests that connections broken by firewalls, proxies or pauses aren't mistaken for a process

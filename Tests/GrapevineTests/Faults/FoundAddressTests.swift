@@ -1,7 +1,7 @@
+import TestSupport
 import Glibc
 import Grapevine
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests nodes that must discover their own address when their first guess is wrong.

@@ -1,6 +1,6 @@
+import TestSupport
 import Grapevine
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests unplugged and slow network links.

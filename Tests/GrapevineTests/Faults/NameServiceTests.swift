@@ -1,7 +1,7 @@
+import TestSupport
 import Glibc
 import Grapevine
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests seed names against a real DNS server whose answers are wrong, late or missing.

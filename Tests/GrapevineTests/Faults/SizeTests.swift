@@ -1,6 +1,6 @@
+import TestSupport
 import Grapevine
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests paths that carry small packets but silently drop large ones.

@@ -1,4 +1,4 @@
-import Pacing
+import TestSupport
 import Testing
 
 /// Tests a node against network attackers, on real sockets.

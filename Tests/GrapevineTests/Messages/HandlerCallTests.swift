@@ -1,5 +1,5 @@
+import TestSupport
 import GrapevineTransport
-import Pacing
 import Testing
 
 @testable import Grapevine

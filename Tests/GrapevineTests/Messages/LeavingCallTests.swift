@@ -1,6 +1,6 @@
+import TestSupport
 import Grapevine
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests how a leaving node handles incoming calls.

@@ -1,7 +1,7 @@
+import TestSupport
 import Foundation
 import Grapevine
 import GrapevineEncryption
-import Pacing
 import Testing
 
 /// Tests a node's metrics and their Prometheus output.

@@ -1,3 +1,4 @@
+import TestSupport
 import Glibc
 
 /// Runs `promtool`, the metrics linter in Debian's `prometheus` package.

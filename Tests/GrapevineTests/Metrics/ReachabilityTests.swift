@@ -1,5 +1,5 @@
+import TestSupport
 import Grapevine
-import Pacing
 import Testing
 
 /// Tests reachability checks over UDP, TCP and relays, on real sockets.

@@ -1,7 +1,7 @@
+import TestSupport
 import Grapevine
 import GrapevineCore
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests lock rings with a placement, on real nodes.

@@ -1,7 +1,7 @@
+import TestSupport
 import Grapevine
 import GrapevineCore
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests on real nodes what happens to a ring's keys when `serve` ends or its work gets stuck.

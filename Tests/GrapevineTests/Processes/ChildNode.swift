@@ -1,3 +1,4 @@
+import TestSupport
 import Glibc
 import Grapevine
 import GrapevineTransport
@@ -42,7 +43,7 @@ final class ChildNode: Sendable {
   ) throws {
     let times = [interval, expiry].map { "\($0.wholeNanoseconds / 1_000_000)" }
     let process = try ChildProcess(
-      launcher + [try Self.program, name, bind] + times + options
+      launcher + [try builtProgram("NodeProcess"), name, bind] + times + options
     )
     self.process = process
     self.name = name
@@ -143,18 +144,6 @@ extension ChildNode {
 }
 
 extension ChildNode {
-  /// The helper is built into the folder that the test runner is in.
-  private static var program: String {
-    get throws {
-      var path = [CChar](repeating: 0, count: Int(PATH_MAX))
-      let count = readlink("/proc/self/exe", &path, path.count)
-      guard count > 0 else { throw SystemFailure(call: "readlink", code: errno) }
-      let runner = String(decoding: path[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
-      let folder = runner.split(separator: "/").dropLast().joined(separator: "/")
-      return "/\(folder)/NodeProcess"
-    }
-  }
-
   private static func readLines(of descriptor: CInt, _ body: (Line) -> Void) {
     var buffer = [UInt8](repeating: 0, count: 4_096)
     var rest: [UInt8] = []

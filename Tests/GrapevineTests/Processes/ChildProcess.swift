@@ -1,3 +1,4 @@
+import TestSupport
 import Glibc
 import GrapevineTransport
 
@@ -19,7 +20,7 @@ final class ChildProcess: Sendable {
     }
     defer { close(ends[1]) }
     do {
-      id = try Self.spawn(words, talkingTo: ends[1])
+      id = try spawn(words.map { Array($0.utf8) }, files: [ends[1], ends[1]])
     } catch {
       close(ends[0])
       throw error
@@ -30,14 +31,6 @@ final class ChildProcess: Sendable {
   deinit {
     end()
   }
-}
-
-/// A failed system call in the test support code.
-struct SystemFailure: Error, CustomStringConvertible {
-  let call: String
-  let code: CInt
-
-  var description: String { "\(call): \(String(cString: strerror(code)))" }
 }
 
 extension ChildProcess {
@@ -69,22 +62,5 @@ extension ChildProcess {
     let text = String(decoding: bytes, as: UTF8.self).split(separator: ")").last ?? ""
     let ticks = text.split(separator: " ").dropFirst(11).prefix(2).compactMap { Int($0) }
     return .milliseconds(ticks.reduce(0, +) * 1_000 / sysconf(CInt(_SC_CLK_TCK)))
-  }
-
-  private static func spawn(
-    _ words: [String],
-    talkingTo socket: CInt
-  ) throws(SystemFailure) -> pid_t {
-    var actions = posix_spawn_file_actions_t()
-    posix_spawn_file_actions_init(&actions)
-    defer { posix_spawn_file_actions_destroy(&actions) }
-    posix_spawn_file_actions_adddup2(&actions, socket, STDIN_FILENO)
-    posix_spawn_file_actions_adddup2(&actions, socket, STDOUT_FILENO)
-    var arguments = words.map { strdup($0) } + [nil]
-    defer { for argument in arguments { free(argument) } }
-    var process: pid_t = 0
-    let code = posix_spawnp(&process, words[0], &actions, nil, &arguments, environ)
-    guard code == 0 else { throw SystemFailure(call: "start of \(words[0])", code: code) }
-    return process
   }
 }

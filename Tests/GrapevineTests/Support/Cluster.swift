@@ -1,3 +1,4 @@
+import TestSupport
 import Glibc
 import Grapevine
 import GrapevineTransport
@@ -61,26 +62,6 @@ func makeCluster(
   }
   return nodes
 }
-
-/// Polls until `condition` holds, and fails the test after a generous timeout.
-func eventually(
-  _ what: Comment,
-  within limit: Duration = .seconds(120),
-  sourceLocation: SourceLocation = #_sourceLocation,
-  _ condition: () throws -> Bool
-) async throws {
-  let clock = ContinuousClock()
-  let deadline = clock.now + limit
-  while try !condition() {
-    guard clock.now < deadline else {
-      Issue.record(what, sourceLocation: sourceLocation)
-      throw TimeIsUp()
-    }
-    try await Task.sleep(for: .milliseconds(2))
-  }
-}
-
-struct TimeIsUp: Error {}
 
 /// A gate that blocks threads until it is opened, and records whether one has arrived.
 final class Gate: Sendable {

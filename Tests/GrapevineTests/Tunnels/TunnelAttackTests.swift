@@ -1,8 +1,8 @@
+import TestSupport
 import Glibc
 import Grapevine
 import GrapevineCore
 import GrapevineTransport
-import Pacing
 import Testing
 
 extension HostileTests {

@@ -1,9 +1,9 @@
+import TestSupport
 import Glibc
 import Grapevine
 import GrapevineCore
 import GrapevineEncryption
 import GrapevineTransport
-import Pacing
 import Testing
 
 /// Tests TCP-only nodes on real sockets.

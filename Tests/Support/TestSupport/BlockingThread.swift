@@ -2,8 +2,8 @@ import Glibc
 
 /// Runs blocking work on a dedicated thread, to keep the small cooperative pool free for other
 /// tests.
-enum BlockingThread {
-  static func run<Result: Sendable>(
+package enum BlockingThread {
+  package static func run<Result: Sendable>(
     _ body: @escaping @Sendable () throws -> Result
   ) async throws -> Result {
     try await withCheckedThrowingContinuation { continuation in

@@ -6,6 +6,8 @@ import Glibc
 /// It replaces `malloc` in the runtime's global offset table with a counting wrapper. Freed memory
 /// still counts, and allocations on other threads don't. Only one wrapper can be installed, so all
 /// modules of a test program share this one.
+///
+/// The counter of `eval` would also count the coroutine frames of a debug build.
 public enum Allocations {
   /// The runtime's `malloc` was not found.
   public struct NotInstalled: Error {}

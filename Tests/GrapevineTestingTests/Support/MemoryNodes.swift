@@ -1,0 +1,47 @@
+import Glibc
+import Grapevine
+import GrapevineTesting
+
+extension TestCluster {
+  /// Whether every node sees every other node as live.
+  var isWhole: Bool {
+    let nodes = nodes
+    return nodes.allSatisfy { $0.liveMemberCount == nodes.count }
+  }
+}
+
+/// Starts a node with a short gossip interval.
+func makeNode(
+  _ name: String,
+  on network: MemoryNetwork,
+  _ adjust: (inout Node.Configuration) -> Void = { _ in }
+) throws -> Node {
+  var configuration = Node.Configuration()
+  configuration.logSink = nil
+  configuration.use(network)
+  configuration.name = name
+  configuration.gossip.interval = .milliseconds(30)
+  configuration.gossip.streamTimeout = .seconds(2)
+  adjust(&configuration)
+  return try Node(configuration)
+}
+
+/// The number of sockets that this process has open.
+func socketCount() -> Int {
+  guard let directory = opendir("/proc/self/fd") else { return 0 }
+  defer { closedir(directory) }
+  var count = 0
+  while let entry = readdir(directory) {
+    let name = withUnsafeBytes(of: &entry.pointee.d_name) { bytes in
+      String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
+    }
+    var target = [CChar](repeating: 0, count: 32)
+    guard readlink("/proc/self/fd/" + name, &target, target.count - 1) > 0 else { continue }
+    let text = String(
+      decoding: target.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)),
+      as: UTF8.self
+    )
+    if text.hasPrefix("socket:") { count += 1 }
+  }
+  return count
+}
