@@ -298,6 +298,14 @@ let package = Package(
       swiftSettings: strict
     ),
     .testTarget(
+      name: "GrapevineCommandTests",
+      dependencies: [
+        "Grapevine", "GrapevineCommand", "GrapevineCommandLine", "GrapevineCore",
+        "GrapevineSharding", "GrapevineTransport", "TestSupport",
+      ],
+      swiftSettings: strict
+    ),
+    .testTarget(
       name: "EvalTests",
       dependencies: [
         "TestSupport", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",

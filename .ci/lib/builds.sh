@@ -70,8 +70,9 @@ build_sanitized() {
   copy_package ".build-$1/package" '
     let unused = [
       "eval", "EvalScenarios", "EvalTests", "grapevine", "GrapevineCommand", "GrapevineCommandLine",
-      "GrapevineCoreTests", "GrapevineHandOverTests", "GrapevineShardingTests",
-      "GrapevineSimulationTests", "GrapevineTrials", "RingProcess", "sealing", "TidyTests",
+      "GrapevineCommandTests", "GrapevineCoreTests", "GrapevineHandOverTests",
+      "GrapevineShardingTests", "GrapevineSimulationTests", "GrapevineTrials", "RingProcess",
+      "sealing", "TidyTests",
     ]
     package.targets.removeAll { unused.contains($0.name) }'
   built --build-tests --disable-xctest "${sanitized[@]}"

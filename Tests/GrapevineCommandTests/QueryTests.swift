@@ -4,10 +4,8 @@ import GrapevineCore
 import GrapevineTransport
 import Testing
 
-@testable import EvalScenarios
 @testable import GrapevineCommand
 @testable import GrapevineCommandLine
-@testable import eval
 
 /// Tests of what the `grapevine` command prints about real nodes.
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct QueryTests {
@@ -17,7 +15,7 @@ import Testing
     page: Node.StatusPage = .local
   ) throws -> Node {
     var configuration = NodeOptions(
-      program: Program.node,
+      program: testProgram,
       bind: bind,
       explicitName: name,
       statusPage: page

@@ -4,7 +4,6 @@ import GrapevineCore
 import GrapevineTransport
 import Testing
 
-@testable import EvalScenarios
 @testable import GrapevineCommand
 
 /// Tests of joining through a host name that also resolves to the node itself, as a headless

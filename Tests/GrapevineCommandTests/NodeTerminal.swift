@@ -2,10 +2,9 @@ import TestSupport
 import Glibc
 import GrapevineTransport
 
-@testable import EvalScenarios
 @testable import GrapevineCommandLine
 
-/// Runs the built `eval node` in a child process, types commands into it and reads its output.
+/// Runs the built `grapevine node` in a child process, types commands into it and reads its output.
 ///
 /// The process is killed when this object is deinitialized.
 final class NodeTerminal: Sendable {
@@ -36,7 +35,7 @@ final class NodeTerminal: Sendable {
   private let unread: CInt?
   private let state: Locked<State>
 
-  /// Starts `eval node` with `arguments`, whose bytes need not be UTF-8.
+  /// Starts `grapevine node` with `arguments`, whose bytes need not be UTF-8.
   init(
     of arguments: [Argument],
     input: Input = .typed,
@@ -48,7 +47,7 @@ final class NodeTerminal: Sendable {
     defer { for end in [empty, typed.read, printed.write, told.write] { close(end) } }
     let source: CInt? = input == .typed ? typed.read : input == .empty ? empty : nil
     let process = try spawn(
-      ([Argument(builtProgram("eval")), "node"] + arguments).map(\.bytes),
+      ([Argument(builtProgram("grapevine")), "node"] + arguments).map(\.bytes),
       files: [source, printed.write, told.write],
       // The process exits while its node is still alive, and the leak sanitizer would report
       // objects that Swift reaches through weak references.

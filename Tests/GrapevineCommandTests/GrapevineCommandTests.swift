@@ -1,6 +1,5 @@
 import Testing
 
-@testable import EvalScenarios
 @testable import GrapevineCommand
 @testable import GrapevineCommandLine
 

@@ -3,19 +3,26 @@ import GrapevineCore
 import GrapevineSharding
 import Testing
 
-@testable import EvalScenarios
 @testable import GrapevineCommand
 @testable import GrapevineCommandLine
-@testable import eval
+
+let testProgram: NodeProgram = NodeProgram(name: "grapevine", command: "grapevine")
 
 @Suite struct NodeCommandTests {
   private func options(_ arguments: String...) throws -> NodeOptions {
-    try nodeOptions(arguments.map { Argument($0) })
+    try NodeOptions(arguments: arguments.map { Argument($0) }, of: testProgram)
+  }
+
+  private func failure(_ arguments: [String]) -> String? {
+    let error = #expect(throws: (any Error).self) {
+      try NodeOptions(arguments: arguments.map { Argument($0) }, of: testProgram)
+    }
+    return error.map { "\($0)" }
   }
 
   @Test func `by default, a node binds port 7000 and is named after its host and port`() throws {
     let options = try options()
-    #expect(options == NodeOptions(program: Program.node))
+    #expect(options == NodeOptions(program: testProgram))
     #expect(options.bind == ":7000")
     #expect(options.name == "\(ProcessIdentity.hostName)-7000")
     #expect(try self.options("--bind=[::1]:81").name == "\(ProcessIdentity.hostName)-81")
@@ -29,7 +36,7 @@ import Testing
   }
 
   @Test func `each option is parsed into its field`() throws {
-    var expected = NodeOptions(program: Program.node)
+    var expected = NodeOptions(program: testProgram)
     expected.bind = "[::1]:7001"
     expected.joinAddresses = ["a.example", "[::1]:7000", "::1", "10.0.0.7", "b:1"]
     expected.joinTimeout = .milliseconds(1_500)
@@ -75,7 +82,7 @@ import Testing
 
   @Test(arguments: [
     ("--bnd=:1", "node has no option “--bnd” (did you mean --bind?)"),
-    ("-v", "node has no option “-v”: eval node --help lists the options"),
+    ("-v", "node has no option “-v”: grapevine node --help lists the options"),
     ("10.0.0.7", "node takes only options, not “10.0.0.7”; to join a node there: --join 10.0.0.7"),
     ("--bind", "--bind needs a value: --bind ADDRESS, “:port”"),
     // The reasons for invalid addresses and names come from the library, which tests them.
@@ -101,7 +108,7 @@ import Testing
     argument: String,
     answer: String
   ) {
-    let failure = failure(["node", argument])
+    let failure = failure([argument])
     #expect(failure?.contains(answer) == true, "\(failure ?? "taken")")
   }
 
@@ -132,31 +139,26 @@ import Testing
     #expect(options.configuration.statusPage.hosts == ["web-1", "a.lan"])
   }
 
-  @Test func `repeated, misplaced and oversized arguments are rejected`() {
-    #expect(failure(["node", "--name=a", "--name=b"])?.contains("given twice") == true)
-    #expect(failure(["node", "--name", "--json"])?.contains("--name needs a value") == true)
-    #expect(failure(["--json", "x", "node"])?.contains("must be the first word") == true)
-    #expect(failure(["nod"])?.contains("did you mean node?") == true)
-    let long = failure(["node", "--set=\(String(repeating: "k", count: 1_025))=x"])
+  @Test func `repeated, incomplete and oversized arguments are rejected`() {
+    #expect(failure(["--name=a", "--name=b"])?.contains("given twice") == true)
+    #expect(failure(["--name", "--json"])?.contains("--name needs a value") == true)
+    let long = failure(["--set=\(String(repeating: "k", count: 1_025))=x"])
     #expect(long?.contains("1 to 1024 bytes") == true)
     #expect(long.map { $0.count < 300 } == true)
   }
 
   @Test func `the help lists every option and command within 80 columns`() throws {
-    #expect(try Command(arguments: ["node", "--help"]) == .nodeHelp)
-    #expect(try Command(arguments: ["-h", "node", "--bind", "x"]) == .nodeHelp)
-    let text = Program.node.help
+    let text = testProgram.help
     #expect(text.split(separator: "\n").allSatisfy { $0.count <= 80 })
     for option in NodeOptions.table { #expect(text.contains("  \(option.name)")) }
     for (usage, _) in Instruction.usages { #expect(text.contains("  \(usage)")) }
-    #expect(Help.fullText.contains("eval node [OPTIONS]"))
   }
 
   @Test(arguments: ["--bind", "--join-timeout", "--interval", "--state", "--status-page"])
   func `the defaults in the help match the actual defaults`(name: String) throws {
     let option = try #require(NodeOptions.table.first { $0.name == name })
-    var options = NodeOptions(program: Program.node)
+    var options = NodeOptions(program: testProgram)
     try option.assign(&options, Argument(option.defaultText(options)))
-    #expect(options == NodeOptions(program: Program.node))
+    #expect(options == NodeOptions(program: testProgram))
   }
 }

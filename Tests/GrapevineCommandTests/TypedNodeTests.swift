@@ -2,9 +2,7 @@ import TestSupport
 import Glibc
 import Testing
 
-@testable import EvalScenarios
 @testable import GrapevineCommandLine
-@testable import eval
 
 /// Tests of a real process with arguments and input that aren't UTF-8 or have stray line endings.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(1))) struct TypedNodeTests {
@@ -16,7 +14,7 @@ import Testing
       let node = try NodeTerminal(of: ["--bind=127.0.0.1:0", label])
       #expect(try await node.status() == 2, "\(node.transcript)")
       let code = String(letter, radix: 16)
-      #expect(node.errors == "eval: --label is “M\\x\(code)”: it must be UTF-8\n")
+      #expect(node.errors == "grapevine: --label is “M\\x\(code)”: it must be UTF-8\n")
     }
   }
 
@@ -59,15 +57,5 @@ import Testing
     #expect(try await text.line("started").hasSuffix(", pid \(text.number)"))
     let json = try NodeTerminal("--bind=127.0.0.1:0", "--json")
     try await json.line(containing: #""pid": \#(json.number),"#)
-  }
-
-  @Test func `--version prints the version`() throws {
-    let library = getenv("LD_LIBRARY_PATH").map { ["LD_LIBRARY_PATH=\(String(cString: $0))"] }
-    let program = try ChildProgram(
-      [try builtProgram("eval"), "--version"],
-      environment: library ?? []
-    )
-    #expect(program.wait() == 0)
-    #expect(program.output == "\(VersionText.text)\n")
   }
 }

@@ -1,7 +1,6 @@
 import GrapevineCore
 import Testing
 
-@testable import EvalScenarios
 @testable import GrapevineCommand
 @testable import GrapevineCommandLine
 

@@ -3,10 +3,9 @@ import Glibc
 import GrapevineCore
 import Testing
 
-@testable import EvalScenarios
 @testable import GrapevineCommand
 
-/// End-to-end tests of `eval node`, with real processes that are sent input, killed and restarted.
+/// Tests `grapevine node` with real processes that are sent input, killed and restarted.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct NodeLoopbackTests {
   private func first() async throws -> (NodeTerminal, String) {
     let node = try NodeTerminal(
@@ -243,7 +242,10 @@ extension NodeLoopbackTests {
     )
     try await node.line("waiting 127.0.0.24")
     #expect(try await node.status() == 1)
-    #expect(node.errors.contains("eval: no node could be joined within 700ms:"), "\(node.errors)")
+    #expect(
+      node.errors.contains("grapevine: no node could be joined within 700ms:"),
+      "\(node.errors)"
+    )
     #expect(node.errors.contains("\n  127.0.0.24 (127.0.0.24:17946): \(JoinFailure.refused)"))
     #expect(node.errors.contains("\n  127.0.0.24:17947: \(JoinFailure.refused)"))
   }

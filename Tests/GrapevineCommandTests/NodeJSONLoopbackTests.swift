@@ -3,10 +3,9 @@ import FoundationEssentials
 import Glibc
 import Testing
 
-@testable import EvalScenarios
 @testable import GrapevineCommand
 
-/// Tests that parse the output of `eval node --json` as a script would.
+/// Tests that parse the output of `grapevine node --json` as a script would.
 @Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct NodeJSONLoopbackTests {
   /// One line of output; each kind of event uses only some of the fields.
   private struct Told: Decodable {
