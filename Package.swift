@@ -1,17 +1,214 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// The compiler settings for all Swift targets.
-let strict: [SwiftSetting] = [
-  .enableUpcomingFeature("ExistentialAny"),
-  .enableUpcomingFeature("InternalImportsByDefault"),
-  .enableUpcomingFeature("MemberImportVisibility"),
-  .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-  .enableUpcomingFeature("InferIsolatedConformances"),
+/// The protocols as deterministic values, without I/O, clocks or unsafe code.
+let engine: [Target] = [
+  .target(name: "GrapevineCore", dependencies: ["GrapevineHashing"]),
+  .target(name: "GrapevineSharding", dependencies: ["GrapevineHashing"]),
+  .target(name: "GrapevineHandOver", dependencies: ["GrapevineCore", "GrapevineSharding"]),
 ]
 
-/// Adds strict memory safety for the protocol modules, which contain no unsafe code.
-let strictAndSafe = strict + [.strictMemorySafety()]
+/// What a program imports: nodes that run the engine on sockets.
+let library: [Target] = [
+  .target(name: "GrapevineHashing"),
+  .target(name: "CGrapevineLinux"),
+  .target(name: "GrapevineTransport", dependencies: ["CGrapevineLinux", "GrapevineCore"]),
+  .target(
+    name: "Grapevine",
+    dependencies: ["GrapevineCore", "GrapevineHandOver", "GrapevineSharding", "GrapevineTransport"]
+  ),
+  .target(name: "GrapevineFoundation", dependencies: ["Grapevine"]),
+]
+
+/// Modules that need other packages, each behind its trait.
+let integrations: [Target] = [
+  .target(
+    name: "GrapevineEncryption",
+    dependencies: [
+      "Grapevine", "GrapevineTransport", product("Crypto", of: "swift-crypto", for: "Encryption"),
+    ]
+  ),
+  .target(
+    name: "GrapevineSwiftLog",
+    dependencies: ["Grapevine", product("Logging", of: "swift-log", for: "SwiftLog")]
+  ),
+  .target(
+    name: "GrapevineSwiftMetrics",
+    dependencies: ["Grapevine", product("Metrics", of: "swift-metrics", for: "SwiftMetrics")]
+  ),
+  .target(
+    name: "GrapevineServiceLifecycle",
+    dependencies: [
+      "Grapevine",
+      product("ServiceLifecycle", of: "swift-service-lifecycle", for: "ServiceLifecycle"),
+    ]
+  ),
+  .target(
+    name: "GrapevineEtcd",
+    dependencies: [
+      "Grapevine", "GrapevineTransport", product("GRPCCore", of: "grpc-swift-2", for: "Etcd"),
+      product("GRPCNIOTransportHTTP2Posix", of: "grpc-swift-nio-transport", for: "Etcd"),
+    ]
+  ),
+  .target(
+    name: "GrapevineGRPC",
+    dependencies: [
+      "Grapevine", "GrapevineTransport", product("GRPCCore", of: "grpc-swift-2", for: "GRPC"),
+      product("GRPCNIOTransportHTTP2Posix", of: "grpc-swift-nio-transport", for: "GRPC"),
+      product("X509", of: "swift-certificates", for: "GRPC"),
+    ]
+  ),
+]
+
+/// What a program's tests import: the engine on a virtual network.
+let testing: [Target] = [
+  .target(name: "GrapevineSimulation", dependencies: ["GrapevineCore", "GrapevineHashing"]),
+  .target(
+    name: "GrapevineTesting",
+    dependencies: ["Grapevine", "GrapevineCore", "GrapevineSimulation", "GrapevineTransport"]
+  ),
+]
+
+/// The command `grapevine`.
+let command: [Target] = [
+  .target(name: "GrapevineCommandLine", dependencies: ["GrapevineCore", "GrapevineHashing"]),
+  .target(name: "CGrapevineChild"),
+  .target(
+    name: "GrapevineCommand",
+    dependencies: [
+      "CGrapevineChild", "Grapevine", "GrapevineCommandLine", "GrapevineCore",
+      "GrapevineEncryption", "GrapevineTransport",
+    ]
+  ),
+  .executableTarget(
+    name: "grapevine",
+    dependencies: ["GrapevineCommand"],
+    path: "Sources/GrapevineMain"
+  ),
+]
+
+/// Measurements and seeded trials, which no dependent package compiles.
+let evaluation: [Target] = [
+  .target(
+    name: "GrapevineTrials",
+    dependencies: [
+      "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding",
+      "GrapevineSimulation",
+    ]
+  ),
+  .target(name: "CAllocations", path: "eval/Allocations"),
+  .target(
+    name: "EvalScenarios",
+    dependencies: ["CAllocations", "GrapevineCommandLine", "GrapevineCore", "GrapevineHashing"],
+    path: "eval/Scenarios"
+  ),
+  .executableTarget(
+    name: "eval",
+    dependencies: [
+      "CAllocations", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
+      "GrapevineCore", "GrapevineGRPC", "GrapevineSharding", "GrapevineSimulation",
+      "GrapevineTransport", "GrapevineTrials",
+    ],
+    path: "eval/Main"
+  ),
+  .executableTarget(
+    name: "sealing",
+    dependencies: [
+      "Grapevine", "GrapevineCommandLine", "GrapevineCore", "GrapevineEncryption",
+      "GrapevineTransport",
+    ],
+    path: "eval/Sealing"
+  ),
+]
+
+/// Helpers and child programs of the tests.
+let testSupport: [Target] = [
+  .target(
+    name: "TestSupport",
+    dependencies: ["GrapevineCore", "GrapevineTransport"],
+    path: "Tests/Support/TestSupport"
+  ),
+  .target(name: "ShiftedClock", path: "Tests/Support/ShiftedClock"),
+  .target(name: "CallFilter", path: "Tests/Support/CallFilter"),
+  .executableTarget(
+    name: "NodeProcess",
+    dependencies: [
+      "CallFilter", "Grapevine", "GrapevineCore", "GrapevineEncryption", "GrapevineTransport",
+      "ShiftedClock",
+    ],
+    path: "Tests/Support/NodeProcess"
+  ),
+  .executableTarget(
+    name: "RingProcess",
+    dependencies: ["Grapevine"],
+    path: "Tests/Support/RingProcess"
+  ),
+  .target(
+    name: "FuzzTargets",
+    dependencies: ["GrapevineCore", "GrapevineHashing"],
+    path: "Tests/Fuzz/Targets"
+  ),
+  .executableTarget(name: "fuzz", dependencies: ["FuzzTargets"], path: "Tests/Fuzz/Main"),
+]
+
+let tests: [Target] = [
+  .testTarget(name: "GrapevineHashingTests", dependencies: ["GrapevineHashing"]),
+  .testTarget(
+    name: "GrapevineCoreTests",
+    dependencies: ["TestSupport", "GrapevineCore", "GrapevineHashing"]
+  ),
+  .testTarget(
+    name: "GrapevineShardingTests",
+    dependencies: ["TestSupport", "GrapevineSharding", "GrapevineHashing"],
+    exclude: ["Vectors"]
+  ),
+  .testTarget(
+    name: "GrapevineHandOverTests",
+    dependencies: ["GrapevineCore", "GrapevineHandOver", "GrapevineSharding"]
+  ),
+  .testTarget(
+    name: "GrapevineTransportTests",
+    dependencies: ["GrapevineTesting", "GrapevineTransport", "GrapevineCore", "TestSupport"]
+  ),
+  .testTarget(
+    name: "GrapevineTests",
+    dependencies: [
+      "Grapevine", "GrapevineEncryption", "GrapevineTransport", "GrapevineCore", "GrapevineHashing",
+      "GrapevineTesting", "NodeProcess", "TestSupport",
+    ]
+  ),
+  .testTarget(
+    name: "GrapevineSimulationTests",
+    dependencies: ["TestSupport", "GrapevineSimulation", "GrapevineCore", "GrapevineTrials"]
+  ),
+  .testTarget(
+    name: "GrapevineTestingTests",
+    dependencies: [
+      "Grapevine", "GrapevineFoundation", "GrapevineTesting", "GrapevineTransport", "TestSupport",
+    ]
+  ),
+  .testTarget(
+    name: "GrapevineCommandTests",
+    dependencies: [
+      "Grapevine", "GrapevineCommand", "GrapevineCommandLine", "GrapevineCore", "GrapevineSharding",
+      "GrapevineTransport", "TestSupport",
+    ]
+  ),
+  .testTarget(
+    name: "EvalTests",
+    dependencies: [
+      "TestSupport", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
+      "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport",
+      "GrapevineTrials", "eval",
+    ]
+  ),
+  .testTarget(
+    name: "FuzzTests",
+    dependencies: ["FuzzTargets", "TestSupport"],
+    path: "Tests/FuzzTests"
+  ),
+  .testTarget(name: "TidyTests", dependencies: ["TestSupport"]),
+]
 
 let package = Package(
   name: "Grapevine",
@@ -63,276 +260,22 @@ let package = Package(
     .package(url: "https://github.com/grpc/grpc-swift-nio-transport.git", from: "2.9.0"),
     .package(url: "https://github.com/apple/swift-certificates.git", from: "1.14.0"),
   ],
-  targets: [
-    .target(name: "GrapevineHashing", swiftSettings: strict),
-    .target(
-      name: "GrapevineCore",
-      dependencies: ["GrapevineHashing"],
-      swiftSettings: strictAndSafe
-    ),
-    .target(
-      name: "GrapevineSharding",
-      dependencies: ["GrapevineHashing"],
-      swiftSettings: strictAndSafe
-    ),
-    .target(
-      name: "GrapevineHandOver",
-      dependencies: ["GrapevineCore", "GrapevineSharding"],
-      swiftSettings: strictAndSafe
-    ),
-    .target(name: "CGrapevineLinux"),
-    .target(
-      name: "GrapevineTransport",
-      dependencies: ["CGrapevineLinux", "GrapevineCore"],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "Grapevine",
-      dependencies: [
-        "GrapevineCore", "GrapevineHandOver", "GrapevineSharding", "GrapevineTransport",
-      ],
-      swiftSettings: strict
-    ),
-    .target(name: "GrapevineFoundation", dependencies: ["Grapevine"], swiftSettings: strict),
-    .target(
-      name: "GrapevineEncryption",
-      dependencies: [
-        "Grapevine", "GrapevineTransport",
-        .product(
-          name: "Crypto",
-          package: "swift-crypto",
-          condition: .when(traits: ["Encryption"])
-        ),
-      ],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "GrapevineSwiftLog",
-      dependencies: [
-        "Grapevine",
-        .product(name: "Logging", package: "swift-log", condition: .when(traits: ["SwiftLog"])),
-      ],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "GrapevineSwiftMetrics",
-      dependencies: [
-        "Grapevine",
-        .product(
-          name: "Metrics",
-          package: "swift-metrics",
-          condition: .when(traits: ["SwiftMetrics"])
-        ),
-      ],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "GrapevineServiceLifecycle",
-      dependencies: [
-        "Grapevine",
-        .product(
-          name: "ServiceLifecycle",
-          package: "swift-service-lifecycle",
-          condition: .when(traits: ["ServiceLifecycle"])
-        ),
-      ],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "GrapevineEtcd",
-      dependencies: [
-        "Grapevine", "GrapevineTransport",
-        .product(name: "GRPCCore", package: "grpc-swift-2", condition: .when(traits: ["Etcd"])),
-        .product(
-          name: "GRPCNIOTransportHTTP2Posix",
-          package: "grpc-swift-nio-transport",
-          condition: .when(traits: ["Etcd"])
-        ),
-      ],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "GrapevineGRPC",
-      dependencies: [
-        "Grapevine", "GrapevineTransport",
-        .product(name: "GRPCCore", package: "grpc-swift-2", condition: .when(traits: ["GRPC"])),
-        .product(
-          name: "GRPCNIOTransportHTTP2Posix",
-          package: "grpc-swift-nio-transport",
-          condition: .when(traits: ["GRPC"])
-        ),
-        .product(name: "X509", package: "swift-certificates", condition: .when(traits: ["GRPC"])),
-      ],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "GrapevineSimulation",
-      dependencies: ["GrapevineCore", "GrapevineHashing"],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "GrapevineTrials",
-      dependencies: [
-        "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding",
-        "GrapevineSimulation",
-      ],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "GrapevineTesting",
-      dependencies: ["Grapevine", "GrapevineCore", "GrapevineSimulation", "GrapevineTransport"],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "GrapevineCommandLine",
-      dependencies: ["GrapevineCore", "GrapevineHashing"],
-      swiftSettings: strict
-    ),
-    .target(name: "CGrapevineChild"),
-    .target(
-      name: "GrapevineCommand",
-      dependencies: [
-        "CGrapevineChild", "Grapevine", "GrapevineCommandLine", "GrapevineCore",
-        "GrapevineEncryption", "GrapevineTransport",
-      ],
-      swiftSettings: strict
-    ),
-    .executableTarget(
-      name: "grapevine",
-      dependencies: ["GrapevineCommand"],
-      path: "Sources/GrapevineMain"
-    ),
-    .target(name: "CAllocations", path: "eval/Allocations"),
-    .target(
-      name: "EvalScenarios",
-      dependencies: ["CAllocations", "GrapevineCommandLine", "GrapevineCore", "GrapevineHashing"],
-      path: "eval/Scenarios",
-      swiftSettings: strict
-    ),
-    .executableTarget(
-      name: "eval",
-      dependencies: [
-        "CAllocations", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
-        "GrapevineCore", "GrapevineGRPC", "GrapevineSharding", "GrapevineSimulation",
-        "GrapevineTransport", "GrapevineTrials",
-      ],
-      path: "eval/Main",
-      swiftSettings: strict
-    ),
-    .executableTarget(
-      name: "sealing",
-      dependencies: [
-        "Grapevine", "GrapevineCommandLine", "GrapevineCore", "GrapevineEncryption",
-        "GrapevineTransport",
-      ],
-      path: "eval/Sealing",
-      swiftSettings: strict
-    ),
-    .testTarget(
-      name: "GrapevineHashingTests",
-      dependencies: ["GrapevineHashing"],
-      swiftSettings: strict
-    ),
-    .testTarget(
-      name: "GrapevineCoreTests",
-      dependencies: ["TestSupport", "GrapevineCore", "GrapevineHashing"],
-      swiftSettings: strict
-    ),
-    .testTarget(
-      name: "GrapevineShardingTests",
-      dependencies: ["TestSupport", "GrapevineSharding", "GrapevineHashing"],
-      exclude: ["Vectors"],
-      swiftSettings: strict
-    ),
-    .testTarget(
-      name: "GrapevineHandOverTests",
-      dependencies: ["GrapevineCore", "GrapevineHandOver", "GrapevineSharding"],
-      swiftSettings: strict
-    ),
-    .testTarget(
-      name: "GrapevineTransportTests",
-      dependencies: ["GrapevineTesting", "GrapevineTransport", "GrapevineCore", "TestSupport"],
-      swiftSettings: strict
-    ),
-    .testTarget(
-      name: "GrapevineTests",
-      dependencies: [
-        "Grapevine", "GrapevineEncryption", "GrapevineTransport", "GrapevineCore",
-        "GrapevineHashing", "GrapevineTesting", "NodeProcess", "TestSupport",
-      ],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "TestSupport",
-      dependencies: ["CAllocations", "GrapevineCore", "GrapevineTransport"],
-      path: "Tests/Support/TestSupport",
-      swiftSettings: strict
-    ),
-    .target(name: "ShiftedClock", path: "Tests/Support/ShiftedClock"),
-    .target(name: "CallFilter", path: "Tests/Support/CallFilter"),
-    .executableTarget(
-      name: "NodeProcess",
-      dependencies: [
-        "CallFilter", "Grapevine", "GrapevineCore", "GrapevineEncryption", "GrapevineTransport",
-        "ShiftedClock",
-      ],
-      path: "Tests/Support/NodeProcess",
-      swiftSettings: strict
-    ),
-    .executableTarget(
-      name: "RingProcess",
-      dependencies: ["Grapevine"],
-      path: "Tests/Support/RingProcess",
-      swiftSettings: strict
-    ),
-    .testTarget(
-      name: "GrapevineSimulationTests",
-      dependencies: ["TestSupport", "GrapevineSimulation", "GrapevineCore", "GrapevineTrials"],
-      swiftSettings: strict
-    ),
-    .testTarget(
-      name: "GrapevineTestingTests",
-      dependencies: [
-        "Grapevine", "GrapevineFoundation", "GrapevineTesting", "GrapevineTransport", "TestSupport",
-      ],
-      swiftSettings: strict
-    ),
-    .testTarget(
-      name: "GrapevineCommandTests",
-      dependencies: [
-        "Grapevine", "GrapevineCommand", "GrapevineCommandLine", "GrapevineCore",
-        "GrapevineSharding", "GrapevineTransport", "TestSupport",
-      ],
-      swiftSettings: strict
-    ),
-    .testTarget(
-      name: "EvalTests",
-      dependencies: [
-        "TestSupport", "EvalScenarios", "Grapevine", "GrapevineCommand", "GrapevineCommandLine",
-        "GrapevineCore", "GrapevineSharding", "GrapevineSimulation", "GrapevineTransport",
-        "GrapevineTrials", "eval",
-      ],
-      swiftSettings: strict
-    ),
-    .target(
-      name: "FuzzTargets",
-      dependencies: ["GrapevineCore", "GrapevineHashing"],
-      path: "Tests/Fuzz/Targets",
-      swiftSettings: strict
-    ),
-    .executableTarget(
-      name: "fuzz",
-      dependencies: ["FuzzTargets"],
-      path: "Tests/Fuzz/Main",
-      swiftSettings: strict
-    ),
-    .testTarget(
-      name: "FuzzTests",
-      dependencies: ["FuzzTargets", "TestSupport"],
-      path: "Tests/FuzzTests",
-      swiftSettings: strict
-    ),
-    .testTarget(name: "TidyTests", dependencies: ["TestSupport"], swiftSettings: strict),
-  ],
+  targets: Array(
+    [engine, library, integrations, testing, command, evaluation, testSupport, tests].joined()
+  ),
   swiftLanguageModes: [.v6]
 )
+
+let upcomingFeatures: [String] = [
+  "ExistentialAny", "InternalImportsByDefault", "MemberImportVisibility",
+  "NonisolatedNonsendingByDefault", "InferIsolatedConformances",
+]
+for target in package.targets {
+  target.swiftSettings = upcomingFeatures.map { .enableUpcomingFeature($0) }
+}
+for target in engine { target.swiftSettings?.append(.strictMemorySafety()) }
+
+/// Returns a dependency that exists only while `trait` is enabled.
+func product(_ name: String, of package: String, for trait: String) -> Target.Dependency {
+  .product(name: name, package: package, condition: .when(traits: [trait]))
+}

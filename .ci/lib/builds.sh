@@ -55,9 +55,9 @@ mutable=(
 # To optimise the tests themselves takes longer than to run them.
 build_mutable() {
   copy_package .build-mutable/package '
-    let tests = ["GrapevineCoreTests", "GrapevineSimulationTests"]
+    let kept = ["GrapevineCoreTests", "GrapevineSimulationTests"]
     let unused = ["fuzz", "FuzzTargets", "grapevine", "NodeProcess", "RingProcess", "sealing"]
-    package.targets.removeAll { $0.isTest ? !tests.contains($0.name) : unused.contains($0.name) }
+    package.targets.removeAll { $0.isTest ? !kept.contains($0.name) : unused.contains($0.name) }
     for target in package.targets where target.isTest {
       target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
     }'
