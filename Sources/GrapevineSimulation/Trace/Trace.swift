@@ -110,7 +110,7 @@ extension Trace {
     case .leaveFinished(let asked, let acknowledged):
       ("leave", "\(acknowledged.count) of \(asked.count) acknowledged it")
     case .replicationFinished(let ticket, let missing):
-      ("spread", "\(ticket.rawValue): " + (missing.isEmpty ? "replicated" : "missing \(missing)"))
+      ("wait", "\(ticket.rawValue): " + (missing.isEmpty ? "replicated" : "missing \(missing)"))
     case .reachabilityChecked(let ticket, let found): ("reach", "\(ticket.rawValue): \(found)")
     case .answersByStreamOnly(let id): ("verdict", "\(id) answers by stream only")
     case .wasPaused(let duration): ("process", "notices that it did not run for \(duration)")

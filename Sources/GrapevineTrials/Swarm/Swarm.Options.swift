@@ -140,7 +140,7 @@ extension Swarm.Options {
 
   private static func describe(_ value: Any) -> String {
     if let sites = value as? [InjectedFaults.Site] {
-      return sites.isEmpty ? "none" : sites.map(\.rawValue).joined(separator: " ")
+      return sites.isEmpty ? "none" : sites.map { "\($0)" }.joined(separator: " ")
     }
     let mirror = Mirror(reflecting: value)
     guard mirror.displayStyle == .optional else { return "\(value)" }
