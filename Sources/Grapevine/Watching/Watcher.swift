@@ -20,6 +20,8 @@ public protocol Watcher: Sendable {
   /// A member's key has a new value.
   func didSet(_ entry: Entry, of member: MemberID)
   /// A member's key was deleted.
+  ///
+  /// If the tombstone has been compacted, `version` is a later one, which other events may share.
   func didDelete(_ key: String, version: Version, of member: MemberID)
   /// A member that had left or was down has expired: this node has dropped its state.
   func didExpire(_ member: MemberID)

@@ -20,6 +20,8 @@ public enum Event: Sendable, Hashable, Codable {
   /// A member's key has a new value.
   case keySet(MemberID, Entry)
   /// A member's key was deleted.
+  ///
+  /// If the tombstone has been compacted, `version` is a later one, which other events may share.
   case keyDeleted(MemberID, key: String, version: Version)
   /// A member that had left or was down has expired: this node has dropped its state.
   case expired(MemberID)
