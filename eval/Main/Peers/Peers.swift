@@ -23,7 +23,7 @@ enum Peers {
       outcome.failures.append("\(name): live members were reported down")
     }
     outcome.add(["systems": JSON.object(systems)])
-    outcome.lines = PeerTable.lines(systems)
+    if !systems.isEmpty { outcome.lines = PeerTable.lines(systems) }
     return outcome
   }
 

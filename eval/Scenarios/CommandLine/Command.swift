@@ -166,7 +166,7 @@ extension Options {
     case .processes where nodes < Options.processCount + 2: "at least \(Options.processCount + 2)"
     case .exits where nodes > 1_000: "at most 1000"
     case .peers where nodes > 256: "at most 256"
-    case .peers where nodes < 2 * runs + 4: "at least \(2 * runs + 4), since each run ends two"
+    case .peers where nodes < 2 * runs + 4: "at least \(2 * runs + 4) with --runs \(runs)"
     case .messages where hasProbes && nodes < 4: "at least 4 with --probes, which kills nodes"
     // Memory grows quadratically with the number of nodes.
     case .scale where !(64...10_000 ~= nodes): "at least 64 and at most 10000, which takes 5 GB"
