@@ -10,11 +10,10 @@ struct LockSession: Sendable {
   /// The release notifications that haven't been sent to the member yet.
   var released = Queue<LockReply>()
   var batchSupport = LockBatchSupport()
-  /// Whether the member may be unable to hear this node.
+  /// Since when the member may be unable to hear this node.
   ///
-  /// This is true if the member has suspected this node, and hasn't replied to a lock request
-  /// since.
-  var mayNotHearUs = false
+  /// This is when it suspected this node; nil once it has replied to a lock request.
+  var mayBeDeafSince: Instant?
   /// The time until which the member is treated as paused, so that its refutation can propagate.
   var presumedPausedUntil = Instant.zero
   /// Whether ``LockSessions/active`` lists the member.

@@ -198,7 +198,12 @@ extension Locks {
     _ node: inout LocalNode
   ) {
     if let first = replies.first, first.answer != .released { sessions[peer].recordReply() }
-    if replies.first?.answer != .released { sessions[peer].mayNotHearUs = false }
+    if replies.first?.answer != .released, let since = sessions[peer].mayBeDeafSince.take(),
+      node.clock.since(since) >= node.responseTimeout.half, !claims.isEmpty
+    {
+      // The peer may have taken locks while it was deaf, and may die before it says so.
+      confirm(with: node.livePeers, &node)
+    }
     for reply in decisiveReplies(among: replies) {
       guard let (stage, isHeld, isRecent) = status(of: reply.id, with: peer, sequence) else {
         continue

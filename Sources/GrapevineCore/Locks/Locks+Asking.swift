@@ -94,7 +94,9 @@ extension Locks {
 
   /// Stops waiting for a member that is no longer live, and resolves the claims that needed it.
   mutating func stopWaiting(for member: MemberKey, _ node: inout LocalNode) {
-    if sessions[member].mayNotHearUs, !claims.isEmpty { confirm(with: node.livePeers, &node) }
+    if sessions[member].mayBeDeafSince != nil, !claims.isEmpty {
+      confirm(with: node.livePeers, &node)
+    }
     let locks = sessions[member].removeAll()
     // The member may be a paused holder. Peers that know it as a holder may have agreed to a claim
     // before they suspected the member, so such claims must restart.

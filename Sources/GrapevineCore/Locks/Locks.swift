@@ -257,7 +257,7 @@ extension Locks {
   /// only the peers that granted its requests know that the locks changed hands.
   mutating func handleSuspicion(by member: MemberKey, _ node: inout LocalNode) {
     guard hasRings || !claims.isEmpty, node.members.isLive(member) else { return }
-    sessions[member].mayNotHearUs = true
+    if sessions[member].mayBeDeafSince == nil { sessions[member].mayBeDeafSince = node.clock }
     scheduleHandshake(member, &node)
   }
 
