@@ -127,7 +127,7 @@ import Testing
     engine.hear(stranger.packet(.delta, body))
     #expect(engine.suspectedCount == 6 && engine.metrics.pingsOut == 0)
     var asked: [Int] = []
-    while engine.nextDeadline < Engine.start + .milliseconds(400) {
+    while engine.nextDeadline < Engine.start + .milliseconds(350) {
       engine.advance(to: engine.nextDeadline)
       asked.append(
         engine.packets().count {
