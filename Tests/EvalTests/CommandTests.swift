@@ -163,6 +163,21 @@ import Testing
     #expect(failure(["help", "idle", "sync"]) == "help takes one scenario, or all")
   }
 
+  @Test(arguments: [Scenario.sync, .report, .simulate, .propagate, .detect, .partition])
+  func `a remark on one scenario appears only in its help and the full help`(_ owner: Scenario) {
+    func hasRemark(_ help: String) -> Bool {
+      let text = help.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+      return ["it", "they"].contains { text.contains("For \(owner.rawValue), \($0) ") }
+    }
+    #expect(Scenario.allCases.filter { hasRemark(Help.text($0)) } == [owner])
+    #expect(hasRemark(Help.fullText))
+  }
+
+  @Test func `the help of peers names no scenario that shares its options`() {
+    let words = Help.text(.peers).split { !$0.isLetter }
+    #expect(Set(words).isDisjoint(with: ["sync", "report", "simulate"]))
+  }
+
   @Test func `help explains each exit status`() {
     let lines = Help.fullText.split(separator: "\n").drop { $0 != "exit status:" }
     for status in 0...4 { #expect(lines.contains { $0.hasPrefix("  \(status) ") }) }

@@ -45,7 +45,8 @@ extension Help {
     let options = Options.table.map {
       (
         $0.usage,
-        "\($0.explanation)\(scenarioHint($0))\(networkHint($0)) Default: \(defaultsText(of: $0))."
+        "\($0.help(for: $0.scenarios))\(scenarioHint($0))\(networkHint($0)) "
+          + "Default: \(defaultsText(of: $0))."
       )
     }
     let lines =
@@ -81,7 +82,7 @@ extension Help {
     let call = name + (scenario.alias.map { "|\($0)" } ?? "")
     let options = Options.table.filter { $0.scenarios.contains(scenario) }.map {
       let defaultText = $0.defaultText(Options(scenario: scenario))
-      return ($0.usage, "\($0.explanation)\(networkHint($0)) Default: \(defaultText).")
+      return ($0.usage, "\($0.help(for: [scenario]))\(networkHint($0)) Default: \(defaultText).")
     }
     let operand = scenario.operand.map { " [\($0)]" } ?? ""
     return usageHeader(name, scenario.outline.summary, call + operand)

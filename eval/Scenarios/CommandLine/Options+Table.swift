@@ -19,23 +19,24 @@ extension Options {
     )
     .choice(\.network, ["simulated": .simulated, "loopback": .loopback])
     .only(for: Scenario.withNetwork),
-    Row(
-      "--nodes N",
-      "The number of nodes. sync counts the new node, too; for report it is the largest cluster."
-    )
-    .accepts("a whole number from 2 to 100000, for simulate 1 to 1000") { options, value in
-      let range = options.scenario == .simulate ? 1...1_000 : 2...100_000
-      options.givenNodes = try ValueText.count(value.text()).validated(range.contains)
-    }
-    .describingDefault {
-      switch $0.scenario {
-      case .simulate: "random, 1 to 100"
-      case .sync: "2, with --live 64"
-      case .compareDetection: "8, 16, … 256"
-      default: "\($0.nodes)"
+    Row("--nodes N", "The number of nodes.")
+      .remark(for: .sync, "it includes the new node.")
+      .remark(for: .report, "it is the size of the largest cluster.")
+      .accepts("a whole number from 2 to 100000, for simulate 1 to 1000") { options, value in
+        let range = options.scenario == .simulate ? 1...1_000 : 2...100_000
+        options.givenNodes = try ValueText.count(value.text()).validated(range.contains)
       }
-    }
-    .only(for: Scenario.allCases.filter { !(Scenario.fixed + Scenario.seededTrials).contains($0) }),
+      .describingDefault {
+        switch $0.scenario {
+        case .simulate: "random, 1 to 100"
+        case .sync: "2, with --live 64"
+        case .compareDetection: "8, 16, … 256"
+        default: "\($0.nodes)"
+        }
+      }
+      .only(
+        for: Scenario.allCases.filter { !(Scenario.fixed + Scenario.seededTrials).contains($0) }
+      ),
     Row("--runs N", "How many times to repeat the measurement.")
       .count(\.givenRuns, 1...100_000).describingDefault { "\($0.runs)" }.only(
         for: Scenario.withRuns
@@ -102,25 +103,23 @@ extension Options {
   ]
 
   private static let workloadOptions = [
-    Row(
-      "--duration TIME",
-      "How long to watch the cluster or keep it busy; for simulate, how long faults occur."
-    )
-    .duration(\.duration, "1s..100h", "30s, 2min or 24h")
-    .describingDefault { options in
-      if options.scenario == .simulate { return "60s" }
-      let times = Network.allCases.map { options.defaultDuration(on: $0).text }
-      return times[0] == times[1] ? times[0] : "\(times[0]) simulated, \(times[1]) loopback"
-    }
-    .only(for: [
-      .idle, .churn, .throughput, .load, .simulate, .processes, .compare, .messages, .peers,
-    ]),
+    Row("--duration TIME", "How long to watch the cluster or keep it busy.")
+      .remark(for: .simulate, "it is how long faults occur.")
+      .duration(\.duration, "1s..100h", "30s, 2min or 24h")
+      .describingDefault { options in
+        if options.scenario == .simulate { return "60s" }
+        let times = Network.allCases.map { options.defaultDuration(on: $0).text }
+        return times[0] == times[1] ? times[0] : "\(times[0]) simulated, \(times[1]) loopback"
+      }
+      .only(for: [
+        .idle, .churn, .throughput, .load, .simulate, .processes, .compare, .messages, .peers,
+      ]),
     Row("--slow-interval TIME", "The gossip interval of the second measurement.")
       .duration(\.slowInterval, "10ms..60min", "10s").only(for: [.processes]),
     Row("--member-of ADDRESS", "Runs as one process of exits, which starts it.")
       .accepts("the address of another process", default: "none") { $0.exitSeed = try $1.text() }
       .only(for: [.exits]),
-    Row("--member NAME", "Runs as one process of peers, which starts it.")
+    Row("--member NAME", "Internal: peers starts each Grapevine process with this option.")
       .accepts("a name", default: "none") { $0.memberName = try $1.text() }.only(for: [.peers]),
     Row("--writers N", "How many nodes write steadily, each at --rate: a number, or all.")
       .accepts("all or a whole number up to that of the nodes, for load at least 1") {
@@ -134,16 +133,14 @@ extension Options {
     Row("--keys N", "The number of keys. Each of --writers overwrites this many in turn.")
       .count(\.keyCount, 1...1_000_000)
       .only(for: [.sync, .throughput, .shard, .ring] + Scenario.withWorkload),
-    Row(
-      "--value-size BYTES",
-      "The size of each value; for propagate that of the timed update, for detect that of the "
-        + "background writes."
-    )
-    .accepts("a number of bytes up to 1MiB, such as 100 or 4KiB") {
-      $0.valueSize = try ValueText.size($1.text()).validated((0...1_048_576).contains)
-    }
-    .describingDefault { $0.scenario == .propagate ? "about 15" : "\($0.valueSize)" }
-    .only(for: [.sync, .throughput] + Scenario.withWorkload),
+    Row("--value-size BYTES", "The size of each value.")
+      .remark(for: .propagate, "it applies to the timed update.")
+      .remark(for: .detect, "it applies to the background writes.")
+      .accepts("a number of bytes up to 1MiB, such as 100 or 4KiB") {
+        $0.valueSize = try ValueText.size($1.text()).validated((0...1_048_576).contains)
+      }
+      .describingDefault { $0.scenario == .propagate ? "about 15" : "\($0.valueSize)" }
+      .only(for: [.sync, .throughput] + Scenario.withWorkload),
     Row("--big-value BYTES", "Makes one of the values this large.")
       .accepts("a number of bytes up to 1MiB, such as 64KiB") {
         $0.bigValueSize = try ValueText.size($1.text()).validated((0...1_048_576).contains)
@@ -164,18 +161,16 @@ extension Options {
     )
     .choice(\.kills, ["silence": [.silence], "close": [.close], "both": KillMode.allCases])
     .only(for: [.detect, .compare]),
-    Row(
-      "--victims N",
-      "How many nodes to kill at the same moment; for partition, silently and as the split begins."
-    )
-    .accepts("a whole number less than that of the nodes, for detect at least 1") {
-      options,
-      value in
-      let range = Options(scenario: options.scenario).victims...99_999
-      options.victims = try ValueText.count(value.text()).validated(range.contains)
-    }
-    .describingDefault { "\($0.victims)" }
-    .only(for: [.detect, .partition]),
+    Row("--victims N", "How many nodes to kill at the same moment.")
+      .remark(for: .partition, "they die silently as the split begins.")
+      .accepts("a whole number less than that of the nodes, for detect at least 1") {
+        options,
+        value in
+        let range = Options(scenario: options.scenario).victims...99_999
+        options.victims = try ValueText.count(value.text()).validated(range.contains)
+      }
+      .describingDefault { "\($0.victims)" }
+      .only(for: [.detect, .partition]),
     Row(
       "--shape SIDES",
       "The number of nodes on each side, such as 32/32 or 20/20/24; or the fraction on the first "
