@@ -184,6 +184,20 @@ extension NodeError {
     case .hasLeft: (code, value) = (.left, name)
     case .nameTaken(let winner): (code, value) = (.nameTaken, winner.description)
     }
-    self.init(code, value: value, reason: error.description, cause: error)
+    self.init(code, value: value, reason: Self.reason(for: error), cause: error)
+  }
+
+  /// Describes `error` without its key, because ``description`` already begins with the key.
+  private static func reason(for error: StateError) -> String {
+    switch error {
+    case .keyTooLong(_, let size, let limit):
+      "the key has \(size) bytes: at most \(limit) are allowed"
+    case .reservedKey: "the key begins with “\(ReservedKeys.prefix)”, which is reserved"
+    case .valueTooLarge(_, let size, let limit):
+      "the value has \(size) bytes: at most \(limit) are allowed"
+    case .timeToLiveNotPositive(_, let timeToLive):
+      "the time to live is \(timeToLive): it must be positive"
+    case .emptyKey, .tooManyEntries, .hasLeft, .nameTaken: error.description
+    }
   }
 }

@@ -93,6 +93,29 @@ import Testing
     #expect(throws: NodeError.self) { try node.delete(key) }
   }
 
+  @Test func `The error for a refused change names the key once`() throws {
+    let node = try makeNode()
+    func message(_ change: () throws -> Version) -> String? {
+      #expect(throws: NodeError.self) { try change() }?.description
+    }
+    let longKey = String(repeating: "k", count: 1_025)
+    let largeValue = [UInt8](repeating: 7, count: 1_048_577)
+    let messages = [
+      message { try node.set("grapevine:x", "value") },
+      message { try node.set(longKey, "value") },
+      message { try node.set("logo", largeValue) },
+      message { try node.set("lease", "value", timeToLive: .zero) },
+    ]
+    #expect(
+      messages == [
+        "“grapevine:x”: the key begins with “grapevine:”, which is reserved",
+        "“\(longKey)”: the key has 1025 bytes: at most 1024 are allowed",
+        "“logo”: the value has 1048577 bytes: at most 1048576 are allowed",
+        "“lease”: the time to live is 0.0 seconds: it must be positive",
+      ]
+    )
+  }
+
   @Test func `A value has at most 1 MiB`() throws {
     let node = try makeNode("alone")
     let largest = [UInt8](repeating: 7, count: 1 << 20)
