@@ -27,7 +27,7 @@ extension Engine {
   private mutating func answer(_ request: Inquiry.Request, to peer: MemberKey) -> Inquiry.Reply {
     switch request {
     case .version: .version(version(of: peer) ?? 0)
-    case .lock(let lock): .lock(locks.answer(lock, to: peer, &node))
+    case .lock(let lock): .lock(locks.answer(single: lock, to: peer, &node))
     case .locks(let batch): .locks(locks.answer(batch, to: peer, &node))
     case .relayed(let question, _): answer(question, to: peer)
     }
@@ -53,7 +53,7 @@ extension Engine {
     case .version(let version):
       queries.replication.confirm(by: peer, version: version, sequence: sequence, &node)
       locks.recordSingleReply(from: peer)
-    case .lock(let lock): locks.handle(lock, sequence, from: peer, &node)
+    case .lock(let lock): locks.handle(single: lock, sequence, from: peer, &node)
     case .locks(let batch): locks.handle(batch, sequence, from: peer, &node)
     }
   }

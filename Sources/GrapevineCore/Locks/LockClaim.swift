@@ -1,92 +1,178 @@
-/// The state of a lock that this node holds or is acquiring, including the pending replies.
+/// The state machine of one lock that this node holds or is acquiring.
+///
+/// A claim is *suspended* until it may start. It is then *requested* under one epoch, until all
+/// members have agreed and it is *held*, or until it is suspended again. A held claim can wait for
+/// replies too, which confirm the lock.
 struct LockClaim: Sendable {
-  /// The state of the request to one member.
-  enum Stage: Sendable {
-    case unasked
-    case asked
-    /// The member replied without agreeing, and will be asked again later.
-    case refused
+  enum Phase: Sendable {
+    case suspended
+    case requested
+    case held
   }
 
-  struct PendingReply: Sendable {
-    let member: MemberKey
-    var stage = Stage.unasked
+  /// The work that a transition leaves to ``Locks``.
+  enum Step: Sendable {
+    /// Send these members a new request.
+    case ask([MemberKey])
+    /// Repeat the request to a member that has refused it, after a delay.
+    case retryLater(MemberKey)
+    case recordGrant(LockEpoch)
+    /// Suspend the claim briefly, because a member knows a higher epoch.
+    case backOff
+    /// Start again with a new epoch.
+    case restart
+    /// Give up the lock, because another node has acquired it or may have done so.
+    case concede
   }
 
-  /// The claimed epoch, or zero while the claim is suspended by a grace period or a higher claim.
-  var epoch: LockEpoch = 0
-  var isHeld = false
-  var pendingReplies: [PendingReply] = []
-  /// The sequence number that precedes this claim's requests; replies to older requests are
-  /// ignored.
-  var sequence: SequenceNumber = 0
+  let id: LockID
+  private(set) var phase: Phase = .suspended
+  /// The claimed epoch, or zero while the claim is suspended.
+  private(set) var epoch: LockEpoch = 0
+  var pending: PendingReplies = PendingReplies()
   /// The ``Locks/activeTime(_:)`` at which the node sent its first request.
-  var requestedAt = TimeAmount.zero
+  private(set) var requestedAt: TimeAmount = .zero
   /// The epoch that the next attempt must exceed.
-  var outbidBy: LockEpoch = 0
+  private(set) var outbidBy: LockEpoch = 0
   /// The member that replied that it holds the lock.
-  var holder: MemberKey?
+  private(set) var holder: MemberKey?
   /// Whether the user has been notified that only ``holder`` blocks the claim.
-  var isQueued = false
-  /// The members that requested the lock while this node held it; they are notified of the release.
-  private(set) var contenders: [MemberKey] = []
-  /// The epochs of higher claims that other members made while the lock was held, and that are
-  /// known to have failed.
-  private(set) var voidEpochs: [LockEpoch] = []
-  /// A higher claim by another member whose outcome is unknown.
-  ///
-  /// The claim becomes void when that member agrees to this node's lock.
-  var unresolvedClaim: LockPromise?
+  private var isQueued: Bool = false
+  private(set) var competitors: CompetingClaims = CompetingClaims()
 
-  /// The maximum length of ``contenders`` and of ``voidEpochs``.
-  static let listLimit = 16
-
-  func stage(of member: MemberKey) -> Stage? { pendingReplies.first { $0.member == member }?.stage }
-
-  /// Sets the stage of the request to a member; nil stops waiting for that member.
-  mutating func setStage(_ stage: Stage?, of member: MemberKey) {
-    let index = pendingReplies.firstIndex { $0.member == member }
-    switch (index, stage) {
-    case (let index?, let stage?): pendingReplies[index].stage = stage
-    case (let index?, nil): pendingReplies.remove(at: index)
-    case (nil, let stage?): pendingReplies.append(PendingReply(member: member, stage: stage))
-    case (nil, nil): break
-    }
+  init(_ id: LockID) {
+    self.id = id
   }
 
-  /// Moves a member from `stage` to `next`, or returns false if it isn't at `stage`.
-  mutating func move(_ member: MemberKey, from stage: Stage, to next: Stage) -> Bool {
-    guard let index = pendingReplies.firstIndex(where: { $0.member == member }),
-      pendingReplies[index].stage == stage
-    else { return false }
-    pendingReplies[index].stage = next
+  var isHeld: Bool { phase == .held }
+}
+
+// MARK: Acquiring
+
+extension LockClaim {
+  mutating func start(epoch: LockEpoch, awaiting pending: PendingReplies, at time: TimeAmount) {
+    let firstRequestedAt = phase == .suspended ? time : requestedAt
+    self = LockClaim(id)
+    (phase, self.epoch, self.pending, requestedAt) = (.requested, epoch, pending, firstRequestedAt)
+  }
+
+  /// Abandons the requested epoch, or returns false if there is none.
+  mutating func suspend() -> Bool {
+    guard phase == .requested else { return false }
+    (phase, epoch, pending, holder) = (.suspended, 0, PendingReplies(), nil)
     return true
   }
 
-  mutating func addContender(_ member: MemberKey) {
-    if contenders.count < Self.listLimit, !contenders.contains(member) { contenders.append(member) }
-  }
-
-  /// Records that this node, as the holder, has refused a member's claim.
+  /// Takes the lock, or queues behind its holder; no other member may be blocking the claim.
   ///
-  /// If the member has agreed to this node's lock, the refused epoch can never be granted. A member
-  /// that hasn't agreed may be unable to hear this node, so its claim remains unresolved.
-  mutating func recordRefusal(of epoch: LockEpoch, to member: MemberKey) {
-    guard epoch > self.epoch, !voidEpochs.contains(epoch) else { return }
-    if stage(of: member) == nil {
-      addVoidEpoch(epoch)
-    } else if unresolvedClaim == nil || unresolvedClaim?.owner == member {
-      unresolvedClaim = LockPromise(epoch: epoch, owner: member)
+  /// Returns the event for the user, if anything has changed.
+  mutating func grantOrQueue() -> EngineEvent? {
+    if let holder, pending.contains(holder) {
+      return exchange(&isQueued, with: true) ? nil : .lockQueued(id)
     }
+    // Skipped members stay pending, so that they learn who holds the lock.
+    phase = .held
+    return .lockGranted(id, epoch: epoch)
   }
 
-  /// Records a void epoch; returns false if the epoch was already known or evicted an older epoch.
-  @discardableResult
-  mutating func addVoidEpoch(_ epoch: LockEpoch) -> Bool {
-    guard !voidEpochs.contains(epoch) else { return false }
-    voidEpochs.append(epoch)
-    guard voidEpochs.count > Self.listLimit else { return true }
-    voidEpochs.removeFirst()
-    return false
+  /// Returns the request for a member and marks it as sent, or nil if none is due.
+  mutating func nextRequest(to member: MemberKey) -> LockRequest? {
+    guard pending.move(member, from: .unasked, to: .asked) else { return nil }
+    return LockRequest(id: id, epoch: epoch, isHeld: isHeld)
+  }
+
+  /// Requires fresh replies from `members`.
+  mutating func askAgain(_ members: [MemberKey]) -> [Step] {
+    phase == .suspended ? [] : [.ask(members.filter { pending.require($0) })]
+  }
+
+  /// Stops waiting for a member that is no longer live.
+  mutating func handleDeparture(of member: MemberKey, mayHaveRefused: Bool) -> [Step] {
+    guard pending.contains(member) else { return [] }
+    // There is no way left to find out whether the member's own claim succeeded.
+    if competitors.unresolved?.owner == member { return [.concede] }
+    if !isHeld, mayHaveRefused { return [.restart] }
+    pending.remove(member)
+    return []
+  }
+}
+
+// MARK: Other members' requests
+
+extension LockClaim {
+  /// Refuses a request for a lock that this node holds, or returns nil if it can't.
+  ///
+  /// If there are two holders, such as after a partition, the higher epoch wins.
+  mutating func refuse(_ request: LockRequest, of peer: MemberKey) -> LockReply? {
+    guard isHeld, !request.isHeld || request.epoch <= epoch else { return nil }
+    competitors.add(peer)
+    if request.epoch > epoch {
+      competitors.recordRefusal(of: request.epoch, to: peer, hasAgreed: !pending.contains(peer))
+    }
+    return LockReply(id: id, epoch: epoch, answer: .held)
+  }
+
+  /// Returns whether this node's answer to a request ends its own attempt.
+  func yields(to request: LockRequest, of peer: MemberKey, after answer: LockAnswer) -> Bool {
+    // A claim that still waits for the holder may continue, since it can't succeed without it.
+    request.isHeld ? !pending.contains(peer) || epoch <= request.epoch : answer == .free
+  }
+}
+
+// MARK: Replies
+
+extension LockClaim {
+  /// Handles a holder's notification that it has released the lock.
+  mutating func handleRelease(by peer: MemberKey) -> [Step] {
+    !isHeld && pending.contains(peer) ? askAgain([peer]) : []
+  }
+
+  /// Handles a reply to a current request; `peer` stays pending unless it agrees.
+  mutating func handle(_ reply: LockReply, from peer: MemberKey, _ node: inout LocalNode) -> [Step]
+  {
+    switch (reply.answer, isHeld) {
+    case (.free, false) where reply.epoch == epoch: pending.remove(peer)
+    case (.free, true) where reply.epoch == epoch:
+      return handleConfirmation(by: peer, despite: reply.promise, &node)
+    case (.outbid, false) where reply.epoch >= epoch:
+      outbidBy = reply.epoch
+      return [.backOff]
+    case (.held, false):
+      holder = peer
+      return [.recordGrant(reply.epoch)] + retryLater(peer)
+    case (.held, true), (.outbid, true): return reply.epoch >= epoch ? [.concede] : []
+    case (.free, _), (.outbid, _), (.wait, _), (.released, _): break
+    }
+    return []
+  }
+
+  /// Handles a member's confirmation of the lock, which counts once `promise` is known to be void.
+  private mutating func handleConfirmation(
+    by peer: MemberKey,
+    despite promise: LockPromise?,
+    _ node: inout LocalNode
+  ) -> [Step] {
+    var steps: [Step] = []
+    for case let claim? in [competitors.unresolved, promise] where claim.owner == peer {
+      // The others may have promised epochs to the peer's earlier claims, and such a claim can be
+      // resolved only while its owner is live.
+      if competitors.markVoid(claim) { steps += askAgain(node.livePeers.filter { $0 != peer }) }
+    }
+    guard let promise, promise.epoch >= epoch, !competitors.isVoid(promise) else {
+      pending.remove(peer)
+      return steps
+    }
+    // Without an owner, there is no way left to find out whether that claim succeeded.
+    guard let owner = promise.owner else { return steps + [.concede] }
+    let isResolving = competitors.unresolved?.owner.map(pending.contains) == true
+    if !isResolving, owner != node.key, node.members.isLive(owner) {
+      competitors.unresolved = promise
+      steps += askAgain([owner])
+    }
+    return steps + retryLater(peer)
+  }
+
+  private mutating func retryLater(_ peer: MemberKey) -> [Step] {
+    pending.move(peer, from: .asked, to: .refused) ? [.retryLater(peer)] : []
   }
 }

@@ -134,7 +134,7 @@ extension Engine {
     }
     return RingSnapshot(
       members: members.sorted { $0.member.id < $1.member.id },
-      acceptsChanges: canStoreChanges(in: scope) && !locks.knowsEarlierRelease(node),
+      acceptsChanges: canStoreChanges(in: scope) && locks.membersAcceptChanges(node),
       clusterSize: node.members.liveCount,
       locksAllowedAt: locks.graceEndsAt
     )

@@ -4,12 +4,29 @@
 /// are sent again. `unasked`, `asked` and `refused` may list locks that no longer wait for the
 /// member; the ``LockClaim`` is authoritative.
 struct LockSession: Sendable {
+  /// The exchange of batch headers, for which an empty batch is enough.
+  struct Handshake: Sendable {
+    /// The member's ``LockBatch/pauseLimit``, or nil until it has sent a batch.
+    fileprivate(set) var pauseLimit: TimeAmount?
+    /// Whether the member must be sent a batch, even if there are no lock requests for it.
+    var isNeeded: Bool = false
+    /// Whether this node still has to ask the member to reconfirm the locks that the member holds.
+    var requestsConfirmation: Bool = false
+  }
+
+  private struct Round: Sendable {
+    var endsAt: Instant = .never
+    var hasRequest: Bool = false
+    var hasReply: Bool = false
+  }
+
   var unasked = Queue<LockID>()
   var asked: [LockID] = []
   var refused: [LockID] = []
   /// The release notifications that haven't been sent to the member yet.
   var released = Queue<LockReply>()
-  var batchSupport = LockBatchSupport()
+  var dialect: LockDialect = LockDialect()
+  var handshake: Handshake = Handshake()
   /// Since when the member may be unable to hear this node.
   ///
   /// This is when it suspected this node; nil once it has replied to a lock request.
@@ -19,21 +36,25 @@ struct LockSession: Sendable {
   /// Whether ``LockSessions/active`` lists the member.
   fileprivate var isActive = false
 
-  private(set) var roundEndsAt = Instant.never
+  private var round: Round = Round()
   private var unansweredCount = 0
-  private var hasReply = false
   private var roundLength = TimeAmount.zero
   /// The time from which each round lasts twice as long as the previous one.
   private var backsOffAt = Instant.zero
   private var retriesRefusedAt = Instant.zero
 
-  /// The maximum number of unanswered packets.
-  private var window: Int { batchSupport.usesSingleRequests ? 64 : 4 }
+  var roundEndsAt: Instant { round.endsAt }
+  /// Whether the node has sent a request in the current round.
+  var hasSentRequest: Bool { round.hasRequest }
+  var hasCapacity: Bool { unansweredCount < dialect.window }
 
-  var hasCapacity: Bool { unansweredCount < window }
+  var isHandshakeDue: Bool {
+    (handshake.isNeeded || handshake.requestsConfirmation) && !round.hasRequest
+      && dialect.answersHandshakes
+  }
 
   var hasPacketsToSend: Bool {
-    !released.isEmpty || batchSupport.isHandshakeDue || (hasCapacity && !unasked.isEmpty)
+    !released.isEmpty || isHandshakeDue || (hasCapacity && !unasked.isEmpty)
   }
 
   /// Whether the queued requests exceed one packet, in which case retries could overload the
@@ -49,34 +70,49 @@ struct LockSession: Sendable {
   }
 
   mutating func shortenRound(to end: Instant) {
-    if roundEndsAt != .never { roundEndsAt = min(roundEndsAt, end) }
+    if roundEndsAt != .never { round.endsAt = min(roundEndsAt, end) }
   }
 
-  mutating func recordRequest() { unansweredCount += 1 }
+  /// Records a packet with requests for `locks`; a handshake has none.
+  mutating func recordRequest(for locks: [LockID]) {
+    asked += locks
+    round.hasRequest = true
+    if !locks.isEmpty { unansweredCount += 1 }
+  }
+
+  mutating func record(_ batch: LockBatch<LockRequest>) {
+    dialect.recordBatchRequest()
+    handshake.pauseLimit = .milliseconds(batch.pauseLimit)
+  }
+
+  mutating func record(_ batch: LockBatch<LockReply>) {
+    dialect.recordBatchReply()
+    (handshake.pauseLimit, handshake.isNeeded) = (.milliseconds(batch.pauseLimit), false)
+    if batch.requestsConfirmation { handshake.requestsConfirmation = false }
+  }
 
   mutating func recordReply() {
     unansweredCount = max(0, unansweredCount - 1)
-    hasReply = true
+    round.hasReply = true
   }
 
   /// Begins a round, unless one is in progress or no request is outstanding.
   mutating func beginRound(_ node: inout LocalNode) {
-    let hasOutstanding =
-      !asked.isEmpty || !refused.isEmpty || !hasCapacity || batchSupport.hasSentRequest
+    let hasOutstanding = !asked.isEmpty || !refused.isEmpty || !hasCapacity || round.hasRequest
     guard roundEndsAt == .never, hasOutstanding else { return }
     roundLength = max(roundLength, node.lockRoundLength)
-    roundEndsAt = node.clock.advanced(by: roundLength)
+    round.endsAt = node.clock.advanced(by: roundLength)
   }
 
   /// Ends the round, and returns the locks whose requests must be sent again.
   mutating func endRound(_ node: inout LocalNode) -> (unanswered: [LockID], refused: [LockID]) {
-    let unanswered = asked
+    let (unanswered, window) = (asked, dialect.window)
     // Under load, replies are more likely late than lost, so reopen only part of the window.
     unansweredCount = isCongested ? max(0, min(window, unansweredCount) - window / 4) : 0
-    let backsOff = isCongested ? !hasReply : node.clock >= backsOffAt
+    let backsOff = isCongested ? !round.hasReply : node.clock >= backsOffAt
     if backsOff { roundLength = min(2 * roundLength, node.interval) }
-    (asked, hasReply, roundEndsAt) = ([], false, .never)
-    batchSupport.endRound()
+    dialect.endRound(hadRequests: round.hasRequest)
+    (asked, round) = ([], Round())
     guard node.clock >= retriesRefusedAt, !refused.isEmpty else { return (unanswered, []) }
     // Retry less often if many requests were refused. A holder sends a notification when it
     // releases a lock, so these retries matter only if that notification is lost.
@@ -90,15 +126,11 @@ struct LockSession: Sendable {
   mutating func removeAll() -> [LockID] {
     var locks = asked + refused
     while let id = unasked.next() { locks.append(id) }
-    self = LockSession(batchSupport: batchSupport.afterDeparture, isActive: isActive)
+    let old = exchange(&self, with: LockSession())
+    (dialect, isActive) = (old.dialect, old.isActive)
+    handshake.pauseLimit = old.handshake.pauseLimit
+    dialect.handleDeparture()
     return locks
-  }
-}
-
-extension LockSession {
-  fileprivate init(batchSupport: LockBatchSupport, isActive: Bool) {
-    self.batchSupport = batchSupport
-    self.isActive = isActive
   }
 }
 
@@ -111,13 +143,8 @@ struct LockSessions: Sendable {
   var isEmpty: Bool { byMember.isEmpty }
 
   subscript(member: MemberKey) -> LockSession {
-    get { byMember[member] ?? LockSession(batchSupport: LockBatchSupport(), isActive: false) }
-    _modify {
-      yield &byMember[
-        member,
-        default: LockSession(batchSupport: LockBatchSupport(), isActive: false)
-      ]
-    }
+    get { byMember[member] ?? LockSession() }
+    _modify { yield &byMember[member, default: LockSession()] }
   }
 
   /// Modifies a member's session, and marks it as active.

@@ -13,8 +13,7 @@ extension Locks {
     }
     while let timer = timers.min, timer.dueAt <= node.clock {
       _ = timers.popMin()
-      if claims[timer.lock]?.epoch == 0 { startClaim(timer.lock, &node) }
-      tryGrant(timer.lock, &node)
+      resumeClaim(timer.lock, &node)
     }
     if confirmation.dueAt <= node.clock {
       let members = confirmation.members.sorted().filter { node.members.isLive($0) }
@@ -52,7 +51,7 @@ extension Locks {
 
   mutating func ignoreEarlierReplies(about id: LockID, _ node: inout LocalNode) {
     let sequence = nextSequence(&node)
-    claims[id]?.sequence = sequence
+    claims[id]?.pending.sequence = sequence
   }
 }
 
@@ -70,9 +69,9 @@ extension Locks {
 
   /// Schedules an empty batch as a handshake, which is retried until the member replies.
   mutating func scheduleHandshake(_ member: MemberKey, _ node: inout LocalNode) {
-    guard !sessions[member].batchSupport.isEarlierRelease else { return }
+    guard sessions[member].dialect.answersHandshakes else { return }
     sessions.activate(member) { session in
-      session.batchSupport.needsHandshake = true
+      session.handshake.isNeeded = true
       session.resetBackOff(&node)
     }
     nextDue = min(nextDue, node.clock)
@@ -80,16 +79,7 @@ extension Locks {
 
   /// Requires fresh replies from `members` for all held and claimed locks.
   mutating func askAgain(_ members: [MemberKey], _ node: inout LocalNode) {
-    for id in sortedLocks where claims[id]?.epoch != 0 { askAgain(members, about: id, &node) }
-  }
-
-  mutating func askAgain(_ members: [MemberKey], about id: LockID, _ node: inout LocalNode) {
-    // Ignore replies that are already in flight, since they may predate a grant to another node.
-    if epoch(of: id) != nil { ignoreEarlierReplies(about: id, &node) }
-    for member in members where claims[id]?.stage(of: member) != .unasked {
-      claims[id]?.setStage(.unasked, of: member)
-      enqueue(id, for: member, &node)
-    }
+    for id in sortedLocks { transition(id, &node) { claim, _ in claim.askAgain(members) } }
   }
 
   /// Stops waiting for a member that is no longer live, and resolves the claims that needed it.
@@ -101,29 +91,19 @@ extension Locks {
     // The member may be a paused holder. Peers that know it as a holder may have agreed to a claim
     // before they suspected the member, so such claims must restart.
     let mayBePaused = !locks.isEmpty && mayMissPausedHolder(node)
-    for id in locks where claims[id]?.stage(of: member) != nil {
-      if claims[id]?.unresolvedClaim?.owner == member {
-        // Give up the lock, since there is no way left to find out whether the member's claim
-        // succeeded.
-        concede(id, &node)
-      } else if epoch(of: id) == nil, mayBePaused || possibleHolders.mayHold(member, id) {
-        // The member may have refused this epoch, so restart the claim with a new epoch.
-        startClaim(id, &node)
-      } else {
-        claims[id]?.setStage(nil, of: member)
-        tryGrant(id, &node)
+    for id in locks {
+      let mayHaveRefused = mayBePaused || possibleHolders.mayHold(member, id)
+      transition(id, &node) { claim, _ in
+        claim.handleDeparture(of: member, mayHaveRefused: mayHaveRefused)
       }
+      tryGrant(id, &node)
     }
   }
 
   private mutating func endRound(with member: MemberKey, _ node: inout LocalNode) {
-    let wasEarlierRelease = sessions[member].batchSupport.isEarlierRelease
-    let (unanswered, refused) = sessions[member].endRound(&node)
-    if hasRings, !wasEarlierRelease, sessions[member].batchSupport.isEarlierRelease {
-      node.emit(.peerChanged(node.id))
-    }
-    for (locks, stage) in [(unanswered, LockClaim.Stage.asked), (refused, .refused)] {
-      for id in locks where claims[id]?.move(member, from: stage, to: .unasked) == true {
+    let (unanswered, refused) = updateSession(with: member, &node) { $0.endRound(&$1) }
+    for (locks, stage) in [(unanswered, PendingReplies.Stage.asked), (refused, .refused)] {
+      for id in locks where claims[id]?.pending.move(member, from: stage, to: .unasked) == true {
         sessions[member].unasked.append(id)
       }
     }
@@ -142,43 +122,33 @@ extension Locks {
     _ packetBudget: inout Int,
     _ node: inout LocalNode
   ) {
-    let support = sessions[member].batchSupport
-    let capacity = support.usesSingleRequests ? 1 : node.lockBatchCapacity
-    var requests: [Inquiry.Request] = []
-    func makeBatch(_ items: [LockRequest]) -> Inquiry.Request {
-      .locks(node.lockBatch(items, requestsConfirmation: support.requestsConfirmation))
+    let (dialect, handshake) = (sessions[member].dialect, sessions[member].handshake)
+    let needsProbe = dialect.needsProbe && !sessions[member].hasSentRequest
+    let capacity = dialect.requestsPerPacket(atMost: node.lockBatchCapacity)
+    var batches: [LockBatch<LockRequest>] = []
+    func append(_ items: [LockRequest], cost: Int) {
+      batches.append(node.lockBatch(items, requestsConfirmation: handshake.requestsConfirmation))
+      sessions[member].recordRequest(for: items.map(\.id))
+      packetBudget -= cost
     }
     while packetBudget > 0, sessions[member].hasCapacity {
       let items = dequeueRequests(for: member, count: capacity)
-      guard let first = items.first else { break }
-      requests.append(support.usesSingleRequests ? .lock(first) : makeBatch(items))
-      sessions[member].recordRequest()
-      packetBudget -= 1 + items.count / 16
+      guard !items.isEmpty else { break }
+      append(items, cost: 1 + items.count / 16)
     }
-    let isHandshake = requests.isEmpty && packetBudget > 0 && support.isHandshakeDue
-    guard isHandshake || !requests.isEmpty else { return }
-    // Add a version request to distinguish an earlier release from a silent member. Every release
-    // replies to that request.
-    if isHandshake, support.usesSingleRequests { requests.append(.version) }
-    // The batch goes last, because an earlier release closes a stream that carries a batch.
-    if isHandshake
-      || (support.usesSingleRequests && !support.hasSentRequest && !support.isEarlierRelease)
-    {
-      requests.append(makeBatch([]))
-      packetBudget -= 2
+    if batches.isEmpty ? packetBudget > 0 && sessions[member].isHandshakeDue : needsProbe {
+      append([], cost: 2)
     }
-    sessions[member].batchSupport.recordRequest()
-    for request in requests { questions.append(Question(request, nextSequence(&node), [member])) }
+    for request in dialect.requests(for: batches) {
+      questions.append(Question(request, nextSequence(&node), [member]))
+    }
   }
 
   private mutating func dequeueRequests(for member: MemberKey, count: Int) -> [LockRequest] {
     var requests: [LockRequest] = []
     while requests.count < count, let id = sessions[member].unasked.next() {
-      guard claims[id]?.move(member, from: .unasked, to: .asked) == true, let claim = claims[id]
-      else { continue }
-      requests.append(LockRequest(id: id, epoch: claim.epoch, isHeld: claim.isHeld))
+      if let request = claims[id]?.nextRequest(to: member) { requests.append(request) }
     }
-    sessions[member].asked += requests.map(\.id)
     return requests
   }
 
@@ -190,14 +160,14 @@ extension Locks {
     guard !sessions[member].released.isEmpty, let slot = node.members.slot(of: member) else {
       return
     }
-    let usesBatches = sessions[member].batchSupport.pauseLimit != nil
-    let capacity = usesBatches ? node.lockBatchCapacity : 1
+    let dialect = sessions[member].dialect
+    let capacity = dialect.repliesPerPacket(atMost: node.lockBatchCapacity)
     while packetBudget > 0, let first = sessions[member].released.next() {
       var items = [first]
       while items.count < capacity, let next = sessions[member].released.next() {
         items.append(next)
       }
-      let reply: Inquiry.Reply = usesBatches ? .locks(node.lockBatch(items)) : .lock(first)
+      let reply = dialect.reply(for: node.lockBatch(items))
       node.send(reply, 0, to: node.members.endpoint(inSlot: slot))
       packetBudget -= 1 + items.count / 16
     }

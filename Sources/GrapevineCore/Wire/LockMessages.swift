@@ -58,15 +58,6 @@ package struct LockReply: Hashable, Sendable {
     self.answer = answer
     self.promise = promise
   }
-
-  /// This reply in the form that is sent outside a batch.
-  ///
-  /// That form can't carry a promise, so a promise counts as a grant and the answer becomes
-  /// `outbid`.
-  var unbatched: LockReply {
-    guard let promise else { return self }
-    return LockReply(id: id, epoch: max(epoch, promise.epoch), answer: .outbid)
-  }
 }
 
 /// Requests or replies for several locks in one packet; an empty batch serves as a handshake.

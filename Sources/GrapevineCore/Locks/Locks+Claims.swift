@@ -1,0 +1,104 @@
+// Starts, suspends and grants this node's claims.
+extension Locks {
+  /// Starts acquiring a lock, unless it is already held or claimed.
+  mutating func claim(_ id: LockID, _ node: inout LocalNode) {
+    guard claims[id] == nil else { return }
+    claims[id] = LockClaim(id)
+    startClaim(id, &node)
+  }
+
+  /// Applies a transition to a claim, and performs the resulting steps.
+  mutating func transition(
+    _ id: LockID,
+    _ node: inout LocalNode,
+    _ body: (inout LockClaim, inout LocalNode) -> [LockClaim.Step]
+  ) {
+    guard let index = claims.index(forKey: id) else { return }
+    for step in body(&claims.values[index], &node) {
+      switch step {
+      case .ask(let members):
+        // Replies that are already in flight may predate a grant to another node.
+        if epoch(of: id) != nil { ignoreEarlierReplies(about: id, &node) }
+        for member in members { enqueue(id, for: member, &node) }
+      case .retryLater(let member): sessions[member].refused.append(id)
+      case .recordGrant(let epoch): memory.recordGrant(id, epoch)
+      case .backOff:
+        let delay = .nanoseconds(1) + node.random.time(below: node.interval.quarter)
+        suspendClaim(id, until: node.clock.advanced(by: delay))
+      case .restart: startClaim(id, &node)
+      case .concede: concede(id, &node)
+      }
+    }
+  }
+
+  /// Continues a claim after a wait has ended.
+  mutating func resumeClaim(_ id: LockID, _ node: inout LocalNode) {
+    if claims[id]?.phase == .suspended { startClaim(id, &node) } else { tryGrant(id, &node) }
+  }
+
+  /// Requests a lock from all live members under a new epoch, as soon as the grace period allows.
+  mutating func startClaim(_ id: LockID, _ node: inout LocalNode) {
+    guard var claim = claims[id] else { return }
+    let time = max(graceEndsAt, possibleHolders.blockedUntil(id))
+    guard node.clock >= time else { return scheduleTimer(id, at: time) }
+    let known = max(memory.epoch(of: id), claim.outbidBy)
+    let epoch = max(Self.minimumEpoch(node), known < .max ? known + 1 : .max)
+    let pending = PendingReplies(from: node.livePeers, after: nextSequence(&node))
+    claim.start(epoch: epoch, awaiting: pending, at: activeTime(node.clock))
+    claims[id] = claim
+    memory.promise(id, epoch, to: node.key, node.members)
+    for member in pending.members { enqueue(id, for: member, &node) }
+    tryGrant(id, &node)
+  }
+
+  /// Returns the lowest epoch for a new claim, built from the time and 12 bits of this node's key.
+  ///
+  /// The time is the generation plus the uptime; by default, the generation is the start time in
+  /// milliseconds. A new epoch therefore exceeds earlier epochs even if no live member remembers
+  /// them. It also differs from the epochs on the other side of a partition.
+  private static func minimumEpoch(_ node: LocalNode) -> LockEpoch {
+    let elapsed = node.clock.since(node.startedAt).wholeMilliseconds
+    let (time, overflow) = node.id.generation.addingReportingOverflow(elapsed)
+    guard !overflow, time < 1 << 52 else { return 0 }
+    return time << 12 | node.key.rawValue & 0xFFF
+  }
+
+  /// Suspends a pending claim until `time`, so that another member's claim can succeed.
+  mutating func suspendClaim(_ id: LockID, until time: Instant) {
+    if claims[id]?.suspend() == true { scheduleTimer(id, at: time) }
+  }
+
+  private mutating func scheduleTimer(_ id: LockID, at time: Instant) {
+    timers.insert(LockTimer(dueAt: time, lock: id))
+    nextDue = min(nextDue, time)
+  }
+
+  /// Grants the lock if no member blocks the claim, or notifies the user if only the holder blocks
+  /// it.
+  mutating func tryGrant(_ id: LockID, _ node: inout LocalNode) {
+    guard let claim = claims[id], claim.phase == .requested else { return }
+    let silenceEnd = claim.requestedAt + node.lockSilenceLimit
+    let remaining = silenceEnd - activeTime(node.clock)
+    for member in claim.pending.members where member != claim.holder {
+      // Set a timer, since the next round may end long after the silence limit.
+      if remaining > .zero, remaining < 2 * node.lockRoundLength {
+        scheduleTimer(id, at: node.clock.advanced(by: remaining))
+      }
+      guard remaining == .zero, canSkip(member, for: id, &node) else { return }
+    }
+    guard let event = claims[id]?.grantOrQueue() else { return }
+    node.emit(event)
+    guard case .lockGranted = event else { return }
+    // Ignore outstanding replies: a delayed *outbid* would look like a grant to another member.
+    if !claim.pending.members.isEmpty { ignoreEarlierReplies(about: id, &node) }
+    memory.recordGrant(id, claim.epoch)
+    isNew = false
+    node.metrics.locksGranted += 1
+  }
+
+  /// Returns whether a claim that has reached the silence limit can skip a member's reply.
+  private func canSkip(_ member: MemberKey, for id: LockID, _ node: inout LocalNode) -> Bool {
+    possibleHolders.canSkip(member, for: id, now: node.clock)
+      && hasHeardAllHolders(node)
+  }
+}
