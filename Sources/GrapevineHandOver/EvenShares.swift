@@ -14,7 +14,7 @@ package struct EvenShares {
   /// - Parameters:
   ///   - keyCount: The number of keys.
   ///   - weights: The weight of each member; zero for a member that owns no keys.
-  ///   - firstHolder: Returns the first of a key's holders that the predicate accepts.
+  ///   - firstHolder: Returns a key's holder, if the predicate accepts it.
   ///   - firstCandidate: Returns the first accepted member in a key's preference order.
   /// - Returns: The owner of each key.
   package static func owners(

@@ -79,7 +79,7 @@ extension HandOver {
   /// Returns whether this node must give up a key that it holds.
   ///
   /// The node gives up the key once the designated holder is queued for it, or once the wait for
-  /// that member has timed out.
+  /// that member has timed out. If both list the key as held, the store decides between them.
   private mutating func mustHandOver(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
     let designated = view.designatedHolder(of: entry.key, isHeld: true, waitsForStart: false)
     guard designated != view.ownIndex else {
@@ -87,11 +87,6 @@ extension HandOver {
       return false
     }
     guard !view.isHandOverDue(entry.key, to: designated), let designated else { return true }
-    if view.directory.state(of: entry.key.lock, at: designated) == .held {
-      // There are two holders, such as after a partition. Wait briefly, since the store may still
-      // decide in favor of this node.
-      return hasWaited(timing.gossipInterval, &entry, &alarm)
-    }
     // Without a placement, a lock acquired with `lock` rather than `serve` goes to its owner even
     // if the owner never requests it.
     let goesToOwner =
@@ -108,7 +103,7 @@ extension HandOver {
   ///
   /// That is the case if this node is the designated holder, or if the key is abandoned.
   private mutating func shouldAcquire(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
-    entry.hasHadHolder = entry.hasHadHolder || view.directory.hasHolder(entry.key.lock)
+    entry.hasHadHolder = entry.hasHadHolder || view.directory.holder(of: entry.key.lock) != nil
     let startupEnd = max(startupEndsAt, stalledAt.advanced(by: timing.startupGrace))
     let waitsForStart =
       isBeingHandedOver(&entry, &alarm)
@@ -140,7 +135,7 @@ extension HandOver {
   /// That holder has probably seen the owner ask for the key, even if this node still sees the
   /// owner starting.
   private func isBeingHandedOver(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
-    if let holder = view.directory.firstHolder(of: entry.key.lock, where: { _ in true }) {
+    if let holder = view.directory.holder(of: entry.key.lock) {
       entry.handedOverAt = view.members[holder].isLeaving ? .never : nil
       return false
     }

@@ -41,7 +41,9 @@ struct KeyAssignment: Sendable {
         return true
       }
       let isOwner = directory.index(of: change.member) == evenOwners[key]
-      return isOwner ? change.before == .held : change.after == .held
+      if isOwner, change.before == .held { return true }
+      guard change.before == .held || change.after == .held else { return false }
+      return directory.holder(of: change.lock).map { $0 != evenOwners[key] } == true
     }
     guard altersShares else { return [] }
     let previous = evenOwners
@@ -73,7 +75,7 @@ struct KeyAssignment: Sendable {
   private func shareEvenly(_ directory: RingDirectory) -> [Int?] {
     let (locks, shardKeys) = (evenKeys.locks, evenKeys.shardKeys)
     let owners = EvenShares.owners(keyCount: locks.count, weights: weights) { key, isAccepted in
-      directory.firstHolder(of: locks[key], where: isAccepted)
+      directory.holder(of: locks[key]).flatMap { isAccepted($0) ? $0 : nil }
     } firstCandidate: { key, isAccepted in
       firstCandidate(at: shardKeys[key], directory, where: isAccepted)
     }
@@ -89,7 +91,7 @@ struct KeyAssignment: Sendable {
     var (owners, counts) = (owners, weights.map { _ in 0 })
     var unheld: [Int] = []
     for (key, owner) in owners.enumerated() where owner.map({ declines(key, $0) }) == true {
-      if let holder = directory.firstHolder(of: evenKeys.locks[key], where: includes) {
+      if let holder = directory.holder(of: evenKeys.locks[key]), includes(holder) {
         owners[key] = holder
         counts[holder] += 1
       } else {

@@ -45,7 +45,7 @@ package struct RingDirectory: Sendable {
       if let before {
         record(from: before, to: after, of: entries.member.id, in: &changes)
       } else {
-        holders.add(key, to: after.heldLocks)
+        holders.append(key, to: after.heldLocks)
       }
     }
     for (index, key) in previous.memberKeys.enumerated() where indexes[key] == nil {
@@ -65,7 +65,7 @@ package struct RingDirectory: Sendable {
       let (before, after) = (old.state(of: lock), new.state(of: lock))
       guard before != after else { continue }
       if before == .held { holders.remove(key, from: lock) }
-      if after == .held { holders.add(key, to: lock) }
+      if after == .held { holders.prepend(key, to: lock) }
       changes.append(Change(lock: lock, member: member, before: before, after: after))
     }
   }
@@ -82,22 +82,17 @@ extension RingDirectory {
   /// The ring names that the members have announced.
   var names: [String] { lists.compactMap(\.name) }
 
-  func hasHolder(_ lock: LockID) -> Bool { holders.latest[lock] != nil }
-
-  /// Returns the member that has listed a lock as held for the longest time, as seen by updates.
+  /// Returns the member that holds a lock, according to the announcements.
   ///
-  /// Two members can list a lock briefly. The new holder's announcement can arrive first, and a
-  /// former holder that returns from a pause lists the lock until it learns of the loss.
-  package func longestHolder(of lock: LockID) -> RingMember? {
-    let holder = holders.others[lock]?.first ?? holders.latest[lock]
-    return holder.flatMap { indexes[$0] }.map { members[$0] }
-  }
+  /// Several members can list a lock. The one that this node last saw acquire it is the holder. So
+  /// a former holder doesn't displace its successor, whether it is slow to announce the loss or
+  /// returns with an outdated list.
+  package func holder(of lock: LockID) -> Int? { holders.first[lock].flatMap { indexes[$0] } }
 
-  /// Returns the first member that lists a lock as held and satisfies `isAccepted`.
-  package func firstHolder(of lock: LockID, where isAccepted: (Int) -> Bool) -> Int? {
-    guard let latest = holders.latest[lock].flatMap({ indexes[$0] }) else { return nil }
-    guard let others = holders.others[lock] else { return isAccepted(latest) ? latest : nil }
-    return ([latest] + others.compactMap { indexes[$0] }).sorted().first(where: isAccepted)
+  /// Returns all members that list a lock as held, starting with ``holder(of:)``.
+  func holders(of lock: LockID) -> [Int] {
+    guard let first = holders.first[lock] else { return [] }
+    return ([first] + (holders.others[lock] ?? [])).compactMap { indexes[$0] }
   }
 }
 
@@ -162,29 +157,29 @@ private struct LockList: Sendable {
   }
 }
 
-/// Maps each lock to the members that list it as held.
+/// Maps each lock to the members that list it as held, in order of precedence.
 ///
-/// Multiple holders are rare, so the latest holder is stored without an array. The others are in
-/// the order in which they were added.
+/// Multiple holders are rare, so the first is stored without an array.
 private struct HolderIndex: Sendable {
-  private(set) var latest: [LockID: MemberKey] = [:]
+  private(set) var first: [LockID: MemberKey] = [:]
   private(set) var others: [LockID: [MemberKey]] = [:]
 
-  mutating func add(_ member: MemberKey, to lock: LockID) {
-    if let previous = latest.updateValue(member, forKey: lock) {
-      others[lock, default: []].append(previous)
+  mutating func prepend(_ member: MemberKey, to lock: LockID) {
+    if let previous = first.updateValue(member, forKey: lock) {
+      others[lock, default: []].insert(previous, at: 0)
     }
   }
 
-  mutating func add(_ member: MemberKey, to locks: [LockID]) {
-    latest.reserveCapacity(latest.count + locks.count)
-    for lock in locks { add(member, to: lock) }
+  mutating func append(_ member: MemberKey, to locks: [LockID]) {
+    first.reserveCapacity(first.count + locks.count)
+    for lock in locks {
+      if first[lock] == nil { first[lock] = member } else { others[lock, default: []] += [member] }
+    }
   }
 
   mutating func remove(_ member: MemberKey, from lock: LockID) {
-    var rest = others.removeValue(forKey: lock) ?? []
-    if latest[lock] == member { latest[lock] = rest.popLast() }
-    rest.removeAll { $0 == member }
+    var rest = (others.removeValue(forKey: lock) ?? []).filter { $0 != member }
+    if first[lock] == member { first[lock] = rest.isEmpty ? nil : rest.removeFirst() }
     if !rest.isEmpty { others[lock] = rest }
   }
 }

@@ -47,7 +47,7 @@ package struct RingHistory: Sendable {
     name = name ?? directory.names.first { LockScope(prefix: $0) == scope }
     let known = Set(previousIDs)
     for lock in changed {
-      let holder = directory.longestHolder(of: lock)?.id
+      let holder = directory.holder(of: lock).map { members[$0].id }
       guard holder != tenures[lock]?.holder else { continue }
       let wasObserved = holder.map(known.contains) ?? true
       tenures[lock] = Tenure(holder: holder, since: wasObserved ? now : nil)
@@ -63,7 +63,6 @@ package struct RingHistory: Sendable {
     for member in members.indices {
       for listed in directory.locks(at: member) {
         var lock = locks[listed.id] ?? Lock(id: listed.id)
-        if listed.state == .held { lock.holders.append(member) }
         if listed.state == .queued { lock.next = lock.next ?? member }
         locks[listed.id] = lock
       }
@@ -71,8 +70,7 @@ package struct RingHistory: Sendable {
     return locks.map { id, found in
       var lock = found
       lock.since = tenures[id]?.since
-      let index = lock.holders.firstIndex { members[$0].id == tenures[id]?.holder }
-      if let index { lock.holders.swapAt(0, index) }
+      lock.holders = directory.holders(of: id)
       return lock
     }
     .sorted { $0.id < $1.id }

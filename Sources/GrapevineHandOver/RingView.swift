@@ -161,7 +161,7 @@ extension RingView {
     guard declines || (hasAvailableParticipant && !isAvailable[owner]) else { return owner }
     let isStarting = !declines && members[owner].header?.isWithdrawn != true
     guard !Mutation.lockStandsInImmediately.isEnabled else { return standIn(for: key) ?? owner }
-    if let holder = isHeld ? ownIndex : directory.firstHolder(of: key.lock, where: { _ in true }) {
+    if let holder = isHeld ? ownIndex : directory.holder(of: key.lock) {
       guard members[holder].isLeaving else { return holder }
       if isStarting { return owner }
     } else if isStarting, waitsForStart {
@@ -222,7 +222,7 @@ extension RingView {
   func isAbandoned(_ key: RingKey, by designated: Int?) -> Bool {
     guard allListsAreComplete, let ownIndex, owners.includes(ownIndex),
       members[ownIndex].header?.isReady == true,
-      directory.firstHolder(of: key.lock, where: { !members[$0].isLeaving }) == nil,
+      directory.holder(of: key.lock).map({ members[$0].isLeaving }) != false,
       !Mutation.lockWaitsForOwner.isEnabled
     else { return false }
     return designated.map { directory.state(of: key.lock, at: $0) != .queued } ?? true
@@ -246,11 +246,7 @@ extension RingView {
   /// If no member lists the key, this returns the designated holder, provided that its list of held
   /// keys is incomplete.
   mutating func otherHolder(of key: RingKey) -> Int? {
-    // Prefer the owner, since the new holder's announcement can overtake the previous holder's.
-    let owner = owner(of: key)
-    let listed =
-      directory.firstHolder(of: key.lock) { $0 != ownIndex && $0 == owner }
-      ?? directory.firstHolder(of: key.lock) { $0 != ownIndex }
+    let listed = directory.holders(of: key.lock).first { $0 != ownIndex }
     guard listed == nil, !allListsAreComplete else { return listed }
     guard let designated = designatedHolder(of: key, isHeld: false, waitsForStart: false),
       designated != ownIndex,

@@ -61,7 +61,7 @@ private struct LoneMember {
   }
 
   func lists(_ name: String) -> Bool {
-    directory.firstHolder(of: Self.key(name).lock) { _ in true } != nil
+    directory.holder(of: Self.key(name).lock) != nil
   }
 
   private mutating func perform(_ action: HandOverAction) {

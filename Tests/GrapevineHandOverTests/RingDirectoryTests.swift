@@ -37,7 +37,7 @@ struct RingDirectoryTests {
     var directory = RingDirectory()
     let holders = try [[former], ["m"], [former, "m"].sorted(), [former], []].map { names in
       directory.update(try snapshot(holders: names))
-      return directory.longestHolder(of: lock)?.id.name
+      return directory.holder(of: lock).map { directory.members[$0].id.name }
     }
     #expect(holders == [former, "m", "m", former, nil])
   }

@@ -29,7 +29,7 @@ final class RingDirectoryCache: Sendable {
         entry.directory.update(runtime.inspectEngine { $0.snapshot(of: scope, now: $1) })
         entry.changeCount = changeCount
       }
-      return entry.directory.longestHolder(of: lock)?.peer()
+      return entry.directory.holder(of: lock).map { entry.directory.members[$0].peer() }
     }
     return entries.withLock { entries in
       if entries.count >= Self.limit, entries[ring] == nil { entries = [:] }
