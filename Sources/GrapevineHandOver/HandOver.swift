@@ -29,7 +29,9 @@ package struct HandOver: Sendable {
   /// Whether the node has stopped serving some keys, and hasn't requested any key since.
   private var hasStopped = false
   /// Whether the node accepts no more keys.
-  private(set) var isWithdrawn = false
+  var isWithdrawn: Bool { announcer.header.isWithdrawn }
+  /// Whether the node has yet to see the members that are ahead of it in the line for free keys.
+  private var needsPlace: Bool = true
 
   package init(
     rules: RingRules,
@@ -324,7 +326,8 @@ extension HandOver {
     }
     // A node that has stopped serving entirely announces that once, instead of declining each key.
     if isWithdrawn != (phase != .active || (hasStopped && counts.inDemand == 0)) {
-      isWithdrawn.toggle()
+      announcer.header.isWithdrawn.toggle()
+      needsPlace = true
       if counts.stopped > 0 { evaluateAll() }
     }
     let canGrant = readyAt <= now
@@ -333,7 +336,10 @@ extension HandOver {
       evaluateAll()
     }
     var header = announcer.header
-    header.isWithdrawn = isWithdrawn
+    if needsPlace, view.rules.evenKeyCount > 0 {
+      header.place = view.lastPlace
+      needsPlace = counts.held == 0 && view.members.allSatisfy(\.isSelf)
+    }
     // Earlier releases stand in only for a member that isn't ready. If the ring includes such a
     // release, announce *not ready* while declining any key.
     header.isReady =

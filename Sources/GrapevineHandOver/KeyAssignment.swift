@@ -74,10 +74,21 @@ struct KeyAssignment: Sendable {
 
   private func shareEvenly(_ directory: RingDirectory) -> [Int?] {
     let (locks, shardKeys) = (evenKeys.locks, evenKeys.shardKeys)
+    let places = directory.members.map(\.place)
+    // With fewer keys than members, a fixed order would always favor the same members.
+    let usesLine = locks.count < weights.count { $0 > 0 } && !places.contains(0)
     let owners = EvenShares.owners(keyCount: locks.count, weights: weights) { key, isAccepted in
       directory.holder(of: locks[key]).flatMap { isAccepted($0) ? $0 : nil }
     } firstCandidate: { key, isAccepted in
-      firstCandidate(at: shardKeys[key], directory, where: isAccepted)
+      guard usesLine else {
+        return firstCandidate(at: shardKeys[key], directory, where: isAccepted)
+      }
+      var candidates: [Int] = []
+      _ = firstCandidate(at: shardKeys[key], directory) {
+        candidates.append($0)
+        return false
+      }
+      return candidates.sorted { places[$0] < places[$1] }.first(where: isAccepted)
     }
     return reassignsDeclinedKeys ? reassigningDeclinedKeys(among: owners, directory) : owners
   }

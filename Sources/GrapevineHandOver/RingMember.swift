@@ -21,6 +21,8 @@ package struct RingMember: Hashable, Sendable {
     self.header = header
   }
 
+  var place: UInt64 { header?.place ?? 0 }
+
   /// Returns the member as a peer, with its own role and weight.
   package func peer<Peer: RingPeer>() -> Peer { weighted(hasRoles: true).peer() }
 

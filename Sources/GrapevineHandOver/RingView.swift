@@ -96,7 +96,9 @@ extension RingView {
     allAreExtended = members.allSatisfy { $0.header?.isExtended == true }
     allListsAreComplete = members.allSatisfy { $0.header?.isTruncated == false }
     let fingerprints = Set(members.map { $0.header?.rules ?? 0 })
-    var needsNewAssignment = previous.map(\.id) != members.map(\.id)
+    var needsNewAssignment = !previous.elementsEqual(members) {
+      ($0.id, $0.place) == ($1.id, $1.place)
+    }
     if usesPlacement != (rules.placement != nil && fingerprints == [rules.fingerprint]) {
       usesPlacement.toggle()
       owners = Self.makeAssignment(rules, usesPlacement: usesPlacement)
@@ -200,6 +202,12 @@ extension RingView {
 
 extension RingView {
   var isLeaving: Bool { ownIndex.map { members[$0].isLeaving } ?? false }
+
+  /// The place at the back of the line; members that start the ring together share the first.
+  var lastPlace: UInt64 {
+    let ahead = members.filter { !$0.isSelf && ($0.header?.isReady == true || $0.place > 1) }
+    return min(ahead.map(\.place).max() ?? 0, .max - 1) + 1
+  }
 
   /// Whether this node should request locks from its store.
   ///

@@ -199,6 +199,7 @@ extension LockRing {
     guard !hub.isClosed else { throw NodeError.closed(name) }
     let usesDefaultStore = driver.store is GossipLockStore
     updateReadiness()
+    refreshMembers()
     let first = driver.read { $0.firstAnnouncement() }
     do {
       try Self.publish(runtime, peerPublisher) { (engine, now) throws(StateError) in

@@ -35,6 +35,8 @@ package struct RingAnnouncement: Hashable, Sendable {
     package var isExtended = true
     /// Whether the member holds more locks than it lists.
     package var isTruncated = false
+    /// The member's place in the line for free keys, starting at 1; zero if it announces none.
+    package var place: UInt64 = 0
 
     package init(rules: UInt64, isReady: Bool) {
       self.rules = rules
@@ -99,12 +101,13 @@ extension RingAnnouncement {
     remaining -= Self.write(&queued, atMost: remaining, to: &value)
     Self.write(&held, atMost: remaining, to: &value)
     if !held.isEmpty { value[flags] |= Self.truncatedFlag }
-    if let name = name?.utf8, let size = UInt8(exactly: name.count),
-      value.count + name.count < sizeLimit
-    {
-      value += [size] + name
+    var place: [UInt8] = []
+    if header.place > 0 { place.appendVarint(header.place) }
+    let room = min(sizeLimit - value.count - place.count - 1, Int(UInt8.max))
+    if let name = name?.utf8, name.count <= room {
+      return value + [UInt8(name.count)] + name + place
     }
-    return value
+    return place.isEmpty || room < 0 ? value : value + [0] + place
   }
 
   /// Encodes the changes since the last announcement.
@@ -163,6 +166,7 @@ extension RingAnnouncement {
     guard let size = try? reader.byte(value.span) else { return }
     let bytes = (0..<size).compactMap { _ in try? reader.byte(value.span) }
     if bytes.count == size { name = String(validating: bytes, as: UTF8.self) }
+    header.place = (try? reader.varint(value.span)) ?? 0
   }
 
   /// Decodes a change list sorted by ID, or returns an empty list if the value is malformed.

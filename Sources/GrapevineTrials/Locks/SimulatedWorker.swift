@@ -45,6 +45,9 @@ final class SimulatedWorker {
 
   private var simulation: Simulation { trial.simulation }
   private var now: Instant { simulation.clockReading(of: node) }
+  var snapshot: RingSnapshot {
+    simulation.read(node) { $0.snapshot(of: HandOverTrial.scope, now: $1) }
+  }
 
   var isInRing: Bool { handOver != nil }
   var isLeaving: Bool { simulation.read(node) { $0.localSummary(now: $1).isLeaving } }
@@ -63,6 +66,7 @@ extension SimulatedWorker {
       readyAt: .never,
       now: now
     )
+    handOver.update(snapshot, now: now)
     let first = handOver.firstAnnouncement()
     simulation.mutate(node) { engine, now in
       try? engine.open(HandOverTrial.scope, announcing: first, now: now)
@@ -159,7 +163,7 @@ extension SimulatedWorker {
         perform(action)
       } else if needsPeerUpdate {
         needsPeerUpdate = false
-        let snapshot = simulation.read(node) { $0.snapshot(of: HandOverTrial.scope, now: $1) }
+        let snapshot = snapshot
         handOver?.update(snapshot, now: now)
         handOver?.setReady(at: snapshot.locksAllowedAt, now: now)
       } else if isServing, handOver?.hasHandedOver == true {
