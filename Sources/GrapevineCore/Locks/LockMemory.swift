@@ -6,6 +6,7 @@ struct LockMemory: Sendable {
     /// The highest epoch that this node has promised, which went to `owner`.
     var promised: LockEpoch
     var owner: MemberKey
+    var promisedAt: Instant = .zero
     /// The highest epoch that is known to have been granted.
     var granted: LockEpoch = 0
     /// The previous promise, made to a different member that may have crashed unnoticed.
@@ -35,14 +36,16 @@ struct LockMemory: Sendable {
     _ id: LockID,
     _ epoch: LockEpoch,
     to owner: MemberKey,
-    _ members: borrowing MemberTable
+    _ node: inout LocalNode
   ) {
     var record = records[id] ?? makeRecord(for: owner)
     if record.owner != owner {
-      if let earlier = record.previous, !members.isLive(earlier.owner) { record.orphaned = earlier }
+      if let earlier = record.previous, !node.members.isLive(earlier.owner) {
+        record.orphaned = earlier
+      }
       record.previous = (record.promised, record.owner)
     }
-    (record.promised, record.owner) = (epoch, owner)
+    (record.promised, record.owner, record.promisedAt) = (epoch, owner, node.clock)
     records[id] = record
     highest = max(highest, epoch)
   }
@@ -63,6 +66,38 @@ struct LockMemory: Sendable {
   }
 }
 
+// New epochs, which consist of a time in milliseconds and 12 bits of the claimant's key.
+extension LockMemory {
+  private static let keyBitCount: UInt64 = 12
+
+  /// Returns when this node may claim a lock again, without its epochs outrunning the clock.
+  func nextClaimTime(of id: LockID, by key: MemberKey) -> Instant {
+    guard let record = records[id], record.owner == key else { return .zero }
+    return record.promisedAt.advanced(by: .milliseconds(1))
+  }
+
+  /// Returns the epoch for a new claim, which exceeds `minimum` and every known epoch.
+  ///
+  /// The time is the generation plus the uptime; by default, the generation is the start time in
+  /// milliseconds. A new epoch therefore exceeds earlier epochs even if no live member remembers
+  /// them. Two claims share an epoch only if both their times and their key bits coincide.
+  func nextEpoch(of id: LockID, above minimum: LockEpoch, _ node: inout LocalNode) -> LockEpoch {
+    let (known, shift) = (max(epoch(of: id), minimum), Self.keyBitCount)
+    let (timeLimit, keyBits) = (LockEpoch.max >> shift, node.key.rawValue % (1 << shift))
+    let clock =
+      min(node.id.generation, timeLimit) + node.clock.since(node.startedAt).wholeMilliseconds
+    var time = max(clock < timeLimit ? clock : 0, known >> shift)
+    if let record = records[id] {
+      // The time of a clock that was ahead runs on at half speed, until this clock catches up.
+      let elapsed = node.clock.since(record.promisedAt).half.wholeMilliseconds
+      time = max(time, record.promised >> shift + elapsed)
+    }
+    guard time < timeLimit else { return min(known, .max - 1) + 1 }
+    let epoch = time << shift | keyBits
+    return epoch > known ? epoch : epoch + 1 << shift
+  }
+}
+
 // Replies for locks that this node doesn't hold.
 extension LockMemory {
   /// Replies to a member that claims a lock, and promises the epoch if it is the highest so far.
@@ -74,7 +109,7 @@ extension LockMemory {
     let (id, epoch) = (request.id, request.epoch)
     let known = self.epoch(of: id)
     if epoch > known {
-      promise(id, epoch, to: peer, node.members)
+      promise(id, epoch, to: peer, &node)
     } else if epoch < known || records[id]?.owner != peer || records[id]?.promised != epoch {
       return LockReply(id: id, epoch: known, answer: .outbid)
     }
@@ -91,7 +126,7 @@ extension LockMemory {
     _ node: inout LocalNode
   ) -> LockReply {
     let (id, epoch) = (request.id, request.epoch)
-    if epoch > self.epoch(of: id) { promise(id, epoch, to: peer, node.members) }
+    if epoch > self.epoch(of: id) { promise(id, epoch, to: peer, &node) }
     recordGrant(id, epoch)
     if let granted = records[id]?.granted, granted > epoch,
       !Mutation.lockForgetsGrants.isEnabled

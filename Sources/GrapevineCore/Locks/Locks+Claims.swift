@@ -39,28 +39,19 @@ extension Locks {
   /// Requests a lock from all live members under a new epoch, as soon as the grace period allows.
   mutating func startClaim(_ id: LockID, _ node: inout LocalNode) {
     guard var claim = claims[id] else { return }
-    let time = max(graceEndsAt, possibleHolders.blockedUntil(id))
+    let time = max(
+      graceEndsAt,
+      possibleHolders.blockedUntil(id),
+      memory.nextClaimTime(of: id, by: node.key)
+    )
     guard node.clock >= time else { return scheduleTimer(id, at: time) }
-    let known = max(memory.epoch(of: id), claim.outbidBy)
-    let epoch = max(Self.minimumEpoch(node), known < .max ? known + 1 : .max)
+    let epoch = memory.nextEpoch(of: id, above: claim.outbidBy, &node)
     let pending = PendingReplies(from: node.livePeers, after: nextSequence(&node))
     claim.start(epoch: epoch, awaiting: pending, at: activeTime(node.clock))
     claims[id] = claim
-    memory.promise(id, epoch, to: node.key, node.members)
+    memory.promise(id, epoch, to: node.key, &node)
     for member in pending.members { enqueue(id, for: member, &node) }
     tryGrant(id, &node)
-  }
-
-  /// Returns the lowest epoch for a new claim, built from the time and 12 bits of this node's key.
-  ///
-  /// The time is the generation plus the uptime; by default, the generation is the start time in
-  /// milliseconds. A new epoch therefore exceeds earlier epochs even if no live member remembers
-  /// them. It also differs from the epochs on the other side of a partition.
-  private static func minimumEpoch(_ node: LocalNode) -> LockEpoch {
-    let elapsed = node.clock.since(node.startedAt).wholeMilliseconds
-    let (time, overflow) = node.id.generation.addingReportingOverflow(elapsed)
-    guard !overflow, time < 1 << 52 else { return 0 }
-    return time << 12 | node.key.rawValue & 0xFFF
   }
 
   /// Suspends a pending claim until `time`, so that another member's claim can succeed.
