@@ -12,4 +12,5 @@ seeds=${SEEDS:-500}
 patience=$((1800 + 2 * seeds)) bounded "$eval_program" simulate --seed "$fresh" --seeds "$seeds" \
   --keep-going
 patience=$((1800 + seeds)) evaluated simulate-locks --seed "$fresh" --runs "$seeds"
+patience=$((1800 + seeds)) evaluated simulate-locks --majority --seed "$fresh" --runs "$seeds"
 patience=$((1800 + seeds)) evaluated simulate-messages --seed "$fresh" --runs "$seeds"

@@ -12,6 +12,7 @@ grep -E '"false_down": 0,?$' "$results/evaluated.json" || fail "a live member wa
 evaluated compare-detection --runs 2
 same_twice locks --runs 5
 same_twice simulate-locks --runs 100
+same_twice simulate-locks --majority --runs 100
 same_twice simulate-messages --runs 50
 same_twice compare losses --nodes 16 --runs 10
 evaluated shard

@@ -45,6 +45,8 @@ final class NodeHub: Sendable {
   let rings: RingMonitor?
   /// Tasks that wait for the drain period to end.
   let drainWaiters = Waiters()
+  /// Tasks that wait for the renewal of a lease.
+  let leaseWaiters: Waiters = Waiters()
   private let peerPublisher: PeerPublisher
 
   /// Creates the hub of the node `name`.
@@ -139,7 +141,7 @@ extension NodeHub: NodeRuntimeDelegate {
       case .joinFinished(let ticket, _): requests.report(event, on: .join(ticket))
       case .replicationFinished(let ticket, _): requests.report(event, on: .replication(ticket))
       case .reachabilityChecked(let ticket, _): requests.report(event, on: .reachability(ticket))
-      case .lockGranted(let id, _), .lockLost(let id), .lockQueued(let id):
+      case .lockGranted(let id, _), .lockLost(let id, _), .lockQueued(let id):
         requests.report(event, on: .lock(id))
       case .leaveFinished(let asked, let acknowledged):
         let report = LeaveReport(asked: asked, acknowledged: acknowledged)
@@ -162,6 +164,7 @@ extension NodeHub: NodeRuntimeDelegate {
         views.collectStatus(of: name)
         peerPublisher.recordChange()
       case .detail(.announced(let scope)): rings?.add(scope)
+      case .detail(.leaseRenewed): state.callbacks.append(leaseWaiters.wake)
       case .peerChanged, .moved: peerPublisher.recordChange()
       case .answersByStreamOnly, .wasPaused, .stateRefused, .addressShared, .heardButNotReached,
         .damped, .detail, .message:

@@ -49,7 +49,7 @@ extension RequestTable {
   func awaitResult(
     from runtime: NodeRuntime,
     onQueued: @escaping @Sendable () -> Void = {},
-    onLoss: @escaping @Sendable () -> Void = {},
+    onLoss: @escaping @Sendable (LockLoss) -> Void = { _ in },
     begin: (inout Engine, Instant) throws(NodeError) -> EngineRequest
   ) async throws(NodeError) -> EngineEvent? {
     let promise = Promise<Result<EngineEvent?, NodeError>>()
@@ -57,7 +57,7 @@ extension RequestTable {
       if case .lockQueued? = event { return onQueued() }
       promise.fulfill(.success(event))
       if case .lockGranted? = event { return }
-      onLoss()
+      if case .lockLost(_, let loss)? = event { onLoss(loss) } else { onLoss(.stopped) }
     }
     let request = try runtime.withEngine { (engine, now) throws(NodeError) -> EngineRequest in
       let request = try begin(&engine, now)

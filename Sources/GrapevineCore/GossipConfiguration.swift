@@ -199,6 +199,13 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// paused. It gives the node and the other members time to discover each other.
   public var lockGrace: Duration = .seconds(2)
 
+  /// How long a node takes no locks after losing most members to silence, 0 to 1 day.
+  ///
+  /// Such a node is probably cut off, and its locks would depose the holders on the other side. It
+  /// keeps the locks that it holds. Zero turns the wait off. Rings with a majority or with their
+  /// own store ignore it.
+  public var minorityWait: Duration = .seconds(30)
+
   /// The maximum number of locks for which a node remembers the last epoch and the requesters, 1 to
   /// 16,777,216.
   ///
@@ -381,6 +388,7 @@ extension GossipConfiguration {
     try check("healthLimit", healthLimit, 1...64)
     try check("replicationWaitLimit", replicationWaitLimit, 1...(1 << 20))
     try check("lockGrace", lockGrace, .milliseconds(1), .seconds(600))
+    try check("minorityWait", minorityWait, .zero, .seconds(86_400))
     try check("lockMemoryLimit", lockMemoryLimit, 1...(1 << 24))
     try check("compactThreshold", compactThreshold, 1...(1 << 30))
     try check("tombstoneAge", tombstoneAge, .zero, .seconds(86_400 * 365))

@@ -44,7 +44,8 @@ package struct HandOver: Sendable {
     self.timing = timing
     self.readyAt = readyAt
     self.now = now
-    let header = RingAnnouncement.Header(rules: rules.fingerprint, isReady: false)
+    var header = RingAnnouncement.Header(rules: rules.fingerprint, isReady: false)
+    header.usesMajority = rules.majorityOf != nil
     announcer = Announcer(header, ringName: rules.prefix, sizeLimit: valueSizeLimit)
     finishInput()
   }
@@ -188,6 +189,11 @@ extension HandOver {
     change(ticket, now: now) { entry, ring in ring.release(&entry) }
   }
 
+  /// Cancels a lock's work, and releases the lock when the work has ended.
+  package mutating func drain(_ ticket: LockTicket, now: Instant) {
+    change(ticket, now: now) { entry, ring in ring.drain(&entry, atMost: ring.timing.stopDrain) }
+  }
+
   /// Registers a task that runs under a lock, or returns false if the lock is draining or has
   /// ended.
   package mutating func beginWork(_ ticket: LockTicket) -> Bool {
@@ -200,12 +206,14 @@ extension HandOver {
 
   package mutating func endWork(_ ticket: LockTicket, now: Instant) {
     withInput(now) { ring in
-      ring.change(ticket.lock) { entry, _ in
+      ring.change(ticket.lock) { entry, ring in
         if entry.ticket == ticket {
           entry.workCount? -= 1
         } else if let index = entry.stragglers.firstIndex(where: { $0.ticket == ticket }) {
           entry.stragglers[index].count -= 1
-          if entry.stragglers[index].count == 0 { entry.stragglers.remove(at: index) }
+          if entry.stragglers[index].count == 0, entry.stragglers.remove(at: index).isLost {
+            ring.actions.append(.reportStop(ticket.lock))
+          }
         }
       }
     }
@@ -250,6 +258,9 @@ extension HandOver {
       ring.actions.append(entry.hasLock ? .revoke(ticket) : .cancelAcquisition(ticket))
       ring.endLock(&entry)
     }
+    guard let index = entries[ticket.lock]?.stragglers.firstIndex(where: { $0.ticket == ticket })
+    else { return actions.append(.reportStop(ticket.lock)) }
+    entries[ticket.lock]?.stragglers[index].isLost = true
   }
 }
 

@@ -19,6 +19,8 @@ package enum HandOverAction: Sendable {
   case release(LockTicket, key: String, epoch: UInt64)
   /// End the lock, which the store no longer guarantees, and cancel its work.
   case revoke(LockTicket)
+  /// Tell the store that no work runs under a lost lock any more.
+  case reportStop(LockID)
   /// Report that work under an ended lock has outlasted the drain period.
   case reportOverrun(LockTicket, key: String)
   case announce(RingValue)

@@ -16,6 +16,8 @@ struct KeyEntry: Sendable {
     var count: Int
     let cancelledAt: Instant
     var isReported = false
+    /// Whether the store has reported the loss of the lock, and waits for the end of the work.
+    var isLost: Bool = false
   }
 
   let key: RingKey

@@ -14,15 +14,19 @@ package struct RingRules: Sendable {
   let usesRoles: Bool
   /// A hash of the placement and the even keys, or zero without a placement.
   let fingerprint: UInt64
+  /// The most members that the ring ever has, or nil if locks need no majority.
+  package let majorityOf: Int?
 
   package init<Peer: RingPeer>(
     prefix: String,
     fallback: (any Sharder<Peer>)?,
     placement: (any Sharder<Peer>)? = nil,
     evenKeys keys: [String] = [],
-    usesRoles: Bool = true
+    usesRoles: Bool = true,
+    majorityOf: Int? = nil
   ) throws(ShardingError) {
     self.prefix = prefix
+    self.majorityOf = majorityOf
     self.usesRoles = usesRoles
     let sharder: any Sharder<Peer> =
       if let fallback { fallback } else { try HashRing<Peer>(tokensPerNode: 256) }

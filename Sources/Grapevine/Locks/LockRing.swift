@@ -17,13 +17,14 @@ public final class LockRing: Sendable {
   private let loop: Node.Loop
   private let peerPublisher: PeerPublisher
   private let scope: LockScope
+  private let terms: RingTerms
   private let lockGrace: Duration
   /// Whether the ring has a drain period, which limits how long it waits for cancelled work.
   private let hasDrainPeriod: Bool
   private let driver: RingDriver
 
   /// Creates a ring that the node hasn't joined yet; `drain` is nil if it has no drain period.
-  init(node: Node, rules: RingRules, drain: Duration?, store: (any LockStore)?) {
+  init(node: Node, rules: RingRules, drain: Duration?, store: (any LockStore)?) throws(NodeError) {
     prefix = rules.prefix
     name = node.name
     runtime = node.runtime
@@ -33,6 +34,10 @@ public final class LockRing: Sendable {
     scope = LockScope(prefix: prefix)
     hasDrainPeriod = drain != nil
     let settings = runtime.inspectEngine { engine, _ in engine.configuration }
+    if let size = rules.majorityOf { try Self.check(majorityOf: size, store, settings) }
+    var terms = RingTerms(name: prefix, drain: drain, majorityOf: rules.majorityOf)
+    terms.usesEngine = store == nil
+    self.terms = terms
     lockGrace = settings.lockGrace
     let handOver = HandOver(
       rules: rules,
@@ -41,15 +46,35 @@ public final class LockRing: Sendable {
       readyAt: .never,
       now: MonotonicClock.now()
     )
-    driver = RingDriver(handOver, store: store ?? GossipLockStore(prefix: prefix, node: node)) {
-      [runtime, peerPublisher, scope] value in
+    let store = store ?? GossipLockStore(prefix: prefix, node: node)
+    let log = RingLog(ring: prefix, drain: drain ?? .zero, hub: hub)
+    driver = RingDriver(handOver, store: store, log: log) { [runtime, peerPublisher, scope] value in
       Self.publish(runtime, peerPublisher) { engine, now in
         // Announcing after the ring has ended would make the node a member again.
         if !Task.isCancelled { engine.announce(value, in: scope, now: now) }
       }
-    } reportOverrun: { [hub, prefix] key in
-      hub.recordDrainOverrun(ring: prefix, key: key, drain: drain ?? .zero)
     }
+  }
+
+  private static func check(
+    majorityOf size: Int,
+    _ store: (any LockStore)?,
+    _ settings: GossipConfiguration
+  ) throws(NodeError) {
+    let reason: String
+    let limit = RingTerms.sizeLimit(settings)
+    if store != nil {
+      reason = "pass either majorityOf or store, since a store grants locks by its own rules"
+    } else if !(1...RingTerms.sizeLimit).contains(size) {
+      reason = "pass the most members that ever run at once, from 1 to \(RingTerms.sizeLimit)"
+    } else if size > limit {
+      reason = "a packet can list only \(limit) members: raise gossip.maximumPacketSize"
+    } else if RingAnnouncement.capacity(in: settings.valueSizeLimit) == 0 {
+      reason = "the node has no room to announce it: raise gossip.valueSizeLimit"
+    } else {
+      return
+    }
+    throw NodeError(.invalidChange, value: "majorityOf: \(size)", reason: reason)
   }
 }
 
@@ -197,20 +222,22 @@ extension LockRing {
   func run<Result>(_ body: (LockRing) async throws -> Result) async throws -> Result {
     await waitUntilSafeToJoin()
     guard !hub.isClosed else { throw NodeError.closed(name) }
-    let usesDefaultStore = driver.store is GossipLockStore
-    updateReadiness()
-    refreshMembers()
+    // The first announcement needs the members, to find this node's place in their line.
+    let members = snapshot()
+    driver.update { $0.update(members, now: $1) }
+    // A lease comes only after joining.
+    if driver.read({ $0.view.rules.majorityOf == nil }) { updateReadiness() }
     let first = driver.read { $0.firstAnnouncement() }
     do {
       try Self.publish(runtime, peerPublisher) { (engine, now) throws(StateError) in
-        try engine.open(scope, announcing: first, now: now)
+        try engine.open(scope, terms, announcing: first, now: now)
       }
     } catch {
       throw NodeError(error, ring: prefix, node: name)
     }
     hub.rings?.set(.init(prefix: prefix) { [driver] in driver.read { $0.keysInUse } }, in: scope)
     var tasks = [Task { await watchMembers() }, Task { await driver.runTimer(on: loop) }]
-    if !usesDefaultStore { tasks.append(Task { await pollStore() }) }
+    if !terms.usesEngine { tasks.append(Task { await pollStore() }) }
     defer {
       for task in tasks { task.cancel() }
       driver.end(.closed(name))

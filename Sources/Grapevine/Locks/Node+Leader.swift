@@ -6,9 +6,9 @@ import GrapevineSharding
 extension Node {
   /// Joins the election `name` as a candidate, and runs `body` whenever this node is the leader.
   ///
-  /// **During a network partition each side has its own leader**, unless `store` keeps the lock in
-  /// etcd. So pass the lock's ``OwnershipLock/epoch`` with each write, and make the destination
-  /// reject epochs lower than the highest it has seen.
+  /// **During a network partition each side can have its own leader**, unless you pass
+  /// `majorityOf` or keep the lock in etcd. In any case, pass the lock's ``OwnershipLock/epoch``
+  /// with each write, and make the destination reject epochs lower than the highest it has seen.
   ///
   /// ```swift
   /// try await node.lead("cron") { lock in try await runJobs(fencing: lock.epoch) }
@@ -23,6 +23,9 @@ extension Node {
   ///
   /// - Parameters:
   ///   - name: The election's name. Each election counts as one of the ``lockRingLimit`` rings.
+  ///   - majorityOf: The most candidates that ever run at once, from 1 to 64, and the same on all
+  ///     of them. A node then leads only while it reaches more than half that number. It can't be
+  ///     combined with `store`. Pass nil for an election without a majority.
   ///   - drain: The maximum time that the next leader waits for a cancelled `body`.
   ///   - store: The store that grants the lock, or nil to ask the live members. All candidates must
   ///     use the same kind of store.
@@ -30,10 +33,12 @@ extension Node {
   /// - Throws: Any error from `body` or `store`, or `CancellationError`. Also ``NodeError`` with
   ///   one of these codes:
   ///   - `invalidChange` if the node is already a candidate in this election, if it is already in
-  ///     ``lockRingLimit`` rings, or if `drain` is negative.
+  ///     ``lockRingLimit`` rings, if `drain` is negative, or if `majorityOf` is out of range or is
+  ///     combined with `store`.
   ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
   public func lead(
     _ name: String,
+    majorityOf: Int?,
     drain: Duration = .seconds(10),
     store: (any LockStore)? = nil,
     _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
@@ -46,16 +51,35 @@ extension Node {
       fallback: Rendezvous<Peer>(),
       placement: Rendezvous<Peer>(),
       evenKeys: [name],
-      usesRoles: false
+      usesRoles: false,
+      majorityOf: majorityOf
     )
     try await LockRing(node: self, rules: rules, drain: drain, store: store).run { ring in
       do {
         try await ring.serve([name]) { lock in
-          try await body(lock)
+          var outcome = "the work returned"
+          defer { self.logEndOfTerm(lock, outcome: outcome) }
+          do { try await body(lock) } catch {
+            outcome = "the work failed: \(error)"
+            throw error
+          }
           throw Resignation()
         }
       } catch is Resignation {}
     }
+  }
+
+  /// Calls ``lead(_:majorityOf:drain:store:_:)`` without a majority.
+  ///
+  /// **During a long network partition each side has its own leader**, unless `store` keeps the
+  /// lock in etcd.
+  public func lead(
+    _ name: String,
+    drain: Duration = .seconds(10),
+    store: (any LockStore)? = nil,
+    _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
+  ) async throws {
+    try await lead(name, majorityOf: nil, drain: drain, store: store, body)
   }
 
   /// The leader of the election `name` as far as this node knows, or nil if there is none.
@@ -72,6 +96,24 @@ extension Node {
   /// ```
   public func leaders(of name: String) -> Holders {
     holders(of: name, inRing: Self.ring(ofElection: name))
+  }
+
+  /// Logs why a leader's work has ended; `outcome` is the reason unless the work was cancelled.
+  private func logEndOfTerm(_ lock: OwnershipLock, outcome: String) {
+    var reason = outcome
+    if lock.isRenewing {
+      reason = "the work asked for a new epoch"
+    } else if Task.isCancelled || !lock.isInUse {
+      let isLeaving = runtime.inspectEngine { $0.localSummary(now: $1).isLeaving }
+      let cause =
+        lock.isHeld ? "the call was cancelled, or the lock is moving" : "the lock has ended"
+      reason = isLeaving || hub.status != .active ? "the node is leaving" : cause
+    }
+    log.write(
+      .info,
+      "stopped leading",
+      ["election": lock.key, "epoch": "\(lock.epoch)", "reason": reason]
+    )
   }
 
   private static var electionPrefix: String { "leader/" }

@@ -14,7 +14,7 @@ extension Node {
   /// owner is ready.
   ///
   /// For roles, weights, even shares and a drain period, use
-  /// ``withLocks(prefix:placement:evenly:drain:sharder:store:_:)``.
+  /// ``withLocks(prefix:majorityOf:placement:evenly:drain:sharder:store:_:)``.
   ///
   /// **Guarantees of the default store.** The node asks every live member, whether in the ring or
   /// not. The node gets the lock once every possible holder has replied that it doesn't hold the
@@ -23,13 +23,14 @@ extension Node {
   /// Each lock has a higher fencing epoch than all earlier locks of its key. This can fail only if
   /// a clock was set back and no live member remembers the earlier locks.
   ///
-  /// **Exceptions.** Two nodes can hold the same lock on opposite sides of a network partition, or
+  /// **Exceptions.** Without `majorityOf`, two nodes can hold the same lock across a partition, or
   /// before two clusters have found each other. So call ``waitForSize(_:timeout:)`` first, and make
   /// the guarded resource reject lower epochs. When the two holders find each other, the holder
   /// with the lower epoch loses the lock.
   ///
   /// A node gets no locks for ``/GrapevineCore/GossipConfiguration/lockGrace`` after it starts,
-  /// finds its first peer, or loses its locks because of a pause.
+  /// finds its first peer, or loses its locks because of a pause. After losing most members to
+  /// silence, it gets none for up to ``/GrapevineCore/GossipConfiguration/minorityWait``.
   ///
   /// ```swift
   /// try await node.withLocks(prefix: "shards") { ring in
@@ -40,6 +41,10 @@ extension Node {
   ///
   /// - Parameters:
   ///   - prefix: The ring's name, the same on all members.
+  ///   - majorityOf: The most members that are ever in the ring at once, from 1 to 64, and the same
+  ///     on all of them. A node then holds locks only while it reaches more than half that number,
+  ///     so a key has one holder even during a partition. It can't be combined with `store`.
+  ///     Pass nil for locks without a majority.
   ///   - sharder: Computes the owner of each key, the same on all members; nil for a
   ///     ``/GrapevineSharding/HashRing`` with 256 tokens per member.
   ///   - store: The store that grants the locks, or nil to ask the live members as described above.
@@ -48,14 +53,16 @@ extension Node {
   /// - Returns: The result of `body`.
   /// - Throws: Any error from `body`, or ``NodeError`` with one of these codes:
   ///   - `invalidChange` if the node is already in this ring, or in ``lockRingLimit`` other rings.
+  ///     Also if `majorityOf` is out of range, or is combined with `store`.
   ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
   public func withLocks<Result>(
     prefix: String,
+    majorityOf: Int?,
     sharder: (any Sharder<Peer>)? = nil,
     store: (any LockStore)? = nil,
     _ body: (LockRing) async throws -> Result
   ) async throws -> Result {
-    let rules = try RingRules(prefix: prefix, fallback: sharder)
+    let rules = try RingRules(prefix: prefix, fallback: sharder, majorityOf: majorityOf)
     return try await LockRing(node: self, rules: rules, drain: nil, store: store).run(body)
   }
 
@@ -68,7 +75,7 @@ extension Node {
   /// at most five seconds (by default) for that request. While an owner can't get locks, other
   /// members stand in: they lock any of the owner's keys that have no holder.
   ///
-  /// See ``withLocks(prefix:sharder:store:_:)`` for the guarantees.
+  /// See ``withLocks(prefix:majorityOf:sharder:store:_:)`` for the guarantees.
   ///
   /// ```swift
   /// let shards = (0..<12).map { "shard-\($0)" }
@@ -81,6 +88,10 @@ extension Node {
   ///
   /// - Parameters:
   ///   - prefix: The ring's name, the same on all members.
+  ///   - majorityOf: The most members that are ever in the ring at once, from 1 to 64, and the same
+  ///     on all of them. A node then holds locks only while it reaches more than half that number,
+  ///     so a key has one holder even during a partition. It can't be combined with `store`.
+  ///     Pass nil for locks without a majority.
   ///   - placement: A sharder returned by ``attach(_:)``. It applies once all members of the ring
   ///     have the same algorithm and the same `keys`.
   ///   - keys: Keys to distribute evenly. Each member gets its fair share, rounded up or down, with
@@ -93,10 +104,11 @@ extension Node {
   ///     use the same kind of store.
   ///   - body: Uses the ring.
   /// - Returns: The result of `body`.
-  /// - Throws: The same errors as ``withLocks(prefix:sharder:store:_:)``, and `invalidChange` for a
-  ///   negative `drain` or more `keys` than ``LockRing/listedKeyLimit``.
+  /// - Throws: The same errors as ``withLocks(prefix:majorityOf:sharder:store:_:)``, and
+  ///   `invalidChange` for a negative `drain` or more `keys` than ``LockRing/listedKeyLimit``.
   public func withLocks<Algorithm, Result>(
     prefix: String,
+    majorityOf: Int?,
     placement: PeerSharder<Algorithm>,
     evenly keys: [String] = [],
     drain: Duration = .seconds(10),
@@ -109,7 +121,8 @@ extension Node {
       prefix: prefix,
       fallback: sharder,
       placement: placement.current,
-      evenKeys: keys
+      evenKeys: keys,
+      majorityOf: majorityOf
     )
     let size = runtime.inspectEngine { engine, _ in engine.configuration.valueSizeLimit }
     let capacity = RingAnnouncement.capacity(in: size)
@@ -122,6 +135,39 @@ extension Node {
       )
     }
     return try await LockRing(node: self, rules: rules, drain: drain, store: store).run(body)
+  }
+
+  /// Calls ``withLocks(prefix:majorityOf:sharder:store:_:)`` without a majority.
+  public func withLocks<Result>(
+    prefix: String,
+    sharder: (any Sharder<Peer>)? = nil,
+    store: (any LockStore)? = nil,
+    _ body: (LockRing) async throws -> Result
+  ) async throws -> Result {
+    try await withLocks(prefix: prefix, majorityOf: nil, sharder: sharder, store: store, body)
+  }
+
+  /// Calls ``withLocks(prefix:majorityOf:placement:evenly:drain:sharder:store:_:)`` without a
+  /// majority.
+  public func withLocks<Algorithm, Result>(
+    prefix: String,
+    placement: PeerSharder<Algorithm>,
+    evenly keys: [String] = [],
+    drain: Duration = .seconds(10),
+    sharder: (any Sharder<Peer>)? = nil,
+    store: (any LockStore)? = nil,
+    _ body: (LockRing) async throws -> Result
+  ) async throws -> Result {
+    try await withLocks(
+      prefix: prefix,
+      majorityOf: nil,
+      placement: placement,
+      evenly: keys,
+      drain: drain,
+      sharder: sharder,
+      store: store,
+      body
+    )
   }
 
   /// The member that lists `key` as held in the lock ring `prefix`; nil if none does.

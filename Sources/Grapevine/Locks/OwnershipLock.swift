@@ -1,3 +1,4 @@
+package import GrapevineCore
 import GrapevineHandOver
 import GrapevineTransport
 
@@ -19,8 +20,8 @@ public final class OwnershipLock: Sendable {
   ///
   /// Pass the epoch with each write to the guarded resource, and make the resource reject epochs
   /// lower than the highest it has seen. Calling ``check()`` isn't enough, because a process can be
-  /// paused between the check and the write. See ``Node/withLocks(prefix:sharder:store:_:)`` for
-  /// the cases in which the epoch doesn't increase.
+  /// paused between the check and the write. See ``Node/withLocks(prefix:majorityOf:sharder:store:_:)``
+  /// for the cases in which the epoch doesn't increase.
   public let epoch: UInt64
 
   private enum Phase {
@@ -37,6 +38,7 @@ public final class OwnershipLock: Sendable {
 
   private struct State {
     var phase = Phase.held
+    var isRenewing: Bool = false
     var lastWorkID = 0
     var work: [Int: Work] = [:]
   }
@@ -61,6 +63,8 @@ public final class OwnershipLock: Sendable {
     guard phase != .ended else { return false }
     if driver.store.guarantees(key, epoch: epoch) { return true }
     end(mayBlock: false)()
+    // The engine reports the loss itself, with its reason.
+    if driver.engineStore == nil { driver.log.recordLoss(of: key, nil) }
     release()
     return false
   }
@@ -101,6 +105,39 @@ public final class OwnershipLock: Sendable {
   /// Waits until the node no longer holds the lock, or the task is cancelled.
   public func waitUntilLost() async {
     await waiters.wait { !isHeld }
+  }
+
+  /// Gives the lock up so that the key gets a higher epoch; call it when storage refuses a write.
+  ///
+  /// The work is cancelled as in a hand-over. `lead` and `serve` then start it again under a new
+  /// lock, on this member or another. The call does nothing if the lock is draining or has ended.
+  ///
+  /// - Parameter epoch: The highest epoch that the storage has seen, if it reports that. The next
+  ///   epoch then exceeds it, even if it came from a clock that was ahead. A ring with its own
+  ///   `store` ignores this value.
+  public func renew(above epoch: UInt64 = 0) {
+    guard isInUse else { return }
+    state.withLock { $0.isRenewing = true }
+    driver.engineStore?.raiseEpoch(of: ticket.lock, to: epoch)
+    driver.update { $0.drain(ticket, now: $1) }
+  }
+
+  var isRenewing: Bool { state.withLock { $0.isRenewing } }
+}
+
+// MARK: Leases
+
+extension OwnershipLock {
+  /// The end of the node's lease, if any; it covers this lock if ``check()`` passes next.
+  ///
+  /// Another node can take the lock one gossip interval after that time.
+  package var leaseEnd: Instant? { driver.engineStore?.leaseTerm?.upperBound }
+
+  /// Waits until the lease is extended beyond `end`, and returns its new end.
+  ///
+  /// Returns nil if the task is cancelled, or at some time after the lease has expired.
+  package func nextLeaseEnd(after end: Instant) async -> Instant? {
+    await driver.engineStore?.nextLeaseEnd(after: end)
   }
 }
 

@@ -32,20 +32,23 @@ final class RingDriver: Sendable {
   }
 
   let store: any LockStore
+  /// The store, if it is the default one.
+  let engineStore: GossipLockStore?
+  let log: RingLog
   private let announce: @Sendable (RingValue) -> Void
-  private let reportOverrun: @Sendable (_ key: String) -> Void
   private let state: Locked<State>
   private let timer = Waiters()
 
   init(
     _ handOver: HandOver,
     store: any LockStore,
-    announce: @escaping @Sendable (RingValue) -> Void,
-    reportOverrun: @escaping @Sendable (_ key: String) -> Void
+    log: RingLog,
+    announce: @escaping @Sendable (RingValue) -> Void
   ) {
     self.store = store
     self.announce = announce
-    self.reportOverrun = reportOverrun
+    self.log = log
+    engineStore = store as? GossipLockStore
     state = Locked(State(handOver: handOver))
   }
 }
@@ -75,7 +78,7 @@ extension RingDriver {
       let snapshot = snapshot()
       state.changeCount = changeCount
       state.handOver.update(snapshot, now: now)
-      if store is GossipLockStore { state.handOver.setReady(at: snapshot.locksAllowedAt, now: now) }
+      if engineStore != nil { state.handOver.setReady(at: snapshot.locksAllowedAt, now: now) }
     }
   }
 
@@ -252,8 +255,10 @@ extension RingDriver {
       // This can run on the event loop's thread, so cancellation must not block.
       guard let lock = Self.removeLock(ticket, &state) else { break }
       state.effects.append(lock.end(mayBlock: false))
+    case .reportStop(let lock):
+      state.effects.append { [engineStore] in engineStore?.endWork(under: lock) }
     case .reportOverrun(let ticket, let key):
-      state.effects.append { [reportOverrun] in reportOverrun(key) }
+      state.effects.append { [log] in log.recordOverrun(of: key) }
       if let lock = state.endedLocksWithWork[ticket] { state.effects.append(lock.abandonWork) }
     case .announce(let value): state.effects.append { [announce] in announce(value) }
     }
@@ -267,15 +272,25 @@ extension RingDriver {
   }
 
   private func acquire(_ key: String, _ ticket: LockTicket) async {
+    let onQueued: @Sendable () -> Void = {
+      // Use a new task: this callback can run on the event loop's thread, and evaluating all keys
+      // would block that thread.
+      Task { self.update { $0.handleQueued(ticket, now: $1) } }
+    }
+    let onLoss: @Sendable (LockLoss?) -> Void = { [self] loss in
+      if loss != nil || state.withLock({ $0.locks[ticket.lock]?.ticket == ticket }) {
+        log.recordLoss(of: key, loss)
+      }
+      update { $0.handleLost(ticket, now: $1) }
+    }
     let result: Result<UInt64, any Error>
     do {
-      let epoch = try await store.acquire(key) {
-        // Use a new task: this callback can run on the event loop's thread, and evaluating all keys
-        // would block that thread.
-        Task { self.update { $0.handleQueued(ticket, now: $1) } }
-      } onLoss: {
-        self.update { $0.handleLost(ticket, now: $1) }
-      }
+      let epoch =
+        if let engineStore {
+          try await engineStore.acquire(key, onQueued: onQueued, onLossWithReason: onLoss)
+        } else {
+          try await store.acquire(key, onQueued: onQueued) { onLoss(nil) }
+        }
       result = .success(epoch)
     } catch {
       result = .failure(error)

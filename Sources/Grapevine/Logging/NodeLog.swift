@@ -152,11 +152,47 @@ extension NodeLog {
     case .damped(false): append(.info, "others reach this node again", [:])
     case .message(.missed(let count, let topic, let id)):
       append(.info, "missed broadcasts", ["member": "\(id)", "topic": topic, "missed": "\(count)"])
-    case .detail(.down(let id, let detection)):
-      append(.warning, "member is down", ["member": "\(id)", "by": detection.rawValue])
-    case .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail, .message: break
+    case .detail(let detail): collect(detail)
+    case .peerChanged, .lockGranted, .lockLost, .lockQueued, .message: break
     case .stateRefused(let id, let limit):
       append(.warning, "state was refused", ["member": "\(id)", "limit": limit])
+    }
+  }
+
+  private func collect(_ detail: Detail) {
+    switch detail {
+    case .down(let id, let detection):
+      append(.warning, "member is down", ["member": "\(id)", "by": detection.rawValue])
+    case .minority(.began(let answers, let members)):
+      append(
+        .warning,
+        "most members don't answer: this node takes no locks until they do or the wait ends",
+        ["answers": "\(answers)", "members": "\(members)", "setting": "gossip.minorityWait"]
+      )
+    case .minority(.regainedContact): append(.info, "enough members answer again", [:])
+    case .minority(.timedOut):
+      append(.warning, "most members still don't answer: this node takes locks without them", [:])
+    case .majority(let status) where status.state == .reached:
+      append(.info, "reached a majority", ["ring": status.ring])
+    case .majority(let status):
+      append(
+        .warning,
+        "no majority: this node can't hold the ring's locks",
+        [
+          "ring": status.ring, "votes": "\(status.voteCount)", "needed": "\(status.quorum)",
+          "fix": "start more of the ring's members, or restore the network between them",
+        ]
+      )
+    case .majorityMistake(let mistake, let status):
+      append(
+        .warning,
+        "a key may get two holders in a partition",
+        [
+          "ring": status.ring, "majorityOf": "\(status.size)", "reason": "\(mistake)",
+          "fix": mistake.fix,
+        ]
+      )
+    case .suspected, .refuted, .changed, .announced, .leaseRenewed: break
     }
   }
 

@@ -7,16 +7,16 @@ extension Engine {
   /// Runs the failure detector's timers, and acts on its findings.
   mutating func detectFailures() {
     if node.clock >= detector.rings.dueAt { detector.updateRings(&node) }
-    // Give up all locks while this node is damped, because other members may have taken them over.
-    if detector.isDampedCheckDue(node) { locks.loseAll(&node) }
     pushRefutation(detector.checkReachability(&node))
+    if detector.damping.isActive != locks.grace.isDamped { locks.toggleDamping(&node) }
     var pass = detector.beginPass()
     while let finding = detector.next(&pass, &node) {
-      locks.handleDeparture(at: node.clock)
       messaging.membersDidChange(at: node.clock)
       switch finding {
       case .pushStatus(let key): pushStatus(of: key)
-      case .declaredDown: announceUpdate()
+      case .declaredDown(let key, let detection, let isAnnouncer):
+        locks.handleDeparture(of: key, hasEnded: detection == .exit, &node)
+        if isAnnouncer { pushStatus(of: key) } else { announceUpdate() }
       case .unrefutedReport(let claim, let slot):
         if merge(claim, slot, via: .challenge) { announceUpdate() }
       }

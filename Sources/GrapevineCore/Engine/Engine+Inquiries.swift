@@ -29,6 +29,7 @@ extension Engine {
     case .version: .version(version(of: peer) ?? 0)
     case .lock(let lock): .lock(locks.answer(single: lock, to: peer, &node))
     case .locks(let batch): .locks(locks.answer(batch, to: peer, &node))
+    case .lease(let lease): .lease(locks.answer(lease, to: peer, &node))
     case .relayed(let question, _): answer(question, to: peer)
     }
   }
@@ -49,12 +50,14 @@ extension Engine {
     _ sequence: SequenceNumber,
     from peer: MemberKey
   ) {
+    locks.recordAnswer(from: peer, &node)
     switch reply {
     case .version(let version):
       queries.replication.confirm(by: peer, version: version, sequence: sequence, &node)
       locks.recordSingleReply(from: peer)
     case .lock(let lock): locks.handle(single: lock, sequence, from: peer, &node)
     case .locks(let batch): locks.handle(batch, sequence, from: peer, &node)
+    case .lease(let lease): locks.handle(lease, sequence, from: peer, &node)
     }
   }
 

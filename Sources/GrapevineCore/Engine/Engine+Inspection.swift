@@ -47,10 +47,18 @@ extension Engine {
   /// The number of name takeovers that are being tracked.
   package var takeoverCount: Int { names.takeovers.count }
   /// The maximum number of lock packets sent at one deadline, excluding packets to relays.
-  package var lockPacketLimit: Int { locks.sessions.isEmpty ? 0 : Locks.packetLimit + 1 }
+  package var lockPacketLimit: Int {
+    let leaseCount = locks.rings.count { $0.lease != nil }
+    // A probe, the round for the lease and the round for its claims can follow each other at once.
+    return (locks.sessions.isEmpty ? 0 : Locks.packetLimit + 1) + 3 * leaseCount
+      * node.livePeerCount
+  }
 
   /// The highest epoch that the node knows for a lock.
   package func knownEpoch(of id: LockID) -> LockEpoch { locks.memory.epoch(of: id) }
+
+  /// Returns when this node last started or accepted a claim to a lock.
+  package func promiseTime(of id: LockID) -> Instant { locks.memory.promiseTime(of: id) }
 
   /// The earliest timer, found by scanning all timers instead of using cached deadlines.
   package var earliestDue: Instant {

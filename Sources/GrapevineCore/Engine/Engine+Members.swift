@@ -165,8 +165,10 @@ extension Engine {
     messaging.membersDidChange(at: node.clock)
     if node.members.isLive(slot), before?.state != .alive {
       addToPendingRequests(key, isReturning: before != nil)
-    } else if !node.members.isLive(slot) {
-      locks.handleDeparture(at: node.clock)
+    } else if node.members.status(slot).state == .left {
+      locks.handleDeparture(of: key, hasEnded: true, &node)
+    } else if node.members.isDown(slot), before?.state == .alive {
+      locks.handleDeparture(of: key, hasEnded: false, &node)
     }
   }
 

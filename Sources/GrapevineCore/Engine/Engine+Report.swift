@@ -22,6 +22,8 @@ extension Engine {
       state: stateCounts,
       peers: peers.sorted { $0.id < $1.id },
       heldLockCount: locks.claims.count { $0.value.isHeld },
+      majorities: majorities(now: now),
+      isInMinority: now < locks.minority.endsAt,
       detections: node.outbox.detections,
       livenessConnectionCount: liveness.outboundCount,
       metrics: node.metrics

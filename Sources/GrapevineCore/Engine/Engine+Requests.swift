@@ -1,4 +1,4 @@
-// The entry points for user requests: key updates, seeds, joins, locks, replication waits and
+// The entry points for user requests: key updates, seeds, joins, replication waits and
 // reachability checks.
 extension Engine {
   /// Applies all changes atomically with consecutive versions, and returns the new version.
@@ -103,38 +103,8 @@ extension Engine {
   }
 }
 
-// MARK: Locks and queries
+// MARK: Queries
 extension Engine {
-  /// Starts acquiring a lock; `lockGranted` follows once the live members have agreed.
-  ///
-  /// Does nothing if this node already holds or is acquiring the lock. A node that has been a
-  /// member for less than `lockGrace` first waits for that time to pass.
-  package mutating func claimLock(_ id: LockID, now: Instant) {
-    tick(now)
-    if node.phase == .active { locks.claim(id, &node) }
-  }
-
-  /// Releases a lock or cancels its acquisition; no event follows.
-  package mutating func releaseLock(_ id: LockID, now: Instant) {
-    tick(now)
-    locks.release(id, &node)
-  }
-
-  /// Returns the epoch of a lock that this node holds, or nil if it doesn't hold the lock.
-  package func lockEpoch(of id: LockID) -> LockEpoch? { locks.epoch(of: id) }
-
-  /// Returns whether the node holds a lock at `now`, accounting for a pause that the engine has not
-  /// processed yet.
-  package func holds(_ id: LockID, epoch: LockEpoch, now: Instant) -> Bool {
-    lockEpoch(of: id) == epoch && locks.survivesPause(now.since(heartbeats.nextRoundAt), node)
-  }
-
-  /// Returns whether the node's `lockGrace` period is over.
-  package func canAcquireLocks(now: Instant) -> Bool { now >= locks.graceEndsAt }
-
-  /// Returns whether the node holds or is acquiring a lock.
-  package func isClaiming(_ id: LockID) -> Bool { locks.claims[id] != nil }
-
   /// Starts waiting until every live member has `version` of this node's state, or until
   /// `deadline`.
   ///

@@ -58,6 +58,7 @@ package struct Engine: Sendable {
   mutating func tick(_ now: Instant) {
     let before = node.clock
     node.clock = max(node.clock, now)
+    if locks.hasRings { locks.expireLeases(&node) }
     let lateness = node.clock.since(heartbeats.nextRoundAt)
     guard !node.isSuperseded, lateness > node.interval.half else { return }
     heartbeats.rescheduleRound(at: node.clock)
@@ -92,6 +93,7 @@ extension Engine {
       heartbeats.sendEarly(to: observers, networkHealth, isFlooded: isFlooded, &node)
     }
     detectFailures()
+    if locks.hasRings { auditAnnouncements() }
     if node.clock >= push.pending.dueAt { announceUpdate(after: push.flush(networkHealth, &node)) }
     if node.clock >= writes.nextDue(node) {
       let patience = flow.patience(node)

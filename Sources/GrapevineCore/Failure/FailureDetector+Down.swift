@@ -16,7 +16,8 @@ extension FailureDetector {
         // Removal moves the last suspicion to this index, so the index doesn't advance.
         let observers = node.members.status(slot).suspectedBy
         declareDown(slot, by: .silence, &node)
-        return Self.isAnnouncer(among: observers, node) ? .pushStatus(suspicion.key) : .declaredDown
+        let isAnnouncer = Self.isAnnouncer(among: observers, node)
+        return .declaredDown(suspicion.key, by: .silence, isAnnouncer: isAnnouncer)
       }
       pass.suspicionIndex += 1
     }

@@ -43,12 +43,6 @@ extension FailureDetector {
 
   // MARK: Reachability checks
 
-  /// Returns whether this node is damped and about to start another reachability check.
-  func isDampedCheckDue(_ node: LocalNode) -> Bool {
-    damping.isActive && damping.dueAt <= node.clock && damping.check == nil
-      && node.phase == .active
-  }
-
   /// Starts, retries or times out the check of whether members can reach this node.
   mutating func checkReachability(_ node: inout LocalNode) -> Refutation? {
     guard damping.dueAt <= node.clock else { return nil }

@@ -102,8 +102,8 @@ extension FailureDetector {
     /// This node must push the member's status, because it suspects the member or announces it as
     /// down.
     case pushStatus(MemberKey)
-    /// This node declared a member down, and doesn't need to push that.
-    case declaredDown
+    /// This node has declared a member down, and may be the one to push that.
+    case declaredDown(MemberKey, by: Detection, isAnnouncer: Bool)
     /// The member in the given slot was reported down, and did not refute the report in time.
     case unrefutedReport(Section.StatusClaim, Int)
   }
@@ -124,7 +124,7 @@ extension FailureDetector {
     if let slot = exits.nextExited(&node) {
       // Every node runs its own exit check, so no push is needed.
       declareDown(slot, by: .exit, &node)
-      return .declaredDown
+      return .declaredDown(node.members.key(inSlot: slot), by: .exit, isAnnouncer: false)
     }
     while let index = pass.remainingObservations.popFirst() {
       if let suspected = advanceProbe(index, &node) { return .pushStatus(suspected) }

@@ -26,6 +26,7 @@ struct LockClaim: Sendable {
   }
 
   let id: LockID
+  let ring: RingID?
   private(set) var phase: Phase = .suspended
   /// The claimed epoch, or zero while the claim is suspended.
   private(set) var epoch: LockEpoch = 0
@@ -39,27 +40,42 @@ struct LockClaim: Sendable {
   /// Whether the user has been notified that only ``holder`` blocks the claim.
   private var isQueued: Bool = false
   private(set) var competitors: CompetingClaims = CompetingClaims()
+  /// The members that must agree in a majority ring; nil in other rings, and while suspended.
+  private(set) var clearance: Clearance?
 
-  init(_ id: LockID) {
+  init(_ id: LockID, in ring: RingID?) {
     self.id = id
+    self.ring = ring
   }
 
   var isHeld: Bool { phase == .held }
+
+  /// Whether all members with a lease have agreed, except for a holder to queue behind.
+  var isCleared: Bool {
+    guard let clearance else { return true }
+    return clearance.awaited?.allSatisfy { $0 == holder && pending.contains($0) } == true
+  }
 }
 
 // MARK: Acquiring
 
 extension LockClaim {
-  mutating func start(epoch: LockEpoch, awaiting pending: PendingReplies, at time: TimeAmount) {
+  mutating func start(
+    epoch: LockEpoch,
+    awaiting pending: PendingReplies,
+    _ clearance: Clearance?,
+    at time: TimeAmount
+  ) {
     let firstRequestedAt = phase == .suspended ? time : requestedAt
-    self = LockClaim(id)
+    self = LockClaim(id, in: ring)
+    self.clearance = clearance
     (phase, self.epoch, self.pending, requestedAt) = (.requested, epoch, pending, firstRequestedAt)
   }
 
   /// Abandons the requested epoch, or returns false if there is none.
   mutating func suspend() -> Bool {
     guard phase == .requested else { return false }
-    (phase, epoch, pending, holder) = (.suspended, 0, PendingReplies(), nil)
+    (phase, epoch, pending, holder, clearance) = (.suspended, 0, PendingReplies(), nil, nil)
     return true
   }
 
@@ -95,6 +111,15 @@ extension LockClaim {
     pending.remove(member)
     return []
   }
+
+  /// Handles the end of a member's process, which may have held the lock under a higher epoch.
+  func handleEnd(of member: MemberKey) -> [Step] {
+    clearance?.mayAwait(member) == true ? [.restart] : []
+  }
+
+  mutating func handle(_ outcome: Lease.Outcome) -> [Step] {
+    clearance?.handle(outcome) == true ? [.restart] : []
+  }
 }
 
 // MARK: Other members' requests
@@ -106,7 +131,7 @@ extension LockClaim {
   mutating func refuse(_ request: LockRequest, of peer: MemberKey) -> LockReply? {
     guard isHeld, !request.isHeld || request.epoch <= epoch else { return nil }
     competitors.add(peer)
-    if request.epoch > epoch {
+    if request.epoch > epoch, clearance == nil {
       competitors.recordRefusal(of: request.epoch, to: peer, hasAgreed: !pending.contains(peer))
     }
     return LockReply(id: id, epoch: epoch, answer: .held)
@@ -114,8 +139,9 @@ extension LockClaim {
 
   /// Returns whether this node's answer to a request ends its own attempt.
   func yields(to request: LockRequest, of peer: MemberKey, after answer: LockAnswer) -> Bool {
+    guard !Mutation.majorityKeepsClaim.isEnabled else { return false }
     // A claim that still waits for the holder may continue, since it can't succeed without it.
-    request.isHeld ? !pending.contains(peer) || epoch <= request.epoch : answer == .free
+    return request.isHeld ? !pending.contains(peer) || epoch <= request.epoch : answer == .free
   }
 }
 
@@ -131,9 +157,12 @@ extension LockClaim {
   mutating func handle(_ reply: LockReply, from peer: MemberKey, _ node: inout LocalNode) -> [Step]
   {
     switch (reply.answer, isHeld) {
-    case (.free, false) where reply.epoch == epoch: pending.remove(peer)
+    case (.free, false) where reply.epoch == epoch:
+      pending.remove(peer)
+      clearance?.recordAgreement(of: peer)
     case (.free, true) where reply.epoch == epoch:
-      return handleConfirmation(by: peer, despite: reply.promise, &node)
+      // Under a lease, no other claim can have succeeded.
+      return handleConfirmation(by: peer, despite: clearance == nil ? reply.promise : nil, &node)
     case (.outbid, false) where reply.epoch >= epoch:
       outbidBy = reply.epoch
       return [.backOff]

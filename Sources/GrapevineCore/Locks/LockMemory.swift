@@ -32,6 +32,8 @@ struct LockMemory: Sendable {
     records[id].map { max($0.promised, $0.granted) } ?? floor
   }
 
+  func promiseTime(of id: LockID) -> Instant { records[id]?.promisedAt ?? .zero }
+
   mutating func promise(
     _ id: LockID,
     _ epoch: LockEpoch,

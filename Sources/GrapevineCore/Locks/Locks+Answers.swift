@@ -13,7 +13,7 @@ extension Locks {
     // Reply with an empty batch while joining, since a seed node's requests can overtake its reply
     // to the join. Replying *wait* would mark this node as a possible holder, and a crash of this
     // node would then stall the claim.
-    guard !isNew else { return node.lockBatch([]) }
+    guard !grace.isNew else { return node.lockBatch([]) }
     let paused = possiblyPausedMembers(for: peer, &node)
     var remainingSize = node.configuration.maximumPacketSize - LockFormat.headerSize
     var replies: [LockReply] = []
@@ -51,8 +51,10 @@ extension Locks {
     guard node.phase == .active, node.members.isLive(peer) else { return wait }
     if let refusal = claims[id]?.refuse(request, of: peer) { return refusal }
     if epoch(of: id) != nil { concede(id, &node) }
-    guard request.isHeld || !pausedHolders.contains(where: { possibleHolders.mayHold($0, id) })
-    else { return wait }
+    let mayBeInUse =
+      node.clock < lost.blockedUntil(id)
+      || pausedHolders.contains { possibleHolders.mayHold($0, id) }
+    guard request.isHeld || !mayBeInUse else { return wait }
     let reply =
       request.isHeld
       ? memory.answerHolder(request, peer, &node) : memory.answerClaim(request, of: peer, &node)

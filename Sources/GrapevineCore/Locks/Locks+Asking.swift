@@ -13,6 +13,7 @@ extension Locks {
     }
     while let timer = timers.min, timer.dueAt <= node.clock {
       _ = timers.popMin()
+      lost.expire(timer.lock, now: node.clock)
       resumeClaim(timer.lock, &node)
     }
     if confirmation.dueAt <= node.clock {
@@ -20,7 +21,9 @@ extension Locks {
       (confirmation.members, confirmation.dueAt) = ([], .never)
       askAgain(members, &node)
     }
+    advanceMinorityWait(&node)
     var questions: [Question] = []
+    advanceLeases(&questions, &node)
     var packetBudget = Self.packetLimit
     for member in sessions.active where sessions[member].roundEndsAt <= node.clock {
       endRound(with: member, &node)
@@ -38,9 +41,10 @@ extension Locks {
     return questions
   }
 
-  /// The earliest deadline among the rounds, the claim timers and the pending confirmation.
+  /// The earliest deadline of any timer.
   var earliestTimer: Instant {
-    let first = min(timers.min?.dueAt ?? .never, confirmation.dueAt)
+    var first = min(timers.min?.dueAt ?? .never, confirmation.dueAt, minority.nextDue)
+    for ring in rings { first = min(first, ring.nextDue) }
     return sessions.active.reduce(first) { min($0, sessions[$1].roundEndsAt) }
   }
 

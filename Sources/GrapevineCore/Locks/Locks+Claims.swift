@@ -1,9 +1,13 @@
 // Starts, suspends and grants this node's claims.
 extension Locks {
   /// Starts acquiring a lock, unless it is already held or claimed.
-  mutating func claim(_ id: LockID, _ node: inout LocalNode) {
-    guard claims[id] == nil else { return }
-    claims[id] = LockClaim(id)
+  mutating func claim(_ id: LockID, in ring: RingID?, _ node: inout LocalNode) {
+    guard claims[id] == nil, ring == nil || index(of: ring) != nil else { return }
+    claims[id] = LockClaim(id, in: ring)
+    if let index = index(of: ring), rings[index].lease != nil {
+      rings[index].recentClaims.insert(id)
+    }
+    endWork(under: id, now: node.clock)
     startClaim(id, &node)
   }
 
@@ -31,27 +35,38 @@ extension Locks {
     }
   }
 
+  mutating func resumeClaims(_ node: inout LocalNode) {
+    for id in sortedLocks { resumeClaim(id, &node) }
+  }
+
   /// Continues a claim after a wait has ended.
   mutating func resumeClaim(_ id: LockID, _ node: inout LocalNode) {
     if claims[id]?.phase == .suspended { startClaim(id, &node) } else { tryGrant(id, &node) }
   }
 
-  /// Requests a lock from all live members under a new epoch, as soon as the grace period allows.
+  /// Requests a lock from all live members under a new epoch, as soon as all waits have ended.
   mutating func startClaim(_ id: LockID, _ node: inout LocalNode) {
     guard var claim = claims[id] else { return }
-    let time = max(
-      graceEndsAt,
-      possibleHolders.blockedUntil(id),
-      memory.nextClaimTime(of: id, by: node.key)
-    )
-    guard node.clock >= time else { return scheduleTimer(id, at: time) }
+    let blockedUntil = max(possibleHolders.blockedUntil(id), lost.blockedUntil(id))
+    let time = max(grace.endsAt, blockedUntil, memory.nextClaimTime(of: id, by: node.key))
+    guard node.clock >= time, hasQuorum(in: claim.ring, &node) else {
+      suspendClaim(id, until: .never)
+      return scheduleTimer(id, at: node.clock < time ? time : .never)
+    }
     let epoch = memory.nextEpoch(of: id, above: claim.outbidBy, &node)
     let pending = PendingReplies(from: node.livePeers, after: nextSequence(&node))
-    claim.start(epoch: epoch, awaiting: pending, at: activeTime(node.clock))
+    let clearance = requestClearance(in: claim.ring, now: node.clock)
+    claim.start(epoch: epoch, awaiting: pending, clearance, at: activeTime(node.clock))
     claims[id] = claim
     memory.promise(id, epoch, to: node.key, &node)
     for member in pending.members { enqueue(id, for: member, &node) }
     tryGrant(id, &node)
+  }
+
+  /// Returns whether the node reaches enough members for a ring's claims to go on.
+  private mutating func hasQuorum(in ring: RingID?, _ node: inout LocalNode) -> Bool {
+    guard let lease = lease(in: ring) else { return passesMinorityWait(&node) }
+    return lease.isRunning(at: node.clock) || Mutation.majorityClaimsWithoutLease.isEnabled
   }
 
   /// Suspends a pending claim until `time`, so that another member's claim can succeed.
@@ -59,7 +74,8 @@ extension Locks {
     if claims[id]?.suspend() == true { scheduleTimer(id, at: time) }
   }
 
-  private mutating func scheduleTimer(_ id: LockID, at time: Instant) {
+  mutating func scheduleTimer(_ id: LockID, at time: Instant) {
+    guard time != .never else { return }
     timers.insert(LockTimer(dueAt: time, lock: id))
     nextDue = min(nextDue, time)
   }
@@ -67,7 +83,9 @@ extension Locks {
   /// Grants the lock if no member blocks the claim, or notifies the user if only the holder blocks
   /// it.
   mutating func tryGrant(_ id: LockID, _ node: inout LocalNode) {
-    guard let claim = claims[id], claim.phase == .requested else { return }
+    guard let claim = claims[id], claim.phase == .requested, claim.isCleared,
+      hasQuorum(in: claim.ring, &node)
+    else { return }
     let silenceEnd = claim.requestedAt + node.lockSilenceLimit
     let remaining = silenceEnd - activeTime(node.clock)
     for member in claim.pending.members where member != claim.holder {
@@ -75,7 +93,7 @@ extension Locks {
       if remaining > .zero, remaining < 2 * node.lockRoundLength {
         scheduleTimer(id, at: node.clock.advanced(by: remaining))
       }
-      guard remaining == .zero, canSkip(member, for: id, &node) else { return }
+      guard remaining == .zero, canSkip(member, for: claim, &node) else { return }
     }
     guard let event = claims[id]?.grantOrQueue() else { return }
     node.emit(event)
@@ -83,13 +101,19 @@ extension Locks {
     // Ignore outstanding replies: a delayed *outbid* would look like a grant to another member.
     if !claim.pending.members.isEmpty { ignoreEarlierReplies(about: id, &node) }
     memory.recordGrant(id, claim.epoch)
-    isNew = false
+    grace.isNew = false
     node.metrics.locksGranted += 1
   }
 
   /// Returns whether a claim that has reached the silence limit can skip a member's reply.
-  private func canSkip(_ member: MemberKey, for id: LockID, _ node: inout LocalNode) -> Bool {
-    possibleHolders.canSkip(member, for: id, now: node.clock)
-      && hasHeardAllHolders(node)
+  private func canSkip(_ member: MemberKey, for claim: LockClaim, _ node: inout LocalNode) -> Bool {
+    guard possibleHolders.hasTimedOut(member, now: node.clock) else { return false }
+    // The clearance covers every member that needs a lease.
+    if claim.clearance != nil, let index = index(of: claim.ring),
+      node.usesMajority(member, in: rings[index].scope) == true
+    {
+      return true
+    }
+    return !possibleHolders.mayHold(member, claim.id) && hasHeardAllHolders(node)
   }
 }

@@ -14,11 +14,11 @@ extension Locks {
     guard lateness >= node.minimumPauseLimit else { return }
     // Restart the listening period: the operating system may have dropped requests during the
     // pause.
-    listeningSince = node.clock
+    grace.listeningSince = node.clock
     guard !survivesPause(lateness, node) else { return }
     // A node without other members has no updates to wait for, so it needs no grace period.
     if node.members.count > 1 { beginGrace(&node) }
-    dropHeldLocks(&node)
+    dropHeldLocks(.paused, &node)
   }
 
   /// Returns the suspected members that may still hold locks after `peer` has declared them down.
@@ -52,7 +52,7 @@ extension Locks {
   }
 
   private func hasListened(for pauseLimit: TimeAmount, _ node: LocalNode) -> Bool {
-    node.clock >= listeningSince.advanced(by: pauseLimit).advanced(by: 2 * node.interval)
+    node.clock >= grace.listeningSince.advanced(by: pauseLimit).advanced(by: 2 * node.interval)
   }
 
   private func longestPauseLimit(_ node: LocalNode) -> TimeAmount {

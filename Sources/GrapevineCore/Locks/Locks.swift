@@ -19,14 +19,10 @@ struct Locks: Sendable {
   /// The sum of the delays between ``nextDue`` and the time at which the timers actually ran.
   var totalLateness = TimeAmount.zero
 
-  /// The end of the grace period, after which locks may be acquired.
-  private(set) var graceEndsAt: Instant
-  /// The time since which this node has been able to receive requests from lock holders.
-  var listeningSince: Instant
-  /// Whether the node has never had a peer and never held a lock.
-  var isNew = true
-  /// Whether the node has joined a lock ring, and so needs to know which members support batches.
-  private(set) var hasRings = false
+  var grace: LockGrace
+  var minority: MinorityWait
+  var lost: LostLocks = LostLocks()
+  var rings: [JoinedRing] = []
 
   /// The members with which the node is about to reconfirm its locks.
   ///
@@ -41,8 +37,8 @@ struct Locks: Sendable {
   init(_ configuration: GossipConfiguration, now: Instant) {
     memory = LockMemory(limit: configuration.lockMemoryLimit)
     possibleHolders = PossibleHolders(limit: configuration.lockMemoryLimit)
-    listeningSince = now
-    graceEndsAt = now.advanced(by: TimeAmount(configuration.lockGrace))
+    grace = LockGrace(configuration.lockGrace, now: now)
+    minority = MinorityWait(configuration.minorityWait)
   }
 
   /// Returns the epoch of a lock that this node holds, or nil if it doesn't hold the lock.
@@ -85,10 +81,12 @@ extension Locks {
     _ node: inout LocalNode
   ) {
     // Start a grace period, since this node may have joined a cluster in which locks are held.
-    if isNew { beginGrace(&node) }
-    if isJoining, node.livePeerCount <= 1 { listeningSince = node.clock }
-    isNew = false
-    if hasRings { scheduleHandshake(member, &node) }
+    if grace.isNew { beginGrace(&node) }
+    if isJoining, node.livePeerCount <= 1 { grace.listeningSince = node.clock }
+    grace.isNew = false
+    minority.recordArrival(of: member, &node)
+    if !minority.permitsClaims || minority.hasClaims { nextDue = min(nextDue, node.clock) }
+    if hasRings || minority.isCalling { scheduleHandshake(member, &node) }
     // Ask a returning member to reconfirm its locks. They may have been granted to others, and the
     // member may never learn that it was declared down.
     if isReturning, memory.count > 0 { requestConfirmation(of: member, &node) }
@@ -99,22 +97,30 @@ extension Locks {
     askAgain([member], &node)
   }
 
-  /// Schedules an immediate check of the claims that wait for members that are no longer live.
-  mutating func handleDeparture(at now: Instant) {
-    if !sessions.active.isEmpty { nextDue = min(nextDue, now) }
+  /// Handles a member that is no longer live; unless it `hasEnded`, it may only be cut off.
+  mutating func handleDeparture(of member: MemberKey, hasEnded: Bool, _ node: inout LocalNode) {
+    guard hasRings || !sessions.isEmpty else { return }
+    nextDue = min(nextDue, node.clock)
+    guard !hasEnded, !Mutation.majorityTrustsDown.isEnabled else {
+      minority.recordEnd(of: member)
+      return endLeases(of: member, &node)
+    }
+    let isRival =
+      possibleHolders.mayHoldAny(member)
+      || rings.contains { node.usesMajority(member, in: $0.scope) != nil }
+    minority.recordLoss(of: member, isRival: isRival, now: node.clock)
+    if minority.hasLostMost(liveCount: node.members.liveCount),
+      rings.contains(where: \.waitsInMinority)
+    {
+      callRollIfNeeded(&node)
+    }
   }
 
   mutating func forget(_ member: MemberKey, _ node: inout LocalNode) {
     if !sessions.isEmpty { stopWaiting(for: member, &node) }
+    if node.tombstones.find(member)?.isReplaced == true { minority.recordEnd(of: member) }
     sessions.forget(member)
     possibleHolders.forget(member)
-  }
-
-  /// Starts detecting which members run a release without batches.
-  mutating func enterRing(_ node: inout LocalNode) {
-    guard !hasRings else { return }
-    hasRings = true
-    for member in node.livePeers { scheduleHandshake(member, &node) }
   }
 
   /// Reconfirms this node's locks after a report that this node is down.
@@ -124,8 +130,9 @@ extension Locks {
   mutating func handleDownReport(at incarnation: UInt64, _ node: inout LocalNode) {
     guard incarnation >= confirmation.incarnation else { return }
     confirmation.incarnation = incarnation + 1
-    guard !Mutation.lockDropsOnReport.isEnabled else { return loseAll(&node) }
-    listeningSince = node.clock
+    guard !Mutation.lockDropsOnReport.isEnabled else { return dropHeldLocks(.contested, &node) }
+    grace.listeningSince = node.clock
+    minority.doubt(now: node.clock)
     if !claims.isEmpty { confirm(with: node.livePeers, &node) }
   }
 
@@ -156,57 +163,16 @@ extension Locks {
 // MARK: Grace periods
 
 extension Locks {
+  /// Returns the time from which the node may take the locks of a ring.
+  func allowedAt(in ring: RingID?, now: Instant) -> Instant {
+    guard let lease = lease(in: ring) else { return max(grace.endsAt, minority.endsAt) }
+    return lease.isRunning(at: now) ? grace.endsAt : .never
+  }
+
   mutating func beginGrace(_ node: inout LocalNode) {
-    listeningSince = node.clock
-    graceEndsAt = max(graceEndsAt, node.clock + node.configuration.lockGrace)
-    for id in sortedLocks { suspendClaim(id, until: graceEndsAt) }
+    grace.extend(to: node.clock + node.configuration.lockGrace, now: node.clock)
+    for id in sortedLocks { suspendClaim(id, until: grace.endsAt) }
     if hasRings { node.emit(.peerChanged(node.id)) }
-  }
-}
-
-// MARK: Releasing and losing locks
-
-extension Locks {
-  /// Releases a lock, or abandons the claim to it.
-  mutating func release(_ id: LockID, _ node: inout LocalNode) {
-    guard let claim = claims.removeValue(forKey: id) else { return }
-    // Request a confirmation from each possible holder that may have missed the abandoned claim. A
-    // holder must learn that the claim failed, and only this node can confirm the failure.
-    for member in claim.pending.members where !claim.isHeld && member != claim.holder {
-      if possibleHolders.mayHold(member, id) { requestConfirmation(of: member, &node) }
-    }
-    let reply = LockReply(id: id, epoch: claim.epoch, answer: .released)
-    for member in claim.competitors.members where node.members.isLive(member) {
-      sessions.activate(member) { $0.released.append(reply) }
-      nextDue = min(nextDue, node.clock)
-    }
-  }
-
-  /// Gives up a lock that another node also holds, or has held in the meantime.
-  mutating func concede(_ id: LockID, _ node: inout LocalNode) {
-    node.metrics.locksContested += 1
-    revoke(id, &node)
-  }
-
-  /// Drops all held locks and starts a grace period, because other members consider this node dead.
-  mutating func loseAll(_ node: inout LocalNode) {
-    beginGrace(&node)
-    dropHeldLocks(&node)
-  }
-
-  /// Drops all locks and claims permanently.
-  mutating func shutDown(_ node: inout LocalNode) {
-    graceEndsAt = .never
-    for id in sortedLocks { revoke(id, &node) }
-  }
-
-  mutating func dropHeldLocks(_ node: inout LocalNode) {
-    for id in sortedLocks where epoch(of: id) != nil { revoke(id, &node) }
-  }
-
-  private mutating func revoke(_ id: LockID, _ node: inout LocalNode) {
-    node.emit(.lockLost(id))
-    release(id, &node)
   }
 }
 

@@ -59,13 +59,12 @@ struct PossibleHolders: Sendable {
     entries[member].map { $0.locks?.contains(id) ?? true } ?? false
   }
 
+  func mayHoldAny(_ member: MemberKey) -> Bool {
+    entries[member].map { $0.locks?.isEmpty != true } ?? false
+  }
+
   /// Returns whether the time to wait for a member's reply has expired.
   func hasTimedOut(_ member: MemberKey, now: Instant) -> Bool {
     now >= entries[member]?.awaitedUntil ?? .zero
-  }
-
-  /// Returns whether a member has timed out and can't be holding the lock.
-  func canSkip(_ member: MemberKey, for id: LockID, now: Instant) -> Bool {
-    hasTimedOut(member, now: now) && !mayHold(member, id)
   }
 }

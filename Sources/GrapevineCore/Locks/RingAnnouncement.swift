@@ -28,6 +28,8 @@ package struct RingAnnouncement: Hashable, Sendable {
     package var rules: UInt64
     /// Whether the member's store can grant locks.
     package var isReady: Bool
+    /// Whether the member takes locks only with a majority's lease.
+    package var usesMajority: Bool = false
     /// Whether the member has stopped serving, and accepts no more keys.
     package var isWithdrawn = false
     /// Whether the value has the extension section, which means that the member supports all
@@ -59,6 +61,7 @@ package struct RingAnnouncement: Hashable, Sendable {
   private static let readyFlag: UInt8 = 1
   private static let withdrawnFlag: UInt8 = 1
   private static let truncatedFlag: UInt8 = 2
+  private static let majorityFlag: UInt8 = 4
 
   package init(_ header: Header, locks: [ListedLock], name: String? = nil) {
     self.header = header
@@ -89,6 +92,7 @@ extension RingAnnouncement {
     var value = [
       (header.isReady ? Self.readyFlag : 0) | (held.count > capacity ? Self.truncatedFlag : 0)
     ]
+    if header.usesMajority { value[0] |= Self.majorityFlag }
     value.appendFixed(header.rules, size: 8)
     Self.write(&held, atMost: capacity, to: &value)
     Self.write(&queued, atMost: capacity, to: &value)
@@ -148,6 +152,7 @@ extension RingAnnouncement {
       let listed = try? Self.read([.held, .queued], atMost: Self.lockLimit, value.span, &reader)
     else { return nil }
     header = Header(rules: rules, isReady: flags & Self.readyFlag != 0)
+    header.usesMajority = Self.usesMajority(value[...])
     guard let extensionFlags = try? reader.byte(value.span),
       let extensionLocks = try? Self.read(
         [.declined, .queued, .held],
@@ -167,6 +172,11 @@ extension RingAnnouncement {
     let bytes = (0..<size).compactMap { _ in try? reader.byte(value.span) }
     if bytes.count == size { name = String(validating: bytes, as: UTF8.self) }
     header.place = (try? reader.varint(value.span)) ?? 0
+  }
+
+  /// Reads ``Header/usesMajority`` without decoding the lists.
+  static func usesMajority(_ value: ArraySlice<UInt8>) -> Bool {
+    (value.first ?? 0) & majorityFlag != 0
   }
 
   /// Decodes a change list sorted by ID, or returns an empty list if the value is malformed.

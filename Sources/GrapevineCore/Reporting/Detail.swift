@@ -8,6 +8,13 @@ package enum Detail: Sendable, Hashable {
   case changed(MemberID, Entry)
   /// Another member has a new announcement in this lock ring.
   case announced(LockScope)
+
+  // The remaining cases are emitted even if details are not enabled.
+  case minority(MinorityWait.Change)
+  /// This node has reached or lost the majority of a ring.
+  case majority(MajorityStatus)
+  case majorityMistake(MajorityStatus.Mistake, MajorityStatus)
+  case leaseRenewed
 }
 
 extension LocalNode {

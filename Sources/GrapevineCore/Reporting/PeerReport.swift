@@ -85,6 +85,9 @@ package struct EngineReport: Sendable {
   package var state: StateCounts
   package var peers: [PeerReport]
   package var heldLockCount: Int
+  package var majorities: [MajorityStatus]
+  /// Whether the node takes no locks without a lease, because most members don't answer it.
+  package var isInMinority: Bool
   package var detections: DetectionCounts
   package var livenessConnectionCount: Int
   package var metrics: GossipMetrics

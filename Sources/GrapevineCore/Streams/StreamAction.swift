@@ -162,7 +162,7 @@ package enum EngineEvent: Sendable, Hashable {
   /// This node acquired a lock.
   case lockGranted(LockID, epoch: LockEpoch)
   /// This node lost a lock, or its claim to one, without releasing it.
-  case lockLost(LockID)
+  case lockLost(LockID, LockLoss)
   /// A lock claim is now waiting only for the current holder.
   case lockQueued(LockID)
   indirect case message(MessageEvent)

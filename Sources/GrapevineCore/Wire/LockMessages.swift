@@ -22,7 +22,8 @@ package enum LockAnswer: UInt8, Sendable, CaseIterable {
   case outbid = 2
   /// The member can't agree yet.
   ///
-  /// Either it doesn't list the requester as live, or the lock's holder may be paused.
+  /// It doesn't list the requester as live, the lock's holder may be paused, or its own work
+  /// under the lock is still stopping.
   case wait = 3
   /// The member has released the lock, so the requester should ask again.
   case released = 4
@@ -160,7 +161,7 @@ package enum LockFormat {
     return batch
   }
 
-  private static func readFlag(
+  static func readFlag(
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
   ) throws(MalformedDatagram) -> Bool {

@@ -76,11 +76,14 @@ package enum Inquiry {
   package static let relayTopic: UInt8 = 3
   /// Asks whether several locks are free.
   package static let batchTopic: UInt8 = 4
+  /// Asks for a vote for a lease.
+  package static let leaseTopic: UInt8 = 5
 
   package enum Request: Hashable, Sendable {
     case version
     case lock(LockRequest)
     case locks(LockBatch<LockRequest>)
+    case lease(LeaseRequest)
     /// A request that the receiver forwards to the route's target.
     indirect case relayed(Request, Route)
   }
@@ -104,6 +107,7 @@ package enum Inquiry {
     case version(Version)
     case lock(LockReply)
     case locks(LockBatch<LockReply>)
+    case lease(LeaseReply)
   }
 
   package static func write(
@@ -125,6 +129,9 @@ package enum Inquiry {
       bytes.append(batchTopic)
       LockFormat.writeHeader(of: batch, to: &bytes)
       for lock in batch.items { LockFormat.write(lock, to: &bytes) }
+    case .lease(let lease):
+      bytes.append(leaseTopic)
+      lease.write(to: &bytes)
     case .relayed(let inner, let route):
       bytes.append(relayTopic)
       bytes.appendFixed(route.target.rawValue, size: 8)
@@ -150,6 +157,9 @@ package enum Inquiry {
       bytes.append(batchTopic)
       LockFormat.writeHeader(of: batch, to: &bytes)
       for lock in batch.items { LockFormat.write(lock, to: &bytes) }
+    case .lease(let lease):
+      bytes.append(leaseTopic)
+      lease.write(to: &bytes)
     }
   }
 
@@ -173,6 +183,7 @@ package enum Inquiry {
     case lockTopic: request = .lock(try LockFormat.readRequest(bytes, &reader))
     case batchTopic:
       request = .locks(try LockFormat.readBatch(bytes, &reader, item: LockFormat.readRequest))
+    case leaseTopic: request = .lease(try LeaseRequest.read(bytes, &reader))
     default: throw .unknownKind
     }
     guard reader.isAtEnd else { throw .malformed }
@@ -194,6 +205,7 @@ package enum Inquiry {
       reply = .lock(lock)
     case batchTopic:
       reply = .locks(try LockFormat.readBatch(bytes, &reader, item: LockFormat.readReply))
+    case leaseTopic: reply = .lease(try LeaseReply.read(bytes, &reader))
     default: throw .unknownKind
     }
     guard reader.isAtEnd else { throw .malformed }

@@ -120,7 +120,7 @@ extension Trace {
     case .detail(let detail): ("detail", "\(detail)")
     case .lockQueued(let id): ("lock", "waits for the holder of \(id.rawValue)")
     case .lockGranted(let id, let epoch): ("lock", "holds \(id.rawValue) with epoch \(epoch)")
-    case .lockLost(let id): ("lock", "lost \(id.rawValue)")
+    case .lockLost(let id, let loss): ("lock", "lost \(id.rawValue): \(loss.rawValue)")
     case .peerChanged(let id): ("peer", "\(id) changed its role, locks or address")
     case .moved(let address): ("address", "is now \(address)")
     case .addressShared(let id, let address): ("address", "\(id) also has \(address)")

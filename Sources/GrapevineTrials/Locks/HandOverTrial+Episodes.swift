@@ -4,27 +4,29 @@ import GrapevineCore
 // The episodes of a hand-over trial: harmless faults, planned changes, crashes and partitions.
 extension HandOverTrial {
   func runEpisode() throws(Violation) {
-    switch random.index(8) {
+    guard rules.majorityOf == nil else { return try runMajorityEpisode() }
+    switch random.index(11) {
     case 0, 1: try runHarmlessFaults()
     case 2, 3: try runPlannedChange()
     case 4, 5: try runFaults(hasSplit: false)
-    default: try runFaults(hasSplit: true)
+    case 6, 7: try runFaults(hasSplit: true)
+    default: try runOrdinaryTrouble()
     }
   }
 
-  private func randomDuration(_ milliseconds: ClosedRange<UInt64>) -> Duration {
+  func randomDuration(_ milliseconds: ClosedRange<UInt64>) -> Duration {
     .milliseconds(random.number(in: milliseconds))
   }
 
-  private func randomElement<Item>(from items: [Item]) -> Item? {
+  func randomElement<Item>(from items: [Item]) -> Item? {
     items.isEmpty ? nil : items[random.index(items.count)]
   }
 
-  private func isRunning(_ node: Int) -> Bool {
+  func isRunning(_ node: Int) -> Bool {
     simulation.isMember(node) && simulation.state(of: node) == .running
   }
 
-  private func pause(_ node: Int, for time: Duration) {
+  func pause(_ node: Int, for time: Duration) {
     simulation.pause(node)
     checks.recordPause(node, for: time)
     simulation.schedule(at: simulation.now + time) { [unowned self] simulation in
@@ -34,8 +36,13 @@ extension HandOverTrial {
     }
   }
 
+  func block(_ worker: SimulatedWorker, for time: Duration) {
+    worker.isBlocked = true
+    simulation.schedule(at: simulation.now + time) { _ in worker.isBlocked = false }
+  }
+
   /// Cuts `nodes` off from the others, in one direction or both.
-  private func cut(_ nodes: [Int]) -> PartitionID {
+  func cut(_ nodes: [Int]) -> PartitionID {
     let others = simulation.nodeIndices.filter { !nodes.contains($0) }
     switch random.index(3) {
     case 0: return simulation.partitionOneWay(from: nodes, to: others)
@@ -49,7 +56,7 @@ extension HandOverTrial {
 
 extension HandOverTrial {
   /// Disrupts nodes outside the ring, and pauses workers too briefly for them to lose their locks.
-  private func runHarmlessFaults() throws(Violation) {
+  func runHarmlessFaults() throws(Violation) {
     for _ in 0...random.index(3) {
       if let node = randomElement(from: outsiders.filter(isRunning)), random.chance(2, outOf: 3) {
         try disrupt(outsider: node)
@@ -149,7 +156,7 @@ extension HandOverTrial {
   private func injectFault(_ crashed: inout [Int]) {
     let candidates = workers.filter { isRunning($0.node) && $0.isServing && !$0.isLeaving }
     guard let worker = randomElement(from: candidates) else { return }
-    switch random.index(9) {
+    switch random.index(10) {
     case 0 where candidates.count > 1, 1 where candidates.count > 1:
       let node = random.chance(1, outOf: 4) ? randomElement(from: outsiders.filter(isRunning)) : nil
       crashed.append(node ?? worker.node)
@@ -166,6 +173,7 @@ extension HandOverTrial {
         worker.leaveRing()
         worker.schedule(after: absence) { worker.enterRing(serves: serves) }
       }
+    case 8: block(worker, for: randomDuration(100...8_000))
     default:
       let weight = 1 + random.index(400)
       worker.changeRole { try $0.participate(weight: weight, now: $1) }

@@ -50,7 +50,12 @@ package final class HandOverTrial {
   /// The interval between periodic checks.
   static let tick = Duration.milliseconds(100)
 
-  package init(seed: UInt64, episodeCount: Int = 5, trace: Trace? = nil) throws {
+  package init(
+    seed: UInt64,
+    usesMajority: Bool = false,
+    episodeCount: Int? = nil,
+    trace: Trace? = nil
+  ) throws {
     var random = Xoshiro256(seed: seed ^ 0x4861_6E64_4F76_6572)
     let conditions = NetworkConditions(latencyLimit: 10_000, lossOdds: (1, 2), &random)
     // The full set of checks is slow and finds few lock bugs, so most trials skip it.
@@ -60,7 +65,8 @@ package final class HandOverTrial {
     simulation.eventLogLimit = 0
 
     // With hundreds of keys, members announce changes instead of whole lists.
-    let keyCount = random.chance(1, outOf: 20) ? 300 : 1 + random.index(30)
+    let shardCount = random.chance(1, outOf: 20) ? 300 : 1 + random.index(30)
+    let keyCount = random.chance(1, outOf: 4) ? 1 : usesMajority ? min(shardCount, 8) : shardCount
     let names = (0..<keyCount).map { "key-\($0)" }
     let hasPlacement = random.chance(5, outOf: 6)
     ringKeys = names.map { RingKey($0, prefix: "trial") }
@@ -71,13 +77,14 @@ package final class HandOverTrial {
       prefix: "trial",
       fallback: sharder,
       placement: hasPlacement ? sharder : nil,
-      evenKeys: sharesEvenly ? names : []
+      evenKeys: sharesEvenly ? names : [],
+      majorityOf: usesMajority ? [2, 3, 3, 3, 4, 5][random.index(6)] : nil
     )
     suspicionGraces = [[2], [2], [2], [10], [6, 10], [2, 10, 10, 10]][random.index(6)]
     hasSlowWork = random.chance(1, outOf: 2)
     var loadRandom = Xoshiro256(seed: seed ^ 0x4C6F_6164_00)
     writerRandom = loadRandom.chance(1, outOf: 4) ? loadRandom : nil
-    self.episodeCount = episodeCount
+    self.episodeCount = episodeCount ?? (usesMajority ? 2 : 5)
     self.random = random
   }
 
@@ -92,7 +99,7 @@ package final class HandOverTrial {
     // Break the reference cycle between scheduled actions and workers.
     defer { simulation.releaseScheduledActions() }
     for _ in 0..<random.index(3) { outsiders.append(addNode()) }
-    for _ in 0..<2 + random.index(Self.workerLimit - 1) { addWorker() }
+    for _ in 0..<(rules.majorityOf ?? 2 + random.index(Self.workerLimit - 1)) { addWorker() }
     try settle()
     for _ in 0..<episodeCount {
       try runEpisode()
@@ -144,6 +151,8 @@ extension HandOverTrial {
   /// The nodes whose processes run or are paused, and that haven't left.
   var members: [Int] { simulation.nodeIndices.filter(simulation.isMember) }
 
+  var isElection: Bool { sharesEvenly && ringKeys.count == 1 }
+
   @discardableResult
   func addWorker() -> SimulatedWorker { startWorker(at: addNode()) }
 
@@ -156,7 +165,8 @@ extension HandOverTrial {
   }
 
   func restart(_ node: Int) {
-    simulation.restart(node, generation: generation)
+    let previous = simulation.read(node) { engine, _ in engine.localID.generation }
+    simulation.restart(node, generation: max(generation, previous + 1))
     join(node)
     if !outsiders.contains(node) { startWorker(at: node) }
   }
@@ -168,7 +178,10 @@ extension HandOverTrial {
     worker.schedule(after: .milliseconds(500)) { [self] in crash(worker.node) }
   }
 
-  private var generation: UInt64 { 1_000 + simulation.now.nanoseconds / 1_000_000 }
+  private var generation: UInt64 {
+    let skew = rules.majorityOf == nil ? 0 : random.below(1_000)
+    return 1_000 + skew + simulation.now.nanoseconds / 1_000_000
+  }
 
   private func addNode() -> Int {
     var configuration = GossipConfiguration()
@@ -182,7 +195,7 @@ extension HandOverTrial {
     return node
   }
 
-  private func join(_ node: Int) {
+  func join(_ node: Int) {
     let seeds = members.filter { $0 != node }
     guard !seeds.isEmpty else { return }
     simulation.join(node, to: seeds[random.index(seeds.count)])
@@ -200,8 +213,9 @@ extension HandOverTrial {
   /// Returns whether a node knows enough of the cluster to enter the ring.
   ///
   /// If a node entered the ring earlier, that would amount to a partition. Only an episode may
-  /// cause a partition.
+  /// cause a partition. A majority ring needs no such care.
   private func knowsCluster(_ node: Int) -> Bool {
+    guard rules.majorityOf == nil else { return true }
     let knownCount = members.count { member in
       let key = simulation.read(member) { engine, _ in engine.ownKey }
       return simulation.read(node) { engine, _ in engine.status(of: key) != nil }

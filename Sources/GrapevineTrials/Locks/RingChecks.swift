@@ -15,6 +15,21 @@ final class RingChecks {
     /// Any fault but a split.
     case faults
     case split
+    /// These nodes are cut off briefly, which must cost no other node a lock.
+    case minority([Int])
+    /// A holder is paused, but probably not declared down.
+    case shortPause
+    /// A replaced holder returns, which must not disturb its successor.
+    case `return`(Int)
+    /// Two sides with their own holders meet, and one leader must stay.
+    case heal
+
+    var allowsTwoHolders: Bool {
+      switch self {
+      case .split, .minority, .heal: true
+      case .nothing, .plan, .faults, .shortPause, .return: false
+      }
+    }
   }
 
   private struct Grant {
@@ -47,9 +62,15 @@ final class RingChecks {
   private var allowsLongGapsUntil = Instant.zero
   private var changedAt = Instant.zero
   private var moveCount = 0
+  /// The nodes that some member has declared down in this episode.
+  private var declaredDown: Set<MemberID> = []
+  /// Whether some links delay packets for longer than a round of votes may take.
+  var hasSlowLinks: Bool = false
+  private var majority: MajorityChecks?
 
   init(_ trial: HandOverTrial) {
     self.trial = trial
+    if trial.rules.majorityOf != nil { majority = MajorityChecks() }
   }
 
   private var simulation: Simulation { trial.simulation }
@@ -57,7 +78,9 @@ final class RingChecks {
   /// The longest pause that every member's `suspicionGrace` allows.
   var harmlessPause: Duration {
     let graces = trial.members.map { simulation.configuration(of: $0).suspicionGrace }
-    return GossipConfiguration().interval * (3 * (graces.min() ?? 2) + 2) / 4 - .milliseconds(1)
+    // A lease doesn't grow with the setting.
+    let grace = majority == nil ? graces.min() ?? 2 : 2
+    return GossipConfiguration().interval * (3 * grace + 2) / 4 - .milliseconds(1)
   }
 
   var isSettled: Bool {
@@ -76,7 +99,7 @@ final class RingChecks {
   func expect(_ expectation: Expectation) {
     self.expectation = expectation
     simulation.trace?.logFault(at: simulation.now, nil, "the ring expects \(expectation)")
-    (moveCount, pausedTooLong) = (0, [])
+    (moveCount, pausedTooLong, declaredDown) = (0, [], [])
     recordChange()
   }
 
@@ -90,6 +113,7 @@ final class RingChecks {
   }
 
   func recordProcessEnd(at node: Int) {
+    majority?.recordProcessEnd(at: node)
     for key in trial.ringKeys {
       for index in (grants[key.lock] ?? []).indices {
         grants[key.lock]?[index].witnesses.removeAll { $0 == node }
@@ -102,19 +126,39 @@ final class RingChecks {
 
 extension RingChecks {
   func handle(_ event: EngineEvent, at node: Int) {
+    if let detail = majority?.handle(event, at: node, in: trial) { fail(.exclusion, node, detail) }
     switch event {
+    case .member(.down(let id)): declaredDown.insert(id)
     case .lockGranted(let id, let epoch): handleGrant(id, epoch, to: node)
-    case .lockLost(let id) where simulation.isMember(node):
+    case .lockLost(let id, let loss) where simulation.isMember(node):
       trial.report.losses += 1
-      let isTaken = grants[id]?.last?.witnesses.first != node
-      guard expectation != .split, !pausedTooLong.contains(node), !isTaken else { return }
-      fail(.stability, node, "lost \(name(of: id)), which no other node took")
+      if !mayLose(id, loss, at: node) {
+        fail(.stability, node, "lost \(name(of: id)): \(loss.rawValue)")
+      }
     default: break
     }
   }
 
+  private func mayLose(_ id: LockID, _ loss: LockLoss, at node: Int) -> Bool {
+    // Two members tolerate no fault.
+    if trial.rules.majorityOf == 2, loss == .leaseExpired, expectation != .nothing { return true }
+    return switch expectation {
+    case .minority(let nodes): nodes.contains(node)
+    case .return(let former): node == former
+    case .split, .heal: majority == nil || loss != .contested
+    case .nothing, .plan, .faults, .shortPause:
+      pausedTooLong.contains(node) || grants[id]?.last?.witnesses.first != node
+    }
+  }
+
   private func handleGrant(_ id: LockID, _ epoch: LockEpoch, to node: Int) {
-    if expectation != .split {
+    if grants[id]?.contains(where: { $0.epoch == epoch }) == true {
+      fail(.fencing, node, "got \(name(of: id)) with the epoch of an earlier grant, \(epoch)")
+    }
+    if expectation == .heal, trial.isElection, majority == nil {
+      fail(.stability, node, "got \(name(of: id)) anew when the sides met")
+    }
+    if majority != nil || !expectation.allowsTwoHolders {
       if let holder = simulation.holders(of: id).first(where: { $0 != node }) {
         fail(.exclusion, node, "got \(name(of: id)) while node \(holder) holds it")
       }
@@ -134,6 +178,12 @@ extension RingChecks {
     recordChange()
     if worker.work.count(where: { $0.ticket.lock == lock }) > 1 {
       fail(.exclusion, worker.node, "runs the work of \(name(of: lock)) twice")
+    }
+    for other in trial.workers where expectation == .shortPause {
+      guard other.work.contains(where: { $0.ticket.lock == lock && isStopping($0) }),
+        !declaredDown.contains(simulation.read(other.node) { engine, _ in engine.localID })
+      else { continue }
+      fail(.exclusion, worker.node, "works on \(name(of: lock)) while node \(other.node) stops")
     }
     guard case .plan(let members, let joins, let leaves) = expectation else { return }
     for other in trial.workers where other !== worker {
@@ -157,7 +207,12 @@ extension RingChecks {
 
   func workCancelled(on lock: LockID, by worker: SimulatedWorker) {
     recordChange()
-    guard expectation == .nothing else { return }
+    switch expectation {
+    case .nothing: break
+    case .minority(let nodes) where trial.isElection && !nodes.contains(worker.node): break
+    case .return(let node) where trial.isElection && node != worker.node: break
+    default: return
+    }
     fail(.stability, worker.node, "gave up \(name(of: lock)), which has no reason to move")
   }
 }
@@ -172,7 +227,8 @@ extension RingChecks {
     self.stableSince = stableSince
     let ring = trial.workers.filter(\.isInRing)
     let mayBeSlow = ring.contains { worker in
-      worker.isIdle || !simulation.read(worker.node) { $0.canAcquireLocks(now: $1) }
+      worker.isIdle
+        || !simulation.read(worker.node) { $0.canAcquireLocks(in: HandOverTrial.scope.id, now: $1) }
     }
     if mayBeSlow { allowsLongGapsUntil = now + Self.longGapLimit }
 
@@ -184,6 +240,7 @@ extension RingChecks {
       for work in worker.work {
         let lock = work.ticket.lock
         if isServing { busyCounts[lock, default: 0] += 1 }
+        if isStopping(work) { held.insert(lock) }
         guard work.hasLock else { continue }
         held.insert(lock)
         if now >= stableSince + Self.fencingLimit { checkEpoch(work.epoch, of: lock, worker.node) }
@@ -198,9 +255,24 @@ extension RingChecks {
     }
   }
 
+  /// Checks that `workers` hold all keys between them.
+  func checkHolders(among workers: [SimulatedWorker]) {
+    let held = Set(workers.flatMap(\.work).map(\.ticket.lock))
+    guard let key = trial.ringKeys.first(where: { !held.contains($0.lock) }) else { return }
+    fail(.progress, 0, "\(key.name) has no healthy holder")
+  }
+
+  /// Returns whether work is in the drain period of a lost lock.
+  private func isStopping(_ work: SimulatedWorker.Work) -> Bool {
+    // The worker hears of the loss one step after the engine.
+    let period = (trial.drain ?? .zero) - .milliseconds(3)
+    return work.lostAt.map { simulation.now < $0 + period } == true
+  }
+
   private var isStable: Bool {
     let members = trial.members
-    guard !simulation.hasPartition else { return false }
+    guard !simulation.hasPartition, !hasSlowLinks, !trial.workers.contains(where: \.isBlocked)
+    else { return false }
     return members.allSatisfy { node in
       simulation.state(of: node) == .running
         && simulation.read(node) { engine, _ in
@@ -237,8 +309,8 @@ extension RingChecks {
 // MARK: Failures
 
 extension RingChecks {
-  private enum Guarantee: String {
-    case exclusion = "without a split, a key has one holder at most"
+  enum Guarantee: String {
+    case exclusion = "with a majority or without a split, a key has one holder at most"
     case fencing = "soon after faults end, each holder has the highest epoch of its key"
     case stability = "a healthy holder keeps its lock unless the key is to move or was taken"
     case progress = "a key that a healthy member asks for soon has a holder"
@@ -249,7 +321,7 @@ extension RingChecks {
     trial.ringKeys.first { $0.lock == lock }?.name ?? "lock \(lock.rawValue)"
   }
 
-  private func fail(_ guarantee: Guarantee, _ node: Int, _ detail: String) {
+  func fail(_ guarantee: Guarantee, _ node: Int, _ detail: String) {
     if simulation.violation == nil { simulation.violation = violation(guarantee, node, detail) }
   }
 

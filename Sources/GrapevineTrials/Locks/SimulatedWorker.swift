@@ -12,6 +12,8 @@ final class SimulatedWorker {
     let ticket: LockTicket
     let epoch: LockEpoch
     var hasLock = true
+    /// When the worker learned that the engine had taken the lock away.
+    var lostAt: Instant?
     var cancelledAt: Instant?
     /// Whether the work ignores cancellation until `finishStuckWork()` is called.
     var isStuck = false
@@ -37,6 +39,11 @@ final class SimulatedWorker {
   private var needsPeerUpdate = false
   /// Whether the worker's process has ended.
   var hasExited = false
+  /// Whether the program blocks all its threads, so that only the engine runs.
+  var isBlocked: Bool = false {
+    didSet { runSteps() }
+  }
+  private var driftEndsAt: Instant = .zero
 
   init(node: Int, in trial: HandOverTrial) {
     self.node = node
@@ -68,8 +75,9 @@ extension SimulatedWorker {
     )
     handOver.update(snapshot, now: now)
     let first = handOver.firstAnnouncement()
+    let terms = RingTerms(drain: trial.drain, majorityOf: trial.rules.majorityOf)
     simulation.mutate(node) { engine, now in
-      try? engine.open(HandOverTrial.scope, announcing: first, now: now)
+      try? engine.open(HandOverTrial.scope, terms, announcing: first, now: now)
     }
     self.handOver = handOver
     (needsPeerUpdate, isIdle) = (true, true)
@@ -108,6 +116,18 @@ extension SimulatedWorker {
     flush()
   }
 
+  /// Makes the clock run 6.9% fast or slow for `time`, and then equally long the other way.
+  func drift(for time: Duration) {
+    guard simulation.now > driftEndsAt else { return }
+    driftEndsAt = simulation.now + time * 2
+    let rate: Int64 = trial.random.chance(1, outOf: 2) ? 69_000 : -69_000
+    for (step, drift) in [rate, -rate, 0].enumerated() {
+      simulation.schedule(at: simulation.now + time * step) { [self] in
+        if !hasExited { $0.setDrift(node, partsPerMillion: drift) }
+      }
+    }
+  }
+
   /// Finishes all stuck work.
   func finishStuckWork() {
     for item in work where item.isStuck { finish(item.ticket) }
@@ -127,7 +147,7 @@ extension SimulatedWorker {
   }
 
   func runSteps() {
-    while !hasExited, simulation.state(of: node) == .running, !pendingSteps.isEmpty {
+    while !hasExited, !isBlocked, simulation.state(of: node) == .running, !pendingSteps.isEmpty {
       pendingSteps.removeFirst()()
       flush()
     }
@@ -141,7 +161,7 @@ extension SimulatedWorker {
     case .lockQueued(let id):
       guard let ticket = acquisitions[id] else { return }
       pendingSteps.append { [self] in handOver?.handleQueued(ticket, now: now) }
-    case .lockLost(let id):
+    case .lockLost(let id, _):
       guard let ticket = acquisitions.removeValue(forKey: id) else { return }
       pendingSteps.append { [self] in handOver?.handleLost(ticket, now: now) }
     case .lockGranted(let id, let epoch):
@@ -197,7 +217,7 @@ extension SimulatedWorker {
       acquisitions[ticket.lock] = ticket
       simulation.mutate(node) { engine, now in
         engine.releaseLock(ticket.lock, now: now)
-        engine.claimLock(ticket.lock, now: now)
+        engine.claimLock(ticket.lock, in: HandOverTrial.scope.id, now: now)
       }
     case .cancelAcquisition(let ticket): releaseInStore(ticket)
     case .grant(let ticket, _, let epoch):
@@ -208,7 +228,12 @@ extension SimulatedWorker {
     case .release(let ticket, _, _):
       endLock(ticket)
       releaseInStore(ticket)
-    case .revoke(let ticket): endLock(ticket)
+    case .revoke(let ticket):
+      endLock(ticket)
+      for index in work.indices where work[index].ticket == ticket {
+        work[index].lostAt = simulation.now
+      }
+    case .reportStop(let lock): simulation.mutate(node) { $0.endWork(under: lock, now: $1) }
     case .reportOverrun(let ticket, _):
       for index in work.indices where work[index].ticket == ticket {
         work[index].isOverrunReported = true
@@ -260,6 +285,7 @@ extension HandOverAction {
     case .drain(let ticket): "drains lock \(ticket.lock.rawValue)"
     case .release(let ticket, let key, _): "releases \(key), lock \(ticket.lock.rawValue)"
     case .revoke(let ticket): "stops work on lock \(ticket.lock.rawValue)"
+    case .reportStop(let lock): "has stopped work on lock \(lock.rawValue)"
     case .reportOverrun(_, let key): "still works on \(key) after the drain period"
     case .announce(.announcement(let value)): "announces \(value.count) bytes"
     case .announce(.changes(let value)): "announces \(value.count) bytes of changes"

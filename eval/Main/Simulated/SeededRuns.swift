@@ -42,6 +42,7 @@ extension Options {
   func command(repeating seed: UInt64) -> String {
     let program = Simulate.command(withMutations: mutation != nil)
     let fault = mutation.map { " --fault \($0.rawValue)" } ?? ""
-    return "\(program) \(scenario.rawValue) --runs 1 --seed \(seed)\(fault)"
+    let mode = usesMajority ? " --majority" : ""
+    return "\(program) \(scenario.rawValue)\(mode) --runs 1 --seed \(seed)\(fault)"
   }
 }

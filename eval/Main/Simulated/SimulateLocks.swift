@@ -10,7 +10,7 @@ enum SimulateLocks {
     let options = measurement.options
     let trace = options.printsTrace ? Trace { StandardOutput.write(lines: [$0]) } : nil
     let runs = try SeededRuns(measurement) {
-      try HandOverTrial(seed: $0, trace: trace).run()
+      try HandOverTrial(seed: $0, usesMajority: options.usesMajority, trace: trace).run()
     }
     let reports = runs.reports
     var outcome = runs.outcome(summing: [

@@ -250,6 +250,8 @@ extension Options {
       .flag(\.listsFaults).only(for: [.simulate]),
     Row("--trace", "Prints each event on its own line, for one seed.").flag(\.printsTrace)
       .only(for: [.simulate, .simulateLocks]),
+    Row("--majority", "Runs rings with majority locks, which no partition excuses.")
+      .flag(\.usesMajority).only(for: [.simulateLocks]),
   ]
 
   private static let shardOptions = [

@@ -45,6 +45,7 @@ package struct Options: Sendable, Equatable {
   package var givenSeeds: Int?
   package var givenJobs: Int?
   package var printsTrace = false
+  package var usesMajority: Bool = false
   package var keepsGoing = false
   package var mutation: Mutation?
   package var listsFaults = false

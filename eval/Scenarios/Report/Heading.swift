@@ -36,7 +36,8 @@ extension Evaluation {
       return ["2 to \(nodes)", "simulated", "\(duration) each", "loss up to 20 %", extent, seed]
     case .simulateMessages: return ["2 to \(nodes)", "simulated", "loss up to 25 %", extent, seed]
     case .simulateLocks:
-      return ["2 to \(options.nodes) workers", "simulated", "loss up to 20 %", extent, seed]
+      let workers = options.usesMajority ? "majorities of 2 to 5" : "2 to \(options.nodes) workers"
+      return [workers, "simulated", "loss up to 20 %", extent, seed]
     case .compareDetection:
       let sizes = options.givenNodes == nil ? "up to \(nodes)" : nodes
       return [sizes, "a model with rounds", interval, extent, seed]

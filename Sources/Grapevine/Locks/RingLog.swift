@@ -1,0 +1,41 @@
+import GrapevineCore
+import GrapevineTransport
+
+/// Writes the log records of one lock ring.
+final class RingLog: Sendable {
+  private let ring: String
+  private let drain: Duration
+  private let hub: NodeHub
+  private let lastLoss: Locked<(key: String, loss: LockLoss?, time: Instant)?> = Locked(nil)
+
+  /// The time for which a record also stands for other keys that are lost for the same reason.
+  private static let lossPeriod: TimeAmount = .seconds(1)
+
+  init(ring: String, drain: Duration, hub: NodeHub) {
+    self.ring = ring
+    self.drain = drain
+    self.hub = hub
+  }
+
+  func recordOverrun(of key: String) { hub.recordDrainOverrun(ring: ring, key: key, drain: drain) }
+
+  /// Logs a lost lock; `loss` is nil if the ring has its own store.
+  func recordLoss(of key: String, _ loss: LockLoss?) {
+    let now = MonotonicClock.now()
+    let isNew = lastLoss.withLock { last in
+      if let last, last.key != key, last.loss == loss, now.since(last.time) < Self.lossPeriod {
+        return false
+      }
+      last = (key, loss, now)
+      return true
+    }
+    // Claims end with the node too, and that end has its own record.
+    guard isNew, loss != .stopped else { return }
+    let reason = loss?.rawValue ?? "the store no longer guarantees the lock"
+    if let election = Node.election(ofRing: ring) {
+      hub.log.write(.warning, "lost the leadership", ["election": election, "reason": reason])
+    } else {
+      hub.log.write(.warning, "lost locks", ["ring": ring, "key": key, "reason": reason])
+    }
+  }
+}
