@@ -5,8 +5,15 @@ package final class OwnerCheck: Check {
   package override class var name: String { "owner" }
   package override class var guarantee: String {
     "each change of a node's own keys takes the next version, unless it changes nothing or is "
-      + "refused; without being asked, a node deletes expired keys, at once, and changes nothing "
-      + "else"
+      + "refused; without being asked, a node deletes expired keys, at once, stops listing lost "
+      + "locks, and changes nothing else"
+  }
+
+  /// The nodes that have lost a lock, and so may correct their announcements.
+  private var nodesWithLostLocks: Set<Int> = []
+
+  override func didEmit(_ event: EngineEvent, by node: Int) {
+    if case .lockLost = event { nodesWithLostLocks.insert(node) }
   }
 
   override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
@@ -22,9 +29,10 @@ package final class OwnerCheck: Check {
 
   /// Imports the writes that the node made without being asked, and fails if any is unexpected.
   private func verifyAutomaticWrites(after input: Input, _ engine: Engine, at node: Int) {
-    // Only API calls can create internal entries.
+    // Only API calls and lost locks can create internal entries.
     var mayHoldInternal = false
     if case .call = input { mayHoldInternal = true }
+    if case .deadline = input { mayHoldInternal = nodesWithLostLocks.contains(node) }
     let unexpected = simulation.ledger
       .synchronize(
         node,
