@@ -18,9 +18,11 @@ enum Vectors {
       ("ping-request", pingRequest), ("ack", ack), ("ack-refuted", ackOfRefuted),
       ("request", request), ("request-relayed", relayedRequest), ("reply", reply),
       ("request-locks", lockRequests), ("reply-locks", lockReplies),
+      ("request-lease", leaseRequest), ("reply-lease", leaseReply(askers: [MemberKey(bob)])),
+      ("reply-abstention", leaseReply(askers: nil)),
       ("frame-hello", hello), ("frame-refusal", refusal), ("frame-done", done),
       ("frame-continued", continued), ("frame-inquiry", inquiry), ("snapshot", snapshot),
-      ("push-segment", segment),
+      ("push-segment", segment), ("announcement", announcement),
     ]
   }
 
@@ -319,6 +321,24 @@ enum Vectors {
     return packet(.reply) {
       Inquiry.write(.locks(LockBatch(pauseLimit: 1_000, items: [lock])), sequence, to: &$0)
     }
+  }
+
+  private static var leaseRequest: [UInt8] {
+    let lease = LeaseRequest(ring: LockScope(prefix: "shards").id, size: 3, isProbe: false)
+    return packet(.request) { Inquiry.write(Inquiry.Request.lease(lease), sequence, to: &$0) }
+  }
+
+  private static func leaseReply(askers: [MemberKey]?) -> [UInt8] {
+    let lease = LeaseReply(ring: LockScope(prefix: "shards").id, askers: askers)
+    return packet(.reply) { Inquiry.write(Inquiry.Reply.lease(lease), sequence, to: &$0) }
+  }
+
+  private static var announcement: [UInt8] {
+    var header = RingAnnouncement.Header(rules: 0x0123_4567_89AB_CDEF, isReady: true)
+    header.usesMajority = true
+    header.place = 2
+    let lock = ListedLock(LockID(prefix: "shards", key: "7"), .held)
+    return RingAnnouncement(header, locks: [lock], name: "shards").encoded(sizeLimit: 1_000)
   }
 
   private static var hello: [UInt8] {
