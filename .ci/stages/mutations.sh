@@ -3,14 +3,14 @@ source .ci/lib/builds.sh
 
 program=.build-mutable/build/release/eval
 
-# The random histories must fail, as tests do, with the mutation $1.
-histories_notice() {
-  SLOW=1 FAULT=$1 exits_with 1 bounded swift test --skip-build "${mutable[@]}" --filter histories
+# The tests that match $2 must fail, as tests do, with the mutation $1.
+tests_notice() {
+  SLOW=1 FAULT=$1 exits_with 1 bounded swift test --skip-build "${mutable[@]}" --filter "$2"
   grep -aqE 'Test run with [1-9][0-9]* tests? .*failed' "$results/refused" || {
     tail -n 50 "$results/refused"
     fail "the tests with $1 did not finish"
   }
-  echo "$1: the histories fail"
+  echo "$1: $2 fail"
 }
 
 # One of 200 seeds must fail with the mutation $1: by a violation, a lack of convergence, or a trap.
@@ -22,9 +22,9 @@ seeds_notice() {
   echo "$1: $(grep -aA 1 -m 1 '^failed: seed' "$log" | cut -c 1-120 | paste -sd ' ')"
 }
 
-# Some of $3 runs of its own scenario must break the promise $2 with the mutation $1.
+# Some run of the scenario in the remaining arguments must break the promise $2 with the mutation $1.
 trials_notice() {
-  exits_with 1 bounded "$program" "simulate-${1%%-*}s" --fault "$1" --runs "$3"
+  exits_with 1 bounded "$program" "${@:3}" --fault "$1"
   echo "$1: $(grep -am 1 "$2: node" "$results/refused" | cut -c 1-120)"
   grep -aq "$2: node" "$results/refused" || fail "the check of $2 did not catch $1"
 }
@@ -34,20 +34,30 @@ build_mutable
 ! readelf --dynamic "$program" | grep -i foundation || fail "eval needs Foundation"
 for mutation in skip-compaction-check forget-section-end skip-snapshot-check \
   offer-partial-snapshots keep-deleted-key forget-base; do
-  histories_notice "$mutation"
+  tests_notice "$mutation" histories
 done
 mapfile -t mutations < <("$program" simulate --list-faults | awk 'NR > 1 { print $1 }')
 ((${#mutations[@]} >= 10)) || fail "too few mutations are listed"
 declare -A promises=(
   [lock-outlasts-pause]=exclusion [lock-forgets-grants]=fencing [lock-drops-on-report]=stability
   [lock-ignores-grace]=stability [lock-waits-for-owner]=progress [lock-stands-in-at-once]=economy
+  [lock-ignores-minority]=stability [lock-skips-drain]=exclusion [lock-keeps-stale-list]=progress
+  [majority-votes-at-once]=exclusion [majority-leaver-votes]=exclusion
+  [majority-needs-half]=exclusion [majority-lists-nobody]=exclusion
+  [majority-forgets-early]=exclusion [majority-trusts-down]=exclusion
+  [majority-keeps-claim]=exclusion [majority-skips-stop]=exclusion [majority-never-probes]=progress
   [message-waits-for-slowest]=delay [message-ignores-congestion]=traffic
 )
 for mutation in "${mutations[@]}"; do
   if [[ $mutation == lock-* ]]; then
-    trials_notice "$mutation" "${promises[$mutation]}" 100
+    trials_notice "$mutation" "${promises[$mutation]}" simulate-locks --runs 100
+  elif [[ $mutation == majority-* && -v promises[$mutation] ]]; then
+    trials_notice "$mutation" "${promises[$mutation]}" simulate-locks --majority --runs 200
+  elif [[ $mutation == majority-* ]]; then
+    # Random faults rarely give the order of events that these rules are for.
+    tests_notice "$mutation" LeaseTests
   elif [[ $mutation == message-* ]]; then
-    trials_notice "$mutation" "${promises[$mutation]}" 30
+    trials_notice "$mutation" "${promises[$mutation]}" simulate-messages --runs 30
   else
     seeds_notice "$mutation"
   fi

@@ -55,9 +55,15 @@ extension RequestTable {
     let promise = Promise<Result<EngineEvent?, NodeError>>()
     let handler = Handler { event in
       if case .lockQueued? = event { return onQueued() }
+      if case .lockLost(_, let loss)? = event, loss != .stopped {
+        // The loss may overtake its grant, and must not pass for the end of the node.
+        onLoss(loss)
+        promise.fulfill(.success(event))
+        return
+      }
       promise.fulfill(.success(event))
       if case .lockGranted? = event { return }
-      if case .lockLost(_, let loss)? = event { onLoss(loss) } else { onLoss(.stopped) }
+      onLoss(.stopped)
     }
     let request = try runtime.withEngine { (engine, now) throws(NodeError) -> EngineRequest in
       let request = try begin(&engine, now)

@@ -94,7 +94,7 @@ extension HandOver {
     for lock in locks { change(lock) { _, _ in } }
     announcer.setAudience(
       clusterSize: snapshot.clusterSize,
-      acceptsChanges: snapshot.acceptsChanges && view.allAreExtended
+      acceptsChanges: snapshot.acceptsChanges && view.dialect.isExtended
     )
     finishInput()
   }
@@ -351,10 +351,8 @@ extension HandOver {
       header.place = view.lastPlace
       needsPlace = counts.held == 0 && view.members.allSatisfy(\.isSelf)
     }
-    // Earlier releases stand in only for a member that isn't ready. If the ring includes such a
-    // release, announce *not ready* while declining any key.
     header.isReady =
-      canGrant && !isWithdrawn && (view.allAreExtended || announcer.declinedCount == 0)
+      canGrant && !isWithdrawn && (view.dialect.permitsDeclining || announcer.declinedCount == 0)
     announcer.header = header
   }
 }

@@ -76,7 +76,7 @@ struct KeyAssignment: Sendable {
     let (locks, shardKeys) = (evenKeys.locks, evenKeys.shardKeys)
     let places = directory.members.map(\.place)
     // With fewer keys than members, a fixed order would always favor the same members.
-    let usesLine = locks.count < weights.count { $0 > 0 } && !places.contains(0)
+    let usesLine = locks.count < weights.count { $0 > 0 } && RingDialect(directory.members).hasLine
     let owners = EvenShares.owners(keyCount: locks.count, weights: weights) { key, isAccepted in
       directory.holder(of: locks[key]).flatMap { isAccepted($0) ? $0 : nil }
     } firstCandidate: { key, isAccepted in

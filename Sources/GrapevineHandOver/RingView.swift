@@ -19,8 +19,7 @@ package struct RingView: Sendable {
   package private(set) var usesPlacement = false
   /// This node's index, or nil until it appears in the ring.
   private(set) var ownIndex: Int?
-  /// Whether all members support the extended announcement and its rules.
-  private(set) var allAreExtended = true
+  private(set) var dialect: RingDialect = RingDialect()
   /// Whether every member's announcement lists all of its locks.
   private var allListsAreComplete = true
   /// The members that may own keys, with their effective roles and weights.
@@ -84,7 +83,7 @@ extension RingView {
 
   /// The flags that affect every key, regardless of its owner.
   private var ringWideFlags: [Bool] {
-    [allAreExtended, allHavePlacements, allListsAreComplete, hasAvailableParticipant]
+    [dialect.isExtended, allHavePlacements, allListsAreComplete, hasAvailableParticipant]
       + members.map(\.isLeaving)
   }
 
@@ -93,7 +92,7 @@ extension RingView {
   /// Applies a change of the members or their headers, and returns whether owners were recomputed.
   private mutating func replaceMembers(previous: [RingMember]) -> Bool {
     ownIndex = members.firstIndex(where: \.isSelf)
-    allAreExtended = members.allSatisfy { $0.header?.isExtended == true }
+    dialect = RingDialect(members)
     allListsAreComplete = members.allSatisfy { $0.header?.isTruncated == false }
     let fingerprints = Set(members.map { $0.header?.rules ?? 0 })
     var needsNewAssignment = !previous.elementsEqual(members) {
@@ -113,7 +112,7 @@ extension RingView {
     let all = members.map { $0.weighted(hasRoles: hasRoles) }
     isAvailable = members.map { member in
       (member.header?.isReady == true || !allHavePlacements)
-        && !(allAreExtended && member.header?.isWithdrawn == true)
+        && !dialect.isWithdrawn(member)
     }
     hasAvailableParticipant = all.indices.contains {
       isAvailable[$0] && all[$0].state == .participant
@@ -205,7 +204,10 @@ extension RingView {
 
   /// The place at the back of the line; members that start the ring together share the first.
   var lastPlace: UInt64 {
-    let ahead = members.filter { !$0.isSelf && ($0.header?.isReady == true || $0.place > 1) }
+    // In a majority ring, a member that isn't ready may only have lost its lease.
+    let ahead = members.filter {
+      !$0.isSelf && ($0.header?.isReady == true || $0.place > 1 || rules.majorityOf != nil)
+    }
     return min(ahead.map(\.place).max() ?? 0, .max - 1) + 1
   }
 
@@ -219,7 +221,7 @@ extension RingView {
   /// This is the case if there is no designated holder, or if that member is queued for the key. It
   /// is also the case if that member runs a release that can't announce queued keys.
   func isHandOverDue(_ key: RingKey, to designated: Int?) -> Bool {
-    guard let designated, members[designated].header != nil else { return true }
+    guard let designated, RingDialect.announcesQueuedKeys(members[designated]) else { return true }
     return directory.state(of: key.lock, at: designated) == .queued
   }
 

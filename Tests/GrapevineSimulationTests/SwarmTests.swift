@@ -58,7 +58,7 @@ private let seeds: Range<UInt64> = {
         undrawn.remove(value.name)
       }
     }
-    #expect(undrawn == ["lockGrace", "lockMemoryLimit", "messages"])
+    #expect(undrawn == ["lockGrace", "minorityWait", "lockMemoryLimit", "messages"])
   }
 
   /// Creates a run with a short fault phase.

@@ -1,16 +1,30 @@
 import TestSupport
-import Grapevine
+import GrapevineCore
 import GrapevineTesting
 import GrapevineTransport
 import Testing
+
+@testable import Grapevine
+
+/// Collects the reasons in the log records about elections.
+private final class LeaderLog: LogSink {
+  let minimumLevel: LogLevel = .info
+  private let fields: Locked<[LogRecord.Field]> = Locked([])
+
+  var reasons: [String] { fields.withLock { $0.filter { $0.name == "reason" }.map(\.value) } }
+
+  func log(_ record: LogRecord) {
+    if record.fields.first?.name == "election" { fields.withLock { $0 += record.fields } }
+  }
+}
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct LeaderTests {
   private let terms = Locked<[(name: String, epoch: UInt64)]>([])
   private var names: [String] { terms.withLock { $0.map(\.name) } }
 
-  private func stand(in cluster: TestCluster) {
+  private func stand(in cluster: TestCluster, majorityOf: Int? = nil) {
     cluster.run { node in
-      try await node.lead("cron") { lock in
+      try await node.lead("cron", majorityOf: majorityOf) { lock in
         terms.withLock { $0.append((node.name, lock.epoch)) }
         try await Task.sleep(for: .seconds(3_600))
       }
@@ -77,6 +91,83 @@ import Testing
         }
       }
       #expect(terms.withLock { $0.count == 2 && $0[0].epoch < $0[1].epoch })
+    }
+  }
+
+  @Test func `Candidates whose work fails take turns`() async throws {
+    try await withTestCluster(size: 3, configure: tolerateStalls) { cluster in
+      cluster.run { node in
+        while !Task.isCancelled {
+          try? await node.lead("cron") { lock in
+            terms.withLock { $0.append((node.name, lock.epoch)) }
+            try await cluster.until(
+              cluster.nodes.allSatisfy(Self.seesThreeCandidates),
+              timeout: testTimeout
+            ) { $0 }
+            throw JoinFailure.busy
+          }
+        }
+      }
+      let leaders = try await cluster.until(names, timeout: testTimeout) { $0.count > 7 }
+      #expect(Set(leaders[2..<5]).count == 3 && leaders[2..<5] == leaders[5..<8])
+    }
+  }
+
+  private static func seesThreeCandidates(_ node: Node) -> Bool {
+    let ring = node.runtime.inspectEngine {
+      $0.snapshot(of: LockScope(prefix: "leader/cron"), now: $1)
+    }
+    let lists = ring.members.compactMap { RingAnnouncement($0.announcement.value) }
+    return lists.count(where: \.header.isReady) == 3
+      && lists.flatMap(\.locks).map(\.state) == [.held]
+  }
+
+  @Test(arguments: [0, 1 << 60, UInt64.max])
+  func `A leader that renews its lock gets a higher epoch`(minimum: UInt64) async throws {
+    let log = LeaderLog()
+    try await withTestCluster(size: 1) {
+      tolerateStalls(&$0)
+      $0.logSink = log
+    } _: { cluster in
+      try await cluster.nodes[0].lead("cron") { lock in
+        terms.withLock { $0.append(("", lock.epoch)) }
+        if names.count == 1 { lock.renew(above: minimum) }
+      }
+      let epochs = terms.withLock { $0.map(\.epoch) }
+      try #require(epochs.count == 2)
+      #expect(epochs[0] < epochs[1] && (epochs[1] > 1 << 60) == (minimum == 1 << 60))
+      try await cluster.until(log.reasons, timeout: testTimeout) {
+        $0 == ["the work asked for a new epoch", "the work returned"]
+      }
+    }
+  }
+
+  @Test func `With a majority, a leader that is cut off stops and logs why`() async throws {
+    let log = LeaderLog()
+    try await withTestCluster(size: 3) {
+      tolerateStalls(&$0)
+      $0.gossip.interval = .milliseconds(300)
+      $0.logSink = log
+    } _: { cluster in
+      stand(in: cluster, majorityOf: 3)
+      let leader = try cluster.node(named: try await agreedLeader(in: cluster))
+      cluster.cut([leader])
+      try await cluster.until(log.reasons, timeout: testTimeout) {
+        $0.contains("the node no longer reaches a majority") && leader.metrics.heldLockCount == 0
+      }
+      let count = names.count
+      cluster.heal()
+      try await cluster.until(names.count, timeout: testTimeout) { $0 >= max(2, count) }
+      #expect(terms.withLock { $0[0].epoch < $0[1].epoch })
+    }
+  }
+
+  @Test(arguments: [-1, 0, 65]) func `A majority out of range is refused`(size: Int) async throws {
+    try await withTestCluster(size: 1) { cluster in
+      let error = await #expect(throws: NodeError.self) {
+        try await cluster.nodes[0].lead("cron", majorityOf: size) { _ in }
+      }
+      #expect(error?.code == .invalidChange && error?.value == "majorityOf: \(size)")
     }
   }
 

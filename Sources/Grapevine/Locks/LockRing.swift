@@ -258,7 +258,7 @@ extension LockRing {
   /// Such a member immediately releases the keys that a new member owns, even while the new member
   /// is in its grace period and can't lock them. Those keys would have no holder.
   private func waitUntilSafeToJoin() async {
-    guard snapshot().members.contains(where: { $0.announcement.value.isEmpty }) else { return }
+    guard !RingDialect.waitsForOwners(in: snapshot()) else { return }
     await loop.run(atMost: lockGrace) { [driver, loop] in
       while !Task.isCancelled, !driver.store.canGrant {
         await loop.sleep(for: Self.storePollInterval)

@@ -20,8 +20,8 @@ public final class OwnershipLock: Sendable {
   ///
   /// Pass the epoch with each write to the guarded resource, and make the resource reject epochs
   /// lower than the highest it has seen. Calling ``check()`` isn't enough, because a process can be
-  /// paused between the check and the write. See ``Node/withLocks(prefix:majorityOf:sharder:store:_:)``
-  /// for the cases in which the epoch doesn't increase.
+  /// paused between the check and the write. For the cases in which the epoch doesn't increase,
+  /// see ``Node/withLocks(prefix:majorityOf:sharder:store:_:)``.
   public let epoch: UInt64
 
   private enum Phase {
@@ -114,11 +114,15 @@ public final class OwnershipLock: Sendable {
   ///
   /// - Parameter epoch: The highest epoch that the storage has seen, if it reports that. The next
   ///   epoch then exceeds it, even if it came from a clock that was ahead. A ring with its own
-  ///   `store` ignores this value.
+  ///   `store` ignores this value. So does every ring from 2⁶² on, since epochs could run out.
   public func renew(above epoch: UInt64 = 0) {
     guard isInUse else { return }
     state.withLock { $0.isRenewing = true }
-    driver.engineStore?.raiseEpoch(of: ticket.lock, to: epoch)
+    if epoch < 1 << 62 {
+      driver.engineStore?.raiseEpoch(of: ticket.lock, to: epoch)
+    } else {
+      driver.log.recordIgnoredEpoch(epoch, of: key)
+    }
     driver.update { $0.drain(ticket, now: $1) }
   }
 

@@ -19,6 +19,15 @@ final class RingLog: Sendable {
 
   func recordOverrun(of key: String) { hub.recordDrainOverrun(ring: ring, key: key, drain: drain) }
 
+  func recordIgnoredEpoch(_ epoch: UInt64, of key: String) {
+    let fix = "pass renew(above:) an epoch that a lock has had"
+    hub.log.write(
+      .warning,
+      "ignored an epoch that is too high",
+      ["ring": ring, "key": key, "epoch": "\(epoch)", "fix": fix]
+    )
+  }
+
   /// Logs a lost lock; `loss` is nil if the ring has its own store.
   func recordLoss(of key: String, _ loss: LockLoss?) {
     let now = MonotonicClock.now()

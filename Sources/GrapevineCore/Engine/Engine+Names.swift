@@ -130,7 +130,7 @@ extension Engine {
     }
     names.recordGenerationRaised()
     // Members that declared the previous instance down may have taken over its locks.
-    locks.handleNewGeneration(&node)
+    locks.handleNewGeneration(id.generation, &node)
     liveness.abortAll(&node.streams)
     guard let old = node.members.remove(node.key) else { return }
     node.tombstones.add(old, isReplaced: true, now: node.clock)

@@ -58,7 +58,8 @@ package struct Engine: Sendable {
   mutating func tick(_ now: Instant) {
     let before = node.clock
     node.clock = max(node.clock, now)
-    if locks.hasRings { locks.expireLeases(&node) }
+    // This comes last, so that a pause is given as the reason for the locks that it has cost.
+    defer { if locks.hasRings { locks.expireLeases(&node) } }
     let lateness = node.clock.since(heartbeats.nextRoundAt)
     guard !node.isSuperseded, lateness > node.interval.half else { return }
     heartbeats.rescheduleRound(at: node.clock)

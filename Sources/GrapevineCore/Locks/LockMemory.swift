@@ -20,6 +20,8 @@ struct LockMemory: Sendable {
   private var floor: LockEpoch = 0
   private var highest: LockEpoch = 0
   private let limit: Int
+  /// The time of epochs when the node started, or nil as long as that is its generation.
+  private var startTime: UInt64?
 
   init(limit: Int) {
     self.limit = limit
@@ -72,6 +74,12 @@ struct LockMemory: Sendable {
 extension LockMemory {
   private static let keyBitCount: UInt64 = 12
 
+  /// Lets the time of epochs run on from a new generation, if that is later.
+  mutating func advanceClock(to generation: UInt64, _ node: inout LocalNode) {
+    let uptime = node.clock.since(node.startedAt).wholeMilliseconds
+    startTime = max(startTime ?? node.id.generation, generation - min(generation, uptime))
+  }
+
   /// Returns when this node may claim a lock again, without its epochs outrunning the clock.
   func nextClaimTime(of id: LockID, by key: MemberKey) -> Instant {
     guard let record = records[id], record.owner == key else { return .zero }
@@ -87,7 +95,8 @@ extension LockMemory {
     let (known, shift) = (max(epoch(of: id), minimum), Self.keyBitCount)
     let (timeLimit, keyBits) = (LockEpoch.max >> shift, node.key.rawValue % (1 << shift))
     let clock =
-      min(node.id.generation, timeLimit) + node.clock.since(node.startedAt).wholeMilliseconds
+      min(startTime ?? node.id.generation, timeLimit)
+      + node.clock.since(node.startedAt).wholeMilliseconds
     var time = max(clock < timeLimit ? clock : 0, known >> shift)
     if let record = records[id] {
       // The time of a clock that was ahead runs on at half speed, until this clock catches up.

@@ -7,7 +7,6 @@ extension Locks {
     if let index = index(of: ring), rings[index].lease != nil {
       rings[index].recentClaims.insert(id)
     }
-    endWork(under: id, now: node.clock)
     startClaim(id, &node)
   }
 

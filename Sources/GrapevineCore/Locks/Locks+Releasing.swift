@@ -34,7 +34,8 @@ extension Locks {
     resumeClaims(&node)
   }
 
-  mutating func handleNewGeneration(_ node: inout LocalNode) {
+  mutating func handleNewGeneration(_ generation: UInt64, _ node: inout LocalNode) {
+    memory.advanceClock(to: generation, &node)
     beginGrace(&node)
     dropHeldLocks(.newGeneration, &node)
     for index in rings.indices {

@@ -104,7 +104,7 @@ extension RingAnnouncement {
     remaining -= Self.write(&declined, atMost: remaining, to: &value)
     remaining -= Self.write(&queued, atMost: remaining, to: &value)
     Self.write(&held, atMost: remaining, to: &value)
-    if !held.isEmpty { value[flags] |= Self.truncatedFlag }
+    if !held.isEmpty || header.isTruncated { value[flags] |= Self.truncatedFlag }
     var place: [UInt8] = []
     if header.place > 0 { place.appendVarint(header.place) }
     let room = min(sizeLimit - value.count - place.count - 1, Int(UInt8.max))

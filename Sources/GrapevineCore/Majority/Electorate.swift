@@ -3,12 +3,12 @@ struct Electorate: Sendable {
   private let scope: LockScope
   /// The most members that the ring ever has, according to the user.
   let size: Int
-  /// The members that have left, or whose exit this node has checked itself.
-  var ended: Set<MemberKey> = []
+  /// When members left or passed this node's exit check, for as long as voters may list them.
+  private var ends: [MemberKey: Instant] = [:]
   /// The voters of rounds that had more than ``size`` votes; they still count while they are down.
   private var excessVoters: Set<MemberKey> = []
-  /// The sizes of the members that disagree with this node.
-  private var otherSizes: [MemberKey: Int] = [:]
+  /// The latest request of each member that has asked recently.
+  private var requests: [MemberKey: (request: LeaseRequest, time: Instant)] = [:]
   /// The first mistake of each kind, as of the last round.
   private(set) var mistakes: [MajorityStatus.Mistake] = []
 
@@ -21,8 +21,18 @@ struct Electorate: Sendable {
     max(size, excessVoters.count) / 2 + (Mutation.majorityNeedsHalf.isEnabled ? 0 : 1)
   }
 
-  mutating func record(size: Int, of member: MemberKey) {
-    otherSizes[member] = size == self.size ? nil : size
+  func hasEnded(_ member: MemberKey, _ members: borrowing MemberTable) -> Bool {
+    let state = members.slot(of: member).map { members.status($0).state }
+    return state == .left || state != .alive && ends[member] != nil
+  }
+
+  mutating func recordEnd(of member: MemberKey, now: Instant) {
+    ends[member] = now
+    excessVoters.remove(member)
+  }
+
+  mutating func record(_ request: LeaseRequest, of member: MemberKey, now: Instant) {
+    requests[member] = (request, now)
   }
 
   mutating func recordVotes(of voters: [MemberKey]) {
@@ -33,20 +43,28 @@ struct Electorate: Sendable {
   ///
   /// - Complexity: O(members).
   mutating func refresh(_ node: inout LocalNode) -> [MemberKey] {
-    ended = ended.filter { node.members.contains($0) && !node.members.isLive($0) }
-    excessVoters = excessVoters.subtracting(ended).filter { member in
+    ends = ends.filter { node.clock.since($0.value) < 2 * node.voteLifetime }
+    requests = requests.filter { node.clock.since($0.value.time) < node.voteLifetime }
+    excessVoters = excessVoters.filter { member in
       node.usesMajority(member, in: scope) == true
         && node.members.slot(of: member).map(node.isLeaving) == false
     }
     var (peers, others): ([MemberKey], [MemberKey]) = ([], [])
     for member in node.livePeers {
-      guard let usesMajority = node.usesMajority(member, in: scope) else { continue }
-      if usesMajority { peers.append(member) } else { others.append(member) }
+      // A member's announcement can be stuck behind its writes, but its requests can't.
+      let usesMajority = requests[member] != nil ? true : node.usesMajority(member, in: scope)
+      if usesMajority == true { peers.append(member) }
+      if usesMajority == false { others.append(member) }
     }
-    otherSizes = otherSizes.filter { peers.contains($0.key) }
+    let settings = zip(node.members.identities(of: peers), peers).compactMap { id, member in
+      requests[member].map { (id: id, size: Int($0.request.size), interval: $0.request.interval) }
+    }
     mistakes = excessVoters.count > size ? [.tooManyVoters(excessVoters.count)] : []
-    if let (member, size) = otherSizes.min(by: { $0.key < $1.key }) {
-      mistakes += node.members.identities(of: [member]).map { .otherSize(size, at: $0) }
+    if let other = settings.first(where: { $0.size != size }) {
+      mistakes.append(.otherSize(other.size, at: other.id))
+    }
+    if let other = settings.first(where: { $0.interval != node.interval }) {
+      mistakes.append(.otherInterval(at: other.id))
     }
     mistakes += node.members.identities(of: others).prefix(1).map { .noMajority(at: $0) }
     return Array(peers.prefix(LeaseReply.askerLimit))

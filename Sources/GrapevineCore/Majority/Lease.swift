@@ -82,12 +82,16 @@ extension Lease {
     (voter, term, round, hearsVoters) = (Voter(&node), nil, nil, false)
   }
 
-  mutating func recordEnd(of member: MemberKey) { electorate.ended.insert(member) }
+  mutating func recordEnd(of member: MemberKey, now: Instant) {
+    electorate.recordEnd(of: member, now: now)
+  }
 
   mutating func answer(_ request: LeaseRequest, of peer: MemberKey, _ node: inout LocalNode)
     -> [MemberKey]?
   {
-    if node.members.isLive(peer) { electorate.record(size: Int(request.size), of: peer) }
+    if node.members.isLive(peer) { electorate.record(request, of: peer, now: node.clock) }
+    // This node would forget its vote before a longer lease has ended.
+    guard request.interval <= node.interval else { return nil }
     return voter.vote(for: peer, isProbe: request.isProbe, &node)
   }
 
@@ -136,7 +140,7 @@ extension Lease {
     (term, startupEndsAt) = (
       (term?.lowerBound ?? node.clock)..<start.advanced(by: node.leaseLength), .zero
     )
-    let listed = current.listed.subtracting(electorate.ended).subtracting([node.key])
+    let listed = current.listed.filter { $0 != node.key && !electorate.hasEnded($0, node.members) }
     return .renewed(round: roundCount, listed: listed.sorted())
   }
 }
@@ -175,7 +179,12 @@ extension Lease {
 
   private mutating func sendRequests(_ questions: inout [Question], _ node: inout LocalNode) {
     guard let current = round else { return }
-    let request = LeaseRequest(ring: ring, size: UInt8(electorate.size), isProbe: current.isProbe)
+    let request = LeaseRequest(
+      ring: ring,
+      size: UInt8(electorate.size),
+      interval: node.interval,
+      isProbe: current.isProbe
+    )
     questions.append(Question(.lease(request), current.sequence, current.unanswered))
     let delay = current.unanswered.isEmpty ? .max : min(node.lockRoundLength, node.interval.quarter)
     let time = min(node.clock.advanced(by: delay), deadline(of: current, node))

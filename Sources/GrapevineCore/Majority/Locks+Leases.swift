@@ -47,7 +47,7 @@ extension Locks {
   /// Stops waiting for the lease of a member that has left, or whose exit this node has checked.
   mutating func endLeases(of member: MemberKey, _ node: inout LocalNode) {
     for index in rings.indices where rings[index].lease != nil {
-      rings[index].lease?.recordEnd(of: member)
+      rings[index].lease?.recordEnd(of: member, now: node.clock)
       for id in pendingLocks(index) {
         transition(id, &node) { claim, _ in claim.handleEnd(of: member) }
       }

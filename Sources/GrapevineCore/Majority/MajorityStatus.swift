@@ -11,6 +11,7 @@ package struct MajorityStatus: Sendable, Hashable {
   package enum Mistake: Sendable, Hashable {
     case tooManyVoters(Int)
     case otherSize(Int, at: MemberID)
+    case otherInterval(at: MemberID)
     /// The member lacks the option, or runs a release without it.
     case noMajority(at: MemberID)
   }
@@ -32,6 +33,7 @@ extension MajorityStatus.Mistake: CustomStringConvertible {
     switch self {
     case .tooManyVoters(let count): "\(count) members vote, which is more than majorityOf"
     case .otherSize(let size, let member): "\(member) has a different majorityOf, \(size)"
+    case .otherInterval(let member): "\(member) has a different gossip interval"
     case .noMajority(let member): "\(member) takes locks without a majority"
     }
   }
@@ -42,6 +44,7 @@ extension MajorityStatus.Mistake: CustomStringConvertible {
     case .tooManyVoters(let count):
       "raise majorityOf (--majority-of) to at least \(count) on every member, or run fewer members"
     case .otherSize: "give every member the same majorityOf (--majority-of)"
+    case .otherInterval: "give every member the same gossip.interval"
     case .noMajority: "give that member majorityOf (--majority-of); it may need an upgrade first"
     }
   }

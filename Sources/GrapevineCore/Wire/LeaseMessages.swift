@@ -3,18 +3,23 @@ package struct LeaseRequest: Hashable, Sendable {
   package var ring: RingID
   /// The sender's `majorityOf`.
   package var size: UInt8
+  /// The sender's gossip interval, which determines the length of its lease.
+  package var interval: TimeAmount
   /// Whether the sender only tests the connection, and must not be remembered.
   package var isProbe: Bool
 
-  package init(ring: RingID, size: UInt8, isProbe: Bool) {
+  package init(ring: RingID, size: UInt8, interval: TimeAmount, isProbe: Bool) {
     self.ring = ring
     self.size = size
+    self.interval = interval
     self.isProbe = isProbe
   }
 
   func write(to bytes: inout [UInt8]) {
     bytes.appendFixed(ring, size: 8)
-    bytes += [size, isProbe ? 1 : 0]
+    bytes.append(size)
+    bytes.appendVarint(interval.nanoseconds)
+    bytes.append(isProbe ? 1 : 0)
   }
 
   static func read(_ bytes: Span<UInt8>, _ reader: inout WireReader) throws(MalformedDatagram)
@@ -23,6 +28,7 @@ package struct LeaseRequest: Hashable, Sendable {
     LeaseRequest(
       ring: try reader.fixed(bytes, size: 8),
       size: try reader.byte(bytes),
+      interval: .nanoseconds(try reader.varint(bytes)),
       isProbe: try LockFormat.readFlag(bytes, &reader)
     )
   }

@@ -1,5 +1,6 @@
 import GrapevineSimulation
 import GrapevineCore
+import GrapevineHandOver
 
 // The episodes of a hand-over trial: harmless faults, planned changes, crashes and partitions.
 extension HandOverTrial {

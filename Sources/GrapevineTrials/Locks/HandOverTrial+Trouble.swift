@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineHandOver
 import GrapevineSimulation
 
 // Episodes with a single ordinary fault, which leaves the checks few excuses.

@@ -246,7 +246,8 @@ extension HandOverTrial {
     // Let work get stuck only if there is a drain period. Otherwise, a node that stops serving
     // would wait for the work forever.
     if hasStuckWork, drain != nil, random.chance(1, outOf: 3) { return nil }
-    guard hasSlowWork, random.chance(1, outOf: 4) else { return randomStepTime() }
+    let isSlow = checks.expectation == .shortPause || hasSlowWork && random.chance(1, outOf: 4)
+    guard isSlow else { return randomStepTime() }
     return .milliseconds(random.below(4_500))
   }
 }

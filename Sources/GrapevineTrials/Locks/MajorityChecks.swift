@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineHandOver
 import GrapevineSimulation
 
 /// Checks each grant in a majority ring against the leases and lost locks of all other processes.

@@ -50,7 +50,7 @@ final class RingChecks {
   private static let quietTime = Duration.seconds(8)
 
   private unowned let trial: HandOverTrial
-  private var expectation = Expectation.faults
+  private(set) var expectation = Expectation.faults
   private var grants: [LockID: [Grant]] = [:]
   private var gapBeganAt: [LockID: Instant] = [:]
   /// The nodes that were paused for longer than some member's `suspicionGrace` allows.

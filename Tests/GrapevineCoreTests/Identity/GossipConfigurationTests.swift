@@ -73,6 +73,7 @@ private let durations: [Limit<Duration>] = [
   Limit("pushPause", \.pushPause, .zero ... .seconds(1)),
   Limit("streamTimeout", \.streamTimeout, .milliseconds(100) ... .seconds(600)),
   Limit("nameCheckTimeout", \.nameCheckTimeout, .milliseconds(10) ... .seconds(600)),
+  Limit("minorityWait", \.minorityWait, .zero ... .seconds(86_400)),
   Limit("lockGrace", \.lockGrace, .milliseconds(1) ... .seconds(600)),
   Limit("messages.retention", \.messages.retention, .seconds(1) ... .seconds(300)),
   Limit("tombstoneAge", \.tombstoneAge, .zero...year),
@@ -95,6 +96,7 @@ private let durations: [Limit<Duration>] = [
     #expect(configuration.streamTimeout == .seconds(10))
     #expect(configuration.streamQueueLimit == 256 * 1_024)
     #expect(configuration.streamMemoryLimit == 8 * 1_024 * 1_024)
+    #expect(configuration.minorityWait == .seconds(30))
     #expect(configuration.lockGrace == .seconds(2) && configuration.lockMemoryLimit == 65_536)
     #expect(configuration.inboundStreamLimit == 64)
     #expect(configuration.outboundStreamLimit == 8)

@@ -324,7 +324,12 @@ enum Vectors {
   }
 
   private static var leaseRequest: [UInt8] {
-    let lease = LeaseRequest(ring: LockScope(prefix: "shards").id, size: 3, isProbe: false)
+    let lease = LeaseRequest(
+      ring: LockScope(prefix: "shards").id,
+      size: 3,
+      interval: .milliseconds(500),
+      isProbe: false
+    )
     return packet(.request) { Inquiry.write(Inquiry.Request.lease(lease), sequence, to: &$0) }
   }
 
