@@ -49,7 +49,8 @@ extension Locks {
   }
 
   mutating func nextSequence(_ node: inout LocalNode) -> SequenceNumber {
-    lastSequence = node.nextSequence()
+    // Stay clear of the numbers of relayed requests, whose repeated replies end up here too.
+    lastSequence = node.nextSequence() &+ 1 << 31
     return lastSequence
   }
 
