@@ -79,7 +79,7 @@ extension HandOver {
   /// Returns whether this node must give up a key that it holds.
   ///
   /// The node gives up the key once the designated holder is queued for it, or once the wait for
-  /// that member has timed out. If both list the key as held, the store decides between them.
+  /// that member has timed out.
   private mutating func mustHandOver(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> Bool {
     let designated = view.designatedHolder(of: entry.key, isHeld: true, waitsForStart: false)
     guard designated != view.ownIndex else {
@@ -92,7 +92,9 @@ extension HandOver {
     let goesToOwner =
       view.rules.placement == nil && entry.serverCount == 0
       && view.members[designated].header?.isReady == true
-    guard goesToOwner || view.isLeaving else {
+    // Normally the store decides between two holders long before the timeout.
+    let hasSuccessor = view.directory.holder(of: entry.key.lock) == designated
+    guard goesToOwner || hasSuccessor || view.isLeaving else {
       entry.waitingSince = nil
       return false
     }

@@ -7,10 +7,16 @@ import Testing
 @Suite(.computing) struct LockWaitTests {
   private let lock = LockID(prefix: "test", key: "key")
 
-  private func cluster(_ count: Int, memory: Int = 100, grace: Int = 2) throws -> Simulation {
+  private func cluster(
+    _ count: Int,
+    memory: Int = 100,
+    grace: Int = 2,
+    minorityWait: Duration = .seconds(30)
+  ) throws -> Simulation {
     var configuration = GossipConfiguration()
     configuration.suspicionGrace = grace
     configuration.lockMemoryLimit = memory
+    configuration.minorityWait = minorityWait
     let simulation = Simulation(seed: 1)
     simulation.checksFalsePositives = false
     for _ in 0..<count { simulation.addMember(configuration) }
@@ -210,7 +216,7 @@ import Testing
   )
     throws
   {
-    let simulation = try cluster(3)
+    let simulation = try cluster(3, minorityWait: .zero)
     try simulation.claim(lock, at: 0)
     simulation.checksLocks = false
     _ = simulation.isolate([2])
@@ -272,7 +278,7 @@ import Testing
   func `a holder loses its lock if a node that declared it down claimed the lock and crashed`()
     throws
   {
-    let simulation = try cluster(7)
+    let simulation = try cluster(7, minorityWait: .zero)
     let others = Array(0..<6)
     let locks = others.map { LockID(rawValue: UInt64($0)) }
     for node in others { try simulation.claim(locks[node], at: node) }

@@ -26,7 +26,7 @@ struct RingAnnouncementTests {
     var named = announcement([.held])
     named.name = "é"
     #expect(named.encoded(sizeLimit: 100) == plain + [2, 0xC3, 0xA9])
-    #expect(RingAnnouncement(plain + [2, 0xC3, 0xA9, 9]) == named)
+    #expect(RingAnnouncement(plain + [2, 0xC3, 0xA9, 0, 9]) == named)
     #expect(RingAnnouncement(plain + [1, 0xC3]) == announcement([.held]))
     for (size, limit) in [(256, 1_000), (100 - plain.count, 100)] {
       named.name = String(repeating: "x", count: size)

@@ -219,7 +219,9 @@ import Testing
   }
 
   @Test func `Another member takes over while the owner's store can't grant locks`() async throws {
-    let nodes = try await makeCluster("a", "b", adjust: steady)
+    let nodes = try await makeCluster("a", "b") {
+      ($0.gossip.lockGrace, $0.gossip.suspicionGrace) = (.milliseconds(100), 20)
+    }
     let store = OpenStore()
     store.works.withLock { $0 = false }
     try await withRings(nodes, stores: ["a": OpenStore(), "b": store]) { rings in
