@@ -80,6 +80,19 @@ def leader_and_topics(browser):
     browser.wait("#details", "leads cron")
 
 
+def majority(browser):
+    job = (HTML, "--", "sleep", "600")
+    grapevine("lead", "jobs-1", 7051, 7051, "--majority-of=3", "--join-timeout=100ms", *job)
+    browser.open("http://127.0.0.1:7051/")
+    browser.wait("#warnings", f"{HTML}: this node has no majority (1 of 3 votes, 2 needed)")
+    save_all_looks(browser, "majority")
+    grapevine("lead", "jobs-2", 7052, 7051, "--majority-of=3", *job)
+    browser.wait("#rows", "leads")
+    grapevine("lead", HTML, 7053, 7051, "--majority-of=5", *job)
+    browser.wait("#warnings", "has a different majorityOf, 5; give every member the same")
+    assert "no majority" not in browser.text("#warnings")
+
+
 def hand_over(browser):
     workers = [start("RingProcess", f"worker-{number}", str(7100 + number), "7101", "4096",
                      port=7100 + number) for number in range(1, 21)]
@@ -121,7 +134,7 @@ pictures.mkdir(parents=True, exist_ok=True)
 with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile:
     chromium = Chromium(profile)
     try:
-        for scene in (leader_and_topics, hand_over, crowd):
+        for scene in (leader_and_topics, majority, hand_over, crowd):
             chromium.look()
             scene(chromium)
             finish(chromium)

@@ -10,6 +10,8 @@ package enum LabelName: String, CaseIterable {
   case on
   case by
   case peer
+  // Reserving `ring` would rename the series of users who already have a label of that name.
+  case lockRing = "lock_ring"
 }
 
 extension MetricFamily.Label {

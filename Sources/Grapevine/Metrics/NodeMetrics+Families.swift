@@ -19,6 +19,7 @@ extension NodeMetrics {
     listSealing(in: &list)
     listDetection(in: &list)
     listState(in: &list)
+    listMajorities(in: &list)
     messages?.list(in: &list)
     listPeers(in: &list)
     return list.families
@@ -346,6 +347,30 @@ extension NodeMetrics {
       "grapevine_compactions_total",
       "Times that this node dropped its own old tombstones.",
       counters.compactions
+    )
+  }
+
+  private func listMajorities(in list: inout FamilyList) {
+    func family(_ name: String, _ help: String, _ value: (Majority) -> Int) {
+      list.family(name, .gauge, help) { samples in
+        for majority in majorities ?? [] {
+          samples.add(value(majority), (.lockRing, majority.ring))
+        }
+      }
+    }
+    family("grapevine_majority_reached", "1 if this node has a lease from a majority of the ring.")
+    {
+      $0.isReached ? 1 : 0
+    }
+    family("grapevine_majority_votes", "Votes in the latest round.") { $0.voteCount }
+    family("grapevine_majority_votes_needed", "Votes that a round needs.") { $0.neededVoteCount }
+    family("grapevine_majority_mistakes", "Settings that could give a key two holders.") {
+      $0.mistakes.count
+    }
+    list.gauge(
+      "grapevine_in_minority",
+      "1 if this node waits to take locks because most members don't answer.",
+      isInMinority == true ? 1 : 0
     )
   }
 

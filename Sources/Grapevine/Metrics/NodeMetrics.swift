@@ -30,6 +30,12 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   public let entries: StateCounts
   /// The number of locks that the node holds.
   public let heldLockCount: Int
+  /// The node's votes in each of its rings with a majority; nil only in metrics decoded from a
+  /// release without majority locks.
+  public let majorities: [Majority]?
+  /// Whether the node waits to take locks because most members don't answer; nil only in metrics
+  /// decoded from a release without `gossip.minorityWait`.
+  public let isInMinority: Bool?
   /// How often the work on a lock's key outlasted its drain period; nil only in metrics decoded
   /// from a release without this counter.
   public let drainOverrunCount: Int?
@@ -111,6 +117,8 @@ extension Node {
       members: report.members,
       entries: report.state,
       heldLockCount: report.heldLockCount,
+      majorities: report.majorities.map(NodeMetrics.Majority.init),
+      isInMinority: report.isInMinority,
       drainOverrunCount: hub.drainOverrunCount,
       undecodableValueCount: hub.decodingFailures.count,
       detections: report.detections,

@@ -32,6 +32,23 @@ extension ClusterView {
     json.add("node", engine.localID.name)
     json.add("time", date)
     json.add("rings", each: shown) { write($1, to: &$0) }
+    writeMajorities(to: &json)
+  }
+
+  func writeMajorities(to json: inout JSONObject) {
+    json.add("isInMinority", report.isInMinority)
+    json.add("majorities", each: report.majorities) { json, status in
+      json.add("ring", status.ring)
+      json.add("election", Node.election(ofRing: status.ring))
+      json.add("state", status.state.rawValue)
+      json.add("majorityOf", status.size)
+      json.add("votes", status.voteCount)
+      json.add("needed", status.quorum)
+      json.add("mistakes", each: status.mistakes) { json, mistake in
+        json.add("reason", mistake.description)
+        json.add("fix", mistake.fix)
+      }
+    }
   }
 
   private func write(_ ring: RingMonitor.Ring, to json: inout JSONObject) {

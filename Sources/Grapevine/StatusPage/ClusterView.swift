@@ -8,7 +8,7 @@ import GrapevineTransport
 struct ClusterView {
   let engine: Engine
   let now: Instant
-  private let report: EngineReport
+  let report: EngineReport
   private let peers: [MemberID: PeerReport]
   let rings: [RingMonitor.Ring]
   let date = WallClock.millisecondsSince1970()
@@ -45,6 +45,7 @@ struct ClusterView {
     json.add("packetsOut", report.metrics.packetsOut)
     json.add("bytesIn", report.metrics.packetBytesIn + report.metrics.streamBytesIn)
     json.add("bytesOut", report.metrics.packetBytesOut + report.metrics.streamBytesOut)
+    writeMajorities(to: &json)
   }
 
   func writeMembers(_ filter: MemberFilter, to json: inout JSONObject) {

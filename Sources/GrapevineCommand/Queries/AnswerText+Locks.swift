@@ -1,4 +1,5 @@
 internal import GrapevineCommandLine
+internal import GrapevineCore
 
 // Formats the output of `grapevine locks` and `grapevine topics`.
 extension AnswerText {
@@ -11,8 +12,29 @@ extension AnswerText {
     let blocks =
       (elections.isEmpty ? [] : [self.elections(elections, now)])
       + rings.filter { $0.string("election") == nil }.map { ring($0, now, listsAll: listsAll) }
-    return blocks.isEmpty
-      ? ["no lock rings and no elections"] : Array(blocks.joined(separator: [""]))
+    let lines = Array(blocks.joined(separator: [""]))
+    return (lines.isEmpty ? ["no lock rings and no elections"] : lines) + majorities(answer)
+  }
+
+  /// Returns a paragraph on the node's majorities and its minority wait, if there are any.
+  static func majorities(_ answer: JSON) -> [String] {
+    var lines: [String] = []
+    if answer.isTrue("isInMinority") {
+      lines.append("IN A MINORITY: most members don't answer, so this node waits to take locks")
+    }
+    for majority in answer.list("majorities") {
+      let word = majority.word
+      let name =
+        majority.string("election") == nil ? "ring \(word("ring"))" : "election \(word("election"))"
+      let states = ["reached": "has a majority", "starting": "waiting for its first majority"]
+      let votes = "\(word("votes")) of \(word("majorityOf")) votes, \(word("needed")) needed"
+      lines.append("\(name): \(states[word("state")] ?? "NO MAJORITY") (\(votes))")
+      for mistake in majority.list("mistakes") {
+        let text = ["reason", "fix"].compactMap(mistake.string).joined(separator: "; ")
+        lines.append("\(name): WARNING: \(text.printable)")
+      }
+    }
+    return lines.isEmpty ? [] : [""] + lines
   }
 
   private static func elections(_ rings: [JSON], _ now: Int) -> [String] {

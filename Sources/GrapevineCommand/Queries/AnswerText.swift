@@ -62,7 +62,7 @@ enum AnswerText {
       ["received", "\(word("packetsIn")) packets, \(size("bytesIn"))"],
       ["sent", "\(word("packetsOut")) packets, \(size("bytesOut"))"],
     ]
-    return TextTable.lines(rows, alignLeft: true)
+    return TextTable.lines(rows, alignLeft: true) + majorities(status)
   }
 
   /// Formats a change or a notice from a ``ChangeFeed``.

@@ -118,7 +118,10 @@ struct Query: Sendable {
     let answer = all.filtering("rings") {
       ["name", "election", "id"].map($0.string).contains(name)
     }
-    guard answer.list("rings").isEmpty else { return answer }
+    let shown = answer.list("rings").map { $0.string("name") }
+    guard shown.isEmpty else {
+      return answer.filtering("majorities") { shown.contains($0.string("ring")) }
+    }
     throw CommandError(missing: "ring", name, among: all.list("rings").map { $0.word("name") })
   }
 

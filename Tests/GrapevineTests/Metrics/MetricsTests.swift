@@ -140,7 +140,10 @@ import Testing
   @Test func `the reserved label names are exactly those that the metrics use`() async throws {
     let ring = try TestKeyring(.random())
     let nodes = try await makeCluster("a", "b") { $0.sealer = ring }
-    let labels = nodes[0].metrics.families.flatMap(\.samples).flatMap(\.labels)
+    let metrics = try await nodes[0].withLocks(prefix: "jobs", majorityOf: 3) { _ in
+      nodes[0].metrics
+    }
+    let labels = metrics.families.flatMap(\.samples).flatMap(\.labels)
     #expect(Set(labels.map(\.name)) == Set(LabelName.allCases.map(\.rawValue)))
   }
 
@@ -181,7 +184,7 @@ import Testing
   }
 
   /// Checks the figures in `docs/operations/metrics.md` and ``NodeMetrics/withoutPeers``.
-  @Test func `1,000 members produce about 8,100 samples, or 125 without peers`() async throws {
+  @Test func `1,000 members produce about 8,100 samples, or 126 without peers`() async throws {
     let nodes = try await makeCluster("web-1", "web-2", "web-3", "web-4", "web-5", "web-6")
     // A node observes about three others, and hears of the rest now and then. The rings are random,
     // so one node may observe all five, or none.
@@ -202,10 +205,10 @@ import Testing
     let few = metrics.withoutPeers.prometheusText()
     let counts = try [all, few].map { try samples($0).count }
     // Each member that has answered a ping adds one more sample.
-    #expect((8_100...9_125).contains(counts[0]) && counts[1] == 125, "\(counts)")
+    #expect((8_100...9_126).contains(counts[0]) && counts[1] == 126, "\(counts)")
     let sizes = [all, few].map(\.utf8.count)
     #expect((370_000...460_000).contains(sizes[0]), "\(sizes)")
-    #expect((12_000...13_000).contains(sizes[1]), "\(sizes)")
+    #expect((12_500...13_500).contains(sizes[1]), "\(sizes)")
   }
 
   @Test func `the metrics of several nodes combine into one page`() async throws {

@@ -21,6 +21,7 @@ enum PageFiles {
       <noscript>This page needs JavaScript. The links below work without it.</noscript>
     </header>
     <main id="main" hidden>
+      <section id="warnings" class="whole" role="status" hidden></section>
       <section id="alone" class="whole" hidden>
         <h2>This node is alone</h2>
         <p>Start a second one in another terminal, and watch it appear here:</p>

@@ -1,0 +1,59 @@
+import Grapevine
+import GrapevineTesting
+import TestSupport
+import Testing
+
+/// Tests what the status page and the metrics say about majorities and the minority wait.
+@Suite(.inTurn, .timeLimit(.minutes(3))) struct MajorityPageTests {
+  private static func configure(_ configuration: inout Node.Configuration) {
+    configuration.statusPage = .embedded
+    configuration.gossip.minorityWait = .seconds(600)
+  }
+
+  private func shows(_ node: Node, _ path: String, _ part: String) async throws {
+    try await eventually("\(path) has \(part)") {
+      String(decoding: node.statusPageResponse(for: path).body, as: UTF8.self).contains(part)
+    }
+  }
+
+  @Test func `A node shows its votes without a majority and with one`() async throws {
+    try await withTestCluster(size: 1, configure: Self.configure) { cluster in
+      let (node, label) = (cluster.nodes[0], #"{lock_ring="leader/<\""}"#)
+      cluster.run { try await $0.lead("<\"", majorityOf: 3) { await $0.waitUntilLost() } }
+      let fields = #""election":"\u003c\"","state":"missing","majorityOf":3,"votes":1,"needed":2"#
+      for path in ["/status", "/locks"] { try await shows(node, path, fields) }
+      for (name, value) in [("reached", 0), ("votes", 1), ("votes_needed", 2), ("mistakes", 0)] {
+        try await shows(node, "/metrics", "grapevine_majority_\(name)\(label) \(value)\n")
+      }
+      try await cluster.add()
+      try await shows(node, "/status", #""state":"reached","majorityOf":3,"votes":2"#)
+      try await shows(node, "/metrics", "grapevine_majority_reached\(label) 1\n")
+    }
+  }
+
+  @Test func `A number that is too low is shown with its fix`() async throws {
+    try await withTestCluster(size: 3, configure: Self.configure) { cluster in
+      let node = cluster.nodes[0]
+      cluster.run { try await $0.lead("a", majorityOf: 2) { await $0.waitUntilLost() } }
+      try await shows(node, "/locks", #"more than majorityOf","fix":"raise majorityOf"#)
+      try await shows(node, "/metrics", #"grapevine_majority_mistakes{lock_ring="leader/a"} 1"#)
+      #expect(node.metrics.majorities?.first?.mistakes.first?.contains("at least 3") == true)
+    }
+  }
+
+  @Test func `A follower shows that it is in a minority until the cut heals`() async throws {
+    try await withTestCluster(size: 3, configure: Self.configure) { cluster in
+      cluster.run { try await $0.lead("a") { await $0.waitUntilLost() } }
+      try await eventually("all know the leader") {
+        cluster.nodes.allSatisfy { $0.leader(of: "a") != nil }
+      }
+      let node = try #require(cluster.nodes.first { $0.leader(of: "a")?.isSelf != true })
+      cluster.cut([node])
+      try await shows(node, "/status", #""isInMinority":true"#)
+      try await shows(node, "/metrics", "\ngrapevine_in_minority 1\n")
+      cluster.heal()
+      try await shows(node, "/locks", #""isInMinority":false"#)
+      try await shows(node, "/metrics", "\ngrapevine_in_minority 0\n")
+    }
+  }
+}
