@@ -12,12 +12,34 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
-enum { control_file = 3, cannot_start = 126, not_found = 127, running = -1 };
+enum { control_file = 3, lifeline_file = 4, cannot_start = 126, not_found = 127, running = -1 };
+
+static const int64_t never = INT64_MAX, second = 1000000000;
+
+// A running command and its deadlines.
+struct job {
+  const struct grapevine_command *command;
+  pid_t child;
+  // This is `never` without a lease, and after the lease has expired.
+  int64_t lease_end;
+  // This is `never` until the command has got SIGTERM.
+  int64_t kill_time;
+};
+
+static int64_t now(void) {
+  struct timespec time;
+  clock_gettime(CLOCK_BOOTTIME, &time);
+  return time.tv_sec * second + time.tv_nsec;
+}
+
+static int64_t earlier(int64_t one, int64_t other) { return one < other ? one : other; }
 
 _Noreturn static void fail(const char *program) {
   int code = errno;
@@ -34,10 +56,22 @@ static void close_files_from(int first) {
   for (long file = sysconf(_SC_OPEN_MAX); file >= first; file--) close((int)file);
 }
 
+// Has the kernel kill this process group while it closes the files of a dying node. The next leader
+// starts within milliseconds, and a busy machine may not schedule the supervisor by then.
+static void attach_lifeline(void) {
+  fcntl(lifeline_file, F_SETOWN, -getpid());
+  fcntl(lifeline_file, F_SETSIG, SIGKILL);
+  fcntl(lifeline_file, F_SETFL, O_ASYNC);
+  struct pollfd lifeline = {lifeline_file, POLLIN, 0};
+  if (poll(&lifeline, 1, 0) > 0) _exit(cannot_start);
+  close(lifeline_file);
+}
+
 _Noreturn static void execute(const struct grapevine_command *command, pid_t supervisor) {
   setpgid(0, 0);
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (getppid() != supervisor) _exit(cannot_start);
+  attach_lifeline();
   close(control_file);
   for (int number = 1; number < NSIG; number++) signal(number, SIG_DFL);
   sigset_t none;
@@ -60,24 +94,54 @@ static void reap(pid_t child, int *status) {
   }
 }
 
+static void stop(struct job *job) {
+  if (job->kill_time != never) return;
+  job->kill_time = now() + job->command->stop_nanoseconds;
+  signal_group(job->child, SIGTERM);
+  signal_group(job->child, SIGCONT);
+}
+
+static void report_expiry(void) { send(control_file, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL); }
+
+static void expire_lease(struct job *job) {
+  stop(job);
+  job->kill_time = earlier(job->kill_time, job->lease_end + job->command->lease_stop_nanoseconds);
+  job->lease_end = never;
+  report_expiry();
+}
+
+// Handles all pending control messages, and returns whether the socket is still open.
+static int read_messages(struct job *job) {
+  int64_t message;
+  ssize_t size;
+  while ((size = recv(control_file, &message, sizeof message, MSG_DONTWAIT)) == sizeof message) {
+    if (message == grapevine_stop) {
+      stop(job);
+    } else if (job->lease_end != never) {
+      job->lease_end = message == grapevine_end_lease ? earlier(job->lease_end, now()) : message;
+    }
+  }
+  return size < 0 && errno == EAGAIN;
+}
+
 // Returns the child's exit status, or `running` if the caller must kill the child.
-static int watch(pid_t child, int ends, int timer, int milliseconds) {
+static int watch(struct job job, int ends, int timer) {
   struct pollfd files[] = {{control_file, POLLIN, 0}, {ends, POLLIN, 0}, {timer, POLLIN, 0}};
-  int status = running, is_stopping = 0;
-  // After SIGTERM, wait for the whole process group: a wrapper may exit before its worker.
-  while (reap(child, &status), status == running || (is_stopping && kill(-child, 0) == 0)) {
+  for (int status = running;;) {
+    reap(job.child, &status);
+    // After SIGTERM, wait for the whole process group: a wrapper may exit before its worker.
+    if (status != running && (job.kill_time == never || kill(-job.child, 0) != 0)) return status;
+    if (!read_messages(&job)) return status;
+    if (job.lease_end <= now()) expire_lease(&job);
+    if (job.kill_time <= now()) return status;
+
+    int64_t due = earlier(job.lease_end, job.kill_time);
+    struct itimerspec limit = {.it_value = {due / second, due % second}};
+    if (due != never && timerfd_settime(timer, TFD_TIMER_ABSTIME, &limit, NULL) != 0) return status;
     if (poll(files, 3, -1) <= 0) continue;
     struct signalfd_siginfo buffer;
-    if (files[2].revents || (files[1].revents && read(ends, &buffer, sizeof buffer) < 0)) break;
-    if (!files[0].revents) continue;
-    if (read(control_file, &buffer, 1) <= 0) break;
-    is_stopping = 1;
-    signal_group(child, SIGTERM);
-    signal_group(child, SIGCONT);
-    struct itimerspec limit = {.it_value = {milliseconds / 1000, milliseconds % 1000 * 1000000 + 1}};
-    timerfd_settime(timer, 0, &limit, NULL);
+    if (files[1].revents && read(ends, &buffer, sizeof buffer) < 0) return status;
   }
-  return status;
 }
 
 // Sends SIGKILL to all direct children, and returns how many were signaled.
@@ -117,21 +181,30 @@ _Noreturn static void supervise(const struct grapevine_command *command) {
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   dup2(command->input, STDIN_FILENO);
   dup2(command->output, STDOUT_FILENO);
+  int lifeline = command->lifeline == control_file ? dup(control_file) : command->lifeline;
   dup2(command->control, control_file);
-  close_files_from(control_file + 1);
+  dup2(lifeline, lifeline_file);
+  close_files_from(lifeline_file + 1);
+  // The parent may have been paused since it checked the lease.
+  if (command->lease_end <= now()) {
+    report_expiry();
+    _exit(128 + SIGTERM);
+  }
 
   sigemptyset(&signals);
   sigaddset(&signals, SIGCHLD);
   int ends = signalfd(-1, &signals, SFD_CLOEXEC);
-  int timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+  int timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
   pid_t supervisor = getpid(), child = ends < 0 || timer < 0 ? -1 : fork();
   if (child < 0) fail(command->arguments[0]);
   if (child == 0) execute(command, supervisor);
 
-  int status = watch(child, ends, timer, command->stop_milliseconds);
+  int status = watch((struct job){command, child, command->lease_end, never}, ends, timer);
   if (status == running) {
     kill(-child, SIGKILL);
     kill(child, SIGKILL);
+    // Daemons must not run on while a large child takes its time to exit.
+    kill_children();
     waitpid(child, &status, 0);
   }
   kill_descendants();

@@ -19,6 +19,7 @@ struct CommandOptions: OptionTarget, Sendable {
   var ring: String?
   var stopTimeout: Duration = .seconds(10)
   var minimumMemberCount = 1
+  var majoritySize: Int?
   /// The positional arguments before `--`.
   var operands: [Argument] = []
   /// The arguments after `--`.
@@ -78,6 +79,21 @@ extension CommandOptions {
       .limited(to: [.locks]),
     Row("--min-members N", "Stands for election once so many members are live, itself included.")
       .count(\.minimumMemberCount, 1...100_000).limited(to: [.lead]),
+    Row(
+      "--majority-of N",
+      "Leads only while it reaches more than half of N candidates. N is the most that ever run at "
+        + "once. Set the same one on all of them."
+    )
+    .accepts("the most candidates that ever run at once, from 1 to \(RingTerms.sizeLimit)") {
+      $0.majoritySize = try Int($1.text()).validated((1...RingTerms.sizeLimit).contains)
+    }
+    .limited(to: [.lead]),
+    Row(
+      "--minority-wait TIME",
+      "How long a host waits before it takes the lead when most members have fallen silent; 0s "
+        + "turns the wait off. It has no effect with --majority-of."
+    )
+    .duration(\.node.minorityWait, "0s..24h", "0s or 2min").limited(to: [.lead]),
     Row("--stop-timeout TIME", "The time between SIGTERM and SIGKILL when COMMAND is stopped.")
       .duration(\.stopTimeout, "0s..24h", "500ms or 30s").limited(to: [.lead]),
     Row("--timeout TIME", "How long to wait for an answer.")

@@ -76,7 +76,9 @@ enum Subcommand: String, CaseIterable, Sendable {
       Joins the cluster, and runs COMMAND while it leads the election NAME. COMMAND gets the \
       fencing epoch in GRAPEVINE_EPOCH. When the lock is lost, COMMAND is stopped, and grapevine \
       stands for election again. When COMMAND ends by itself, grapevine exits, and another host \
-      runs it. In a network split, each side has a leader. grapevine prints to standard error.
+      runs it. In a network split, each side can have a leader, unless all pass --majority-of. \
+      With that option, COMMAND has only one gossip interval to stop when the lock is lost. \
+      grapevine prints to standard error.
       """
     case .broadcast:
       "Joins the cluster, and waits until all members have the message. \(payloadHelp)"

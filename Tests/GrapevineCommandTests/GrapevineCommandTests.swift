@@ -20,6 +20,8 @@ import Testing
     ("status :1 more", "status [HOST:PORT]"), ("watch :1 --jsn", "did you mean --json?"),
     ("status :70000", "at most 65535"), ("status https://a/", "must begin with http://"),
     ("status :1 --timeout 5", "it must be a duration"),
+    ("lead --majority-of 0 a -- b", "from 1 to 64"), ("lead --majority-of 65 a -- b", "1 to 64"),
+    ("lead --majority-of a -- b", "the most candidates"), ("lead --minority-wait 25h", "0s to 24h"),
   ])
   func `an invalid argument is rejected with a hint at the correct form`(
     line: String,

@@ -14,10 +14,11 @@ struct CommandSession: Sendable {
   /// The first signal cancels `body`, and a second one exits the process.
   static func run(
     _ options: CommandOptions,
+    logSink: (any LogSink)? = nil,
     _ body: @escaping @Sendable (CommandSession) async throws -> CInt
   ) throws -> CInt {
     let signals = StopSignals.prepareForNode()
-    let session = CommandSession(node: try options.node.start(), options: options)
+    let session = CommandSession(node: try options.node.start(logSink: logSink), options: options)
     defer { session.node.close() }
     let (signal, outcome) = (Locked<CInt?>(nil), Locked<Result<CInt, any Error>?>(nil))
     let work = Task {

@@ -9,6 +9,7 @@ struct LeadCommand: Sendable {
   private let options: CommandOptions
   private let election: String
   private let command: ChildCommand
+  private let log: ElectionLog
 
   /// Extra time that the next leader waits beyond `--stop-timeout`, so that SIGKILL can take
   /// effect.
@@ -23,6 +24,7 @@ struct LeadCommand: Sendable {
     self.options = options
     election = try options.operands[0].operandText()
     command = ChildCommand(commandLine: options.trailing, stopTimeout: options.stopTimeout)
+    log = ElectionLog(election: election, isJSON: options.isJSON)
   }
 
   func run() throws -> CInt {
@@ -33,13 +35,13 @@ struct LeadCommand: Sendable {
     // Ignore Ctrl-Z: it would stop only this process, and the command would keep running without
     // the lock.
     signal(SIGTSTP, SIG_IGN)
-    return try CommandSession.run(options, campaign)
+    return try CommandSession.run(options, logSink: log, campaign)
   }
 
   private func campaign(_ session: CommandSession) async throws -> CInt {
     let (node, count) = (session.node, options.minimumMemberCount)
     if node.liveMemberCount < count {
-      report("waiting", "waiting for \(count) members", ["count": count], session)
+      log.report("waiting", "waiting for \(count) members", ["count": count])
       for await peers in node.peerLists where peers.count >= count { break }
     }
     let currentLock = Locked<OwnershipLock?>(nil)
@@ -48,13 +50,13 @@ struct LeadCommand: Sendable {
     }
     defer { announcer.cancel() }
     let status = Locked<CInt?>(nil)
+    let drain = options.stopTimeout + Self.killGrace
     do {
-      try await node.lead(election, drain: options.stopTimeout + Self.killGrace) { lock in
+      try await node.lead(election, majorityOf: options.majoritySize, drain: drain) { lock in
         currentLock.withLock { $0 = lock }
         status.withLock { $0 = nil }
         let code = try await runCommand(under: lock, session)
-        // Discard the status if the lock was lost, because the command will run again.
-        if !Task.isCancelled || lock.isHeld { status.withLock { $0 = code } }
+        status.withLock { $0 = code }
       }
     } catch {
       try session.checkNameConflict()
@@ -64,7 +66,9 @@ struct LeadCommand: Sendable {
     return code
   }
 
-  private func runCommand(under lock: OwnershipLock, _ session: CommandSession) async throws -> CInt
+  /// Returns the exit status, or nil if the command lost the lock and must run again.
+  private func runCommand(under lock: OwnershipLock, _ session: CommandSession) async throws
+    -> CInt?
   {
     var command = command
     command.variables = [
@@ -73,41 +77,49 @@ struct LeadCommand: Sendable {
     ]
     // Encode the epoch as a string, because JavaScript and jq round numbers this large.
     let fields = session.node.id.fields.adding(["epoch": "\(lock.epoch)"])
-    report("leading", "leading with epoch \(lock.epoch)", fields, session)
+    log.report("leading", "leading with epoch \(lock.epoch)", fields)
     try lock.check()
-    let status = try await withTaskCancellationHandler { [command] in
+    if options.majoritySize != nil {
+      command.lease = try ChildCommand.Lease(of: lock, stopPeriod: options.node.interval)
+    }
+    let outcome = try await withTaskCancellationHandler { [command] in
       try await command.run()
     } onCancel: {
       // Report from a task, so that a full pipe can't block the cancelling thread.
-      Task { report("stopping", "stopping the command", fields, session) }
+      Task { log.report("stopping", "stopping the command", fields) }
     }
-    let isLost = Task.isCancelled && !lock.isHeld
+    let (status, isHeld) = (outcome.status, lock.isHeld)
+    let isLost = outcome.hasLostLease || !isHeld
+    if isLost, isHeld {
+      lock.renew()
+      let reason = LogRecord.Field(name: "reason", value: "a renewal of the lease came too late")
+      let fields = [LogRecord.Field(name: "election", value: election), reason]
+      log.log(
+        LogRecord(
+          level: .warning,
+          node: session.node.name,
+          message: "lost the leadership",
+          fields: fields
+        )
+      )
+    }
     let cause = isLost ? "the lock was lost; " : ""
     let text = "\(cause)the command ended with status \(status)"
-    report(isLost ? "lost" : "ended", text, fields.adding(["status": Int(status)]), session)
-    return status
+    log.report(isLost ? "lost" : "ended", text, fields.adding(["status": Int(status)]))
+    return isLost ? nil : status
   }
 
   private func announceLeaders(_ session: CommandSession, isLeading: () -> Bool) async {
-    report(
+    log.report(
       "standing",
       "standing as \(ByteText.word(session.node.name))",
-      session.node.id.fields,
-      session
+      session.node.id.fields
     )
     for await case let leader? in session.node.leaders(of: election) where !leader.isSelf {
       // Ignore other leaders while this node leads. A previous leader that reappears can advertise
       // the lock for a short time.
       guard !isLeading() else { continue }
-      report("following", "\(ByteText.word(leader.name)) leads", leader.id.fields, session)
+      log.report("following", "\(ByteText.word(leader.name)) leads", leader.id.fields)
     }
-  }
-
-  /// Writes an event to standard error, because standard output belongs to the child command.
-  private func report(_ event: String, _ text: String, _ fields: JSON, _ session: CommandSession) {
-    let text = "grapevine lead \(ByteText.word(election)): \(text)"
-    StandardError.write(
-      session.rendered(SessionLine(event, text, fields.adding(["election": election])))
-    )
   }
 }

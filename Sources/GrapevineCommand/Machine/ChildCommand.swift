@@ -1,6 +1,7 @@
 internal import CGrapevineChild
 internal import Glibc
 internal import GrapevineCommandLine
+internal import GrapevineCore
 
 /// Runs a child program under a supervisor process.
 ///
@@ -12,11 +13,24 @@ struct ChildCommand: Sendable {
   var variables: [String: String] = [:]
   /// The time between SIGTERM and SIGKILL.
   var stopTimeout: Duration
+  var lease: Lease?
+
+  /// A time limit that the supervisor enforces, even while this process is paused.
+  struct Lease: Sendable {
+    /// When the program gets SIGTERM, unless a renewal has reached the supervisor.
+    let end: Instant
+    /// The longest time between the end of the lease and SIGKILL.
+    let stopPeriod: Duration
+    /// The later ends of the lease; finishing the stream ends the lease at once.
+    let renewals: AsyncStream<Instant>
+  }
 
   struct Outcome: Sendable {
     /// The exit status, or 128 plus the signal that ended the program.
     let status: CInt
     let output: [UInt8]
+    /// Whether the lease ended before the program did.
+    let hasLostLease: Bool
   }
 
   /// Whether the program is executable, searching `PATH` as a shell does.
@@ -33,8 +47,8 @@ struct ChildCommand: Sendable {
   /// Runs the program with this process's standard input and output.
   ///
   /// Cancelling the task stops the program.
-  func run() async throws -> CInt {
-    try await run(input: STDIN_FILENO, output: STDOUT_FILENO) { _ in [] }.status
+  func run() async throws -> Outcome {
+    try await run(input: STDIN_FILENO, output: STDOUT_FILENO) { _ in [] }
   }
 
   /// Runs the program on `input`, and kills it once its output exceeds `outputLimit` bytes.
@@ -63,14 +77,26 @@ struct ChildCommand: Sendable {
     collect: @escaping @Sendable (_ control: File) -> [UInt8]
   ) async throws -> Outcome {
     try Task.checkCancellation()
-    let (control, supervisor) = try start(input: input, output: output)
+    let lifeline: (reader: File, writer: File) = try File.pair(pipe)
+    defer { withExtendedLifetime(lifeline) {} }
+    let (control, supervisor) = try start(input: input, output: output, lifeline: lifeline.reader)
     didStart()
+    // The task is unstructured, because a cancelled program needs its lease until it has stopped.
+    let forwarder = lease.map { lease in
+      Task {
+        for await end in lease.renewals { control.send(Int64(end.nanoseconds)) }
+        control.send(grapevine_end_lease)
+      }
+    }
+    defer { forwarder?.cancel() }
     return try await withTaskCancellationHandler {
       try await withCheckedThrowingContinuation { continuation in
         do {
           try WorkerThread {
             let output = collect(control)
-            continuation.resume(returning: Outcome(status: Self.wait(supervisor), output: output))
+            let status = Self.wait(supervisor)
+            let outcome = Outcome(status: status, output: output, hasLostLease: control.hasInput)
+            continuation.resume(returning: outcome)
           }
           .detach()
         } catch {
@@ -80,11 +106,13 @@ struct ChildCommand: Sendable {
         }
       }
     } onCancel: {
-      _ = send(control.descriptor, [UInt8(0)], 1, CInt(MSG_NOSIGNAL))
+      control.send(grapevine_stop)
     }
   }
 
-  private func start(input: CInt, output: CInt) throws -> (control: File, supervisor: pid_t) {
+  private func start(input: CInt, output: CInt, lifeline: File) throws -> (
+    control: File, supervisor: pid_t
+  ) {
     let (control, childEnd) = try File.pair {
       socketpair(AF_UNIX, CInt(SOCK_STREAM.rawValue), 0, $0)
     }
@@ -99,7 +127,10 @@ struct ChildCommand: Sendable {
           input: input,
           output: output,
           control: childEnd.descriptor,
-          stop_milliseconds: CInt(stopTimeout.milliseconds)
+          lifeline: lifeline.descriptor,
+          stop_nanoseconds: Int64(stopTimeout.wholeNanoseconds),
+          lease_end: lease.map { Int64($0.end.nanoseconds) } ?? .max,
+          lease_stop_nanoseconds: Int64(lease?.stopPeriod.wholeNanoseconds ?? 0)
         )
         return withExtendedLifetime(childEnd) { grapevine_supervise(&command) }
       }
@@ -139,6 +170,21 @@ private final class File: Sendable {
   }
 
   deinit { close(descriptor) }
+
+  /// Sends a control message to the supervisor without blocking.
+  func send(_ message: Int64) {
+    _ = Glibc.send(
+      descriptor,
+      [message],
+      MemoryLayout<Int64>.size,
+      CInt(MSG_NOSIGNAL | MSG_DONTWAIT)
+    )
+  }
+
+  var hasInput: Bool {
+    var byte: UInt8 = 0
+    return recv(descriptor, &byte, 1, CInt(MSG_PEEK | MSG_DONTWAIT)) == 1
+  }
 
   static func pair(_ open: (UnsafeMutablePointer<CInt>) -> CInt) throws -> (File, File) {
     var ends: [CInt] = [-1, -1]

@@ -13,6 +13,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var label: String?
   var preset = Preset.lan
   var interval: Duration = .milliseconds(500)
+  var minorityWait: Duration = GossipConfiguration().minorityWait
   var initialKeys: [InitialKey] = []
   var state = PeerState.viewer
   var isJSON = false
@@ -101,14 +102,16 @@ extension NodeOptions {
     configuration.gossip = preset.gossip
     configuration.gossip.label = label
     configuration.gossip.interval = interval
+    configuration.gossip.minorityWait = minorityWait
     configuration.gossip.fastDetection = !disablesFastDetection
     // Disable logging, because the session prints events itself.
     configuration.logSink = nil
     return configuration
   }
 
-  func start() throws -> Node {
+  func start(logSink: (any LogSink)? = nil) throws -> Node {
     var configuration = configuration
+    configuration.logSink = logSink
     configuration.sealer = try keyFile.map(KeyFile.sealer)
     do {
       return try Node(configuration)
