@@ -17,11 +17,11 @@ jobs:
         # Stages that share a build share a job. The stage `workflow` checks that none is missing.
         include:
           - name: gate
-            stages: lint build test packages vectors examples docs release seeds commands workflow
+            stages: lint build test packages vectors examples docs release seeds commands pinned
           - name: slow tests
-            stages: engine slow hostile compatibility
+            stages: engine slow hostile compatibility workflow
           - name: optimized programs
-            stages: pinned workers congestion loopback exits peers shell browser bench explore
+            stages: workers congestion loopback exits peers shell leaders browser bench explore
           - name: mutations and sanitizers
             stages: optimized mutations fuzz asan tsan
           - name: traits

@@ -1,0 +1,19 @@
+# Catches two jobs at once under `grapevine lead --majority-of`, through real cuts, pauses and
+# restarts. It also catches slow failover, which it measures beside `etcdctl lock`.
+#
+#   DURATION=1200 .ci/run leaders    injects random faults for so many seconds
+source .ci/lib/builds.sh
+
+needs_namespaces
+needs python3 python3
+needs nft nftables
+needs etcd etcd-server
+needs etcdctl etcd-client
+build_release
+
+scripts=Tests/Operators/Leaders duration=${DURATION:-120}
+bounded python3 -B $scripts/lease.py "$grapevine_program"
+draw_fresh_seed
+patience=$((duration + 600)) \
+  bounded python3 -B $scripts/faults.py "$grapevine_program" "$duration" "$fresh"
+bounded python3 -B $scripts/failover.py "$grapevine_program"
