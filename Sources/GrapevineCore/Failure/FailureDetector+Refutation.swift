@@ -65,7 +65,7 @@ extension FailureDetector {
     // Skip the check during a mass failure, when most members may be down.
     let targets =
       massFailureStart(node.members) == nil || damping.isActive
-      ? Self.randomPeersToCheck(&node) : []
+      ? randomPeersToCheck(&node) : []
     guard !targets.isEmpty else { return endDamping(&node) }
     let check = FlapDamping.Check(
       sequence: node.expectAck(for: .damping),
@@ -94,8 +94,13 @@ extension FailureDetector {
   }
 
   /// Returns a few random live members, or down members if no peer is live.
-  private static func randomPeersToCheck(_ node: inout LocalNode) -> [MemberKey] {
+  private func randomPeersToCheck(_ node: inout LocalNode) -> [MemberKey] {
     let count = node.configuration.verificationLimit
+    if let failed = damping.failedCheck, node.livePeerCount > count {
+      // Two independent samples could both hit an unreachable minority.
+      let candidates = node.randomLiveMembers(2 * count).map(node.members.key(inSlot:))
+      return Array(failed.followUp(among: candidates).filter(node.members.isLive).prefix(count))
+    }
     let live = node.randomLiveMembers(count)
     guard live.isEmpty else { return live.map { node.members.key(inSlot: $0) } }
     var down = node.members.departed.filter(node.members.isDown)

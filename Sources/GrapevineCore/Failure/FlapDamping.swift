@@ -19,6 +19,8 @@ package struct FlapDamping: Sendable {
   /// While this node is damped, every check also pings that member, to stay in contact with a peer.
   package var lastResponder: MemberKey?
 
+  /// The check that has just failed, while the next one decides whether damping begins.
+  private(set) var failedCheck: Check?
   private var failureCount = 0
   private var successCount = 0
   /// The number of consecutive checks that must pass before damping ends.
@@ -50,7 +52,7 @@ package struct FlapDamping: Sendable {
   package struct Check: Sendable {
     package let sequence: SequenceNumber
     package let endsAt: Instant
-    package let count: Int
+    package let members: [MemberKey]
     /// The members that have not answered yet.
     package var waiting: [MemberKey]
     /// Whether the next attempt also pings over streams.
@@ -60,11 +62,17 @@ package struct FlapDamping: Sendable {
       self.sequence = sequence
       self.endsAt = endsAt
       self.waiting = waiting
-      count = waiting.count
+      members = waiting
     }
 
     /// Whether at least half of the members have answered.
-    package var hasPassed: Bool { 2 * waiting.count <= count }
+    package var hasPassed: Bool { 2 * waiting.count <= members.count }
+
+    /// Returns the members for the next check: those that answered, and then new `candidates`.
+    func followUp(among candidates: [MemberKey]) -> [MemberKey] {
+      members.filter { !waiting.contains($0) } + candidates.filter { !members.contains($0) }
+        + waiting
+    }
   }
 
   /// Records a claim against this node, and returns whether the node may refute it now.
@@ -79,7 +87,7 @@ package struct FlapDamping: Sendable {
 
   /// Records a failed check, and starts damping after `failureLimit` failures in a row.
   package mutating func recordFailure(now: Instant) {
-    check = nil
+    let failed = check.take()
     successCount = 0
     failureCount += 1
     if !isActive, failureCount >= Self.failureLimit {
@@ -90,12 +98,13 @@ package struct FlapDamping: Sendable {
       beganAt = now
       isActive = true
     }
+    failedCheck = isActive ? nil : failed
     dueAt = now.advanced(by: isActive ? Self.checkDelay * interval : .nanoseconds(1))
   }
 
   /// Records a passed check, and returns whether damping should end.
   package mutating func recordSuccess(now: Instant) -> Bool {
-    check = nil
+    (check, failedCheck) = (nil, nil)
     failureCount = 0
     successCount += 1
     dueAt = isActive ? now.advanced(by: Self.checkDelay * interval) : .never
@@ -107,7 +116,7 @@ package struct FlapDamping: Sendable {
     isActive = false
     failureCount = 0
     successCount = 0
-    check = nil
+    (check, failedCheck) = (nil, nil)
     dueAt = .never
   }
 }
