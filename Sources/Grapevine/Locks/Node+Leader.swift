@@ -106,7 +106,7 @@ extension Node {
     } else if Task.isCancelled || !lock.isInUse {
       let isLeaving = runtime.inspectEngine { $0.localSummary(now: $1).isLeaving }
       let cause =
-        lock.isHeld ? "the call was cancelled, or the lock is moving" : "the lock has ended"
+        lock.isHeld ? "the node was asked to hand over" : "the lock has ended"
       reason = isLeaving || hub.status != .active ? "the node is leaving" : cause
     }
     log.write(
