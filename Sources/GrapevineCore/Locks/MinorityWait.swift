@@ -24,6 +24,9 @@ package struct MinorityWait: Sendable {
 
   /// The maximum number of lost members that a node remembers.
   package static let lossLimit: Int = 1_024
+  private static let lastPingCount: Int = 8
+  /// The number of intervals within which losses probably have one cause.
+  private static let lossSpread: Int = 20
 
   private let length: TimeAmount
   /// The members that were lost to silence and haven't returned, oldest first.
@@ -35,6 +38,8 @@ package struct MinorityWait: Sendable {
   private var rollCall: RollCall?
   /// The time until which claims wait for the remaining rivals behind a healing partition.
   private var reunionEndsAt: Instant?
+  /// The pings that lost rivals get after a roll call, in case a cut has only just healed.
+  private var lastPings: (remaining: Int, dueAt: Instant)?
   /// Whether any claim is being held back.
   var hasClaims: Bool = false
 
@@ -43,12 +48,13 @@ package struct MinorityWait: Sendable {
   }
 
   var isCalling: Bool { rollCall != nil }
-  var permitsClaims: Bool { rollCall == nil && reunionEndsAt == nil }
+  var permitsClaims: Bool { rollCall == nil && lastPings == nil && reunionEndsAt == nil }
   /// The end of the wait, or zero unless the node knows that it is in a minority.
   var endsAt: Instant { isCalling && rollCall?.overdueAt == nil ? doubtEndsAt : .zero }
 
   var nextDue: Instant {
-    min(rollCall?.overdueAt ?? .never, isCalling ? doubtEndsAt : .never, reunionEndsAt ?? .never)
+    let callDueAt = min(rollCall?.overdueAt ?? .never, isCalling ? doubtEndsAt : .never)
+    return min(callDueAt, lastPings?.dueAt ?? .never, reunionEndsAt ?? .never)
   }
 
   private var recentLosses: ArraySlice<Loss> {
@@ -88,7 +94,7 @@ extension MinorityWait {
     ageLosses(now: node.clock)
     if let index = losses.firstIndex(where: { $0.member == member }) {
       // Rivals that were lost at about the same time are probably about to return too.
-      let (time, spread) = (losses.remove(at: index).time, 20 * node.interval)
+      let (time, spread) = (losses.remove(at: index).time, Self.lossSpread * node.interval)
       let isPartial = losses.contains {
         $0.isRival && max($0.time.since(time), time.since($0.time)) < spread
       }
@@ -119,6 +125,7 @@ extension MinorityWait {
     let (answers, members) = (call.answers.count + 1, liveCount + recentLosses.count)
     if 2 * answers >= members {
       (rollCall, doubtEndsAt) = (nil, .zero)
+      if answers > 1 { lastPings = (Self.lastPingCount, now.advanced(by: .nanoseconds(1))) }
       return call.overdueAt == nil ? .regainedContact : nil
     }
     if now >= doubtEndsAt {
@@ -129,40 +136,18 @@ extension MinorityWait {
     rollCall?.overdueAt = nil
     return .began(answers: answers, members: members)
   }
-}
 
-extension Locks {
-  /// Returns whether a claim without a lease may go on; if not, it resumes when the wait ends.
-  mutating func passesMinorityWait(_ node: inout LocalNode) -> Bool {
-    callRollIfNeeded(&node)
-    if !minority.permitsClaims { minority.hasClaims = true }
-    return minority.permitsClaims
-  }
-
-  mutating func callRollIfNeeded(_ node: inout LocalNode) {
-    guard minority.needsRollCall(now: node.clock) else { return }
-    let peers = node.livePeers
-    minority.beginRollCall(
-      presuming: peers.filter { !sessions[$0].dialect.answersHandshakes },
-      overdueAt: node.clock.advanced(by: node.lockSilenceLimit)
-    )
-    _ = minority.advance(liveCount: node.members.liveCount, now: node.clock)
-    for member in peers where minority.isCalling { scheduleHandshake(member, &node) }
-    nextDue = min(nextDue, node.clock)
-  }
-
-  mutating func recordAnswer(from peer: MemberKey, _ node: inout LocalNode) {
-    guard minority.isCalling, node.members.isLive(peer) else { return }
-    minority.recordAnswer(from: peer)
-    nextDue = min(nextDue, node.clock)
-  }
-
-  mutating func advanceMinorityWait(_ node: inout LocalNode) {
-    if let change = minority.advance(liveCount: node.members.liveCount, now: node.clock) {
-      node.emit(.detail(.minority(change)))
-      node.emit(.peerChanged(node.id))
-      if change == .regainedContact { beginGrace(&node) }
+  /// Invites a recently lost rival to refute its status, if that is due.
+  mutating func pingLostRival(_ node: inout LocalNode) {
+    guard let (remaining, dueAt) = lastPings, dueAt <= node.clock else { return }
+    let rivals = recentLosses.filter {
+      $0.isRival && node.clock.since($0.time) < Self.lossSpread * node.interval
     }
-    if minority.permitsClaims, exchange(&minority.hasClaims, with: false) { resumeClaims(&node) }
+    lastPings = nil
+    guard remaining > 0, !rivals.isEmpty else { return }
+    let rival = rivals.reversed()[(remaining - 1) % rivals.count]
+    if let slot = node.members.slot(of: rival.member) { _ = node.pingWithStatus(slot) }
+    let delay = max(node.lockRoundLength, node.roundTrip).quarter
+    lastPings = (remaining - 1, node.clock.advanced(by: delay))
   }
 }
