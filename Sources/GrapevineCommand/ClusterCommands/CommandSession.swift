@@ -28,6 +28,8 @@ struct CommandSession: Sendable {
     _ = try WorkerThread {
       let first = signals.next()
       signal.withLock { $0 = first }
+      // Stop voting now, since a replacement may start while `body` is still stopping.
+      try? session.node.announceLeaving()
       work.cancel()
       StopSignals.exitProcess(signals.next())
     }

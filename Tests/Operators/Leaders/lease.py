@@ -67,6 +67,16 @@ def hand_over():
     return election
 
 
+def replacement():
+    """A terminated leader stops voting, so its replacement can't form a second majority."""
+    election, term = cluster("replacement", "--majority-of=3", "--stop-timeout=1h")
+    election.candidates[term.host].terminate()
+    time.sleep(0.3)
+    lab.isolate([term.host, term.host % 3 + 1])
+    shows(election, term.host, "the lock was lost; the command ended with status 137")
+    return election
+
+
 def crash():
     """The job dies with grapevine, even if the supervisor gets no processor time."""
     election, term = cluster("crash", "--majority-of=3")
@@ -102,7 +112,7 @@ def minority():
     return election
 
 
-for scene in (pause, cut, hand_over, crash, mistake, minority):
+for scene in (pause, cut, hand_over, replacement, crash, mistake, minority):
     print("---", scene.__doc__)
     finished = scene()
     assert not any(finished.violations()), finished.violations()
