@@ -60,6 +60,8 @@ final class RingChecks {
   /// The cluster is stable while no fault is active and all nodes agree on the members.
   private var stableSince: Instant?
   private var allowsLongGapsUntil = Instant.zero
+  /// The members at the start of this episode, and whether each one's process still runs.
+  private var survivors: [Int: Bool] = [:]
   private var changedAt = Instant.zero
   private var moveCount = 0
   /// The nodes that some member has declared down in this episode.
@@ -100,6 +102,7 @@ final class RingChecks {
     self.expectation = expectation
     simulation.trace?.logFault(at: simulation.now, nil, "the ring expects \(expectation)")
     (moveCount, pausedTooLong, declaredDown) = (0, [], [])
+    survivors = Dictionary(uniqueKeysWithValues: trial.members.map { ($0, true) })
     recordChange()
   }
 
@@ -114,6 +117,7 @@ final class RingChecks {
 
   func recordProcessEnd(at node: Int) {
     majority?.recordProcessEnd(at: node)
+    survivors[node]? = false
     for key in trial.ringKeys {
       for index in (grants[key.lock] ?? []).indices {
         grants[key.lock]?[index].witnesses.removeAll { $0 == node }
@@ -197,7 +201,11 @@ extension RingChecks {
     let moveLimit = joins * share(among: members + 1) + leaves * share(among: members)
     // Allow some slack. If a change begins while the previous change is still draining, the plan
     // can change while keys are moving.
-    let shareLimit = share(among: min(members, members + joins - leaves)) * 11 / 10 + 1
+    var shareLimit = share(among: min(members, members + joins - leaves)) * 11 / 10 + 1
+    // A member can't take a key back while its earlier work on that key overruns.
+    for other in trial.workers where other !== worker && other.isServing && !other.isLeaving {
+      shareLimit += other.work.count(where: \.isOverrunReported)
+    }
     if moveCount > moveLimit {
       fail(.economy, worker.node, "\(moveCount) keys moved, where \(moveLimit) are enough")
     } else if worker.lockCount > shareLimit {
@@ -290,7 +298,11 @@ extension RingChecks {
     gapBeganAt[key.lock] = beganAt
     let gap = Duration(simulation.now.since(beganAt))
     trial.report.longestGap = max(trial.report.longestGap, gap)
-    let limit = simulation.now < allowsLongGapsUntil ? Self.longGapLimit : Self.gapLimit
+    var limit = simulation.now < allowsLongGapsUntil ? Self.longGapLimit : Self.gapLimit
+    // The survivors can't tell the death of most hosts from a partition.
+    if majority == nil, 2 * survivors.count(where: \.value) < survivors.count {
+      limit += GossipConfiguration().minorityWait
+    }
     if gap > limit { fail(.progress, 0, "\(key.name) has had no holder for \(limit)") }
   }
 
