@@ -140,6 +140,8 @@ extension TestCluster {
   fileprivate func shutDown() async {
     for node in state.withLock({ $0.nodes }) { crash(node) }
     for (_, task) in state.withLock({ $0.tasks }) { await task.value }
+    // A program may have captured the cluster.
+    state.withLock { ($0.programs, $0.tasks) = ([], []) }
   }
 }
 

@@ -102,6 +102,7 @@ import Testing
       seen.withLock { $0.append(([], ring.peers.map(\.name).filter { $0 == id.name })) }
     }
     try await nodes[1].changeShardState(to: .participant)
+    try await eventually("b is told") { seen.withLock { $0.last?.told == ["b"] } }
     try await nodes[0].changeShardState(to: .participant)
     try await eventually("both are told") { seen.withLock { $0.last?.told == ["a", "b"] } }
     try await nodes[1].leave()
