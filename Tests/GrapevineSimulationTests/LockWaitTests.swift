@@ -299,7 +299,7 @@ import Testing
   }
 
   @Test func `a new claim doesn't hide a crashed holder's epoch when a partition heals`() throws {
-    let simulation = try cluster(3)
+    let simulation = try cluster(3, minorityWait: .zero)
     simulation.checksLocks = false
     try simulation.claim(lock, at: 2)
     _ = simulation.isolate([2])

@@ -58,7 +58,7 @@ struct DropTests {
   }
 
   @Test func `a request or reply with an unknown topic is dropped`() {
-    expectDrop(.unknownKind, stranger.packet(.request, [1, 0, 0, 0, 5]))
+    expectDrop(.unknownKind, stranger.packet(.request, [1, 0, 0, 0, 255]))
     expectDrop(.unknownKind, stranger.packet(.reply, [1, 0, 0, 0, 3, 9]))
   }
 

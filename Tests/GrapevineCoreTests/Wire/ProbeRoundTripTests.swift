@@ -280,7 +280,7 @@ struct ProbeRoundTripTests {
       }
       guard index < 2 else { continue }
       var other = bytes
-      other[4] = 5
+      other[4] = 255
       #expect(Self.fault(in: other, read) == .unknownKind)
     }
   }
