@@ -21,6 +21,11 @@ struct ObjectList<Element> {
     slots.append(element)
   }
 
+  /// Appends an object unless it is in the list.
+  mutating func insert(_ element: Element) {
+    if !contains(element) { append(element) }
+  }
+
   /// Removes an object if it is in the list.
   mutating func remove(_ element: Element) {
     guard !isEmpty, let index = indices.removeValue(forKey: id(of: element)) else { return }

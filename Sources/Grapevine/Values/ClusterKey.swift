@@ -21,6 +21,9 @@ public struct ClusterKey<Value: Sendable>: Sendable {
   /// Creates a key; the name is validated when you set a value.
   public init(_ name: String) where Value: ClusterValue { self.init(name, codec: Codec()) }
 
+  /// Creates a key without a value, which a member either has or lacks.
+  public init(_ name: String) where Value == Void { self.init(name, codec: .empty) }
+
   /// The key whose name is this key's name plus `suffix`, for use with ``Node/view(withPrefix:)``.
   public subscript(suffix: String) -> ClusterKey { ClusterKey(name + suffix, codec: codec) }
 }
@@ -54,4 +57,20 @@ extension Node {
   public func delete<Value>(_ key: ClusterKey<Value>) throws(NodeError) -> Version {
     try delete(key.name)
   }
+}
+
+extension Change {
+  /// Sets a typed key, permanently or until `timeToLive` has passed.
+  ///
+  /// - Throws: `NodeError` with the code `invalidValue` if the value can't be encoded.
+  public static func set<Value>(
+    _ key: ClusterKey<Value>,
+    to value: Value,
+    timeToLive: Duration? = nil
+  ) throws(NodeError) -> Change {
+    .set(key: key.name, value: try key.codec.encode(value, for: key.name), timeToLive: timeToLive)
+  }
+
+  /// Deletes a typed key.
+  public static func delete<Value>(_ key: ClusterKey<Value>) -> Change { .delete(key: key.name) }
 }

@@ -6,70 +6,100 @@ import GrapevineTransport
 /// `collect` runs under the engine's lock; `deliver` follows after unlocking.
 final class ViewRouter: Sendable {
   private struct State {
-    var byKey: [NameKey: ObjectList<ViewFeed>] = [:]
-    var byPrefix = ObjectList<ViewFeed>()
+    var table: FeedTable = FeedTable()
+    /// The views in which each member has had a key; its status can't affect any other view.
+    var followers: [NameKey: ObjectList<ViewFeed>] = [:]
+    /// The views that are still finding out which members they must follow.
+    var loading: ObjectList<ViewFeed> = ObjectList()
+    var indexes: [NameKey: Locked<PrefixIndex>] = [:]
     var feedsToWake: [ViewFeed] = []
 
-    var all: [ViewFeed] { Array(byPrefix) + byKey.values.joined() }
-
-    mutating func record(_ key: String?, of member: String, in feeds: some Sequence<ViewFeed>) {
-      for feed in feeds where feed.record(key, of: member) { feedsToWake.append(feed) }
+    mutating func record(_ key: String?, of member: String, in feeds: [ViewFeed]) {
+      for feed in feeds {
+        followers[NameKey(name: member), default: ObjectList()].insert(feed)
+        if feed.record(key, of: member) { feedsToWake.append(feed) }
+      }
     }
 
     mutating func record(_ key: String, of member: String) {
-      if !byKey.isEmpty, let feeds = byKey[NameKey(name: key)] {
-        record(key, of: member, in: feeds)
-      }
-      guard !byPrefix.isEmpty else { return }
-      let feeds = byPrefix.filter { feed in
-        guard case .prefix(let prefix) = feed.selection else { return false }
-        return key.utf8.starts(with: prefix.utf8)
-      }
-      record(key, of: member, in: feeds)
+      record(key, of: member, in: table.feeds(of: key))
     }
   }
 
-  private let state = Locked(State())
+  private let state: Locked<State> = Locked(State())
+}
 
-  func add(_ feed: ViewFeed) {
-    state.withLock { state in
-      guard case .key(let key) = feed.selection else { return state.byPrefix.append(feed) }
-      state.byKey[NameKey(name: key), default: ObjectList()].append(feed)
-    }
-  }
+// MARK: Calls from views
+
+extension ViewRouter {
+  func add(_ feed: ViewFeed) { state.withLock { $0.table.add(feed) } }
 
   func remove(_ feed: ViewFeed) {
     state.withLock { state in
-      guard case .key(let name) = feed.selection else { return state.byPrefix.remove(feed) }
-      let key = NameKey(name: name)
-      state.byKey[key]?.remove(feed)
-      if state.byKey[key]?.isEmpty == true { state.byKey[key] = nil }
+      state.table.remove(feed)
+      var index = state.followers.startIndex
+      while index < state.followers.endIndex {
+        state.followers.values[index].remove(feed)
+        state.followers.formIndex(after: &index)
+      }
+      if state.table.isEmpty { state = State() }
     }
   }
 
+  /// Has a view follow all members while `load` runs, and then those that it returns.
+  func follow(with feed: ViewFeed, membersOf load: () -> [String]) {
+    state.withLock { $0.loading.append(feed) }
+    let members = load()
+    state.withLock { state in
+      state.loading.remove(feed)
+      for name in members {
+        state.followers[NameKey(name: name), default: ObjectList()].insert(feed)
+      }
+    }
+  }
+
+  /// Returns the index of a member's keys, which all views share; call it under the engine's lock.
+  func index(of member: String) -> Locked<PrefixIndex> {
+    state.withLock { state in
+      let index = state.indexes[NameKey(name: member)] ?? Locked(PrefixIndex())
+      state.indexes[NameKey(name: member)] = index
+      return index
+    }
+  }
+}
+
+// MARK: Calls from the hub
+
+extension ViewRouter {
   func collect(_ event: Event) {
     switch event {
     case .keySet(let id, let entry): state.withLock { $0.record(entry.key, of: id.name) }
     case .keyDeleted(let id, let key, _): state.withLock { $0.record(key, of: id.name) }
-    case .joined, .leaving, .left, .down, .up, .expired, .replaced:
-      collectStatus(of: event.member.name)
+    case .joined, .leaving, .left, .down, .up, .replaced: collectStatus(of: event.member.name)
+    case .expired(let id):
+      collectStatus(of: id.name)
+      let name = NameKey(name: id.name)
+      state.withLock { ($0.followers[name], $0.indexes[name]) = (nil, nil) }
     case .nameConflict: break
     }
   }
 
-  /// Records a change in a member's status, which can affect every view.
+  /// Records a change in a member's status.
   func collectStatus(of member: String) {
-    state.withLock { $0.record(nil, of: member, in: $0.all) }
+    state.withLock { state in
+      let feeds = Array(state.loading) + (state.followers[NameKey(name: member)] ?? ObjectList())
+      state.record(nil, of: member, in: feeds)
+    }
   }
 
   /// Records this node's changes after `version`; returns whether there is something to deliver.
   func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {
-    guard state.withLock({ !$0.byKey.isEmpty || !$0.byPrefix.isEmpty }) else { return false }
+    guard state.withLock({ !$0.table.isEmpty }) else { return false }
     let name = engine.localID.name
     if let keys = engine.ownKeys(changedAfter: version) {
       state.withLock { for key in keys { $0.record(key, of: name) } }
     } else {
-      collectStatus(of: name)
+      state.withLock { $0.record(nil, of: name, in: $0.table.all) }
     }
     return true
   }
@@ -80,6 +110,6 @@ final class ViewRouter: Sendable {
 
   /// Wakes all readers after the node has stopped.
   func end() {
-    for feed in state.withLock({ $0.all }) { feed.readers.wake() }
+    for feed in state.withLock({ $0.table.all }) { feed.readers.wake() }
   }
 }

@@ -9,12 +9,10 @@ import GrapevineTransport
 final class ViewSource<Value: Sendable>: Sendable {
   /// The engine's current data for a member that has changed.
   private enum Update {
-    case unavailable(name: String)
-    case keys(MemberID, [Entry])
-    /// A member whose entries are filtered by `prefix` after the engine is unlocked.
-    case allKeys(Member, prefix: String)
-    /// The member's entry in a single-key view; nil if the member doesn't have the key.
-    case singleKey(MemberID, Entry?)
+    case unknown(name: String)
+    case changedKeys(Member, [Entry])
+    /// All of the member's entries in this view, to be found after the engine is unlocked.
+    case allKeys(Member, () -> [Entry])
   }
 
   private let feed: ViewFeed
@@ -41,7 +39,7 @@ final class ViewSource<Value: Sendable>: Sendable {
 
   var current: LiveView<Value>.Snapshot {
     index.withLock { index in
-      if feed.hasChanges { catchUp(&index) }
+      if feed.hasChanges { hub.views.follow(with: feed) { catchUp(&index) } }
       return index.snapshot
     }
   }
@@ -54,7 +52,8 @@ final class ViewSource<Value: Sendable>: Sendable {
     }
   }
 
-  private func catchUp(_ index: inout ViewIndex<Value>) {
+  /// Applies the changes, and returns the reloaded members that have matching keys.
+  private func catchUp(_ index: inout ViewIndex<Value>) -> [String] {
     let updates = runtime.inspectEngine { engine, now in
       var changes = feed.drainChanges()
       if changes == nil {
@@ -70,30 +69,34 @@ final class ViewSource<Value: Sendable>: Sendable {
     let decode: ViewIndex<Value>.Decode = {
       try self.decoder.decode($0.value, of: $0.key, from: $1)
     }
+    var owners: [String] = []
     for update in updates {
       switch update {
-      case .unavailable(let name): index.remove(name)
-      case .keys(let id, let entries):
-        for entry in entries { index.apply(entry, of: id, decode: decode) }
-      case .allKeys(let member, let prefix):
-        let entries = member.entries.filter { $0.key.utf8.starts(with: prefix.utf8) }
-        index.replaceEntries(of: member.id, with: entries, decode: decode)
-      case .singleKey(let id, let entry):
-        index.replaceEntries(of: id, with: entry.map { [$0] } ?? [], decode: decode)
+      case .unknown(let name): index.remove(name)
+      case .changedKeys(let member, let entries):
+        guard member.isAvailable else { continue }
+        for entry in entries { index.apply(entry, of: member.id, decode: decode) }
+      case .allKeys(let member, let find):
+        let entries = find()
+        if !entries.isEmpty { owners.append(member.name) }
+        if member.isAvailable {
+          index.replaceEntries(of: member.id, with: entries, decode: decode)
+        } else {
+          index.remove(member.name)
+        }
       }
     }
+    return owners
   }
 
-  /// Reads a member's changed entries, or reports it as unavailable if it isn't live or is leaving.
+  /// Reads a member's changed entries.
   private func read(
     _ change: ViewFeed.Change,
     of name: String,
     in engine: borrowing Engine,
     now: Instant
   ) -> Update {
-    guard let member = engine.member(named: name, now: now), member.isLive, !member.isLeaving else {
-      return .unavailable(name: name)
-    }
+    guard let member = engine.member(named: name, now: now) else { return .unknown(name: name) }
     switch (change, feed.selection) {
     case (.keys(let keys), _):
       var entries: [Entry] = []
@@ -101,9 +104,18 @@ final class ViewSource<Value: Sendable>: Sendable {
         let deleted = Entry(key: key.name, value: [], version: 0, isDeleted: true)
         entries.append(engine.entry(key.name, of: name) ?? deleted)
       }
-      return .keys(member.id, entries)
-    case (.everything, .key(let key)): return .singleKey(member.id, engine.entry(key, of: name))
-    case (.everything, .prefix(let prefix)): return .allKeys(member, prefix: prefix)
+      return .changedKeys(member, entries)
+    case (.everything, .key(let key)):
+      let entry = engine.entry(key, of: name)
+      return .allKeys(member) { entry.map { [$0] } ?? [] }
+    case (.everything, .prefix(let prefix)):
+      guard let snapshot = engine.entrySnapshot(of: member.id) else { return .unknown(name: name) }
+      let index = hub.views.index(of: name)
+      return .allKeys(member) { index.withLock { $0.entries(withPrefix: prefix, in: snapshot) } }
     }
   }
+}
+
+extension Member {
+  fileprivate var isAvailable: Bool { isLive && !isLeaving }
 }

@@ -1,0 +1,57 @@
+import GrapevineCore
+import GrapevineTesting
+import TestSupport
+import Testing
+
+@testable import Grapevine
+
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct ManyViewsTests {
+  @Test func `A key or a member's status reaches only the views that contain it`() {
+    let (router, member) = (ViewRouter(), MemberID(name: "a", generation: 1))
+    let feeds = ["", "1", "1/", "1/é", "1/e", "1/éa", "2/"].map { ViewFeed(.prefix($0)) }
+    func changed() -> [Int] { feeds.indices.filter { feeds[$0].drainChanges()?.isEmpty == false } }
+    for feed in feeds { router.add(feed) }
+    _ = changed()
+    router.collect(.joined(member))
+    #expect(changed().isEmpty)
+    router.collect(.keySet(member, Entry(key: "1/é", value: [], version: 1)))
+    #expect(changed() == [0, 1, 2, 3])
+    router.remove(feeds[1])
+    router.collect(.down(member))
+    #expect(changed() == [0, 2, 3])
+  }
+
+  @Test func `New views match the keys after random changes`() async throws {
+    try await withTestCluster(size: 1) { cluster in
+      let (node, keys) = (cluster.nodes[0], ClusterKey<Int>(""))
+      let all = node.view(withPrefix: keys)
+      var (random, model) = (SeededRandom(seed: 1), [String: Int]())
+      for step in 0..<1_500 {
+        let (key, prefix) = ("\(random.below(200))", "\(random.below(25))")
+        model[key] = random.below(1_200) < step ? nil : step
+        try node.update([model[key] == nil ? .delete(keys[key]) : .set(keys[key], to: step)])
+        let expected = model.filter { $0.key.hasPrefix(prefix) }.values.sorted()
+        #expect(node.view(withPrefix: keys[prefix]).current.values.sorted() == expected)
+      }
+      #expect(all.current.count == model.count)
+    }
+  }
+
+  @Test func `A view that begins while a member is down shows it when it returns`() async throws {
+    try await withTestCluster(size: 2) { cluster in
+      let (node, other, users) = (cluster.nodes[0], cluster.nodes[1], ClusterKey<Int>("user/"))
+      try other.set(users["bob"], 1)
+      try await cluster.until(timeout: testTimeout) {
+        node.text(of: "user/bob", member: other.name) != nil
+      }
+      cluster.cut([other])
+      try await cluster.until(timeout: testTimeout) { node.liveMemberCount == 1 }
+      let views = [node.view(withPrefix: users), node.view(of: users["bob"])]
+      #expect(views.allSatisfy { $0.current.isEmpty })
+      cluster.heal()
+      try await cluster.until(timeout: testTimeout) {
+        views.allSatisfy { $0.current.values == [1] }
+      }
+    }
+  }
+}
