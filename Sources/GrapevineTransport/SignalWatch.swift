@@ -25,7 +25,8 @@ package struct SignalWatch: Sendable {
         registry.hasThread = true
       }
       registry.lastID += 1
-      for signal in signals {
+      // `nohup` and shells protect a process from its terminal by ignoring its signals.
+      for signal in signals where signal == SIGTERM || !Self.isIgnored(signal) {
         if registry.handlers[signal] == nil { grapevine_catch_signal(signal) }
         registry.handlers[signal, default: [:]][registry.lastID] = handler
       }
@@ -43,15 +44,29 @@ package struct SignalWatch: Sendable {
     }
   }
 
+  package static func isIgnored(_ signal: CInt) -> Bool {
+    var action = sigaction()
+    sigaction(signal, nil, &action)
+    // Swift does not import SIG_IGN, which is the function pointer with address 1.
+    return withUnsafeBytes(of: action.__sigaction_handler) { $0.load(as: UInt.self) } == 1
+  }
+
   private static func restore(_ signal: CInt, _ registry: inout Registry) {
     if registry.handlers.removeValue(forKey: signal) != nil { grapevine_restore_signal(signal) }
+  }
+
+  private static func endOnNextInterrupt(_ registry: inout Registry) {
+    // The kernel never applies a signal's default action to the first process of a container.
+    guard getpid() == 1 else { return restore(SIGINT, &registry) }
+    let exit: @Sendable () -> Void = { _exit(128 + SIGINT) }
+    registry.handlers[SIGINT] = registry.handlers[SIGINT]?.mapValues { _ in exit }
   }
 
   private static func dispatch() {
     while true {
       let signal = grapevine_wait_for_signal()
       let handlers = registry.withLock { registry in
-        defer { if signal == SIGINT { restore(signal, &registry) } }
+        defer { if signal == SIGINT { endOnNextInterrupt(&registry) } }
         return registry.handlers[signal] ?? [:]
       }
       for handler in handlers.values { handler() }

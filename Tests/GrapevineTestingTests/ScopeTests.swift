@@ -1,3 +1,4 @@
+import Glibc
 import TestSupport
 import Grapevine
 import GrapevineTesting
@@ -83,5 +84,14 @@ import Testing
       try await withNode(drain: .seconds(-1)) { _ in }
     }
     #expect(error?.value == "-1.0 seconds")
+  }
+
+  @Test func `A hangup that the process ignores stays ignored`() async {
+    await #expect(processExitsWith: .success) {
+      for number in [SIGHUP, SIGTERM] { signal(number, SIG_IGN) }
+      try await withNode(.init(bind: "127.0.0.1:0"), leavingOn: [.sighup, .sigterm]) { _ in
+        #expect(SignalWatch.isIgnored(SIGHUP) && !SignalWatch.isIgnored(SIGTERM))
+      }
+    }
   }
 }

@@ -1,3 +1,4 @@
+internal import GrapevineTransport
 internal import Glibc
 
 /// Blocks SIGHUP, SIGINT and SIGTERM so that one thread can wait for them.
@@ -11,7 +12,7 @@ package struct StopSignals: Sendable {
   package init() {
     var set = sigset_t()
     sigemptyset(&set)
-    for signal in [SIGHUP, SIGINT, SIGTERM] where !Self.isIgnored(signal) {
+    for signal in [SIGHUP, SIGINT, SIGTERM] where !SignalWatch.isIgnored(signal) {
       sigaddset(&set, signal)
     }
     pthread_sigmask(SIG_BLOCK, &set, nil)
@@ -46,12 +47,5 @@ package struct StopSignals: Sendable {
   /// Exits immediately with status 128 plus `signal`, following the shell convention.
   package static func exitProcess(_ signal: CInt) -> Never {
     _exit(128 + signal)
-  }
-
-  private static func isIgnored(_ signal: CInt) -> Bool {
-    var action = sigaction()
-    sigaction(signal, nil, &action)
-    // Swift does not import SIG_IGN, which is the function pointer with address 1.
-    return withUnsafeBytes(of: action.__sigaction_handler) { $0.load(as: UInt.self) } == 1
   }
 }
