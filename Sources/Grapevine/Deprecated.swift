@@ -16,6 +16,16 @@ extension Node {
     try await waitForReplication(of: version, timeout: timeout)
   }
 
+  /// Stops the node's work gracefully, and leaves the cluster.
+  ///
+  /// - Throws: As ``leave(drain:)``.
+  @available(*, deprecated, renamed: "leave(drain:)")
+  @_disfavoredOverload
+  @discardableResult
+  public func leave(handOver: Duration = .zero) async throws(NodeError) -> LeaveReport {
+    try await leave(drain: handOver)
+  }
+
   /// The version of a member's state that this node holds; nil if it doesn't know the member.
   @available(*, deprecated, renamed: "stateVersion(ofMember:)")
   public func version(of name: String) -> Version? { stateVersion(ofMember: name) }

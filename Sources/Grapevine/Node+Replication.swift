@@ -32,6 +32,10 @@ extension Node {
     timeout: Duration = .seconds(10)
   ) async throws(NodeError) -> Version {
     try hub.checkActive(name)
+    return try await replicate(upTo: version, timeout: timeout)
+  }
+
+  func replicate(upTo version: Version?, timeout: Duration) async throws(NodeError) -> Version {
     var wanted: Version = 0
     let event = try await hub.requests.awaitResult(from: runtime) {
       (engine, now) throws(NodeError) in

@@ -80,7 +80,8 @@ extension Node {
     guard !hub.isClosed else { throw .closed(name) }
     do {
       return try runtime.withEngine { (engine, now) throws(StateError) in
-        try engine.update(changes, now: now)
+        guard !hub.isLeaving else { throw .hasLeft }
+        return try engine.update(changes, now: now)
       }
     } catch {
       throw NodeError(error, name: name)

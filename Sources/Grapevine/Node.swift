@@ -14,7 +14,7 @@ import GrapevineTransport
 /// retain the node. A watcher's closure should capture the node weakly.
 ///
 /// In an optimized build, a local variable is released after its last use, not at the end of its
-/// scope. To keep the node running, end the scope with ``leave(handOver:)`` or begin the scope with
+/// scope. To keep the node running, end the scope with ``leave(drain:)`` or begin the scope with
 /// `defer { node.close() }`.
 ///
 /// ```swift
@@ -36,6 +36,7 @@ public final class Node: Sendable {
   let hub: NodeHub
   let peerPublisher = PeerPublisher()
   let ringCache = RingDirectoryCache()
+  let joinedRings: Locked<ObjectList<LockRing>> = Locked(ObjectList())
   package let loop: Loop
   let log: NodeLog
   let seedRefresher: SeedRefresher

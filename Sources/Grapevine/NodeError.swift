@@ -18,6 +18,11 @@ public struct NodeError: Error, Sendable {
   /// The underlying error, such as a ``/GrapevineCore/StateError`` or an
   /// ``/GrapevineCore/InvalidConfiguration``; nil if there is none.
   public let cause: (any Error)?
+  /// Whether the message of a failed `send`, or of an `ask` to one member or key, may have reached
+  /// its handler.
+  ///
+  /// If this is false, the message wasn't handled and never will be, so it is safe to repeat.
+  public internal(set) var mayHaveBeenHandled: Bool = false
 
   /// For ``Code/sendFailed``, why the call to the member failed; otherwise nil.
   public var callFailure: ClusterMessage.Failure? { cause as? ClusterMessage.Failure }
@@ -61,6 +66,7 @@ extension NodeError {
       case invalidValue
       case queueFull
       case sendFailed
+      case notHandled
       case busy
       case nameTaken
       case left
@@ -110,6 +116,8 @@ extension NodeError {
     /// The member didn't accept the message, or didn't answer it; the cause is a
     /// ``/GrapevineCore/ClusterMessage/Failure``.
     public static let sendFailed = Code(kind: .sendFailed)
+    /// A question about a key reached no handler; the reason says what stood in the way.
+    public static let notHandled: Code = Code(kind: .notHandled)
     /// Too many calls of this kind are in progress.
     public static let busy = Code(kind: .busy)
     /// Another live process has taken the node's name, so this node has stopped permanently.

@@ -11,6 +11,8 @@ final class NodeHub: Sendable {
   /// The progress of the node's leave.
   private enum LeaveState {
     case notRequested
+    /// The node refuses new writes and messages, and is delivering the earlier ones.
+    case delivering
     case inProgress([Promise<LeaveReport?>])
     case done(LeaveReport)
   }
@@ -43,8 +45,6 @@ final class NodeHub: Sendable {
   let journal: ChangeJournal?
   /// The state of lock rings, for the status page; nil if the page is off.
   let rings: RingMonitor?
-  /// Tasks that wait for the drain period to end.
-  let drainWaiters = Waiters()
   /// Tasks that wait for the renewal of a lease.
   let leaseWaiters: Waiters = Waiters()
   private let peerPublisher: PeerPublisher
@@ -78,6 +78,16 @@ final class NodeHub: Sendable {
 
   /// Whether the leave has started or finished; false during the drain period.
   var isLeaving: Bool { state.withLock { $0.isLeaving } }
+
+  /// Whether the node runs, and has yet to tell the other members that it has left.
+  var isMember: Bool {
+    state.withLock { state in
+      switch state.leaveState {
+      case .notRequested, .delivering: !state.isClosed && state.successor == nil
+      case .inProgress, .done: false
+      }
+    }
+  }
 
   /// The node's own view of whether it participates in the cluster.
   var status: Node.Status {
@@ -217,6 +227,22 @@ extension NodeHub {
     state.withLock { $0.subscribers.remove(subscriber) }
   }
 
+  /// Drops the events that watchers and event streams haven't received yet.
+  func discardEvents() {
+    for subscriber in state.withLock({ $0.subscribers }) { subscriber.queue.discard() }
+  }
+
+  /// Makes the node refuse new writes and messages; call this under the engine's lock.
+  func beginLeaving() {
+    state.withLock { state in
+      guard case .notRequested = state.leaveState else { return }
+      state.leaveState = .delivering
+      state.callbacks.append(messages.progress.wake)
+    }
+    peerPublisher.recordChange()
+    needsDelivery.store(true, ordering: .sequentiallyConsistent)
+  }
+
   /// Registers `promise` to receive the leave report.
   ///
   /// The promise receives nil if the node is closed before the leave finishes. This method returns
@@ -229,9 +255,9 @@ extension NodeHub {
       case _ where state.isClosed: state.callbacks.append { promise.fulfill(nil) }
       case .done(let report): state.callbacks.append { promise.fulfill(report) }
       case .inProgress(let promises): state.leaveState = .inProgress(promises + [promise])
-      case .notRequested:
+      case .notRequested, .delivering:
         state.leaveState = .inProgress([promise])
-        state.callbacks.append { [drainWaiters] in drainWaiters.wake() }
+        state.callbacks.append(messages.progress.wake)
         return true
       }
       return false
@@ -260,7 +286,6 @@ extension NodeHub {
     requests.end()
     messages.end()
     views.end()
-    drainWaiters.wake()
     if case .inProgress(let promises) = last.leaveState {
       for promise in promises { promise.fulfill(nil) }
     }

@@ -27,6 +27,40 @@ extension ClusterQuestion where Request == Void, Answer: Codable {
   public init(_ name: String) { self.init(name, request: .empty, answer: .preferred) }
 }
 
+extension ClusterQuestion {
+  /// Creates a question whose requests are JSON, and whose answer is `()`.
+  @_disfavoredOverload
+  public init(_ name: String) where Request: Codable, Answer == Void {
+    self.init(name, request: .preferred, answer: .empty)
+  }
+
+  /// Creates a question whose answers are JSON.
+  @_disfavoredOverload
+  public init(_ name: String) where Request: ClusterValue, Answer: Codable {
+    self.init(name, request: Codec(), answer: .preferred)
+  }
+
+  /// Creates a question whose requests are JSON.
+  @_disfavoredOverload
+  public init(_ name: String) where Request: Codable, Answer: ClusterValue {
+    self.init(name, request: .preferred, answer: Codec())
+  }
+
+  // Without the next two, a type with both conformances would make the call ambiguous.
+
+  /// Creates a question whose answers are JSON.
+  @_disfavoredOverload
+  public init(_ name: String) where Request: ClusterValue & Codable, Answer: Codable {
+    self.init(name, request: Codec(), answer: .preferred)
+  }
+
+  /// Creates a question whose requests are JSON.
+  @_disfavoredOverload
+  public init(_ name: String) where Request: Codable, Answer: ClusterValue & Codable {
+    self.init(name, request: .preferred, answer: Codec())
+  }
+}
+
 extension Data: ClusterValue {
   /// Creates data from the raw bytes.
   public init(clusterBytes: [UInt8]) { self.init(clusterBytes) }

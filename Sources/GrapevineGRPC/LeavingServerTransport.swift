@@ -99,7 +99,7 @@
 
     private func shutDown(drain: Duration) async {
       // The server must stop even if no member acknowledges the leave, or the node is closed.
-      _ = try? await node.leave(handOver: drain)
+      _ = try? await node.leave(drain: drain)
       base.beginGracefulShutdown()
     }
   }

@@ -55,6 +55,11 @@ package struct HandOverTiming: Sendable {
     gossipInterval = TimeAmount(interval)
   }
 
+  /// Returns how long a leaving member can keep a key whose cancelled work takes `time`.
+  package func limit(forWorkOf time: Duration) -> Duration {
+    Duration(takeoverTimeout + gossipInterval + TimeAmount(time))
+  }
+
   /// How long cancelled work may run before it is reported as an overrun.
   ///
   /// Work is reported only after its lock has ended.

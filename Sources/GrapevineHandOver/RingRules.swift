@@ -46,6 +46,12 @@ package struct RingRules: Sendable {
 
   package var evenKeyCount: Int { evenKeys.locks.count }
 
+  /// Returns a member of the ring that has another placement or other even keys.
+  package func firstDissenter(in ring: RingSnapshot) -> MemberID? {
+    ring.members.first { RingAnnouncement($0.announcement.value)?.header.rules != fingerprint }?
+      .member.id
+  }
+
   package func key(_ name: String) -> RingKey { RingKey(name, prefix: prefix) }
 }
 

@@ -18,12 +18,12 @@
   ///
   /// A group shuts its services down one by one, in reverse order. List the node after the servers,
   /// so that the node leaves first. Other members then stop sending requests before the servers
-  /// stop.
+  /// stop. But list the node before a server that calls it to handle its own requests.
   public struct NodeService: Service {
     private let start: @Sendable () throws -> Node
     private let addresses: [String]
     private let timeout: Duration?
-    private let handOver: Duration
+    var drain: @Sendable (Node) -> Duration
 
     /// Creates a service from a running node.
     ///
@@ -33,19 +33,18 @@
     ///     there are none, the service starts immediately and the node keeps retrying its
     ///     ``/Grapevine/Node/Configuration/seeds``.
     ///   - timeout: How long joining may take, as in `join`.
-    ///   - handOver: How long a participant stays in the `terminating` state before it leaves. A
-    ///     viewer leaves immediately. The group's `maximumGracefulShutdownDuration` can shorten the
-    ///     hand-over.
+    ///   - drain: The drain period of ``/Grapevine/Node/leave(drain:)``. The group's
+    ///     `maximumGracefulShutdownDuration` can shorten it.
     public init(
       _ node: Node,
       joining addresses: [String] = [],
       timeout: Duration? = nil,
-      handOver: Duration = .seconds(5)
+      drain: Duration = .seconds(1)
     ) {
       start = { node }
       self.addresses = addresses
       self.timeout = timeout
-      self.handOver = handOver
+      self.drain = { _ in drain }
     }
 
     /// Creates a service that starts a node when the service runs.
@@ -56,16 +55,15 @@
     ///     there are none, the service starts immediately and the node keeps retrying its
     ///     ``/Grapevine/Node/Configuration/seeds``.
     ///   - timeout: How long joining may take, as in `join`.
-    ///   - handOver: How long a participant stays in the `terminating` state before it leaves. A
-    ///     viewer leaves immediately. The group's `maximumGracefulShutdownDuration` can shorten the
-    ///     hand-over.
+    ///   - drain: The drain period of ``/Grapevine/Node/leave(drain:)``. The group's
+    ///     `maximumGracefulShutdownDuration` can shorten it.
     ///   - prepare: Called with the node after it starts and before it joins, to set keys and start
     ///     watching. An error that it throws ends the service.
     public init(
       _ configuration: Node.Configuration,
       joining addresses: [String] = [],
       timeout: Duration? = nil,
-      handOver: Duration = .seconds(5),
+      drain: Duration = .seconds(1),
       prepare: @escaping @Sendable (Node) throws -> Void = { _ in }
     ) {
       start = {
@@ -80,7 +78,7 @@
       }
       self.addresses = addresses
       self.timeout = timeout
-      self.handOver = handOver
+      self.drain = { _ in drain }
     }
 
     /// Joins, waits for the group's graceful shutdown, leaves, and closes the node.
@@ -88,7 +86,7 @@
     /// If the shutdown begins while the node is joining, the node stops joining and leaves. Members
     /// that the node doesn't know yet may miss the leave, and then declare the node down.
     ///
-    /// If the group's `maximumGracefulShutdownDuration` expires during the hand-over, the node
+    /// If the group's `maximumGracefulShutdownDuration` expires before the leave, the node
     /// leaves immediately and waits up to half a second for acknowledgements.
     ///
     /// If the task is cancelled before the shutdown reaches the node, the node is closed without
@@ -107,7 +105,7 @@
       defer { node.close() }
       do {
         try await runUntilShutdown(node)
-        try await node.leave(handOver: node.shardState == .participant ? handOver : .zero)
+        try await node.leave(drain: drain(node))
       } catch {
         guard Task.isShuttingDownGracefully || Task.isCancelled else { throw error }
         if Task.isShuttingDownGracefully, Task.isCancelled { await leaveAfterCancellation(node) }

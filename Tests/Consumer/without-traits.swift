@@ -19,7 +19,7 @@ func serve(_ node: Node, beside server: any Service) {
     NodeService(  // expected-error {{enable the trait "ServiceLifecycle"}}
       Node.Configuration(),
       joining: ["10.0.0.7"],
-      handOver: .seconds(5)
+      drain: .seconds(5)
     ) { node in try node.set("role", "web") }
   ])
 }

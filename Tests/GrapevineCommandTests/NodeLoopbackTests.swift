@@ -155,7 +155,7 @@ extension NodeLoopbackTests {
     try await one.line("joined web-2")
     two.stop()
     one.type("leave")
-    try await one.line("gone acknowledged by no member within 5s")
+    try await one.line("gone acknowledged by 0 of 1 notified members")
     #expect(try await one.status() == 0)
   }
 

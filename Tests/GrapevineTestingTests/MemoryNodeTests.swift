@@ -61,7 +61,7 @@ import Testing
 
   @Test func `all members report a node that leaves as left`() async throws {
     try await withTestCluster(size: 4) { cluster in
-      _ = try await cluster.nodes[3].leave(handOver: .zero)
+      _ = try await cluster.nodes[3].leave(drain: .zero)
       try await eventually("all see that it has left") {
         cluster.nodes.allSatisfy { $0.member(named: "node-4")?.hasLeft == true }
       }

@@ -16,6 +16,40 @@ import Testing
 
   private static func key<Value: Codable>(for value: Value) -> ClusterKey<Value> { ClusterKey("k") }
 
+  @Test func `A question can combine any kinds of types`() async throws {
+    enum Plain: String, ClusterValue { case value }
+    try await withTestCluster(size: 1) { cluster in
+      let node = cluster.nodes[0]
+      func check<Request, Answer>(
+        _ question: ClusterQuestion<Request, Answer>,
+        _ request: Request,
+        _ answer: Answer
+      ) async throws {
+        try node.answer(question) { received, _ in
+          #expect("\(received)" == "\(request)")
+          return answer
+        }
+        #expect("\(try await node.ask(question, request, to: node.name))" == "\(answer)")
+      }
+      try await check(ClusterQuestion<Void, Void>("q"), (), ())
+      try await check(ClusterQuestion<Void, Int>("q"), (), 1)
+      try await check(ClusterQuestion<Void, Plain>("q"), (), .value)
+      try await check(ClusterQuestion<Void, Instance>("q"), (), Instance())
+      try await check(ClusterQuestion<Int, Void>("q"), 1, ())
+      try await check(ClusterQuestion<Int, Int>("q"), 1, 1)
+      try await check(ClusterQuestion<Int, Plain>("q"), 1, .value)
+      try await check(ClusterQuestion<Int, Instance>("q"), 1, Instance())
+      try await check(ClusterQuestion<Plain, Void>("q"), .value, ())
+      try await check(ClusterQuestion<Plain, Int>("q"), .value, 1)
+      try await check(ClusterQuestion<Plain, Plain>("q"), .value, .value)
+      try await check(ClusterQuestion<Plain, Instance>("q"), .value, Instance())
+      try await check(ClusterQuestion<Instance, Void>("q"), Instance(), ())
+      try await check(ClusterQuestion<Instance, Int>("q"), Instance(), 1)
+      try await check(ClusterQuestion<Instance, Plain>("q"), Instance(), .value)
+      try await check(ClusterQuestion<Instance, Instance>("q"), Instance(), Instance())
+    }
+  }
+
   @Test func `Each type keeps its own encoding when its key is created in generic code`()
     async throws
   {

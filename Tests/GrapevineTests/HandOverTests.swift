@@ -38,7 +38,7 @@ import Testing
 
   @Test func `Writes succeed during the drain period and fail after it`() async throws {
     let nodes = try await makeCluster("a", "b")
-    let leaving = Task { try await nodes[1].leave(handOver: .milliseconds(300)) }
+    let leaving = Task { try await nodes[1].leave(drain: .milliseconds(300)) }
     try await eventually("a sees it") { nodes[0].member(named: "b")?.isLeaving == true }
     #expect(nodes[0].member(named: "b")?.hasLeft == false)
     try nodes[1].set("key", "value")
@@ -56,19 +56,19 @@ import Testing
   @Test func `Leaving waits for the whole drain period`() async throws {
     let nodes = try await makeCluster("a", "b")
     let start = ContinuousClock.now
-    try await nodes[1].leave(handOver: .milliseconds(200))
+    try await nodes[1].leave(drain: .milliseconds(200))
     #expect(start.duration(to: .now) >= .milliseconds(200))
   }
 
   @Test func `A node without peers skips the drain period`() async throws {
     let node = try makeNode()
-    #expect(try await node.leave(handOver: endless) == LeaveReport(asked: [], acknowledged: []))
+    #expect(try await node.leave(drain: endless) == LeaveReport(asked: [], acknowledged: []))
     #expect(node.localMember.hasLeft)
   }
 
   @Test func `A node whose drain period is cancelled has not left`() async throws {
     let nodes = try await makeCluster("a", "b")
-    let leaving = Task { try await nodes[1].leave(handOver: endless) }
+    let leaving = Task { try await nodes[1].leave(drain: endless) }
     try await eventually("a sees it") { nodes[0].member(named: "b")?.isLeaving == true }
     leaving.cancel()
     let error = await #expect(throws: NodeError.self) { try await leaving.value }
@@ -82,7 +82,7 @@ import Testing
   @Test func `A leave without a drain period ends the drain period of earlier calls`() async throws
   {
     let nodes = try await makeCluster("a", "b")
-    let waiting = (0..<2).map { _ in Task { try await nodes[1].leave(handOver: endless) } }
+    let waiting = (0..<2).map { _ in Task { try await nodes[1].leave(drain: endless) } }
     try await eventually("a sees it") { nodes[0].member(named: "b")?.isLeaving == true }
     let report = try await nodes[1].leave()
     #expect(report.acknowledged == [nodes[0].id])
@@ -91,7 +91,7 @@ import Testing
 
   @Test func `Closing the node ends the drain period with an error`() async throws {
     let nodes = try await makeCluster("a", "b")
-    let leaving = Task { try await nodes[1].leave(handOver: endless) }
+    let leaving = Task { try await nodes[1].leave(drain: endless) }
     try await eventually("a sees it") { nodes[0].member(named: "b")?.isLeaving == true }
     nodes[1].close()
     let error = await #expect(throws: NodeError.self) { try await leaving.value }

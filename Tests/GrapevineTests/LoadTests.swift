@@ -47,7 +47,7 @@ import Testing
     }
     let other = try makeNode("b")
     try await node.join([other.address.description], timeout: .seconds(60))
-    let leaving = Task { try await node.leave(handOver: .seconds(60)) }
+    let leaving = Task { try await node.leave(drain: .seconds(60)) }
     try await eventually("it waits") { node.localMember.isLeaving }
     try await node.leave()
     _ = try await leaving.value

@@ -43,7 +43,7 @@ import Testing
   private static let onceClosed =
     all + [
       Call("leave") { try await $0.leave() },
-      Call("leave with a hand-over") { try await $0.leave(handOver: .seconds(60)) },
+      Call("leave with a hand-over") { try await $0.leave(drain: .seconds(60)) },
       Call("waitForSize") { try await $0.waitForSize(2) },
     ]
 

@@ -12,6 +12,7 @@ let users = ClusterKey<String>("user/")
 
 try await withNode(configuration, leavingOn: [.sigterm, .sigint]) { node in
   for name in arguments.dropFirst() { try node.set(users[name], "available") }
+  try await node.waitForSeeds()
   var earlier = LiveView<String>.Snapshot()
   for await online in node.view(withPrefix: users) {
     let changes = online.changes(since: earlier)

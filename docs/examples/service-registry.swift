@@ -10,6 +10,7 @@ let web = ClusterKey<String>("service/web")
 
 try await withNode(configuration, leavingOn: [.sigterm, .sigint], drain: .seconds(3)) { node in
   if arguments.count > 1 { try node.set(web, arguments[1]) }
+  try await node.waitForSeeds()
   for await servers in node.view(of: web) {
     print("web is at", servers.values.sorted())
   }

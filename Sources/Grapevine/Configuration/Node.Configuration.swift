@@ -103,8 +103,8 @@ extension Node {
     /// Returns whether the program can accept work, for `/ready` of the ``statusPage``; nil means
     /// always.
     ///
-    /// A node that is leaving or has stopped is never ready. The page waits for this closure, so it
-    /// must not block.
+    /// A node is never ready before it has tried its seeds, or once it is leaving. The page waits
+    /// for this closure, so it must not block.
     public var isReady: (@Sendable (Node) -> Bool)?
 
     /// The event loop to share with other nodes; nil to give the node its own loop.

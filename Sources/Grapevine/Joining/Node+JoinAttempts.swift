@@ -17,7 +17,11 @@ extension Node {
       seedRefresher: seedRefresher,
       log: log
     )
-    return await call.run()
+    let contact = liveMemberCount > 1 ? nil : seedRefresher.firstContact
+    contact?.beginAttempt()
+    let attempts = await call.run()
+    contact?.endAttempt(hasJoined: !attempts.joinedNames.isEmpty)
+    return attempts
   }
 
   /// Throws if the node has left or was closed.

@@ -77,6 +77,7 @@ final class SeedRefresher: Sendable {
     case stopped
   }
 
+  let firstContact: FirstContact = FirstContact()
   private let seeds: (@Sendable () -> [String])?
   /// The fixed seeds from the configuration, already validated.
   private let seedAddresses: [String]
@@ -117,7 +118,9 @@ extension SeedRefresher {
       state.node = (runtime, hub)
       state.configured = configured
     }
-    if hasSeeds { try startThread() }
+    guard hasSeeds else { return }
+    firstContact.beginAttempt()
+    try startThread()
   }
 
   private var hasSeeds: Bool { seeds != nil || !seedAddresses.isEmpty }
@@ -159,6 +162,7 @@ extension SeedRefresher {
       state.isStopped = true
       state.node = nil
     }
+    firstContact.end()
   }
 
   private func startThread() throws(SystemError) {
@@ -184,6 +188,8 @@ extension SeedRefresher {
     var backoff = minimumInterval
     var roundsAlone = 0
     var hasWarned = false
+    var isFirst = hasSeeds
+    defer { firstContact.end() }
     // Delay the first round if there are no seeds. In that case `join` started this thread, and is
     // already resolving the host name.
     var due = hasSeeds ? lastRound : lastRound + backoff
@@ -204,7 +210,8 @@ extension SeedRefresher {
           (roundsAlone, hasWarned) = (0, false)
           state.withLock { $0.failures = [:] }
         }
-        contactUnknown()
+        contactUnknown(reportingTo: isFirst ? firstContact : nil)
+        isFirst = false
         lastRound = MonotonicClock.now()
         due = lastRound + jittered(isAlone ? backoff : maximumInterval)
         backoff = isAlone ? min(backoff * 2, maximumInterval) : minimumInterval
@@ -251,10 +258,11 @@ extension SeedRefresher {
     return true
   }
 
-  private func contactUnknown() {
+  private func contactUnknown(reportingTo contact: FirstContact?) {
+    defer { contact?.endAttempt() }
     let addresses = gatherAddresses()
     // Contact literal addresses first, so that slow name resolution doesn't delay them.
-    contactUnknown(among: addresses.literal)
+    contactUnknown(among: addresses.literal, contact)
     let resolution = Resolution(
       provided: addresses.provided,
       endpoints: endpoints(of: addresses.all)
@@ -262,10 +270,10 @@ extension SeedRefresher {
     guard let (runtime, _) = state.withLock({ $0.node }) else { return }
     let stale = state.withLock { $0.apply(resolution) }
     if !stale.isEmpty { runtime.withEngine { engine, now in engine.removeSeeds(stale, now: now) } }
-    contactUnknown(among: resolution.all.subtracting(addresses.literal))
+    contactUnknown(among: resolution.all.subtracting(addresses.literal), contact)
   }
 
-  private func contactUnknown(among endpoints: Set<Endpoint>) {
+  private func contactUnknown(among endpoints: Set<Endpoint>, _ contact: FirstContact?) {
     guard !endpoints.isEmpty, let (runtime, hub) = state.withLock({ $0.node }) else { return }
     let members = runtime.inspectEngine { engine, now in engine.memberSummaries(now: now) }
     let live = members.filter(\.isLive).map(\.address)
@@ -274,11 +282,14 @@ extension SeedRefresher {
     // Endpoints beyond the limit get their chance in a later round's random sample.
     for endpoint in endpoints.subtracting(known).shuffled().prefix(Self.contactLimit) {
       state.withLock { _ = $0.inFlight.insert(endpoint) }
+      contact?.beginAttempt()
       runtime.withEngine { engine, now in
         let ticket = engine.join(endpoint, now: now)
         let handler = RequestTable.Handler { event in
           guard case .joinFinished(_, let outcome)? = event else { return }
           self.handleJoinOutcome(endpoint, outcome)
+          let hasJoined = if case .joined = outcome { true } else { false }
+          contact?.endAttempt(hasJoined: hasJoined)
         }
         hub.requests.register(.join(ticket), handler)
       }

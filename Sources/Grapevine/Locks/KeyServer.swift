@@ -63,9 +63,7 @@ final class KeyServer: Sendable {
     // Releasing a lock cancels its work, but a lock stays held while another `serve` or `lock` call
     // uses it. So cancel the tasks explicitly.
     for task in state.withLock({ Array($0.work.values) }) { task.cancel() }
-    await Task { [self] in
-      while !isIdle { await changes.wait { isIdle } }
-    }.value
+    await Task { await changes.wait(for: isIdle) }.value
     try Task.checkCancellation()
     try state.withLock { $0.outcome }?.get()
   }

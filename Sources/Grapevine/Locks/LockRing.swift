@@ -21,6 +21,9 @@ public final class LockRing: Sendable {
   private let lockGrace: Duration
   /// Whether the ring has a drain period, which limits how long it waits for cancelled work.
   private let hasDrainPeriod: Bool
+  /// The longest time that a hand-over of all keys can take, unless work is stuck.
+  private let handOverLimit: Duration
+  private let joinedRings: Locked<ObjectList<LockRing>>
   private let driver: RingDriver
 
   /// Creates a ring that the node hasn't joined yet; `drain` is nil if it has no drain period.
@@ -39,9 +42,12 @@ public final class LockRing: Sendable {
     terms.usesEngine = store == nil
     self.terms = terms
     lockGrace = settings.lockGrace
+    let timing = HandOverTiming(drain: drain, settings)
+    handOverLimit = timing.limit(forWorkOf: drain ?? Departure.timeout)
+    joinedRings = node.joinedRings
     let handOver = HandOver(
       rules: rules,
-      timing: HandOverTiming(drain: drain, settings),
+      timing: timing,
       valueSizeLimit: settings.valueSizeLimit,
       readyAt: .never,
       now: MonotonicClock.now()
@@ -101,9 +107,7 @@ extension LockRing {
 
   /// The member that holds the lock of `key` as far as this node knows, or nil if none does.
   ///
-  /// Route requests to this member. The member should get the lock from ``heldLock(of:)``, because
-  /// the key may have moved since. It should then serve each request inside
-  /// ``OwnershipLock/perform(_:)``, so that a hand-over waits for the request to finish.
+  /// The key may move before a request arrives there. A ``ShardedQuestion`` handles that for you.
   ///
   /// A member that doesn't announce its locks counts as the holder of every key that it owns. This
   /// applies to members whose release predates this method, and to members that hold more keys than
@@ -238,7 +242,9 @@ extension LockRing {
     hub.rings?.set(.init(prefix: prefix) { [driver] in driver.read { $0.keysInUse } }, in: scope)
     var tasks = [Task { await watchMembers() }, Task { await driver.runTimer(on: loop) }]
     if !terms.usesEngine { tasks.append(Task { await pollStore() }) }
+    joinedRings.withLock { $0.append(self) }
     defer {
+      joinedRings.withLock { $0.remove(self) }
       for task in tasks { task.cancel() }
       driver.end(.closed(name))
       hub.rings?.set(nil, in: scope)
@@ -251,6 +257,11 @@ extension LockRing {
       // lead to calls to the store.
       Task { driver.update { $0.beginClosing(now: $1) } }
     }
+  }
+
+  /// Waits until this leaving node holds no lock of the ring.
+  func waitForHandOver() async {
+    await loop.run(atMost: handOverLimit) { _ = try? await self.serve([]) { _ in } }
   }
 
   /// Delays joining until the store can grant locks, if any member doesn't support hand-overs.

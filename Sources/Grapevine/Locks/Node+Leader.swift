@@ -1,6 +1,5 @@
 import GrapevineCore
 import GrapevineHandOver
-import GrapevineSharding
 
 /// Leader election, built on a lock ring with a single key.
 extension Node {
@@ -46,14 +45,8 @@ extension Node {
     try Self.check(drain: drain)
     // Use even distribution: it leaves a ring's only key with the current holder, so the leader is
     // stable.
-    let rules = try RingRules(
-      prefix: Self.ring(ofElection: name),
-      fallback: Rendezvous<Peer>(),
-      placement: Rendezvous<Peer>(),
-      evenKeys: [name],
-      usesRoles: false,
-      majorityOf: majorityOf
-    )
+    let prefix = Self.ring(ofElection: name)
+    let rules = try RingRules(prefix: prefix, sharing: [name], majorityOf: majorityOf)
     try await LockRing(node: self, rules: rules, drain: drain, store: store).run { ring in
       do {
         try await ring.serve([name]) { lock in

@@ -124,16 +124,7 @@ extension Node {
       evenKeys: keys,
       majorityOf: majorityOf
     )
-    let size = runtime.inspectEngine { engine, _ in engine.configuration.valueSizeLimit }
-    let capacity = RingAnnouncement.capacity(in: size)
-    guard max(1, rules.evenKeyCount) <= capacity else {
-      throw NodeError(
-        .invalidChange,
-        value: "\(rules.evenKeyCount) keys",
-        reason: "a member can list \(capacity) keys: at most \(LockRing.listedKeyLimit), and one "
-          + "for every 16 bytes of gossip.valueSizeLimit (\(size))"
-      )
-    }
+    try checkCapacity(for: rules)
     return try await LockRing(node: self, rules: rules, drain: drain, store: store).run(body)
   }
 
@@ -182,8 +173,36 @@ extension Node {
   /// The maximum number of lock rings that a node can be a member of at a time.
   public static var lockRingLimit: Int { LockScope.limit }
 
+  /// Throws unless one announcement can list all evenly distributed keys.
+  func checkCapacity(for rules: RingRules) throws(NodeError) {
+    let size = runtime.inspectEngine { engine, _ in engine.configuration.valueSizeLimit }
+    let capacity = RingAnnouncement.capacity(in: size)
+    guard max(1, rules.evenKeyCount) <= capacity else {
+      throw NodeError(
+        .invalidChange,
+        value: "\(rules.evenKeyCount) keys",
+        reason: "a member can list \(capacity) keys: at most \(LockRing.listedKeyLimit), and one "
+          + "for every 16 bytes of gossip.valueSizeLimit (\(size))"
+      )
+    }
+  }
+
   static func check(drain: Duration) throws(NodeError) {
     guard drain < .zero else { return }
     throw NodeError(.invalidChange, value: "\(drain)", reason: "a drain period can't be negative")
+  }
+}
+
+extension RingRules {
+  /// Creates the rules of a ring that shares `keys` evenly, regardless of roles and weights.
+  init(prefix: String, sharing keys: [String], majorityOf: Int?) throws(ShardingError) {
+    try self.init(
+      prefix: prefix,
+      fallback: Rendezvous<Peer>(),
+      placement: Rendezvous<Peer>(),
+      evenKeys: keys,
+      usesRoles: false,
+      majorityOf: majorityOf
+    )
   }
 }

@@ -34,6 +34,8 @@ public final class OwnershipLock: Sendable {
     let cancel: @Sendable () -> Void
     /// Called when the work has outlasted the drain period.
     let abandon: @Sendable () -> Void
+    /// The question that the work answers, if any.
+    let question: OpenQuestion?
   }
 
   private struct State {
@@ -46,7 +48,8 @@ public final class OwnershipLock: Sendable {
   let ticket: LockTicket
   private let driver: RingDriver
   private let state = Locked(State())
-  private let waiters = Waiters()
+  /// Tasks that wait for the end of the lock, or for a change of the shard under it.
+  let changes: Waiters = Waiters()
 
   init(key: String, epoch: UInt64, ticket: LockTicket, driver: RingDriver) {
     self.key = key
@@ -89,12 +92,15 @@ public final class OwnershipLock: Sendable {
   /// During a hand-over, the node keeps the lock until `body` returns or the ring's drain period
   /// expires. So after cancellation, `body` can finish its work while ``isHeld`` is true.
   ///
+  /// Inside an `answer` handler, `body` is a request and ends by itself. A hand-over then waits for
+  /// it, and cancels it only when the drain period expires.
+  ///
   /// - Throws: Any error from `body`, or `CancellationError` if `body` didn't run because the lock
   ///   was already draining or lost.
   public func perform<Result: Sendable>(
     _ body: @escaping @Sendable () async throws -> Result
   ) async throws -> Result {
-    guard let task = start(body) else { throw CancellationError() }
+    guard let task = start(body, answering: .current) else { throw CancellationError() }
     return try await withTaskCancellationHandler {
       try await task.value
     } onCancel: {
@@ -104,7 +110,7 @@ public final class OwnershipLock: Sendable {
 
   /// Waits until the node no longer holds the lock, or the task is cancelled.
   public func waitUntilLost() async {
-    await waiters.wait { !isHeld }
+    await changes.wait(for: !isHeld)
   }
 
   /// Gives the lock up so that the key gets a higher epoch; call it when storage refuses a write.
@@ -152,12 +158,14 @@ extension OwnershipLock {
   ///
   /// - Parameters:
   ///   - body: The work.
+  ///   - question: The question that the work answers, which a hand-over lets it finish.
   ///   - onOverrun: Called if the work outlasts the drain period.
   ///   - onEnd: Called when the work has ended. If the lock's release was waiting for the work, the
   ///     release happens first.
   /// - Returns: The task that runs the work.
   func start<Result: Sendable>(
     _ body: @escaping @Sendable () async throws -> Result,
+    answering question: OpenQuestion? = nil,
     onOverrun: @escaping @Sendable () -> Void = {},
     onEnd: @escaping @Sendable () -> Void = {}
   ) -> Task<Result, any Error>? {
@@ -176,7 +184,11 @@ extension OwnershipLock {
           try check()
           return try await body()
         }
-        state.work[state.lastWorkID] = Work(cancel: started.cancel, abandon: onOverrun)
+        state.work[state.lastWorkID] = Work(
+          cancel: started.cancel,
+          abandon: onOverrun,
+          question: question
+        )
         task = started
       }
     }
@@ -201,16 +213,16 @@ extension OwnershipLock {
   func end(mayBlock: Bool) -> @Sendable () -> Void { transition(to: .ended, mayBlock: mayBlock) }
 
   private func transition(to phase: Phase, mayBlock: Bool) -> @Sendable () -> Void {
-    let cancellations: [@Sendable () -> Void] = state.withLock { state in
+    let running: [Work] = state.withLock { state in
       guard state.phase != .ended else { return [] }
       defer { state.phase = phase }
-      return state.phase == .held ? state.work.values.map(\.cancel) : []
+      return state.work.values.filter { state.phase == .held || $0.question != nil }
     }
-    return { [waiters] in
-      for cancel in cancellations {
-        if mayBlock { cancel() } else { Task.detached(priority: .high) { cancel() } }
+    return { [changes] in
+      for work in running where phase == .ended || work.question?.isAwaited != true {
+        if mayBlock { work.cancel() } else { Task.detached(priority: .high) { work.cancel() } }
       }
-      if phase == .ended { waiters.wake() }
+      if phase == .ended { changes.wake() }
     }
   }
 }

@@ -91,10 +91,7 @@ extension RingDriver {
         deadline = state.handOver.nextDeadline
         state.wakesAt = deadline
       }
-      let delay = Duration(deadline.since(MonotonicClock.now()))
-      await loop.run(atMost: delay) { [self, deadline] in
-        await timer.wait { state.withLock { $0.wakesAt < deadline } }
-      }
+      await timer.wait(until: deadline, on: loop) { state.withLock { $0.wakesAt < deadline } }
     }
   }
 

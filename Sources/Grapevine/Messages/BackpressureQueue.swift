@@ -9,7 +9,12 @@ import GrapevineTransport
 final class BackpressureQueue: Sendable {
   /// Identifies the messages that compete for the same capacity; lanes never block each other.
   struct Lane: Hashable {
-    enum Kind { case broadcast, call, nestedCall, response }
+    enum Kind {
+      case broadcast, call, nestedCall, shardCall, response
+
+      /// Whether the message belongs to work that a leaving node has already accepted.
+      var isFollowUp: Bool { self == .shardCall || self == .response }
+    }
 
     let kind: Kind
     let topic: NameKey

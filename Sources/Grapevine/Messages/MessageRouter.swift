@@ -5,15 +5,34 @@ import GrapevineTransport
 ///
 /// `collect` runs under the engine's lock and only fills queues. `deliver` runs after unlocking.
 final class MessageRouter: Sendable {
+  typealias Outcome = Result<ClusterMessage, ClusterMessage.Failure>
+
+  /// The destination of an outgoing call's outcomes.
+  enum Caller {
+    /// Gets the only recipient's outcome, or nil if the call ends without one.
+    case single(Promise<Outcome?>)
+    case group(PendingCall)
+  }
+
   private struct State {
     weak var runtime: NodeRuntime?
     var receivers = Receivers()
-    var calls: [CallID: PendingCall] = [:]
+    var calls: [CallID: Caller] = [:]
+    var outcomes: [(Promise<Outcome?>, Outcome?)] = []
+    /// The number of open questions about keys, including those that wait for a holder.
+    var shardCallCount: Int = 0
     /// The handler tasks, and whether each is cancelled when the node closes.
     var tasks: [Task<Void, Never>: Bool] = [:]
     var hasEnded = false
     /// Whether the engine may have capacity for waiting messages.
     var hasCapacity = false
+
+    mutating func end(_ caller: Caller) {
+      switch caller {
+      case .single(let promise): outcomes.append((promise, nil))
+      case .group(let call): receivers.finish(call.answers)
+      }
+    }
   }
 
   let backpressure = BackpressureQueue()
@@ -57,6 +76,7 @@ final class MessageRouter: Sendable {
       if state.hasEnded { state.receivers.finishAll() }
       if state.receivers.refusesCalls { state.receivers.wake(progress) }
       return !state.receivers.toWake.isEmpty || !state.receivers.responses.isEmpty
+        || !state.outcomes.isEmpty
     }
     if hasWork { deliver() }
   }
@@ -78,9 +98,14 @@ extension MessageRouter {
         state.receivers.recordMissed(count, on: topic)
         topics?.record(topic, isForeign: true) { $0.missed = min($0.missed + count, 1 << 62) }
       case .outcome(let id, let outcome):
-        guard let call = state.calls[id] else { return }
-        if call.record(outcome) { state.calls[id] = nil }
-        state.receivers.wake(call.answers.readers)
+        switch state.calls.removeValue(forKey: id) {
+        case .single(let promise): state.outcomes.append((promise, outcome))
+        case .group(let call):
+          if !call.record(outcome) { state.calls[id] = .group(call) }
+          state.receivers.wake(call.answers.readers)
+        case nil: break
+        }
+        if state.receivers.refusesCalls { state.receivers.wake(progress) }
       case .progress:
         state.hasCapacity = true
         state.receivers.wake(progress)
@@ -105,7 +130,9 @@ extension MessageRouter {
   }
 
   func deliver() {
+    var outcomes: [(Promise<Outcome?>, Outcome?)] = []
     let (toWake, responses, hasCapacity, runtime) = state.withLock { state in
+      swap(&outcomes, &state.outcomes)
       defer { (state.receivers.toWake, state.receivers.responses) = ([], []) }
       return (state.receivers.toWake, state.receivers.responses, state.hasCapacity, state.runtime)
     }
@@ -114,6 +141,7 @@ extension MessageRouter {
         for (response, call) in responses { try? engine.respond(response, to: call, now: now) }
       }
     }
+    for (promise, outcome) in outcomes { promise.fulfill(outcome) }
     for readers in toWake { readers.wake() }
     if hasCapacity, let runtime { retryWaitingSends(runtime) }
   }
@@ -123,18 +151,19 @@ extension MessageRouter {
     backpressure.end()
     change { state in
       state.hasEnded = true
-      for call in state.calls.values { state.receivers.finish(call.answers) }
+      for caller in state.calls.values { state.end(caller) }
       state.calls = [:]
       state.receivers.wake(progress)
     }
     for case (let task, true) in state.withLock({ $0.tasks }) { task.cancel() }
   }
 
-  /// Cancels all handlers, and waits until they have returned.
-  func endHandlers() async {
-    let tasks = state.withLock { $0.tasks.keys }
+  /// Cancels all handlers, and returns their tasks.
+  @discardableResult
+  func cancelHandlers() -> [Task<Void, Never>] {
+    let tasks = state.withLock { Array($0.tasks.keys) }
     for task in tasks { task.cancel() }
-    for task in tasks { await task.value }
+    return tasks
   }
 
   private func retryWaitingSends(_ runtime: NodeRuntime) {
@@ -177,22 +206,28 @@ extension MessageRouter {
   /// Registers a call to collect its outcomes.
   ///
   /// Start the call and register it without releasing the engine's lock in between.
-  func register(_ call: PendingCall, _ engine: inout Engine, now: Instant) {
+  func register(_ caller: Caller, as id: CallID, _ engine: inout Engine, now: Instant) {
     let responses = state.withLock { state in
-      if state.hasEnded || call.members.isEmpty {
-        call.answers.finish()
-      } else {
-        state.calls[call.id] = call
+      // Nobody waits for the caller yet, so it can end under the locks.
+      switch caller {
+      case .single(let promise) where state.hasEnded: promise.fulfill(nil)
+      case .group(let call) where state.hasEnded || call.members.isEmpty: call.answers.finish()
+      case .single, .group:
+        state.calls[id] = caller
         state.receivers.acceptQueuedSends()
       }
-      defer { state.receivers.responses = [] }
-      return state.receivers.responses
+      return exchange(&state.receivers.responses, with: [])
     }
     for (response, call) in responses { try? engine.respond(response, to: call, now: now) }
   }
 
-  func cancel(_ call: PendingCall) {
-    let runtime = state.withLock { $0.calls.removeValue(forKey: call.id) == nil ? nil : $0.runtime }
-    runtime?.withEngine { engine, _ in engine.cancelCall(call.id) }
+  func cancel(_ id: CallID) {
+    var runtime: NodeRuntime?
+    change { if $0.calls.removeValue(forKey: id) != nil { runtime = $0.runtime } }
+    runtime?.withEngine { engine, _ in engine.cancelCall(id) }
   }
+
+  func changeShardCallCount(by difference: Int) { change { $0.shardCallCount += difference } }
+
+  var hasOpenCalls: Bool { state.withLock { !$0.calls.isEmpty || $0.shardCallCount > 0 } }
 }

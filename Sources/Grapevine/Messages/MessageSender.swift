@@ -16,7 +16,10 @@ struct MessageSender: Sendable {
   ) throws(NodeError) -> Value {
     guard !hub.isClosed else { throw .closed(name) }
     do {
-      return try runtime.withEngine(body)
+      return try runtime.withEngine { (engine, now) throws(MessageRefusal) in
+        guard !hub.isLeaving else { throw .inactive(.hasLeft) }
+        return try body(&engine, now)
+      }
     } catch {
       throw NodeError(error, topic: topic, name: name)
     }
@@ -30,55 +33,52 @@ struct MessageSender: Sendable {
   ) async throws(NodeError) -> Value {
     guard !Task.isCancelled else { throw .cancelled(name) }
     guard !hub.isClosed else { throw .closed(name) }
-    let outcome = Locked<Result<Value, MessageRefusal>>(.failure(.queued))
-    let attempt: BackpressureQueue.Entry.Attempt = { engine, now in
-      let result = Result { () throws(MessageRefusal) in try body(&engine, now) }
-      outcome.withLock { $0 = result }
-      return if case .failure(.full) = result { false } else { true }
-    }
-    let entry: BackpressureQueue.Entry? = runtime.withEngine { engine, now in
+    var outcome: Result<Value, MessageRefusal> = .failure(.queued)
+    let wait: (BackpressureQueue.Entry, Locked<Result<Value, MessageRefusal>>)? = runtime.withEngine
+    { engine, now in
       let queue = hub.messages.backpressure
-      guard !(queue.count(in: lane) == 0 && attempt(&engine, now)), now < deadline else {
+      guard lane.kind.isFollowUp || !hub.isLeaving else {
+        outcome = .failure(.inactive(.hasLeft))
         return nil
       }
-      let entry = BackpressureQueue.Entry(attempt)
+      if queue.count(in: lane) == 0 {
+        outcome = Result { () throws(MessageRefusal) in try body(&engine, now) }
+        guard case .failure(.full) = outcome else { return nil }
+      }
+      guard now < deadline else { return nil }
+      let latest = Locked(outcome)
+      let entry = BackpressureQueue.Entry { engine, now in
+        let result = Result { () throws(MessageRefusal) in try body(&engine, now) }
+        latest.withLock { $0 = result }
+        return if case .failure(.full) = result { false } else { true }
+      }
       queue.append(entry, to: lane)
-      return entry
+      return (entry, latest)
     }
-    if let entry {
-      await Responder.Slot.releasing { await loop.wait(for: entry.promise, until: deadline) }
+    if let (entry, latest) = wait {
+      await OpenQuestion.waiting { await loop.wait(for: entry.promise, until: deadline) }
       runtime.inspectEngine { _, _ in entry.withdraw() }
+      outcome = latest.withLock { $0 }
     }
-    switch outcome.withLock({ $0 }) {
+    switch outcome {
     case .success(let value): return value
     case .failure(let refusal):
-      if entry != nil, Task.isCancelled { throw .cancelled(name) }
+      if wait != nil, Task.isCancelled { throw .cancelled(name) }
       throw hub.endReason(name) ?? NodeError(refusal, topic: lane.topic.name, name: name)
     }
   }
 
-  /// Runs `handler` on a question and sends its answer, unless the caller has timed out.
-  func answer(
-    _ call: IncomingCall,
-    by handler: @escaping @Sendable (ClusterMessage) async throws -> [UInt8]
-  ) async {
-    let timeLeft = call.deadline.since(MonotonicClock.now())
-    guard timeLeft > .zero, !hub.isClosed else { return }
-    let response: CallResponse = await loop.run(atMost: Duration(timeLeft)) {
-      do {
-        return .answer(try await handler(call.message))
-      } catch {
-        return .failure(error)
-      }
-    }
-    guard !Task.isCancelled else { return hub.messages.respond(response, to: call) }
+  /// Sends a handler's response, unless the caller has timed out.
+  func respond(_ response: CallResponse, to call: IncomingCall) async {
     guard MonotonicClock.now() < call.deadline else { return }
     let (topic, caller) = (call.message.topic, call.message.sender.name)
-    try? await attempt(
-      in: .init(.response, topic: topic, recipients: [caller]),
-      until: call.deadline
-    ) {
-      (engine, now) throws(MessageRefusal) in try engine.respond(response, to: call, now: now)
+    let lane = BackpressureQueue.Lane(.response, topic: topic, recipients: [caller])
+    do {
+      try await attempt(in: lane, until: call.deadline) {
+        (engine, now) throws(MessageRefusal) in try engine.respond(response, to: call, now: now)
+      }
+    } catch {
+      if error.code == .cancelled { hub.messages.respond(response, to: call) }
     }
   }
 }

@@ -51,8 +51,8 @@ extension Node {
   ///
   /// Each call of `handler` runs in its own task, which is cancelled when the caller's timeout
   /// expires or the node is closed. Up to `gossip.messages.answerLimit` calls run concurrently, not
-  /// counting those that wait for a `send` or an `ask`. If the handler throws, the caller receives
-  /// the error's description.
+  /// counting those that have timed out or wait for a `send` or an `ask`. They can start in any
+  /// order. If the handler throws, the caller receives the error's description.
   ///
   /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   @discardableResult
@@ -61,19 +61,34 @@ extension Node {
     _ handler: @escaping @Sendable (ClusterMessage) async throws -> some ClusterMessage.Payload
   ) throws(NodeError) -> WatchToken {
     let limit = runtime.inspectEngine { engine, _ in engine.configuration.messages.answerLimit }
-    let responder = Responder(try makeInbox(for: topic), answerLimit: limit)
-    hub.messages.changeReceivers { $0.add(responder, on: topic) }
-    let task = Task { [sender] in
-      await responder.serve { call in
-        await sender.answer(call) { try await handler($0).payloadBytes }
-        sender.hub.messages.changeReceivers { $0.questionCount -= 1 }
+    let (responder, task) = try startResponder(on: topic, answerLimit: limit) { question in
+      do {
+        return .answer(try await handler(question.call.message).payloadBytes)
+      } catch {
+        return .failure(error)
       }
     }
-    hub.messages.addHandler(task, cancelsAtEnd: true)
-    return WatchToken { [router = hub.messages] in
+    return WatchToken { [router = hub.messages, weak responder] in
+      if let responder { router.changeReceivers { $0.remove(responder) } }
       task.cancel()
-      router.changeReceivers { $0.remove(responder, on: topic) }
     }
+  }
+
+  /// Routes the questions on `topic` to `handler`; cancelling the task cancels the running ones.
+  func startResponder(on topic: String, answerLimit: Int, _ handler: @escaping Responder.Handler)
+    throws(NodeError) -> (Responder, Task<Void, Never>)
+  {
+    let inbox: Inbox<IncomingCall> = try makeInbox(for: topic)
+    let responder = Responder(topic: topic, inbox, answerLimit: answerLimit, sender: sender)
+    hub.messages.changeReceivers { $0.add(responder) }
+    let task = Task { await responder.serve(handler) }
+    hub.messages.addHandler(task, cancelsAtEnd: true)
+    return (responder, task)
+  }
+
+  /// Cancels the handlers of `receive` and `answer`, and waits until they have returned.
+  package func endHandlers() async {
+    for task in hub.messages.cancelHandlers() { await task.value }
   }
 
   /// The node's message counters and buffer sizes; O(1).

@@ -67,23 +67,15 @@ extension Node {
     timeout: Duration = .seconds(10),
     whenFull: WhenFull = .wait
   ) async throws(NodeError) {
-    let responses = try await call(.send, topic, payload, .named([member]), timeout, whenFull)
-    for await _ in responses {}
-    if let failure = responses.unanswered.first { throw error(for: failure, on: topic) }
-  }
-
-  /// Returns the error to throw for a failed call to one member.
-  func error(for failure: ClusterMessage.Failure?, on topic: String) -> NodeError {
-    guard let failure, failure.reason != .cancelled else {
-      return hub.endReason(name) ?? .cancelled(name)
-    }
-    return NodeError(
-      .sendFailed,
-      value: topic,
-      reason: "\(failure)",
-      members: [failure.member],
-      cause: failure
+    let call = OutgoingCall(
+      kind: .send,
+      topic: topic,
+      payload: payload.payloadBytes,
+      recipients: [member],
+      deadline: MonotonicClock.now() + timeout,
+      whenFull: whenFull
     )
+    _ = try await sender.response(to: call)
   }
 
   /// Asks members a question, which they answer with ``answer(_:_:)-(String,_)``.
@@ -103,46 +95,23 @@ extension Node {
     timeout: Duration = .seconds(10),
     whenFull: WhenFull = .wait
   ) async throws(NodeError) -> Answers {
-    try await call(.ask, topic, payload, recipients, timeout, whenFull)
+    let call = OutgoingCall(
+      kind: .ask,
+      topic: topic,
+      payload: payload.payloadBytes,
+      recipients: recipients.choose(from: runtime.members()),
+      deadline: MonotonicClock.now() + timeout,
+      whenFull: whenFull
+    )
+    let pending = try await sender.start(call) { [watcherQueueByteLimit] id, members in
+      let pending = PendingCall(id: id, members: members, byteLimit: watcherQueueByteLimit)
+      return (.group(pending), pending)
+    }
+    return Answers(pending, router: hub.messages)
   }
 
-  private func call(
-    _ kind: CallMessage.Kind,
-    _ topic: String,
-    _ payload: some ClusterMessage.Payload,
-    _ recipients: ClusterMessage.Recipients,
-    _ timeout: Duration,
-    _ whenFull: WhenFull
-  ) async throws(NodeError) -> Answers {
-    let bytes = payload.payloadBytes
-    let names = recipients.choose(from: runtime.members())
-    let deadline = MonotonicClock.now() + timeout
-    let isNested = Responder.Slot.isHeld
-    let lane = BackpressureQueue.Lane(
-      isNested ? .nestedCall : .call,
-      topic: topic,
-      recipients: names
-    )
-    let call = try await sender.attempt(in: lane, until: whenFull == .wait ? deadline : .zero) {
-      [router = hub.messages, watcherQueueByteLimit] (engine, now) throws(MessageRefusal) in
-      let started = try engine.call(
-        kind,
-        bytes,
-        on: topic,
-        to: names,
-        deadline: deadline,
-        isNested: isNested,
-        now: now
-      )
-      let call = PendingCall(
-        id: started.id,
-        members: started.members,
-        byteLimit: watcherQueueByteLimit
-      )
-      router.register(call, &engine, now: now)
-      return call
-    }
-    hub.messages.recordSent(on: topic)
-    return Answers(call, router: hub.messages)
+  /// Waits until all live members have acknowledged this node's messages; false after `limit`.
+  package func waitForDelivery(atMost limit: Duration) async -> Bool {
+    await Departure(node: self, drain: .zero).waitForDelivery(atMost: limit)
   }
 }

@@ -12,7 +12,7 @@ extension Node {
 
     init(_ call: PendingCall, router: MessageRouter) {
       self.call = call
-      lifetime = Lifetime { router.cancel(call) }
+      lifetime = Lifetime { router.cancel(call.id) }
     }
 
     /// The members that were asked, sorted by name.

@@ -1,7 +1,7 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Collects the unread answers and the failures of one outgoing `send` or `ask`.
+/// Collects the unread answers and the failures of a question to several members.
 final class PendingCall: Sendable {
   private struct State {
     var waiting: Set<MemberID>
@@ -34,7 +34,7 @@ final class PendingCall: Sendable {
 
   /// Waits for the next answer, or returns nil if the call has ended or the task is cancelled.
   func next() async -> ClusterMessage? {
-    let item = await Responder.Slot.releasing { await answers.next() }
+    let item = await OpenQuestion.waiting { await answers.next() }
     state.withLock { $0.isInterrupted = item == nil && Task.isCancelled }
     guard case .element(let answer)? = item else { return nil }
     return answer

@@ -3,7 +3,7 @@ import GrapevineCore
 /// Routes incoming messages to a node's listeners and responders by topic, and queues the
 /// responses.
 struct Receivers {
-  private var listeners: [NameKey: [Listener]] = [:]
+  private var listeners: [NameKey: ObjectList<Listener>] = [:]
   private var responders: [NameKey: Responder] = [:]
   /// The listeners with incoming `send` calls that are waiting to be accepted.
   private var backloggedListeners = ObjectList<Listener>()
@@ -80,7 +80,7 @@ extension Receivers {
     as send: PendingSend? = nil,
     nodeIsCalling: Bool = false
   ) {
-    let listeners = listeners[NameKey(name: message.topic)] ?? []
+    let listeners = listeners[NameKey(name: message.topic)] ?? ObjectList()
     let full = listeners.filter { !$0.append(message, as: send) }
     unheardCount += listeners.isEmpty ? 1 : 0
     overflowCount += full.count
@@ -96,7 +96,7 @@ extension Receivers {
   }
 
   mutating func recordMissed(_ count: Int, on topic: String) {
-    for listener in listeners[NameKey(name: topic)] ?? [] {
+    for listener in listeners[NameKey(name: topic)] ?? ObjectList() {
       listener.inbox.recordMissed(count)
       wake(listener.inbox.readers)
     }
@@ -108,8 +108,8 @@ extension Receivers {
     }
     if !listener.hasUnacceptedSends {
       backloggedListeners.remove(listener)
-    } else if !backloggedListeners.contains(listener) {
-      backloggedListeners.append(listener)
+    } else {
+      backloggedListeners.insert(listener)
     }
   }
 
@@ -137,12 +137,13 @@ extension Receivers {
 
 extension Receivers {
   mutating func add(_ listener: Listener, on topic: String) {
-    listeners[NameKey(name: topic), default: []].append(listener)
+    listeners[NameKey(name: topic), default: ObjectList()].append(listener)
   }
 
   mutating func remove(_ listener: Listener, on topic: String) {
-    let rest = listeners[NameKey(name: topic)]?.filter { $0 !== listener } ?? []
-    listeners[NameKey(name: topic)] = rest.isEmpty ? nil : rest
+    let topic = NameKey(name: topic)
+    listeners[topic]?.remove(listener)
+    if listeners[topic]?.isEmpty == true { listeners[topic] = nil }
     backloggedListeners.remove(listener)
     refuse(listener.dropUnacceptedSends())
     listener.inbox.removeAll()
@@ -151,15 +152,15 @@ extension Receivers {
 
   /// Routes new questions to `responder`; the previous responder still answers the questions in its
   /// queue.
-  mutating func add(_ responder: Responder, on topic: String) {
-    guard let previous = responders.updateValue(responder, forKey: NameKey(name: topic)) else {
-      return
-    }
+  mutating func add(_ responder: Responder) {
+    let topic = NameKey(name: responder.topic)
+    guard let previous = responders.updateValue(responder, forKey: topic) else { return }
     finish(previous.inbox)
   }
 
-  mutating func remove(_ responder: Responder, on topic: String) {
-    if responders[NameKey(name: topic)] === responder { responders[NameKey(name: topic)] = nil }
+  mutating func remove(_ responder: Responder) {
+    let topic = NameKey(name: responder.topic)
+    if responders[topic] === responder { responders[topic] = nil }
     refuseQuestions(of: responder)
     finish(responder.inbox)
   }

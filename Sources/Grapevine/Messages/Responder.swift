@@ -1,80 +1,177 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// Queues the questions on one topic, and limits how many of them the handler answers concurrently.
+/// Runs a task for each question on one topic, limits their number, and cancels them at timeouts.
 final class Responder: Sendable {
-  /// One of the `answerLimit` slots that limit concurrent handlers.
-  ///
-  /// A handler gives up its slot while it waits for an outgoing `send` or `ask`.
-  final class Slot: Sendable {
-    @TaskLocal private static var current: Slot?
+  typealias Handler = @Sendable (OpenQuestion) async -> CallResponse
 
-    private let responder: Responder
-    private let state = Locked((waitCount: 0, hasEnded: false))
+  private struct Run {
+    let task: Task<Void, Never>
+    /// The caller's deadline, and after that the time at which the handler counts as stuck.
+    var dueAt: Instant
+    /// The number of outgoing calls that the handler is waiting for.
+    var waitCount: Int = 0
+    var hasExpired: Bool = false
 
-    fileprivate init(_ responder: Responder) {
-      self.responder = responder
-    }
+    var isActive: Bool { waitCount == 0 && !hasExpired }
+  }
 
-    /// Whether the current task belongs to a handler that hasn't answered yet.
-    static var isHeld: Bool { current?.state.withLock { !$0.hasEnded } ?? false }
+  private struct State {
+    /// The running handlers, without those that nobody waits for any more.
+    var runs: [Int: Run] = [:]
+    var lastNumber: Int = 0
+    /// The number of runs that count toward `answerLimit`.
+    var activeCount: Int = 0
+    /// The number and the total payload size of all handlers that haven't returned.
+    var open: (count: Int, size: Int) = (0, 0)
+    var timerAt: Instant = .never
+    var nextWarningAt: Instant = .zero
 
-    /// Releases the task's slot, if it has one, while `body` waits for other handlers.
-    static func releasing<Value>(
-      isolation: isolated (any Actor)? = #isolation,
-      _ body: () async -> Value
-    ) async -> Value {
-      let slot = current
-      slot?.change { $0.waitCount += 1 }
-      defer { slot?.change { $0.waitCount -= 1 } }
-      return await body()
-    }
-
-    fileprivate func run(_ body: () async -> Void) async {
-      await Self.$current.withValue(self, operation: body)
-      responder.counts.withLock { $0.open -= 1 }
-      change { $0.hasEnded = true }
-    }
-
-    private func change(_ body: (inout (waitCount: Int, hasEnded: Bool)) -> Void) {
-      state.withLock { state in
-        let wasActive = state == (0, false)
-        body(&state)
-        let change = (state == (0, false) ? 1 : 0) - (wasActive ? 1 : 0)
-        responder.counts.withLock { $0.active += change }
+    mutating func change(_ number: Int, _ body: (inout Run?) -> Void) {
+      func change(_ run: inout Run?) -> Int {
+        let wasActive = run?.isActive == true
+        body(&run)
+        return (run?.isActive == true ? 1 : 0) - (wasActive ? 1 : 0)
       }
-      responder.slotWaiters.wake()
+      activeCount += change(&runs[number])
     }
   }
 
+  /// How long after its caller's timeout a handler counts as stuck.
+  static let stuckThreshold: Duration = .seconds(1)
+  /// The shortest time between two scans for timeouts.
+  private static let scanInterval: Duration = .milliseconds(10)
+  private static let warningInterval: Duration = .seconds(60)
+
+  let topic: String
   let inbox: Inbox<IncomingCall>
   private let answerLimit: Int
-  /// The number of unfinished handlers, and how many of them aren't waiting for an outgoing call.
-  private let counts = Locked((open: 0, active: 0))
-  private let slotWaiters = Waiters()
+  private let sender: MessageSender
+  private let state: Locked<State> = Locked(State())
+  private let progress: Waiters = Waiters()
+  private let timer: Waiters = Waiters()
 
-  init(_ inbox: Inbox<IncomingCall>, answerLimit: Int) {
+  init(topic: String, _ inbox: Inbox<IncomingCall>, answerLimit: Int, sender: MessageSender) {
+    self.topic = topic
     self.inbox = inbox
     self.answerLimit = answerLimit
+    self.sender = sender
+  }
+}
+
+// MARK: Running handlers
+
+extension Responder {
+  /// Answers questions until the inbox ends, and then waits for the handlers that aren't stuck.
+  func serve(_ handler: @escaping Handler) async {
+    let timer = Task { await runTimer() }
+    defer { timer.cancel() }
+    while true {
+      await progress.wait(for: hasCapacity)
+      guard case .element(let call)? = await inbox.next() else { break }
+      start(call, handler)
+    }
+    await progress.wait(for: isIdle)
+    for run in state.withLock({ Array($0.runs.values) }) { run.task.cancel() }
+    await Task { await progress.wait(for: isIdle) }.value
   }
 
-  /// Runs `answer` for each question in a separate task, until the inbox ends.
-  func serve(_ answer: @escaping @Sendable (IncomingCall) async -> Void) async {
-    await withDiscardingTaskGroup { group in
-      while true {
-        while !hasFreeSlot, !Task.isCancelled { await slotWaiters.wait { hasFreeSlot } }
-        guard case .element(let call)? = await inbox.next() else { return }
-        counts.withLock { $0 = ($0.open + 1, $0.active + 1) }
-        group.addTask { await Slot(self).run { await answer(call) } }
-      }
-    }
-  }
+  private var isIdle: Bool { state.withLock { $0.runs.isEmpty } }
 
   /// Whether another handler may start.
   ///
-  /// Handlers that wait for an outgoing call hold no slot, but their number is limited to the
-  /// capacity of the inbox.
-  private var hasFreeSlot: Bool {
-    counts.withLock { $0.active < answerLimit && $0.open - $0.active < inbox.limit }
+  /// Handlers that don't count toward `answerLimit` are limited to the capacity of the inbox.
+  private var hasCapacity: Bool {
+    state.withLock { state in
+      state.activeCount < answerLimit && state.open.count - state.activeCount < inbox.limit
+        && (state.open.size < inbox.byteLimit || state.open.count < answerLimit)
+    }
+  }
+
+  private func start(_ call: IncomingCall, _ handler: @escaping Handler) {
+    let isEarliest = state.withLock { state in
+      state.lastNumber += 1
+      state.open = (state.open.count + 1, state.open.size + call.message.payload.count)
+      let question = OpenQuestion(call: call, number: state.lastNumber, responder: self)
+      let task = Task { await answer(question, handler) }
+      state.change(question.number) { $0 = Run(task: task, dueAt: call.deadline) }
+      return exchange(&state.timerAt, with: min(state.timerAt, call.deadline)) > call.deadline
+    }
+    if isEarliest { timer.wake() }
+  }
+
+  private func answer(_ question: OpenQuestion, _ handler: Handler) async {
+    let call = question.call
+    if MonotonicClock.now() < call.deadline, !sender.hub.isClosed {
+      let response = await OpenQuestion.$current.withValue(question) { await handler(question) }
+      await sender.respond(response, to: call)
+    }
+    state.withLock { $0.open = ($0.open.count - 1, $0.open.size - call.message.payload.count) }
+    stopWaiting(for: question.number)
+  }
+
+  /// Forgets a handler, so that it delays neither other questions nor the node's leave.
+  func stopWaiting(for number: Int) {
+    var run: Run?
+    state.withLock { $0.change(number) { run = $0.take() } }
+    if run != nil { sender.hub.messages.changeReceivers { $0.questionCount -= 1 } }
+    progress.wake()
+  }
+
+  func isAwaited(_ number: Int) -> Bool { state.withLock { $0.runs[number]?.hasExpired == false } }
+
+  func cancel(_ number: Int) { state.withLock { $0.runs[number]?.task }?.cancel() }
+
+  func changeWaitCount(of number: Int, by difference: Int) {
+    state.withLock { $0.change(number) { $0?.waitCount += difference } }
+    progress.wake()
+  }
+}
+
+// MARK: Timeouts
+
+extension Responder {
+  private func runTimer() async {
+    while !Task.isCancelled {
+      let time = state.withLock { $0.timerAt }
+      if case let now = MonotonicClock.now(), now >= time {
+        expire(now: now)
+      } else {
+        await timer.wait(until: time, on: sender.loop) { state.withLock { $0.timerAt < time } }
+      }
+    }
+  }
+
+  private func expire(now: Instant) {
+    let due: [Int: Run] = state.withLock { state in
+      let due = state.runs.filter { $0.value.dueAt <= now }
+      for number in due.keys {
+        state.change(number) { run in
+          run?.hasExpired = true
+          run?.dueAt = now + Self.stuckThreshold
+        }
+      }
+      state.timerAt = max(state.runs.values.map(\.dueAt).min() ?? .never, now + Self.scanInterval)
+      return due
+    }
+    for (number, run) in due {
+      if run.hasExpired { stopWaiting(for: number) } else { run.task.cancel() }
+    }
+    progress.wake()
+    if due.values.contains(where: \.hasExpired) { warnOfStuckHandlers(now: now) }
+  }
+
+  private func warnOfStuckHandlers(now: Instant) {
+    let count: Int? = state.withLock { state in
+      guard now >= state.nextWarningAt else { return nil }
+      state.nextWarningAt = now + Self.warningInterval
+      return state.open.count - state.runs.count
+    }
+    guard let count else { return }
+    sender.hub.log.write(
+      .warning,
+      "a handler still runs after its caller's timeout",
+      ["topic": topic, "count": "\(count)", "fix": "end the handler when its task is cancelled"]
+    )
   }
 }

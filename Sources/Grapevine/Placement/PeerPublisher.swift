@@ -25,7 +25,8 @@ final class PeerPublisher: Sendable {
   }
 
   private let state = Locked(State())
-  private let waiters = Waiters()
+  /// Tasks that wait for a change, or for the node to close.
+  let waiters: Waiters = Waiters()
   private let changes = Atomic<UInt64>(0)
   /// The change count at the last call of `wake`.
   private let changeCountAtWake = Atomic<UInt64>(0)

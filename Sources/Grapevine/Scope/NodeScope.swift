@@ -4,8 +4,8 @@ import GrapevineTransport
 /// Owns the node of a `withNode` call, and shuts the node down gracefully when the body ends.
 final class NodeScope: Sendable {
   let node: Node
-  private let drainPeriod: Duration
-  /// The task that runs the drain period; nil until draining starts.
+  private let departure: Departure
+  /// The task that finishes the node's work; nil until the node begins to stop.
   ///
   /// The task is unstructured, so it doesn't inherit the caller's cancellation.
   private let drainTask = Locked<Task<Void, Never>?>(nil)
@@ -13,7 +13,7 @@ final class NodeScope: Sendable {
   init(_ configuration: Node.Configuration, drain: Duration) throws(NodeError) {
     try Node.check(drain: drain)
     node = try Node(configuration)
-    drainPeriod = drain
+    departure = Departure(node: node, drain: drain)
   }
 
   /// Runs `body`, and then shuts the node down.
@@ -33,8 +33,8 @@ final class NodeScope: Sendable {
 
   /// Waits for `work`, and cancels it if the node must stop.
   ///
-  /// After a signal, `work` is cancelled when the drain period ends. If the node loses its name,
-  /// `work` is cancelled immediately.
+  /// After a signal, `work` is cancelled when the node has finished its calls. If the node loses
+  /// its name, `work` is cancelled immediately.
   func supervise(_ work: Task<Void, any Error>, until signaled: Promise<Bool>) async throws {
     let signalTask = Task {
       guard await signaled.value(onCancel: { signaled.fulfill(false) }) else { return false }
@@ -67,8 +67,7 @@ final class NodeScope: Sendable {
 
   private func drain() async {
     let task = self.drainTask.withLock { drainTask in
-      let task =
-        drainTask ?? Task { [node, drainPeriod] in _ = try? await node.drain(for: drainPeriod) }
+      let task = drainTask ?? Task { [departure] in _ = try? await departure.finishWork() }
       drainTask = task
       return task
     }
@@ -78,9 +77,7 @@ final class NodeScope: Sendable {
   private func shutDown() async {
     await drain()
     do {
-      if node.hub.endReason(node.name) == nil {
-        _ = try await node.depart(afterDraining: drainPeriod)
-      }
+      if node.hub.endReason(node.name) == nil { _ = try await departure.leave() }
     } catch {
       node.log.write(
         .warning,
@@ -89,6 +86,6 @@ final class NodeScope: Sendable {
       )
     }
     node.close()
-    await node.hub.messages.endHandlers()
+    await node.endHandlers()
   }
 }

@@ -8,16 +8,16 @@ import GrapevineTransport
 /// }
 /// ```
 ///
-/// The node drains, leaves the cluster and closes, even if the task is cancelled. Finally, the call
-/// cancels the node's message handlers and waits for them.
+/// The node leaves as in ``Node/leave(drain:)`` and closes, even if the task is cancelled. Finally,
+/// the call cancels the node's message handlers and waits for them.
 ///
 /// The node logs a warning if no member acknowledges the leave, for example because all nodes stop
 /// together.
 ///
 /// - Parameters:
 ///   - configuration: The node's settings.
-///   - drain: How long the node stays after announcing its leave. A node that is alone doesn't
-///     wait.
+///   - drain: How long the node keeps working after its announcement and its hand-over. A node that
+///     is alone doesn't wait.
 ///   - body: Uses the node.
 /// - Returns: The result of `body`.
 /// - Throws: Any error from ``Node/init(_:)`` or `body`, or ``NodeError`` with one of these codes:
@@ -40,18 +40,18 @@ public func withNode<Result>(
 /// }
 /// ```
 ///
-/// On a signal, the node announces its leave, which removes the node from every ``LiveView``.
-/// `body` keeps running for the drain period, and is then cancelled. When `body` has ended, the
-/// node leaves as in ``withNode(_:drain:_:)``, and the call returns. A second SIGINT ends the
-/// process immediately.
+/// On a signal, the node takes the steps of ``Node/leave(drain:)``. `body` keeps running until the
+/// node has finished the calls that it accepted, and is then cancelled. The node still delivers
+/// what `body` writes as it ends. A second SIGINT ends the process immediately.
 ///
 /// `body` is also cancelled if another process takes the node's name.
 ///
 /// - Parameters:
 ///   - configuration: The node's settings.
-///   - signals: The signals to handle. Their earlier handlers are restored at the end.
-///   - drain: How long the node stays after announcing its leave. A node that is alone doesn't
-///     wait.
+///   - signals: The signals to handle. Their earlier handlers are restored at the end. SIGHUP and
+///     SIGINT stay ignored if the process ignores them, as under `nohup`.
+///   - drain: How long the node keeps working after its announcement and its hand-over. A node that
+///     is alone doesn't wait.
 ///   - body: Uses the node.
 /// - Throws: The same errors as ``withNode(_:drain:_:)``. If `body` throws a cancellation error
 ///   after a signal, the call returns normally.

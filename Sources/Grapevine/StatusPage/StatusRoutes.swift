@@ -55,6 +55,7 @@ struct StatusRoutes: Sendable {
   private func notReadyReason(_ node: Node) -> String? {
     guard node.status == .active else { return "the node has left or stopped" }
     guard !node.localMember.isLeaving else { return "the node is about to leave" }
+    guard node.seedRefresher.firstContact.isOver else { return "the node is still joining" }
     return isReady?(node) ?? true ? nil : "the program's condition doesn't hold"
   }
 

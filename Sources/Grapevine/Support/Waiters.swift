@@ -1,3 +1,4 @@
+import GrapevineCore
 import GrapevineTransport
 
 /// An async condition variable: tasks wait on it until a change wakes them all.
@@ -12,6 +13,30 @@ final class Waiters: Sendable {
 
   /// Waits for a change or for cancellation; returns immediately if `hasChanged` returns true.
   func wait(unless hasChanged: () -> Bool) async {
+    let promise = register(unless: hasChanged)
+    await promise.value { promise.fulfill(()) }
+  }
+
+  /// Waits like ``wait(unless:)``, but not beyond `deadline`.
+  func wait(until deadline: Instant, on loop: Node.Loop, unless hasChanged: () -> Bool) async {
+    await loop.wait(for: register(unless: hasChanged), until: deadline)
+  }
+
+  /// Waits until `condition` holds, or the task is cancelled.
+  func wait(for condition: @autoclosure () -> Bool) async {
+    while !condition(), !Task.isCancelled { await wait(unless: condition) }
+  }
+
+  /// Waits until `condition` holds, `deadline` passes, or the task is cancelled.
+  func wait(for condition: @autoclosure () -> Bool, until deadline: Instant, on loop: Node.Loop)
+    async
+  {
+    while !condition(), !Task.isCancelled, MonotonicClock.now() < deadline {
+      await wait(until: deadline, on: loop, unless: condition)
+    }
+  }
+
+  private func register(unless hasChanged: () -> Bool) -> Promise<Void> {
     let promise = Promise<Void>()
     state.withLock { state in
       if state.promises.count >= state.purgeCount {
@@ -22,6 +47,6 @@ final class Waiters: Sendable {
     }
     // The promise is registered first, so any change after this check wakes it.
     if hasChanged() { promise.fulfill(()) }
-    await promise.value { promise.fulfill(()) }
+    return promise
   }
 }

@@ -1,4 +1,5 @@
 public import GrapevineCore
+import GrapevineTransport
 
 /// A typed topic for questions: its name together with the types of its requests and answers.
 ///
@@ -10,8 +11,8 @@ public import GrapevineCore
 public struct ClusterQuestion<Request: Sendable, Answer: Sendable>: Sendable {
   /// The topic's name.
   public let name: String
-  fileprivate let request: Codec<Request>
-  fileprivate let answer: Codec<Answer>
+  let request: Codec<Request>
+  let answer: Codec<Answer>
 
   package init(_ name: String, request: Codec<Request>, answer: Codec<Answer>) {
     self.name = name
@@ -27,6 +28,16 @@ public struct ClusterQuestion<Request: Sendable, Answer: Sendable>: Sendable {
   /// Creates a question whose request is `()`.
   public init(_ name: String) where Request == Void, Answer: ClusterValue {
     self.init(name, request: .empty, answer: Codec())
+  }
+
+  /// Creates a question whose answer is `()`.
+  public init(_ name: String) where Request: ClusterValue, Answer == Void {
+    self.init(name, request: Codec(), answer: .empty)
+  }
+
+  /// Creates a question whose request and answer are `()`.
+  public init(_ name: String) where Request == Void, Answer == Void {
+    self.init(name, request: .empty, answer: .empty)
   }
 }
 
@@ -50,15 +61,26 @@ extension Node {
     timeout: Duration = .seconds(10),
     whenFull: WhenFull = .wait
   ) async throws(NodeError) -> Answer {
-    let answers = try await ask(
-      question,
-      request,
-      to: .named([member]),
-      timeout: timeout,
+    let call = OutgoingCall(
+      kind: .ask,
+      topic: question.name,
+      payload: try question.request.encode(request, for: question.name),
+      recipients: [member],
+      deadline: MonotonicClock.now() + timeout,
       whenFull: whenFull
     )
-    for await (_, answer) in answers { return answer }
-    throw error(for: answers.unanswered.first, on: question.name)
+    return try decode(await sender.response(to: call), answering: question)
+  }
+
+  func decode<Answer>(
+    _ message: ClusterMessage,
+    answering question: ClusterQuestion<some Any, Answer>
+  ) throws(NodeError) -> Answer {
+    do {
+      return try ReportingDecoder(question.answer, hub: hub).decode(message)
+    } catch {
+      throw sender.error(for: .invalidAnswer(of: message.sender, error), on: question.name)
+    }
   }
 
   /// Asks several members, and returns their answers as they arrive.

@@ -19,6 +19,9 @@ public struct ClusterTopic<Value: Sendable>: Sendable {
 
   /// Creates a topic; its name is checked when you use it.
   public init(_ name: String) where Value: ClusterValue { self.init(name, codec: Codec()) }
+
+  /// Creates a topic whose messages are `()`.
+  public init(_ name: String) where Value == Void { self.init(name, codec: .empty) }
 }
 
 extension Node {

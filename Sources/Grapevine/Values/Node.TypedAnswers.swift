@@ -43,14 +43,17 @@ extension Node {
           do {
             return (message.sender, try answers.decoder.decode(message))
           } catch {
-            let detail = String("\(error)".prefix(512))
-            answers.invalid.withLock {
-              $0.append(ClusterMessage.Failure(message.sender, .invalidAnswer, detail: detail))
-            }
+            answers.invalid.withLock { $0.append(.invalidAnswer(of: message.sender, error)) }
           }
         }
         return nil
       }
     }
+  }
+}
+
+extension ClusterMessage.Failure {
+  static func invalidAnswer(of member: MemberID, _ error: any Error) -> Self {
+    Self(member, .invalidAnswer, detail: String("\(error)".prefix(512)))
   }
 }

@@ -35,7 +35,7 @@ struct CommandSession: Sendable {
     }
     Task {
       let result = await work.result
-      _ = try? await session.node.leaveWithTimeout()
+      _ = try? await session.node.leave()
       outcome.withLockNotifying { $0 = result }
     }
     let result: Result<CInt, any Error> = outcome.wait { $0 }

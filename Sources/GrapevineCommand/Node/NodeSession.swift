@@ -133,14 +133,11 @@ extension NodeSession {
 
   private static func lastLine(leaving node: Node) async -> SessionLine {
     do {
-      return SessionLine(gone: try await node.leaveWithTimeout())
-    } catch let error as NodeError where error.code == .leaveFailed {
+      return SessionLine(gone: try await node.leave())
+    } catch  where error.code == .leaveFailed {
       return SessionLine(gone: LeaveReport(asked: error.members, acknowledged: []))
     } catch {
-      guard (error as? NodeError)?.code == .cancelled else { return SessionLine(error: error) }
-      // Report `asked` as null: the timeout error doesn't say which members were notified.
-      let text = "acknowledged by no member within \(Node.leaveTimeout.text)"
-      return SessionLine("gone", text, ["asked": JSON.null, "acknowledged": JSON.array([])])
+      return SessionLine(error: error)
     }
   }
 

@@ -74,7 +74,7 @@ public final class TestCluster: Sendable {
 // MARK: Nodes and programs
 
 extension TestCluster {
-  /// Starts one more node, and waits until it has joined.
+  /// Starts one more node, and waits until it has joined the nodes that it can reach.
   ///
   /// Each program that was passed to ``run(_:)`` then starts on the new node.
   ///
@@ -98,7 +98,13 @@ extension TestCluster {
     let (node, others) = (try Node(configuration), nodes)
     state.withLock { $0.nodes.append(node) }
     // Both sides of a join know each other when it returns.
-    for other in others { try await node.join([other.address.description]) }
+    for other in others where network.base.connects(node.address, other.address) {
+      do {
+        try await node.join([other.address.description])
+      } catch {
+        if other.status == .active { throw error }
+      }
+    }
     state.withLock { state in
       for program in state.programs { start(program, on: node, &state) }
     }
@@ -148,9 +154,9 @@ extension TestCluster {
 // MARK: Faults
 
 extension TestCluster {
-  /// Stops a node without notifying the others, and cancels its programs.
+  /// Stops a node without notifying the others, and cancels its programs and message handlers.
   public func crash(_ node: Node) {
-    node.close()
+    node.crash()
     for entry in state.withLock({ $0.tasks }) where entry.node === node { entry.task.cancel() }
   }
 

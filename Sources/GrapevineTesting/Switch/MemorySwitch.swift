@@ -257,6 +257,11 @@ extension MemorySwitch {
     }
   }
 
+  /// Returns whether no cut blocks either direction between two addresses.
+  func connects(_ first: Endpoint, _ second: Endpoint) -> Bool {
+    state.withLock { !$0.isCut(first, second) && !$0.isCut(second, first) }
+  }
+
   /// Heals one cut; other cuts remain.
   package func heal(_ id: UInt64) {
     state.withLock { state in

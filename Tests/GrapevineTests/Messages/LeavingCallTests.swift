@@ -16,7 +16,7 @@ import Testing
     }
     let taken = try await a.ask("t", "slow", to: .having("role"), timeout: endless)
     try await eventually("it has arrived") { b.messageMetrics.callsIn == 1 }
-    async let draining = b.leave(handOver: endless)
+    async let leaving = b.leave()
     while true {
       let answers = try await a.ask("t", "quick", to: .named(["b"]), timeout: endless)
       guard await answers.texts.isEmpty else { continue }
@@ -26,8 +26,7 @@ import Testing
     try await eventually("a knows") { a.members.contains(where: \.isLeaving) }
     #expect(try await a.ask("t", "", to: .having("role")).asked.isEmpty)
     opener.finish()
-    try await b.leave()
-    _ = try await draining
+    _ = try await leaving
     b.close()
     #expect(await taken.texts == ["slow"])
   }
@@ -56,7 +55,7 @@ import Testing
       if message.text == "slow" { try? await Task.sleep(for: .seconds(13)) }
     }
     for text in ["slow", "next"] { try await node.send("t", text, to: "a", timeout: endless) }
-    try await node.leave(handOver: endless)
+    try await node.leave(drain: endless)
     #expect(seen.withLock { $0 } == ["slow", "next"])
   }
 

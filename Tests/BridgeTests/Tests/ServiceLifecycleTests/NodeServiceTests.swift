@@ -70,20 +70,20 @@
       return told
     }
 
-    @Test func `a viewer leaves without a drain period when the group shuts down`() async throws {
+    @Test func `a viewer drains like any other node when the group shuts down`() async throws {
       let witness = try Node(quickConfiguration("witness"))
       defer { witness.close() }
       let events = witness.events()
       let node = try Node(quickConfiguration("node"))
       let group = makeGroup(
-        NodeService(node, joining: [witness.address.description], handOver: .seconds(10))
+        NodeService(node, joining: [witness.address.description])
       )
       let running = Task { try await group.run() }
       #expect(try await holds { knowEachOther(witness, node) })
       await group.triggerGracefulShutdown()
       try await running.value
       #expect(isClosed(node))
-      #expect(await end(of: "node", in: events) == [.left(node.id)])
+      #expect(await end(of: "node", in: events) == [.leaving(node.id), .left(node.id)])
     }
 
     @Test func `a participant announces that it is leaving before it leaves`() async throws {
@@ -92,7 +92,7 @@
       let events = witness.events()
       let node = try Node(quickConfiguration("node"))
       let group = makeGroup(
-        NodeService(node, joining: [witness.address.description], handOver: .milliseconds(500))
+        NodeService(node, joining: [witness.address.description], drain: .milliseconds(500))
       )
       let running = Task { try await group.run() }
       #expect(try await holds { knowEachOther(witness, node) })
@@ -107,7 +107,7 @@
       defer { witness.close() }
       let node = try Node(quickConfiguration("node"))
       let group = makeGroup(
-        NodeService(node, joining: [witness.address.description], handOver: .seconds(600))
+        NodeService(node, joining: [witness.address.description], drain: .seconds(600))
       )
       let running = Task { try await group.run() }
       #expect(try await holds { knowEachOther(witness, node) })
@@ -131,7 +131,7 @@
       configuration.logSink = log
       let node = try Node(configuration)
       let group = makeGroup(
-        NodeService(node, joining: [witness.address.description], handOver: .seconds(600)),
+        NodeService(node, joining: [witness.address.description], drain: .seconds(600)),
         limit: .milliseconds(200)
       )
       let running = Task { try await group.run() }
@@ -299,7 +299,7 @@
       }
       try await testGracefulShutdown { trigger in
         trigger.triggerGracefulShutdown()
-        try await NodeService(second, handOver: .seconds(600)).run()
+        try await NodeService(second, drain: .seconds(600)).run()
       }
       #expect(isClosed(second))
       let record = await log.records.first { $0.message == "did not leave as it should" }

@@ -1,0 +1,126 @@
+import GrapevineCore
+import GrapevineTransport
+
+/// The one sequence by which a node stops gracefully.
+///
+/// The node announces its leave, hands over its locks, drains, finishes the calls that it has
+/// accepted, delivers its last writes, and leaves. Cancellation skips the remaining waits.
+struct Departure: Sendable {
+  /// The longest time for each wait on handlers or on other members.
+  static let timeout: Duration = .seconds(10)
+  /// How long queued calls get to start before they are refused.
+  private static let queueTimeout: Duration = .seconds(2)
+  /// The shortest drain period after a hand-over, in which callers learn of the new holders.
+  private static let reroutingTime: Duration = .milliseconds(500)
+
+  let node: Node
+  let drain: Duration
+
+  private var hub: NodeHub { node.hub }
+
+  /// Runs the steps that need the program to keep working.
+  func finishWork() async throws(NodeError) {
+    guard !hub.isLeaving else { return }
+    // A handler that makes its node leave must not wait for itself.
+    OpenQuestion.current?.abandon()
+    let rings = node.joinedRings.withLock { Array($0) }
+    if drain > .zero {
+      try node.announceLeaving()
+    } else if !rings.isEmpty || !hub.messages.inspectReceivers(\.isIdle) {
+      try? node.announceLeaving()
+    }
+    for ring in rings { await ring.waitForHandOver() }
+    if node.liveMemberCount > 1 {
+      await wait(atMost: max(drain, rings.isEmpty ? .zero : Self.reroutingTime), for: hub.isLeaving)
+    }
+    guard drain <= .zero || !Task.isCancelled else { throw .cancelled(node.name) }
+    await finishAcceptedCalls()
+  }
+
+  /// Runs the remaining steps, during which the node refuses new writes and messages.
+  func leave() async throws(NodeError) -> LeaveReport {
+    node.runtime.inspectEngine { _, _ in hub.beginLeaving() }
+    hub.deliver()
+    await wait(for: !hub.messages.hasOpenCalls)
+    await replicate()
+    await waitForDelivery()
+    return try await notifyMembers()
+  }
+
+  private func finishAcceptedCalls() async {
+    let router = hub.messages
+    router.changeReceivers { $0.refusesCalls = true }
+    await wait(atMost: Self.queueTimeout, for: router.inspectReceivers(\.isIdle))
+    router.changeReceivers { $0.refuseQueuedCalls() }
+    await wait(
+      atMost: Self.timeout - Self.queueTimeout,
+      for: router.inspectReceivers(\.questionCount) == 0
+    )
+    var unreadCount: Int { router.inspectReceivers(\.unreadCount) }
+    guard unreadCount > 0 else { return }
+    while case let count = unreadCount, count > 0 {
+      guard await wait(atMost: max(Self.timeout, drain), for: unreadCount < count) else {
+        let fix = "pass a longer drain, read the topic until the node has left, or cancel it"
+        return node.log.write(
+          .warning,
+          "leaving with unread sends",
+          ["count": "\(count)", "fix": fix]
+        )
+      }
+    }
+    await wait(atMost: Self.queueTimeout, for: router.inspectReceivers(\.isIdle))
+  }
+
+  private func replicate() async {
+    guard hub.isMember, node.runtime.inspectEngine({ engine, _ in engine.ownVersion > 0 }) else {
+      return
+    }
+    do {
+      _ = try await node.replicate(upTo: nil, timeout: Self.timeout)
+    } catch {
+      guard error.code == .replicationIncomplete || error.code == .busy else { return }
+      node.log.write(
+        .warning,
+        "leaving before the last writes have replicated",
+        ["reason": error.reason]
+      )
+    }
+  }
+
+  /// Waits until all live members have acknowledged the node's messages, and returns whether they
+  /// did.
+  @discardableResult
+  func waitForDelivery(atMost limit: Duration = timeout) async -> Bool {
+    await wait(
+      atMost: limit,
+      for: node.runtime.withEngine { engine, _ in engine.hasDeliveredMessages() }
+    )
+  }
+
+  private func notifyMembers() async throws(NodeError) -> LeaveReport {
+    let (name, promise) = (node.name, Promise<LeaveReport?>())
+    node.runtime.withEngine { engine, now in
+      if hub.expectLeaveReport(promise) { engine.leave(now: now) }
+    }
+    hub.deliver()
+    let report = await promise.value { promise.fulfill(nil) }
+    guard let report else { throw Task.isCancelled ? .cancelled(name) : .closed(name) }
+    guard !report.asked.isEmpty, report.acknowledged.isEmpty else { return report }
+    throw NodeError(
+      .leaveFailed,
+      value: report.asked.map(\.description).joined(separator: ", "),
+      reason: "“\(name)” has left, but none of these live members acknowledged it",
+      members: report.asked
+    )
+  }
+
+  /// Waits for `isDone` while the node is a member, and returns its last value.
+  @discardableResult
+  private func wait(atMost limit: Duration = timeout, for isDone: @autoclosure () -> Bool) async
+    -> Bool
+  {
+    let deadline = MonotonicClock.now() + limit
+    await hub.messages.progress.wait(for: !hub.isMember || isDone(), until: deadline, on: node.loop)
+    return isDone()
+  }
+}
