@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the examples ServiceRegistry, LeaderElection and Presence of FOLDER as processes, and stops
-# and kills some of them.
+# Runs the examples ServiceRegistry, LeaderElection, Presence and Carts of FOLDER as processes, and
+# stops and kills some of them.
 #
 #   Tests/Consumer/services.sh FOLDER
 set -Eeuo pipefail
@@ -12,6 +12,10 @@ end_all() {
   jobs -p | xargs kill -9 2>/dev/null || true
   wait 2>/dev/null
 }
+
+printf '#!/bin/bash\nexec unshare -p --kill-child --mount-proc %q "$@"\n' "$1/ServiceRegistry" \
+  >"$folder/container"
+chmod +x "$folder/container"
 
 echo '--- SIGTERM takes a server out of the view, while it drains'
 start "$1/ServiceRegistry" 7000
@@ -35,6 +39,19 @@ shows 7002 '."one", "three".$' 1
 kill -INT $!
 shows 7000 'at ."one".$' 1
 kill -INT $!
+status=0
+wait $! || status=$?
+((status == 130))
+
+echo '--- also as the first process of a container'
+set -m
+start "$folder/container" 7002 four
+set +m
+shows 7002 '."four", "one".$' 1
+first=$(grep -ls "^PPid:.$!$" /proc/[0-9]*/status | cut -d / -f 3 || true)
+kill -INT "$first"
+shows 7002 'at ."one".$' 1
+kill -INT "$first"
 status=0
 wait $! || status=$?
 ((status == 130))
@@ -67,3 +84,15 @@ shows 7000 '^bob is available on server-7001$'
 kill -9 $!
 shows 7000 '^bob is offline$'
 ! grep 'alice is offline' "$folder/7000" || exit 1
+end_all
+
+echo '--- a cart keeps its items when its server is replaced'
+carts=$(realpath "$1/Carts")
+cd "$folder"
+stdbuf -oL "$carts" 7000 <<<'cart-17 apple' >7000 &
+server=$!
+shows 7000 '^apple 1$'
+kill -TERM "$server"
+stdbuf -oL "$carts" 7001 <<<'cart-17 pear' >7001 &
+wait "$server"
+shows 7001 '^pear 2$'

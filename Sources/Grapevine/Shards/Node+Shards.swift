@@ -1,0 +1,111 @@
+import GrapevineCore
+import GrapevineHandOver
+import GrapevineSharding
+import GrapevineTransport
+
+/// The node's API for sharded services, built on a lock ring and `ask`.
+extension Node {
+  /// Answers `question` for the shards that this node holds, until the node leaves.
+  ///
+  /// The members that make this call divide the shards evenly. Before a shard moves, its requests
+  /// finish and the shard is unloaded. Requests that arrive meanwhile go to the next holder.
+  ///
+  /// The call returns when the node is about to leave and has handed over all its shards. The
+  /// shards have the guarantees of ``withLocks(prefix:majorityOf:sharder:store:_:)``.
+  ///
+  /// - Parameters:
+  ///   - question: The question, which counts as one of the ``lockRingLimit`` rings.
+  ///   - majorityOf: The most members that ever serve the question at once, or nil for locks
+  ///     without a majority. It can't be combined with `store`.
+  ///   - drain: The maximum time that a move waits for a shard's requests and for `unload`.
+  ///   - store: The store that grants the locks, or nil to ask the live members.
+  ///   - load: Returns the state of a shard that has arrived. The lock's key is the shard's name,
+  ///     and its epoch is for fencing. If `load` throws, the node logs a warning and tries again.
+  ///   - answer: Handles a request. Requests run concurrently, even for one key. A request is
+  ///     cancelled when its caller's timeout expires, or when the shard's lock ends.
+  ///   - unload: Called after a shard's last request. In a planned move, the node still holds the
+  ///     lock.
+  /// - Throws: Any error from `store`, or `CancellationError`. Also ``NodeError`` with one of these
+  ///   codes:
+  ///   - `invalidChange` if the number of shards is out of range or differs from that of another
+  ///     server, and in the same cases as ``lead(_:majorityOf:drain:store:_:)``.
+  ///   - `invalidMessage` if the question's name is empty or too long.
+  ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
+  ///   - `cancelled` if the task is cancelled before the node has tried its seeds.
+  public func serve<Request, Answer, Shard: Sendable>(
+    _ question: ShardedQuestion<Request, Answer>,
+    majorityOf: Int? = nil,
+    drain: Duration = .seconds(10),
+    store: (any LockStore)? = nil,
+    load: @escaping @Sendable (OwnershipLock) async throws -> Shard,
+    answer: @escaping @Sendable (Shard, _ key: String, Request) async throws -> Answer,
+    unload: @escaping @Sendable (Shard) async -> Void = { _ in }
+  ) async throws {
+    try question.validate()
+    try Self.check(drain: drain)
+    let shards = (0..<question.shardCount).map(question.shardName)
+    let rules = try RingRules(prefix: question.name, sharing: shards, majorityOf: majorityOf)
+    try checkCapacity(for: rules)
+    try await waitForSeeds()
+    let others = runtime.inspectEngine { $0.snapshot(of: LockScope(prefix: rules.prefix), now: $1) }
+    if let member = rules.firstDissenter(in: others) {
+      throw NodeError(
+        .invalidChange,
+        value: "\(shards.count) shards",
+        reason: "\(member) divides “\(question.name)” differently: "
+          + "stop all its servers before you change the number"
+      )
+    }
+    try await LockRing(node: self, rules: rules, drain: drain, store: store).run { ring in
+      try await ShardServer(
+        question: question,
+        node: self,
+        ring: ring,
+        drain: drain,
+        load: load,
+        answer: answer,
+        unload: unload
+      ).run(shards: shards)
+    }
+  }
+
+  /// Asks the member that holds `key`, and returns its answer.
+  ///
+  /// This node doesn't have to serve the question. While the key's shard moves or loads, the call
+  /// waits. The request is handled at most once.
+  ///
+  /// - Throws: ``NodeError``, whose ``NodeError/mayHaveBeenHandled`` says whether it is safe to ask
+  ///   again. The code is one of these:
+  ///   - `notHandled` if the shard wasn't available in time, or its holder refused the request.
+  ///   - `sendFailed` if the handler threw, or no valid answer arrived.
+  ///   - `queueFull` if the send queue stayed full until the timeout.
+  ///   - `invalidValue`, `invalidMessage` or `invalidChange` if the request, the key or the
+  ///     question is invalid. A key can have up to 65,535 bytes.
+  ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
+  ///   - `cancelled` if the task is cancelled.
+  public func ask<Request, Answer>(
+    _ question: ShardedQuestion<Request, Answer>,
+    _ request: Request,
+    key: String,
+    timeout: Duration = .seconds(10)
+  ) async throws(NodeError) -> Answer {
+    try question.validate()
+    guard key.utf8.count <= ShardRequest.keySizeLimit else {
+      throw NodeError(
+        .invalidMessage,
+        value: String(decoding: key.utf8.prefix(64), as: UTF8.self) + "…",
+        reason:
+          "the key has \(key.utf8.count) bytes: at most \(ShardRequest.keySizeLimit) are allowed"
+      )
+    }
+    let body = try question.base.request.encode(request, for: question.name)
+    let call = ShardCall(
+      node: self,
+      topic: question.name,
+      shard: question.shard(of: key),
+      request: ShardRequest(shardCount: question.shardCount, key: key, body: body),
+      deadline: MonotonicClock.now() + timeout
+    )
+    return try decode(await call.run(), answering: question.base)
+  }
+}

@@ -1,0 +1,81 @@
+import GrapevineCore
+import GrapevineTransport
+
+/// Takes one request to the holder of its shard, and repeats it only after a refusal.
+struct ShardCall {
+  /// How long a refused request waits for another holder before it asks the same one again.
+  private static let retryDelay: Duration = .milliseconds(250)
+
+  let node: Node
+  /// The topic, which is also the prefix of the lock ring.
+  let topic: String
+  let shard: String
+  let request: ShardRequest
+  let deadline: Instant
+
+  private var holder: MemberID? { node.holder(of: shard, inRing: topic)?.id }
+
+  /// Returns the holder's answer.
+  func run() async throws(NodeError) -> ClusterMessage {
+    node.hub.messages.changeShardCallCount(by: 1)
+    defer { node.hub.messages.changeShardCallCount(by: -1) }
+    try node.hub.checkActive(node.name)
+    while true {
+      let asked = holder
+      var obstacle = "no member holds \(shard): serve “\(topic)” with \(request.shardCount) shards"
+      if let asked {
+        do throws(NodeError) {
+          return try unwrap(await node.sender.response(to: call(to: asked)))
+        } catch {
+          let isRefused = error.code == .sendFailed && !error.mayHaveBeenHandled
+          guard isRefused || error.code == .unknownMember else { throw error }
+          let isBusy = error.callFailure?.reason == .busy
+          obstacle = "\(asked) \(isBusy ? "has too many open requests for" : "gave up") \(shard)"
+        }
+      }
+      let retriesAt = asked == nil ? .never : MonotonicClock.now() + Self.retryDelay
+      await OpenQuestion.waiting {
+        await node.peerPublisher.waiters.wait(
+          for: holder != asked || endReason != nil,
+          until: min(deadline, retriesAt),
+          on: node.loop
+        )
+      }
+      if let endReason { throw endReason }
+      guard MonotonicClock.now() < deadline else { throw notHandled(obstacle) }
+    }
+  }
+
+  private func call(to holder: MemberID) -> OutgoingCall {
+    OutgoingCall(
+      kind: .ask,
+      topic: topic,
+      payload: request.bytes,
+      recipients: [holder.name],
+      deadline: deadline,
+      holder: holder
+    )
+  }
+
+  private var endReason: NodeError? {
+    if Task.isCancelled { return .cancelled(node.name) }
+    if let reason = node.hub.endReason(node.name) { return reason }
+    guard node.hub.isLeaving else { return nil }
+    // A leaving node waits for this call, which is pointless if all servers are stopping too.
+    let ring = node.runtime.inspectEngine { $0.snapshot(of: LockScope(prefix: topic), now: $1) }
+    return node.hub.isMember && ring.members.contains { !$0.member.isLeaving }
+      ? nil : .left(node.name)
+  }
+
+  private func unwrap(_ message: ClusterMessage) throws(NodeError) -> ClusterMessage {
+    switch ShardReply(message.payload) {
+    case .answer(let body): ClusterMessage(sender: message.sender, topic: topic, payload: body)
+    case .refusal(let reason): throw notHandled("\(message.sender) refused, because \(reason)")
+    case nil: throw node.sender.error(for: .init(message.sender, .invalidAnswer), on: topic)
+    }
+  }
+
+  private func notHandled(_ reason: String) -> NodeError {
+    NodeError(.notHandled, value: request.key, reason: "the request was not handled: \(reason)")
+  }
+}

@@ -1,0 +1,50 @@
+import GrapevineCore
+
+/// The payload of a question about a key.
+struct ShardRequest: Sendable, Equatable {
+  static let keySizeLimit: Int = 65_535
+
+  let shardCount: Int
+  let key: String
+  let body: [UInt8]
+
+  var bytes: [UInt8] {
+    let header = [shardCount, shardCount >> 8, key.utf8.count, key.utf8.count >> 8]
+    return header.map(UInt8.init(truncatingIfNeeded:)) + key.utf8 + body
+  }
+}
+
+extension ShardRequest {
+  init?(_ bytes: [UInt8]) {
+    func number(at offset: Int) -> Int { Int(bytes[offset]) | Int(bytes[offset + 1]) << 8 }
+    guard bytes.count >= 4, case let end = 4 + number(at: 2), end <= bytes.count,
+      let key = String(validating: bytes[4..<end], as: UTF8.self)
+    else { return nil }
+    self.init(shardCount: number(at: 0), key: key, body: Array(bytes[end...]))
+  }
+}
+
+/// The payload of the holder's response to a ``ShardRequest``.
+enum ShardReply: Sendable, Equatable {
+  case answer([UInt8])
+  /// The handler didn't run, and asking again wouldn't help.
+  case refusal(String)
+
+  private static let reasonSizeLimit: Int = 512
+
+  init?(_ bytes: [UInt8]) {
+    let rest = bytes.dropFirst()
+    switch bytes.first {
+    case 0: self = .answer(Array(rest))
+    case 1: self = .refusal(String(decoding: rest.prefix(Self.reasonSizeLimit), as: UTF8.self))
+    default: return nil
+    }
+  }
+
+  var bytes: [UInt8] {
+    switch self {
+    case .answer(let body): [0] + body
+    case .refusal(let reason): [1] + reason.utf8.prefix(Self.reasonSizeLimit)
+    }
+  }
+}
