@@ -43,6 +43,8 @@ enum SendSpeed {
     var outcome = Outcome()
     outcome.figures = [("speed", .object(rows))]
     outcome.lines = TextTable.lines("", columns, rows)
+    measurement.progress.report("concurrent calls")
+    try CallSpeed.run(from: node, &outcome)
     return outcome
   }
 
@@ -50,6 +52,7 @@ enum SendSpeed {
   static func receive(_ measurement: Measurement) throws -> Outcome {
     let (node, address) = (try makeNode("receiver"), measurement.options.speedSender ?? "")
     try node.receive("speed") { _ in }
+    try node.answer(CallSpeed.echo) { payload, _ in payload }
     try blocking {
       try await node.join([address])
       try await node.waitForReplication()
@@ -88,7 +91,7 @@ enum SendSpeed {
     return count / (.now - begin).seconds
   }
 
-  private static func blocking<Value: Sendable>(
+  static func blocking<Value: Sendable>(
     _ body: @escaping @Sendable () async throws -> Value
   ) throws -> Value {
     let result = Locked<Result<Value, any Error>?>(nil)

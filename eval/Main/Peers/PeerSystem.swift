@@ -50,13 +50,21 @@ enum PeerSystem: String, CaseIterable, Sendable {
     case .memberlist:
       words = ["\(folder)/member"]
       try Self.run("go", "build", "-o", words[0], "\(Self.sources)/member.go")
-    case .erlang:
-      try Self.run("erlc", "-o", folder, "\(Self.sources)/member.erl")
-      let launcher = try ErlangMember.launcher { _ in ["-pa", folder, "-s", "member", "main"] }
-      guard let launcher else { throw CommandError("erl is missing (Debian: erlang-base)") }
-      return launcher
+    case .erlang: return try Self.buildErlang("member", in: folder, flags: ErlangMember.frugalFlags)
     }
     return { number, _ in try ChildProgram.tethered(words + ["node-\(number)"]) }
+  }
+
+  /// Compiles an Erlang module into `folder`, and returns a launcher of nodes that run it.
+  static func buildErlang(_ module: String, in folder: String, flags: [String]) throws
+    -> Mesh.Launcher
+  {
+    try run("erlc", "-o", folder, "\(sources)/\(module).erl")
+    let launcher = try ErlangMember.launcher(flags: flags) { _ in
+      ["-pa", folder, "-s", module, "main"]
+    }
+    guard let launcher else { throw CommandError("erl is missing (Debian: erlang-base)") }
+    return launcher
   }
 
   /// Runs a tool, and returns its output.

@@ -6,10 +6,14 @@ internal import GrapevineTransport
 /// The nodes don't use the port mapper epmd, because it would outlive them. Instead, they all
 /// listen on the same port, each on its own loopback address.
 enum ErlangMember {
+  /// One scheduler that doesn't spin, so that many nodes fit on one machine.
+  static let frugalFlags: [String] = ["+S", "1", "+sbwt", "none"]
+
   /// Returns a launcher for Erlang nodes, or nil if Erlang isn't installed.
   ///
   /// `code` returns the arguments that tell a node what to run.
   static func launcher(
+    flags: [String] = frugalFlags,
     code: @escaping (_ seed: String?) -> [String] = { ["-eval", script(joining: $0)] }
   ) throws -> Mesh.Launcher? {
     guard let program = ChildProgram.find("erl") else { return nil }
@@ -19,13 +23,16 @@ enum ErlangMember {
       let host = [127, 1, number / 250, number % 250 + 1].map { "\($0)" }
       let name = "node@" + host.joined(separator: ".")
       let words = [
-        program, "+S", "1", "+sbwt", "none", "-noshell", "-name", name, "-setcookie", cookie,
+        "-noshell", "-name", name, "-setcookie", cookie,
         "-start_epmd", "false", "-erl_epmd_port", "\(port)",
         "-kernel", "inet_dist_use_interface", "{\(host.joined(separator: ","))}",
         "-kernel", "prevent_overlapping_partitions", "false",
       ]
       let environment = ["PATH=/usr/bin:/bin", "HOME=/nonexistent", "ERL_CRASH_DUMP_SECONDS=0"]
-      return try ChildProgram.tethered(words + code(seed), environment: environment)
+      return try ChildProgram.tethered(
+        [program] + flags + words + code(seed),
+        environment: environment
+      )
     }
   }
 

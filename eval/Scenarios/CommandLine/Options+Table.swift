@@ -217,7 +217,7 @@ extension Options {
     Row(
       "--speed",
       "In place of broadcasts, times one send after the other between two processes, of 1 KiB and "
-        + "of 1 MiB, beside a plain TCP socket."
+        + "of 1 MiB, beside a plain TCP socket. Then times 64 concurrent askers beside Erlang."
     )
     .flag(\.comparesWithTCP),
     Row("--speed-peer ADDRESS", "Runs as the second process of --speed, which starts it.")
