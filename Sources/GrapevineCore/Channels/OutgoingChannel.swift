@@ -11,10 +11,14 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
   private var rateLimitedUntil = Instant.zero
   /// The time until which a partly filled packet waits for more messages.
   private var coalesceUntil = Instant.zero
+  /// The time until which another message belongs to the same burst.
+  private var burstEndsAt: Instant = .zero
   /// When the channel last became non-empty, or its target last acknowledged new bytes.
   private(set) var lastActiveAt = Instant.zero
 
   private static var coalescingDelay: TimeAmount { .milliseconds(5) }
+  /// The longest time between two messages of a burst; it is shorter than a round trip.
+  private static var burstGap: TimeAmount { .nanoseconds(40_000) }
   /// How long an empty unicast channel is kept.
   ///
   /// Reusing a channel is cheaper than creating one, because the receiver has to remember every
@@ -38,7 +42,13 @@ extension OutgoingChannel {
     refreshRecipients(&node)
     if channel.log.count == 0 { lastActiveAt = node.clock }
     channel.log.append(bytes, at: node.clock)
-    send(&courier, &node)
+    let isBurst = node.clock < exchange(&burstEndsAt, with: node.clock.advanced(by: Self.burstGap))
+    // In a burst, wait for the driver's next turn, so that the messages until then share packets.
+    if isBurst, target != .everyone {
+      sendAt = min(sendAt, node.clock)
+    } else {
+      send(&courier, &node)
+    }
   }
 
   mutating func advance(_ courier: inout Courier, _ node: inout LocalNode) {
