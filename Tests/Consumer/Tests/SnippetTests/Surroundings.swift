@@ -29,6 +29,26 @@ func runJobs(fencing epoch: UInt64) async throws {}
 
 func runServer() async throws {}
 
+var carts: ShardedQuestion<String, Int> { preconditionFailure("a piece of documentation is run") }
+
+func serveCarts(on node: Node) async throws {}
+
+actor CartShard {
+  var items: [String: [String]] = [:]
+
+  init(_ lock: OwnershipLock) async throws {}
+
+  func add(_ item: String, to cart: String) async throws -> Int { 0 }
+}
+
+struct CartDatabase {
+  func load(_ shard: String, fencing epoch: UInt64) async throws -> [String: [String]] { [:] }
+
+  func append(_ item: String, to cart: String, in shard: String, fencing: UInt64) async throws {}
+}
+
+var database: CartDatabase { CartDatabase() }
+
 /// A peer of a ring without a cluster.
 struct Server: ShardPeer {
   var name: String
