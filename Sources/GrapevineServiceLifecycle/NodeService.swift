@@ -125,7 +125,7 @@
         try await Task.sleep(for: .milliseconds(500))
         node.close()
       }
-      await Task { _ = try? await node.leave() }.value
+      await Task { await node.leaveImmediately() }.value
       closeTimer.cancel()
     }
 

@@ -71,9 +71,8 @@ import Testing
       let clients = (0..<12).map { key in
         Task {
           for count in 1... {
-            #expect(
-              try await gateway.ask(counters, (), key: "\(key)", timeout: testTimeout) == count
-            )
+            let answer = try await gateway.ask(counters, (), key: "\(key)", timeout: testTimeout)
+            #expect(answer == count)
             if isDone.withLock({ $0 }) { break }
           }
         }
@@ -117,10 +116,29 @@ import Testing
     }
   }
 
+  @Test func `A request that outlasts the drain period is not acknowledged after the unload`()
+    async throws
+  {
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+      let node = cluster.nodes[0]
+      let request = Task { try await failure(node, "slow") }
+      try await node.serve(single, drain: .seconds(1)) { _ in
+      } answer: { _, _, _ in
+        try node.announceLeaving()
+        await latch.pass()
+        return "too late"
+      } unload: { _ in
+        latch.open()
+        _ = await request.result
+      }
+      #expect(try await request.value.callFailure?.reason == .handlerFailed)
+    }
+  }
+
   @Test func `A key with more requests than any limit delays no other key`() async throws {
     let configure: @Sendable (inout Node.Configuration) -> Void = {
       tolerateStalls(&$0)
-      ($0.watcherQueueLimit, $0.gossip.messages.callLimit) = (90, 4)
+      ($0.watcherQueueLimit, $0.gossip.messages.callLimit) = (600, 4)
     }
     try await withTestCluster(size: 1, configure: configure) { cluster in
       let (holder, other) = try await start(cluster)

@@ -97,7 +97,8 @@ struct Departure: Sendable {
     )
   }
 
-  private func notifyMembers() async throws(NodeError) -> LeaveReport {
+  /// Runs the last step.
+  func notifyMembers() async throws(NodeError) -> LeaveReport {
     let (name, promise) = (node.name, Promise<LeaveReport?>())
     node.runtime.withEngine { engine, now in
       if hub.expectLeaveReport(promise) { engine.leave(now: now) }

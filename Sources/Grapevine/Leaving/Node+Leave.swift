@@ -55,6 +55,11 @@ extension Node {
     return try await departure.leave()
   }
 
+  /// Skips to the last step of ``leave(drain:)``, for a program that has run out of time.
+  package func leaveImmediately() async {
+    _ = try? await Departure(node: self, drain: .zero).notifyMembers()
+  }
+
   /// Stops the node immediately.
   ///
   /// Call ``leave(drain:)`` first, or the other members declare the node down. Watchers and

@@ -22,7 +22,8 @@ extension Node {
   ///   - load: Returns the state of a shard that has arrived. The lock's key is the shard's name,
   ///     and its epoch is for fencing. If `load` throws, the node logs a warning and tries again.
   ///   - answer: Handles a request. Requests run concurrently, even for one key. A request is
-  ///     cancelled when its caller's timeout expires, or when the shard's lock ends.
+  ///     cancelled when its caller's timeout expires, when the shard's lock ends, or when it has
+  ///     delayed a move for three quarters of `drain`.
   ///   - unload: Called after a shard's last request. In a planned move, the node still holds the
   ///     lock.
   /// - Throws: Any error from `store`, or `CancellationError`. Also ``NodeError`` with one of these

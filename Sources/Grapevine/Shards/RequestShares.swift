@@ -2,9 +2,11 @@ import GrapevineCore
 
 /// Limits a server's open requests, so that no key or shard can crowd out the others.
 ///
-/// A request counts once for the server, once for its shard and once for its key. So one key can
-/// use a third of the capacity, and one shard half.
+/// A shard can use half of the capacity that other shards leave free, and a key a twentieth.
 struct RequestShares {
+  /// How often a request counts for its key, besides once each for the server and its shard.
+  private static let keyWeight: Int = 18
+
   private let limit: Int
   /// The number of payload bytes that count as one more request.
   private let unitSize: Int
@@ -19,7 +21,8 @@ struct RequestShares {
 
   /// Counts a request, or returns false if its key has no capacity left.
   mutating func admit(size: Int, key: NameKey, shard: NameKey) -> Bool {
-    guard total + byShard[shard, default: 0] + byKey[key, default: 0] < limit else { return false }
+    let used = total + byShard[shard, default: 0] + Self.keyWeight * byKey[key, default: 0]
+    guard used < limit else { return false }
     add(1 + size / unitSize, key, shard)
     return true
   }

@@ -40,50 +40,56 @@ final class ShardGate: Sendable {
     }
   }
 
-  func end(_ question: OpenQuestion) {
-    state.withLock { $0.requests[question.number] = nil }
+  /// Ends a request, and returns false if the shard may have been saved or moved without it.
+  func end(_ question: OpenQuestion) -> Bool {
+    // Check first, since the shard can move as soon as its last request is gone.
+    let isHeld = lock.isHeld
+    let request = state.withLock { $0.requests.removeValue(forKey: question.number) }
     if !lock.isInUse { lock.changes.wake() }
+    return isHeld && request != nil
   }
 
   /// Stops admitting requests, and waits for those that aren't stuck.
   ///
-  /// For up to half of the drain period, only keys with earlier requests are held back. A slow key
-  /// then doesn't pause its whole shard. Requests are cancelled only when the lock ends.
+  /// At first only keys with earlier requests are held back, so that a slow key doesn't pause its
+  /// whole shard. The last eighth of the drain period is left for unloading.
   func close(drain: Duration, on loop: Node.Loop) async {
-    let closesAt = MonotonicClock.now() + drain / 2
-    var slow = runningRequests
-    while !slow.isEmpty, lock.isHeld, MonotonicClock.now() < closesAt {
-      state.withLock { $0.phase = .closing(Set(slow.map(\.key))) }
-      lock.changes.wake()
-      await waitForEnd(ofAny: slow, until: closesAt, on: loop) { !lock.isHeld }
-      slow.removeAll { !isRunning($0) }
+    let (start, eighth) = (MonotonicClock.now(), TimeAmount(drain).eighth)
+    await finishRequests(by: start.advanced(by: 6 * eighth), on: loop) {
+      .closing(Set($0.map(\.key)))
     }
-    state.withLock { $0.phase = .closed }
-    while case let requests = runningRequests, !requests.isEmpty {
-      let isHeld = lock.isHeld
-      if !isHeld { for request in requests { request.question.cancel() } }
-      await waitForEnd(ofAny: requests, until: .never, on: loop) { lock.isHeld != isHeld }
-    }
+    await finishRequests(by: start.advanced(by: 7 * eighth), on: loop) { _ in .closed }
   }
 
-  private var runningRequests: [Request] { state.withLock { $0.requests }.values.filter(isRunning) }
+  /// Waits for the current requests, and cancels and forgets those that don't end in time.
+  private func finishRequests(by deadline: Instant, on loop: Node.Loop, phase: ([Request]) -> Phase)
+    async
+  {
+    let requests: [Request] = state.withLock { state in
+      state.phase = phase(Array(state.requests.values))
+      return Array(state.requests.values)
+    }
+    var running = requests.filter(isRunning)
+    while !running.isEmpty, MonotonicClock.now() < deadline {
+      let isHeld = lock.isHeld
+      if !isHeld { for request in running { request.question.cancel() } }
+      await lock.changes.wait(
+        for: lock.isHeld != isHeld || !running.allSatisfy(isRunning),
+        until: running.reduce(deadline) { min($0, $1.stuckAt) },
+        on: loop
+      )
+      running = running.filter(isRunning)
+      guard !running.isEmpty else { break }
+      state.withLock { $0.phase = phase(running) }
+      lock.changes.wake()
+    }
+    for request in requests {
+      state.withLock { $0.requests.removeValue(forKey: request.question.number) }?.question.cancel()
+    }
+  }
 
   private func isRunning(_ request: Request) -> Bool {
     MonotonicClock.now() < request.stuckAt
       && state.withLock { $0.requests[request.question.number] != nil }
-  }
-
-  private func waitForEnd(
-    ofAny requests: [Request],
-    until deadline: Instant,
-    on loop: Node.Loop,
-    unless hasChanged: () -> Bool
-  ) async {
-    let deadline = requests.reduce(deadline) { min($0, $1.stuckAt) }
-    await lock.changes.wait(
-      for: hasChanged() || !requests.allSatisfy(isRunning),
-      until: deadline,
-      on: loop
-    )
   }
 }

@@ -119,17 +119,15 @@ extension ShardServer {
       case .loaded: return refusal("the move of \(lock.key) waits for earlier requests")
       }
     }
-    defer { gate.end(open) }
     do {
       let answer = try await answer(shard, key.name, request)
-      // The next holder may have loaded the shard before this request changed it.
-      guard lock.isHeld else {
+      guard gate.end(open) else {
         throw NodeError(.lockNotHeld, value: lock.key, reason: "the lock ended during the request")
       }
-      return .answer(
-        ShardReply.answer(try question.base.answer.encode(answer, for: question.name)).bytes
-      )
+      let bytes = try question.base.answer.encode(answer, for: question.name)
+      return .answer(ShardReply.answer(bytes).bytes)
     } catch {
+      _ = gate.end(open)
       return .failure(error)
     }
   }

@@ -24,7 +24,7 @@ enum NodeHelp {
     Each line has the seconds since the start, an event, and the member that it is about. Values \
     are bytes: what isn't plain text is shown in quotes, with \\n, \\r, \\t, \\xHH and \\u{…}, and \
     you can type it the same way. With --json, a value that is UTF-8 is in "value", any other in \
-    "base64". SIGINT (Ctrl-C), SIGTERM and SIGHUP make the node leave, which takes up to 5 s. \
+    "base64". SIGINT (Ctrl-C), SIGTERM and SIGHUP make the node leave gracefully. \
     Commands of --on then get time to finish. A \
     second signal ends it at once. Signals that are ignored at the start, as with nohup, stay \
     ignored. A line that begins with # is a comment. The node continues when standard input \
