@@ -42,7 +42,8 @@ import Testing
   {
     try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
       cluster.cut([cluster.nodes[0]])
-      #expect(try await cluster.add().member(named: "node-2")?.isLive == true)
+      let added = try await cluster.add()
+      #expect(added.member(named: "node-2")?.isLive == true)
       #expect(cluster.nodes[0].member(named: "node-3") == nil)
     }
   }

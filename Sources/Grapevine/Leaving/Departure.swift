@@ -41,10 +41,22 @@ struct Departure: Sendable {
   func leave() async throws(NodeError) -> LeaveReport {
     node.runtime.inspectEngine { _, _ in hub.beginLeaving() }
     hub.deliver()
+    let peers = Set(node.memberSummaries.filter(\.isLive).map(\.id))
     await wait(for: !hub.messages.hasOpenCalls)
     await replicate()
     await waitForDelivery()
-    return try await notifyMembers()
+    let report = try await notifyMembers()
+    guard report.acknowledged.isEmpty else { return report }
+    // A node that is cut off may have declared its peers down while it waited for them.
+    let lost = node.memberSummaries.filter { $0.isDown && peers.contains($0.id) }.map(\.id)
+    let silent = report.asked.isEmpty ? lost : report.asked
+    guard !silent.isEmpty else { return report }
+    throw NodeError(
+      .leaveFailed,
+      value: silent.map(\.description).joined(separator: ", "),
+      reason: "“\(node.name)” has left, but none of these live members acknowledged it",
+      members: silent
+    )
   }
 
   private func finishAcceptedCalls() async {
@@ -106,13 +118,7 @@ struct Departure: Sendable {
     hub.deliver()
     let report = await promise.value { promise.fulfill(nil) }
     guard let report else { throw Task.isCancelled ? .cancelled(name) : .closed(name) }
-    guard !report.asked.isEmpty, report.acknowledged.isEmpty else { return report }
-    throw NodeError(
-      .leaveFailed,
-      value: report.asked.map(\.description).joined(separator: ", "),
-      reason: "“\(name)” has left, but none of these live members acknowledged it",
-      members: report.asked
-    )
+    return report
   }
 
   /// Waits for `isDone` while the node is a member, and returns its last value.

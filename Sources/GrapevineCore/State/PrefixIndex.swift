@@ -3,7 +3,7 @@ package struct EntrySnapshot: Sendable {
   package let member: MemberID
   let state: VersionedState
 
-  fileprivate func keys(after version: Version, withPrefix prefix: String = "") -> [String] {
+  fileprivate func liveKeys(after version: Version, withPrefix prefix: String = "") -> [String] {
     var keys: [String] = []
     state.forEach(after: version) { entry in
       guard !entry.isDeleted, !entry.isReserved else { return true }
@@ -36,7 +36,7 @@ package struct PrefixIndex: Sendable {
     searchCount += 1
     var keys: [String] = []
     if searchCount <= Self.scanLimit {
-      keys = snapshot.keys(after: 0, withPrefix: prefix)
+      keys = snapshot.liveKeys(after: 0, withPrefix: prefix)
     } else {
       catchUp(with: snapshot)
       for run in runs {
@@ -54,7 +54,7 @@ package struct PrefixIndex: Sendable {
     if snapshot.member != member || snapshot.state.version < version || isMostlyDeleted {
       (member, version, runs) = (snapshot.member, 0, [])
     }
-    var run = snapshot.keys(after: version)
+    var run = snapshot.liveKeys(after: version)
     version = snapshot.state.version
     guard !run.isEmpty else { return }
     while let last = runs.last, last.count <= 2 * run.count { run += runs.removeLast() }

@@ -26,7 +26,9 @@ enum CallSpeed {
     let name = "\(callerCount) callers, \(payloadSize) bytes"
     var figures: JSON = ["asks_per_s": ours / rounds]
     if erlang != nil {
-      figures = ["asks_per_s": ours / rounds, "erlang_per_s": theirs / rounds, "ratio": ours / theirs]
+      figures = [
+        "asks_per_s": ours / rounds, "erlang_per_s": theirs / rounds, "ratio": ours / theirs,
+      ]
     }
     let rows: Column.Rows = [(name, figures)]
     let columns = [
