@@ -25,7 +25,7 @@ jobs:
           - name: mutations and sanitizers
             stages: optimized mutations fuzz asan tsan
           - name: traits
-            stages: encryption bridges etcd grpc dependents
+            stages: encryption bridges etcd grpc dependents services
     runs-on: ubuntu-latest
     timeout-minutes: 180
     container:

@@ -73,8 +73,9 @@ class Lab:
 
     def start(self, host, words, **files):
         variables = {"PATH": os.environ["PATH"], "HOST": str(host)}
-        process = subprocess.Popen(self.entries.get(host, []) + words, stdin=self.silence,
-                                   env=variables, start_new_session=True, **files)
+        files.setdefault("stdin", self.silence)
+        process = subprocess.Popen(self.entries.get(host, []) + words, env=variables,
+                                   start_new_session=True, **files)
         self.processes.append(process)
         return process
 

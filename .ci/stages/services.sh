@@ -1,0 +1,16 @@
+# Catches requests that a sharded service loses, repeats or fails, in real processes under rolling
+# updates, kills, pauses and cuts, beside an election, presence and busy writers.
+#
+#   UPDATES=20 .ci/run services      makes so many rolling updates of the carts alone
+#   DURATION=600 .ci/run services    injects random faults for so many seconds per kind of lock
+source .ci/lib/common.sh
+
+needs_namespaces
+needs python3 python3
+needs nft nftables
+built -c release --package-path Tests/Services --scratch-path .build-services
+
+updates=${UPDATES:-4} duration=${DURATION:-30}
+draw_fresh_seed
+patience=$((30 * updates + 2 * duration + 900)) bounded python3 -B Tests/Services/scenes.py \
+  .build-services/release/shop "$updates" "$duration" "$fresh"
