@@ -180,7 +180,9 @@ extension NodeLog {
         "no majority: this node can't hold the ring's locks",
         [
           "ring": status.ring, "votes": "\(status.voteCount)", "needed": "\(status.quorum)",
-          "fix": "start more of the ring's members, or restore the network between them",
+          "fix": status.voteCount < status.quorum
+            ? "start more of the ring's members, or restore the network between them"
+            : "these votes have expired: find out why the process was paused",
         ]
       )
     case .majorityMistake(let mistake, let status):
