@@ -38,9 +38,10 @@ extension Node {
     majorityOf: Int? = nil,
     drain: Duration = .seconds(10),
     store: (any LockStore)? = nil,
-    load: @escaping @Sendable (OwnershipLock) async throws -> Shard,
-    answer: @escaping @Sendable (Shard, _ key: String, Request) async throws -> Answer,
-    unload: @escaping @Sendable (Shard) async -> Void = { _ in }
+    // Without `@concurrent`, passing an actor's initializer crashes the Swift 6.3 compiler.
+    load: @escaping @Sendable @concurrent (OwnershipLock) async throws -> Shard,
+    answer: @escaping @Sendable @concurrent (Shard, _ key: String, Request) async throws -> Answer,
+    unload: @escaping @Sendable @concurrent (Shard) async -> Void = { _ in }
   ) async throws {
     try question.validate()
     try Self.check(drain: drain)

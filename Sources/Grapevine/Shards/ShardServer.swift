@@ -15,9 +15,9 @@ struct ShardServer<Request: Sendable, Answer: Sendable, Shard: Sendable>: Sendab
   let node: Node
   let ring: LockRing
   let drain: Duration
-  let load: @Sendable (OwnershipLock) async throws -> Shard
-  let answer: @Sendable (Shard, String, Request) async throws -> Answer
-  let unload: @Sendable (Shard) async -> Void
+  let load: @Sendable @concurrent (OwnershipLock) async throws -> Shard
+  let answer: @Sendable @concurrent (Shard, String, Request) async throws -> Answer
+  let unload: @Sendable @concurrent (Shard) async -> Void
   private let entries: Locked<[ObjectIdentifier: Entry]> = Locked([:])
 
   func run(shards: [String]) async throws {
