@@ -37,6 +37,7 @@ public final class Node: Sendable {
   let peerPublisher = PeerPublisher()
   let ringCache = RingDirectoryCache()
   let joinedRings: Locked<ObjectList<LockRing>> = Locked(ObjectList())
+  let keyWindows: KeyWindows
   package let loop: Loop
   let log: NodeLog
   let seedRefresher: SeedRefresher
@@ -58,6 +59,9 @@ public final class Node: Sendable {
     name = configuration.name ?? Self.randomName()
     watcherQueueLimit = configuration.watcherQueueLimit
     watcherQueueByteLimit = configuration.watcherQueueByteLimit
+    keyWindows = KeyWindows(
+      for: RequestShares(limit: watcherQueueLimit, byteLimit: watcherQueueByteLimit)
+    )
     log = NodeLog(sink: configuration.logSink, node: name, thread: loop.delivery)
     seedRefresher = SeedRefresher(
       seeds: configuration.seeds,

@@ -89,10 +89,10 @@ end_all
 echo '--- a cart keeps its items when its server is replaced'
 carts=$(realpath "$1/Carts")
 cd "$folder"
-stdbuf -oL "$carts" 7000 <<<'cart-17 apple' >7000 &
+stdbuf -oL "$carts" 7000 <<<'cart-17 apple' >"$folder/7000" &
 server=$!
 shows 7000 '^apple 1$'
 kill -TERM "$server"
-stdbuf -oL "$carts" 7001 <<<'cart-17 pear' >7001 &
+stdbuf -oL "$carts" 7001 <<<'cart-17 pear' >"$folder/7001" &
 wait "$server"
 shows 7001 '^pear 2$'

@@ -143,11 +143,11 @@ import Testing
     try await withTestCluster(size: 1, configure: configure) { cluster in
       let (holder, other) = try await start(cluster)
       let slow = (0..<100).map { _ in Task { try await ask(other, "slow") } }
-      try await cluster.until(timeout: testTimeout) { latch.arrivals >= 30 }
-      #expect(try await ask(other, "quick") == holder.name && latch.arrivals == 30)
+      try await cluster.until(timeout: testTimeout) { latch.arrivals >= 15 }
+      #expect(try await ask(other, "quick") == holder.name && latch.arrivals == 15)
       latch.open()
       for task in slow { #expect(try await task.value == holder.name) }
-      #expect(latch.arrivals == 100)
+      #expect(latch.arrivals == 100 && other.messageMetrics.callsOut == 101)
     }
   }
 
@@ -183,20 +183,25 @@ import Testing
         }
       }
       let epoch = try await ask(cluster.nodes[0], "")
-      #expect(try await failure(cluster.nodes[0], "lose").reason.contains("the lock ended"))
+      #expect(
+        try await failure(cluster.nodes[0], "lose").reason.contains("ended during the request")
+      )
       #expect(try await ask(cluster.nodes[0], "") != epoch)
     }
   }
 
-  @Test func `A request waits for a holder, and for a load that fails at first`() async throws {
+  @Test(arguments: [false, true])
+  func `A request waits for a holder, and for a load that fails at first`(renews: Bool) async throws
+  {
     let (warnings, attempts) = (Warnings(), Locked(0))
     try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
       let early = try await failure(cluster.nodes[0], "k", timeout: .milliseconds(10))
       #expect(early.code == .notHandled && !early.mayHaveBeenHandled && early.value == "k")
       async let answer = ask(cluster.nodes[0], "k")
       cluster.run { node in
-        try await node.serve(single) { _ in
+        try await node.serve(single) { lock in
           guard attempts.withLock({ exchange(&$0, with: $0 + 1) }) == 2 else {
+            if renews { lock.renew() }
             throw JoinFailure.busy
           }
         } answer: { _, key, _ in
@@ -237,10 +242,12 @@ import Testing
   }
 
   @Test func `Requests, replies and the choice of a shard keep their format`() {
-    let request = ShardRequest(shardCount: 258, key: "é", body: [7])
-    #expect(request.bytes == [2, 1, 2, 0, 0xC3, 0xA9, 7] && ShardRequest(request.bytes) == request)
-    for size in 0..<6 { #expect(ShardRequest(Array(request.bytes[..<size])) == nil) }
-    #expect(ShardRequest([1, 0, 1, 0, 0xFF]) == nil)
+    let request = ShardRequest(shardCount: 258, key: "é", depth: 3, body: [7])
+    #expect(
+      request.bytes == [2, 1, 2, 0, 3, 0xC3, 0xA9, 7] && ShardRequest(request.bytes) == request
+    )
+    for size in 0..<7 { #expect(ShardRequest(Array(request.bytes[..<size])) == nil) }
+    #expect(ShardRequest([1, 0, 1, 0, 0, 0xFF]) == nil)
     #expect(
       [[0, 7], [1, 65], [2], []].map(ShardReply.init) == [.answer([7]), .refusal("A"), nil, nil]
     )
@@ -248,13 +255,50 @@ import Testing
     #expect(single.base.sharded(into: 4_096).shard(of: "") == "who-\(0x999)")
   }
 
-  @Test func `A shard gets half of a server's capacity, and large requests count as several`() {
+  @Test func `A key or a shard gets only its share, and large requests count as several`() {
     var shares = RequestShares(limit: 100, byteLimit: 1_000)
-    func fill(_ shard: String, size: Int) -> Int {
-      (0..<100).count {
-        shares.admit(size: size, key: NameKey(name: "\(shard)\($0)"), shard: NameKey(name: shard))
+    func fill(_ shard: String, keyCount: Int, size: Int) -> Int {
+      (0..<100).count { number in
+        let (key, body) = ("\(shard)\(number % keyCount)", [UInt8](repeating: 0, count: size))
+        let request = ShardRequest(shardCount: 3, key: key, depth: 0, body: body)
+        return shares.admit(request, shard: NameKey(name: shard))
       }
     }
-    #expect([fill("a", size: 0), fill("b", size: 40)] == [50, 5])
+    #expect(fill("a", keyCount: 1, size: 0) == 5)
+    #expect(fill("b", keyCount: 100, size: 0) == 48)
+    #expect(fill("c", keyCount: 100, size: 40) == 5)
+  }
+
+  @Test func `A request can ask its own key while the shard waits to move`() async throws {
+    let countdown = ClusterQuestion<Int, Int>("countdown").sharded(into: 1)
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+      let node = cluster.nodes[0]
+      async let depth = node.ask(countdown, 3, key: "k", timeout: testTimeout)
+      try await node.serve(countdown, drain: .seconds(600)) {
+        $0
+      } answer: { lock, key, count in
+        try node.announceLeaving()
+        try await cluster.until(timeout: testTimeout) { lock.isDraining }
+        return count == 0 ? 0 : try await node.ask(countdown, count - 1, key: key) + 1
+      }
+      #expect(try await depth == 3)
+    }
+  }
+
+  @Test func `A crashed test node unloads no shard`() async throws {
+    let unloadCount = Locked(0)
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+      cluster.run { node in
+        try await node.serve(single) { _ in
+        } answer: { _, key, _ in
+          key
+        } unload: { _ in
+          unloadCount.withLock { $0 += 1 }
+        }
+      }
+      _ = try await ask(cluster.nodes[0], "k")
+      cluster.crash(cluster.nodes[0])
+    }
+    #expect(unloadCount.withLock { $0 } == 0)
   }
 }

@@ -23,9 +23,9 @@ extension Node {
   ///     and its epoch is for fencing. If `load` throws, the node logs a warning and tries again.
   ///   - answer: Handles a request. Requests run concurrently, even for one key. A request is
   ///     cancelled when its caller's timeout expires, when the shard's lock ends, or when it has
-  ///     delayed a move for three quarters of `drain`.
+  ///     delayed a move for seven eighths of `drain`.
   ///   - unload: Called after a shard's last request. In a planned move, the node still holds the
-  ///     lock.
+  ///     lock. A node that was closed doesn't call it.
   /// - Throws: Any error from `store`, or `CancellationError`. Also ``NodeError`` with one of these
   ///   codes:
   ///   - `invalidChange` if the number of shards is out of range or differs from that of another
@@ -105,7 +105,12 @@ extension Node {
       node: self,
       topic: question.name,
       shard: question.shard(of: key),
-      request: ShardRequest(shardCount: question.shardCount, key: key, body: body),
+      request: ShardRequest(
+        shardCount: question.shardCount,
+        key: key,
+        depth: ShardRequest.nextDepth,
+        body: body
+      ),
       deadline: MonotonicClock.now() + timeout
     )
     return try decode(await call.run(), answering: question.base)

@@ -4,7 +4,7 @@ import GrapevineTransport
 /// Takes one request to the holder of its shard, and repeats it only after a refusal.
 struct ShardCall {
   /// How long a refused request waits for another holder before it asks the same one again.
-  private static let retryDelay: Duration = .milliseconds(250)
+  private static let retryDelays: ClosedRange<Duration> = .milliseconds(250) ... .seconds(4)
 
   let node: Node
   /// The topic, which is also the prefix of the lock ring.
@@ -20,6 +20,21 @@ struct ShardCall {
     node.hub.messages.changeShardCallCount(by: 1)
     defer { node.hub.messages.changeShardCallCount(by: -1) }
     try node.hub.checkActive(node.name)
+    let (ticket, turn) = node.keyWindows.add(request, on: topic)
+    defer { node.keyWindows.remove(ticket) }
+    if !turn.isFulfilled {
+      // Leave time for the answer, or an overloaded key would only get requests that time out.
+      let end = deadline - deadline.since(MonotonicClock.now()).quarter
+      await OpenQuestion.waiting { await node.loop.wait(for: turn, until: end) }
+      guard !node.keyWindows.isWaiting(ticket) else {
+        throw endReason ?? notHandled("too many earlier requests for this key are still open")
+      }
+    }
+    return try await askHolder()
+  }
+
+  private func askHolder() async throws(NodeError) -> ClusterMessage {
+    var delay = Self.retryDelays.lowerBound
     while true {
       let asked = holder
       var obstacle = "no member holds \(shard): serve “\(topic)” with \(request.shardCount) shards"
@@ -33,7 +48,7 @@ struct ShardCall {
           obstacle = "\(asked) \(isBusy ? "has too many open requests for" : "gave up") \(shard)"
         }
       }
-      let retriesAt = asked == nil ? .never : MonotonicClock.now() + Self.retryDelay
+      let retriesAt = asked == nil ? .never : MonotonicClock.now() + delay
       await OpenQuestion.waiting {
         await node.peerPublisher.waiters.wait(
           for: holder != asked || endReason != nil,
@@ -43,6 +58,7 @@ struct ShardCall {
       }
       if let endReason { throw endReason }
       guard MonotonicClock.now() < deadline else { throw notHandled(obstacle) }
+      if holder == asked { delay = min(delay * 2, Self.retryDelays.upperBound) }
     }
   }
 

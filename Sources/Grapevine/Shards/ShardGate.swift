@@ -4,39 +4,51 @@ import GrapevineTransport
 /// Admits requests to a loaded shard, and waits for them before the shard moves.
 final class ShardGate: Sendable {
   private struct Request {
-    let key: NameKey
+    let lane: ShardRequest.Lane
     let question: OpenQuestion
+    let startedAt: Instant
 
     var stuckAt: Instant { question.call.deadline + Responder.stuckThreshold }
   }
 
-  private enum Phase {
-    case open
-    /// The move waits for these keys, while all other keys are still served.
-    case closing(Set<NameKey>)
-    case closed
+  /// Decides which requests may still begin while the shard waits to move.
+  private struct Move {
+    let startedAt: Instant
+    /// The time by which new requests should have ended.
+    let endsAt: Instant
+    /// The keys with requests from before the move.
+    var slowKeys: Set<NameKey> = []
+    var lowestDepth: UInt8 = .max
+    /// The longest time that a request has taken which began during the move.
+    var longestTime: TimeAmount = .zero
+
+    func admits(_ lane: ShardRequest.Lane, now: Instant) -> Bool {
+      // A running request may be waiting for a deeper one.
+      guard lane.depth <= lowestDepth else { return true }
+      // The move must wait for the slow keys anyway, so they needn't pause the others.
+      return !slowKeys.isEmpty && !slowKeys.contains(lane.key)
+        && now.advanced(by: 2 * longestTime) < endsAt
+    }
   }
 
   private struct State {
-    var phase: Phase = .open
     var requests: [Int: Request] = [:]
+    var move: Move?
   }
 
-  let lock: OwnershipLock
+  private let lock: OwnershipLock
   private let state: Locked<State> = Locked(State())
 
   init(_ lock: OwnershipLock) { self.lock = lock }
 
   /// Begins a request, or returns false if it must wait; the lock's `changes` signal when to retry.
-  func admit(_ question: OpenQuestion, key: NameKey) -> Bool {
+  func admit(_ question: OpenQuestion, in lane: ShardRequest.Lane) -> Bool {
     state.withLock { state in
-      switch state.phase {
-      case .closed: return false
-      case .closing(let keys) where keys.contains(key): return false
-      case .open, .closing:
-        state.requests[question.number] = Request(key: key, question: question)
-        return true
-      }
+      let now = MonotonicClock.now()
+      guard state.move?.admits(lane, now: now) != false else { return false }
+      state.requests[question.number] = Request(lane: lane, question: question, startedAt: now)
+      if let depth = state.move?.lowestDepth { state.move?.lowestDepth = min(depth, lane.depth) }
+      return true
     }
   }
 
@@ -44,52 +56,54 @@ final class ShardGate: Sendable {
   func end(_ question: OpenQuestion) -> Bool {
     // Check first, since the shard can move as soon as its last request is gone.
     let isHeld = lock.isHeld
-    let request = state.withLock { $0.requests.removeValue(forKey: question.number) }
-    if !lock.isInUse { lock.changes.wake() }
-    return isHeld && request != nil
+    defer { if state.withLock({ $0.move != nil }) { lock.changes.wake() } }
+    return state.withLock { state in
+      guard let request = state.requests.removeValue(forKey: question.number) else { return false }
+      if let move = state.move, request.startedAt >= move.startedAt {
+        state.move?.longestTime = max(
+          move.longestTime,
+          MonotonicClock.now().since(request.startedAt)
+        )
+      }
+      return isHeld
+    }
   }
 
-  /// Stops admitting requests, and waits for those that aren't stuck.
+  /// Waits until no request runs, and admits none afterward.
   ///
-  /// At first only keys with earlier requests are held back, so that a slow key doesn't pause its
-  /// whole shard. The last eighth of the drain period is left for unloading.
+  /// It gives up on stuck requests, and on all others when an eighth of `drain` is left to unload.
   func close(drain: Duration, on loop: Node.Loop) async {
     let (start, eighth) = (MonotonicClock.now(), TimeAmount(drain).eighth)
-    await finishRequests(by: start.advanced(by: 6 * eighth), on: loop) {
-      .closing(Set($0.map(\.key)))
-    }
-    await finishRequests(by: start.advanced(by: 7 * eighth), on: loop) { _ in .closed }
-  }
-
-  /// Waits for the current requests, and cancels and forgets those that don't end in time.
-  private func finishRequests(by deadline: Instant, on loop: Node.Loop, phase: ([Request]) -> Phase)
-    async
-  {
-    let requests: [Request] = state.withLock { state in
-      state.phase = phase(Array(state.requests.values))
-      return Array(state.requests.values)
-    }
-    var running = requests.filter(isRunning)
-    while !running.isEmpty, MonotonicClock.now() < deadline {
+    let deadline = start.advanced(by: 7 * eighth)
+    state.withLock { $0.move = Move(startedAt: start, endsAt: deadline - eighth.quarter) }
+    while case let running = updateMove(deadline: deadline), !running.isEmpty {
       let isHeld = lock.isHeld
       if !isHeld { for request in running { request.question.cancel() } }
+      lock.changes.wake()
       await lock.changes.wait(
-        for: lock.isHeld != isHeld || !running.allSatisfy(isRunning),
+        for: lock.isHeld != isHeld || hasEnded(anyOf: running),
         until: running.reduce(deadline) { min($0, $1.stuckAt) },
         on: loop
       )
-      running = running.filter(isRunning)
-      guard !running.isEmpty else { break }
-      state.withLock { $0.phase = phase(running) }
-      lock.changes.wake()
-    }
-    for request in requests {
-      state.withLock { $0.requests.removeValue(forKey: request.question.number) }?.question.cancel()
     }
   }
 
-  private func isRunning(_ request: Request) -> Bool {
-    MonotonicClock.now() < request.stuckAt
-      && state.withLock { $0.requests[request.question.number] != nil }
+  /// Cancels and forgets the requests that are out of time, and returns the others.
+  private func updateMove(deadline: Instant) -> [Request] {
+    var late: [Request] = []
+    defer { for request in late { request.question.cancel() } }
+    return state.withLock { state in
+      let (now, start) = (MonotonicClock.now(), state.move?.startedAt ?? .zero)
+      late = state.requests.values.filter { now >= min(deadline, $0.stuckAt) }
+      for request in late { state.requests[request.question.number] = nil }
+      let running = Array(state.requests.values)
+      state.move?.slowKeys = Set(running.filter { $0.startedAt < start }.map(\.lane.key))
+      state.move?.lowestDepth = running.map(\.lane.depth).min() ?? .max
+      return running
+    }
+  }
+
+  private func hasEnded(anyOf requests: [Request]) -> Bool {
+    state.withLock { state in requests.contains { state.requests[$0.question.number] == nil } }
   }
 }

@@ -2,25 +2,45 @@ import GrapevineCore
 
 /// The payload of a question about a key.
 struct ShardRequest: Sendable, Equatable {
+  /// The requests that share the limits of a key.
+  ///
+  /// Each depth has its own, so that a request never waits behind those that wait for it.
+  struct Lane: Hashable, Sendable {
+    let key: NameKey
+    let depth: UInt8
+  }
+
   static let keySizeLimit: Int = 65_535
 
   let shardCount: Int
   let key: String
+  /// The number of handlers that are waiting for this request, one inside the other.
+  let depth: UInt8
   let body: [UInt8]
 
+  var lane: Lane { Lane(key: NameKey(name: key), depth: depth) }
+
   var bytes: [UInt8] {
-    let header = [shardCount, shardCount >> 8, key.utf8.count, key.utf8.count >> 8]
+    let header = [shardCount, shardCount >> 8, key.utf8.count, key.utf8.count >> 8, Int(depth)]
     return header.map(UInt8.init(truncatingIfNeeded:)) + key.utf8 + body
   }
 }
 
 extension ShardRequest {
+  /// The depth of the request that the current task is answering.
+  @TaskLocal static var currentDepth: UInt8 = 0
+
+  /// The depth of a request that the current task makes.
+  static var nextDepth: UInt8 {
+    OpenQuestion.current?.isAwaited == true ? min(currentDepth, .max - 1) + 1 : 0
+  }
+
   init?(_ bytes: [UInt8]) {
     func number(at offset: Int) -> Int { Int(bytes[offset]) | Int(bytes[offset + 1]) << 8 }
-    guard bytes.count >= 4, case let end = 4 + number(at: 2), end <= bytes.count,
-      let key = String(validating: bytes[4..<end], as: UTF8.self)
+    guard bytes.count >= 5, case let end = 5 + number(at: 2), end <= bytes.count,
+      let key = String(validating: bytes[5..<end], as: UTF8.self)
     else { return nil }
-    self.init(shardCount: number(at: 0), key: key, body: Array(bytes[end...]))
+    self.init(shardCount: number(at: 0), key: key, depth: bytes[4], body: Array(bytes[end...]))
   }
 }
 

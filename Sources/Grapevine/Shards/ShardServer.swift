@@ -1,12 +1,10 @@
 import GrapevineCore
+import GrapevineHandOver
 import GrapevineTransport
 
 /// Keeps the shards that this node holds loaded, and passes each request to its shard.
 struct ShardServer<Request: Sendable, Answer: Sendable, Shard: Sendable>: Sendable {
-  private enum Entry {
-    case failed(reason: String)
-    case loaded(Shard, ShardGate)
-  }
+  private typealias Loaded = (shard: Shard, gate: ShardGate)
 
   /// The shortest and the longest time between two attempts to load a shard.
   private static var retryDelays: ClosedRange<Duration> { .milliseconds(100) ... .seconds(5) }
@@ -18,7 +16,9 @@ struct ShardServer<Request: Sendable, Answer: Sendable, Shard: Sendable>: Sendab
   let load: @Sendable @concurrent (OwnershipLock) async throws -> Shard
   let answer: @Sendable @concurrent (Shard, String, Request) async throws -> Answer
   let unload: @Sendable @concurrent (Shard) async -> Void
-  private let entries: Locked<[ObjectIdentifier: Entry]> = Locked([:])
+  private let loaded: Locked<[LockTicket: Loaded]> = Locked([:])
+  /// The shards whose last load failed; a `load` that renews its lock must back off too.
+  private let failures: Locked<[String: (reason: String, delay: Duration)]> = Locked([:])
 
   func run(shards: [String]) async throws {
     let limit = node.watcherQueueLimit
@@ -35,45 +35,42 @@ struct ShardServer<Request: Sendable, Answer: Sendable, Shard: Sendable>: Sendab
 
 extension ShardServer {
   private func hold(_ lock: OwnershipLock) async {
-    defer { setEntry(nil, of: lock) }
     guard let shard = await loadUntilCancelled(lock) else { return }
     let gate = ShardGate(lock)
-    setEntry(.loaded(shard, gate), of: lock)
+    loaded.withLock { $0[lock.ticket] = (shard, gate) }
+    lock.changes.wake()
     await lock.waitUntilLost()
     await Task {
       await gate.close(drain: drain, on: node.loop)
-      await unload(shard)
+      // Closing a node stands for a crash, which gives no chance to save.
+      if !node.hub.isClosed { await unload(shard) }
     }.value
+    // Release the shard after unlocking, since its deinitializer can take any time.
+    withExtendedLifetime(shard) { loaded.withLock { $0[lock.ticket] = nil } }
   }
 
   private func loadUntilCancelled(_ lock: OwnershipLock) async -> Shard? {
-    var delay = Self.retryDelays.lowerBound
-    while !Task.isCancelled {
+    while lock.isInUse, !Task.isCancelled {
+      let delay = failures.withLock { $0[lock.key]?.delay }
       do {
-        return try await load(lock)
+        if let delay { await node.loop.sleep(for: delay) }
+        try Task.checkCancellation()
+        let shard = try await load(lock)
+        failures.withLock { $0[lock.key] = nil }
+        return shard
       } catch {
-        guard lock.isInUse else { break }
-        setEntry(.failed(reason: "\(error)"), of: lock)
+        guard lock.isInUse || lock.isRenewing else { break }
+        let next = delay.map { min($0 * 2, Self.retryDelays.upperBound) }
+        failures.withLock { $0[lock.key] = ("\(error)", next ?? Self.retryDelays.lowerBound) }
         node.log.write(
-          delay == Self.retryDelays.lowerBound ? .warning : .debug,
+          delay == nil ? .warning : .debug,
           "a shard failed to load: this node keeps trying",
           ["shard": lock.key, "reason": "\(error)"]
         )
       }
-      await node.loop.sleep(for: delay)
-      delay = min(delay * 2, Self.retryDelays.upperBound)
     }
+    if !lock.isRenewing { failures.withLock { $0[lock.key] = nil } }
     return nil
-  }
-
-  private func entry(of lock: OwnershipLock) -> Entry? {
-    entries.withLock { $0[ObjectIdentifier(lock)] }
-  }
-
-  private func setEntry(_ entry: Entry?, of lock: OwnershipLock) {
-    // Release the shard after unlocking, since its deinitializer can take any time.
-    let previous = entries.withLock { exchange(&$0[ObjectIdentifier(lock)], with: entry) }
-    withExtendedLifetime(previous) { lock.changes.wake() }
   }
 }
 
@@ -91,15 +88,16 @@ extension ShardServer {
     }
     // Otherwise a key could be in two shards.
     guard ring.usesPlacement else { return refusal("the servers differ in their number of shards") }
-    let (key, shard) = (NameKey(name: request.key), NameKey(name: question.shard(of: request.key)))
-    let size = message.payload.count
+    let shard = NameKey(name: question.shard(of: request.key))
     guard let lock = ring.heldLock(of: shard.name) else { return .noListener }
-    guard shares.withLock({ $0.admit(size: size, key: key, shard: shard) }) else { return .busy }
-    defer { shares.withLock { $0.release(size: size, key: key, shard: shard) } }
+    guard shares.withLock({ $0.admit(request, shard: shard) }) else { return .busy }
+    defer { shares.withLock { $0.release(request, shard: shard) } }
     do {
       let decoder = ReportingDecoder(question.base.request, hub: node.hub)
       let body = try decoder.decode(request.body, of: question.name, from: message.sender)
-      return await handle(body, for: key, open, under: lock)
+      return await ShardRequest.$currentDepth.withValue(request.depth) {
+        await handle(body, in: request.lane, open, under: lock)
+      }
     } catch {
       return refusal("the request does not decode: \(error)")
     }
@@ -107,39 +105,41 @@ extension ShardServer {
 
   private func handle(
     _ request: Request,
-    for key: NameKey,
+    in lane: ShardRequest.Lane,
     _ open: OpenQuestion,
     under lock: OwnershipLock
   ) async -> CallResponse {
-    guard let (shard, gate) = await waitForAdmission(of: open, key: key, under: lock) else {
+    guard let (shard, gate) = await waitForAdmission(of: open, in: lane, under: lock) else {
       guard lock.isHeld else { return .noListener }
-      switch entry(of: lock) {
-      case nil: return refusal("\(lock.key) is still loading")
-      case .failed(let reason): return refusal("\(lock.key) failed to load: \(reason)")
-      case .loaded: return refusal("the move of \(lock.key) waits for earlier requests")
-      }
+      guard lock.isInUse else { return refusal("\(lock.key) is still moving") }
+      let failure = failures.withLock { $0[lock.key].map { "failed to load: \($0.reason)" } }
+      return refusal("\(lock.key) \(failure ?? "is still loading")")
     }
+    let response: CallResponse
     do {
-      let answer = try await answer(shard, key.name, request)
-      guard gate.end(open) else {
-        throw NodeError(.lockNotHeld, value: lock.key, reason: "the lock ended during the request")
-      }
+      let answer = try await answer(shard, lane.key.name, request)
       let bytes = try question.base.answer.encode(answer, for: question.name)
-      return .answer(ShardReply.answer(bytes).bytes)
+      response = .answer(ShardReply.answer(bytes).bytes)
     } catch {
-      _ = gate.end(open)
-      return .failure(error)
+      response = .failure(error)
     }
+    guard gate.end(open) else {
+      let reason = "the lock or its drain period ended during the request"
+      return .failure(NodeError(.lockNotHeld, value: lock.key, reason: reason))
+    }
+    return response
   }
 
-  private func waitForAdmission(of open: OpenQuestion, key: NameKey, under lock: OwnershipLock)
-    async -> (Shard, ShardGate)?
-  {
-    var admission: (Shard, ShardGate)?
+  private func waitForAdmission(
+    of open: OpenQuestion,
+    in lane: ShardRequest.Lane,
+    under lock: OwnershipLock
+  ) async -> Loaded? {
+    var admission: Loaded?
     func tryToEnter() -> Bool {
       guard admission == nil, lock.isHeld else { return true }
-      if case .loaded(let shard, let gate) = entry(of: lock), gate.admit(open, key: key) {
-        admission = (shard, gate)
+      admission = loaded.withLock { $0[lock.ticket] }.flatMap {
+        $0.gate.admit(open, in: lane) ? $0 : nil
       }
       return admission != nil
     }
