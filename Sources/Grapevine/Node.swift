@@ -59,9 +59,7 @@ public final class Node: Sendable {
     name = configuration.name ?? Self.randomName()
     watcherQueueLimit = configuration.watcherQueueLimit
     watcherQueueByteLimit = configuration.watcherQueueByteLimit
-    keyWindows = KeyWindows(
-      for: RequestShares(limit: watcherQueueLimit, byteLimit: watcherQueueByteLimit)
-    )
+    keyWindows = KeyWindows(limit: watcherQueueLimit, byteLimit: watcherQueueByteLimit)
     log = NodeLog(sink: configuration.logSink, node: name, thread: loop.delivery)
     seedRefresher = SeedRefresher(
       seeds: configuration.seeds,

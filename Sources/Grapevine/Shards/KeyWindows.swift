@@ -38,8 +38,8 @@ final class KeyWindows: Sendable {
   private let shares: RequestShares
   private let windows: Locked<[Key: Window]> = Locked([:])
 
-  /// Creates windows that are half as large as a key's share of a server.
-  init(for shares: RequestShares) { self.shares = shares }
+  /// Creates windows that are half as large as a key's share of a server with these limits.
+  init(limit: Int, byteLimit: Int) { shares = RequestShares(limit: limit, byteLimit: byteLimit) }
 
   private var limit: Int { max(1, shares.keyLimit / 2) }
 

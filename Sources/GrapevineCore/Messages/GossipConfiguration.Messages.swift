@@ -42,13 +42,14 @@ extension GossipConfiguration {
     /// Calls that share a topic and a set of recipients can use at most half of the capacity that
     /// other calls leave free.
     ///
-    /// Calls made by an `answer` handler are exempt from the limit.
+    /// Calls made by an `answer` handler are exempt from the limit, and so are questions about
+    /// keys.
     public var callLimit = 1_024
 
     /// The maximum number of requests that one handler answers concurrently, 1 to 65,536.
     ///
     /// Further requests wait. A request doesn't count while its handler waits for a `send` or an
-    /// `ask`.
+    /// `ask`, or after it has timed out.
     public var answerLimit = 16
 
     /// The maximum number of unacknowledged bytes per channel, 32 KiB to 1 MiB.

@@ -88,7 +88,8 @@ extension Messaging {
   /// Starts a `send` or an `ask`, and returns the call's ID and its recipients.
   ///
   /// Each recipient gets one outcome event. A nested call, which a handler makes, is exempt from
-  /// `callLimit`. The calls that wait for that handler may have exhausted the limit.
+  /// `callLimit`. The calls that wait for that handler may have exhausted the limit. Questions
+  /// about keys have their own limits, and count as nested too.
   mutating func call(
     _ kind: CallMessage.Kind,
     _ payload: [UInt8],

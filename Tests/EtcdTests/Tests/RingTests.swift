@@ -65,6 +65,36 @@ import Testing
     try await etcd.waitForClaims(0)
   }
 
+  @Test func `A sharded service answers every request while its servers leave`() async throws {
+    let epochs = ClusterQuestion<Void, UInt64>("epoch").sharded(into: 8)
+    let servers = nodes.map { node in
+      Task {
+        try await node.serve(epochs, store: connect(etcd.url)) {
+          $0.epoch
+        } answer: { epoch, _, _ in
+          epoch
+        }
+      }
+    }
+    var seen: [String: UInt64] = [:]
+    for node in nodes[1...] {
+      try await eventually("it serves") {
+        (0..<8).contains { node.holder(of: "epoch-\($0)", inRing: "epoch")?.isSelf == true }
+      }
+      async let report = node.leave()
+      while node.status == .active {
+        for key in keys {
+          let epoch = try await nodes[0].ask(epochs, (), key: key, timeout: .seconds(120))
+          #expect(seen.updateValue(epoch, forKey: key) ?? 0 <= epoch)
+        }
+      }
+      _ = try await report
+    }
+    try await nodes[0].leave()
+    for server in servers { try await server.value }
+    try await etcd.waitForClaims(0)
+  }
+
   @Test func `A member leaves the ring when its withLocks scope ends`() async throws {
     try await nodes[0].withLocks(prefix: "ring", store: connect(etcd.url)) { ring in
       try await nodes[1].withLocks(prefix: "ring", store: connect(etcd.url)) { _ in
