@@ -137,8 +137,9 @@ extension NodeLoopbackTests {
   func `a signal makes the node leave, and a second one makes it exit immediately`(signal: CInt)
     async throws
   {
-    let (one, address) = try await first()
-    let two = try await second(joining: address)
+    // With a short interval, the node would declare its peer down and finish leaving.
+    let one = try NodeTerminal("--bind=127.0.0.1:0", "--name=web-1", "--interval=20s")
+    let two = try await second(joining: one.address())
     try await one.line("joined web-2")
     // The stopped peer can't acknowledge, so the leave is still pending at the second signal.
     two.stop()

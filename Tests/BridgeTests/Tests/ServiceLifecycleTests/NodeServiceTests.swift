@@ -223,7 +223,9 @@
       keeper.finish()
       #expect(await finished.reduce(0) { count, _ in count + 1 } == 1)
       #expect(isClosed(node))
-      let record = try #require(await log.records.first { _ in true })
+      let records: [LogRecord] = await log.records.prefix(2).reduce(into: []) { $0.append($1) }
+      #expect(records.first?.message == "leaving before the last writes have replicated")
+      let record = try #require(records.last)
       #expect(record.level == .warning && record.message == "did not leave as it should")
       #expect(record.fields.first?.value == "leaveFailed")
       withExtendedLifetime(successor) {}
