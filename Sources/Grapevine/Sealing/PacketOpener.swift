@@ -90,7 +90,7 @@ extension PacketOpener {
     guard isOpened else { throw .badTag }
     let session = knownSession ?? PeerSessions.Session()
     guard session.packets.isFresh(head.number) else { throw .malformed }
-    session.packets.insert(head.number)
+    session.packets.insert(head.number, at: MonotonicClock.now())
     if cachedCipher == nil { session.cacheCipher(cipher, head.key, keys) }
     sessions.markActive(session, sessionID)
     guard PacketHeader.sender(of: plaintext.span.extracting(start...)) == head.sender else {
@@ -116,7 +116,7 @@ extension PacketOpener {
     let sessionID = PeerSessions.SessionID(head)
     let session = sessions.find(sessionID) ?? PeerSessions.Session()
     guard session.streams.isFresh(head.number) else { throw .replayed }
-    session.streams.insert(head.number)
+    session.streams.insert(head.number, at: MonotonicClock.now())
     sessions.markActive(session, sessionID)
   }
 

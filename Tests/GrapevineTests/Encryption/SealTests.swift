@@ -7,51 +7,42 @@ import Testing
 
 /// Tests the building blocks of encryption, without sockets.
 @Suite struct SealTests {
-  /// A reference model of the replay window that stores every number.
-  private struct Model {
-    var come: Set<UInt64> = []
-    var latest: UInt64 = 0
-
-    func isFresh(_ number: UInt64) -> Bool {
-      !come.contains(number) && number < .max
-        && (come.isEmpty || number > latest || latest - number < ReplayWindow.size)
-    }
-
-    mutating func insert(_ number: UInt64) {
-      come.insert(number)
-      latest = max(latest, number)
-    }
-  }
-
-  @Test(arguments: [0, 1, 1 << 40, UInt64.max - 1_000_000])
-  func `The replay window rejects exactly the numbers that are repeated or too old`(
-    start: UInt64
+  @Test(arguments: [0, 1 << 40, UInt64.max - 100_000_000], [1, 63, 1_000] as [UInt64])
+  func `Each reordered packet of a fast sender is accepted exactly once`(
+    start: UInt64,
+    receiverCount: UInt64
   ) {
-    var random = Xoshiro256(seed: start)
-    var model = Model()
-    var window = ReplayWindow()
-    var place = start
-    for _ in 0..<20_000 {
-      switch random.below(100) {
-      case 0: place += random.below(3 * ReplayWindow.size)
-      case 1...50: place += 1
-      default: break
-      }
-      place = min(place, .max - 1)
-      let number = place - min(place, random.below(ReplayWindow.size + 100))
-      #expect(window.isFresh(number) == model.isFresh(number), "\(number)")
-      guard model.isFresh(number) else { continue }
-      window.insert(number)
-      model.insert(number)
+    var (window, random) = (ReplayWindow(), Xoshiro256(seed: start))
+    // This receiver gets a packet each millisecond, with a delay of up to 300 ms.
+    let arrivals: [(time: UInt64, number: UInt64)] = (0..<3_000).map { (index: UInt64) in
+      (index + random.below(300), start + index * receiverCount)
     }
+    var count = 0
+    for (time, number) in arrivals.sorted(by: <) where window.isFresh(number) {
+      window.insert(number, at: .zero + .milliseconds(time))
+      count += window.isFresh(number) ? 0 : 1
+    }
+    #expect(count == arrivals.count)
+    #expect(!arrivals.contains { window.isFresh($0.number) })
   }
 
-  @Test func `The replay window's boundaries are exact`() {
+  @Test func `The replay window slides a second after its numbers were overtaken`() {
     var window = ReplayWindow()
-    window.insert(5_000)
+    window.insert(5_000, at: .zero)
+    window.insert(9_000, at: .zero + .milliseconds(999))
+    #expect(window.isFresh(0))
+    window.insert(9_001, at: .zero + .seconds(1))
     #expect(window.isFresh(5_001 - ReplayWindow.size))
     #expect(!window.isFresh(5_000 - ReplayWindow.size))
     #expect(!window.isFresh(5_000) && window.isFresh(5_001) && !window.isFresh(.max))
+  }
+
+  @Test func `A full replay window slides at once`() {
+    var window = ReplayWindow()
+    for block in 0..<UInt64(ReplayWindow.blockLimit) { window.insert(64 * block, at: .zero) }
+    #expect(window.isFresh(1))
+    window.insert(.max - 1, at: .zero)
+    #expect([0, 1, 64, 65].map(window.isFresh) == [false, false, false, true])
   }
 
   @Test func `The session table is bounded and keeps active sessions`() {
