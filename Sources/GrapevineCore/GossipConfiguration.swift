@@ -105,7 +105,7 @@ public struct GossipConfiguration: Sendable, Hashable {
   ///
   /// With two trees, a lost packet rarely makes a member miss the push. A node that sees packet
   /// loss may add one more tree. A large change takes one tree, and so does a shared push in a busy
-  /// cluster without loss.
+  /// cluster without loss. Without UDP, every push to nine or more members takes one tree.
   public var pushRedundancy = 2
 
   /// The maximum number of hops that a push travels, 1 to 64.
@@ -259,6 +259,9 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// The limits of `broadcast`, `send` and `ask`.
   public var messages = Messages()
+
+  /// Whether packets travel over connections instead of UDP; it follows from the node's transport.
+  package var sendsOverConnections: Bool = false
 
   /// The smallest ``maximumPacketSize`` allowed.
   package static let packetSizeMinimum = 512

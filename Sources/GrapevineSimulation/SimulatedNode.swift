@@ -48,6 +48,8 @@ final class SimulatedNode {
   @exclusivity(unchecked) var streams: [StreamID: StreamHandle] = [:]
   @exclusivity(unchecked) var traffic = Traffic()
   @exclusivity(unchecked) var packetRate = PacketRate()
+  /// The addresses that the node has sent packets to; nil unless they are being recorded.
+  @exclusivity(unchecked) var destinations: Set<Endpoint>?
   /// The traffic counters at the time the current process started.
   @exclusivity(unchecked) var trafficAtStart = Traffic()
   /// The datagrams that arrived while the process was paused.

@@ -2,10 +2,17 @@ import GrapevineCore
 
 // Simulates UDP delivery, with loss, delay, duplication, bandwidth limits and partitions.
 extension Simulation {
+  /// Starts to count the addresses that each node sends packets to.
+  package func recordDestinations() { for node in nodes { node.destinations = [] } }
+
+  /// How many connections each node would have opened for its packets.
+  package var destinationCounts: [Int] { nodes.compactMap(\.destinations?.count) }
+
   /// Sends a datagram from a node.
   func transmit(_ bytes: [UInt8], from node: Int, to target: Endpoint) {
     checks.didSend(bytes, from: node, to: target)
     nodes[node].countPacketOut(at: time)
+    nodes[node].destinations?.insert(target)
     nodes[node].traffic.packetBytesOut += bytes.count
     guard let targetNode = nodesByEndpoint[target] else {
       networkCounters.noReceiver += 1

@@ -29,14 +29,18 @@ extension Audience {
 }
 
 extension LocalNode {
-  mutating func branches(of arc: Arc, fanout: Int? = nil, avoiding avoided: [Int] = []) -> [TreePush
-    .Branch]
-  {
+  mutating func branches(
+    of arc: Arc,
+    afterHops hops: UInt8 = 0,
+    fanout: Int? = nil,
+    avoiding avoided: [Int] = []
+  ) -> [TreePush.Branch] {
     TreePush.branches(
       of: arc,
       own: key,
       fanout: fanout ?? configuration.pushFanout,
       avoiding: avoided,
+      through: contacts(afterHops: hops),
       in: members,
       random: &random
     )

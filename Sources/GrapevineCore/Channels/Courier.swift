@@ -137,7 +137,7 @@ extension Courier {
   ) -> [MemberKey] {
     // On a full link, redundant copies would only lengthen the queue.
     let avoidsCopies = paths.isLinkFull(at: node.clock)
-    let treeCount = 1 + (isLossy && !avoidsCopies ? node.configuration.pushRedundancy : 0)
+    let treeCount = isLossy && !avoidsCopies ? NetworkHealth.treeCount(isLossy: true, node) : 1
     var branches: [TreePush.Branch] = []
     for _ in 0..<treeCount {
       branches += audience.tree(withLeaves: !avoidsCopies, avoiding: branches.map(\.slot), &node)
@@ -165,7 +165,7 @@ extension Courier {
     guard Int(head.hops) < max(2, node.configuration.pushHopLimit),
       start.end <= node.configuration.maximumPacketSize
     else { return }
-    let branches = node.branches(of: head.arc)
+    let branches = node.branches(of: head.arc, afterHops: head.hops)
     guard !branches.isEmpty else { return }
     push(copy(bytes, start.offset..<start.end), along: branches, hops: head.hops + 1, &node)
   }

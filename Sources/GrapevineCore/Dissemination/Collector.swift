@@ -45,6 +45,13 @@ struct Collector: Sendable {
     return own
   }
 
+  private static func randomRank(_ node: inout LocalNode) -> UInt64 {
+    guard node.prefersContacts, let slot = node.randomLiveMember() else {
+      return node.random.next()
+    }
+    return UInt64(node.members.liveRank(atOrAbove: node.members.key(inSlot: slot)))
+  }
+
   /// Adopts a turn if it is later than the current one; the numbers wrap around.
   mutating func adopt(_ other: UInt32) {
     if Int32(bitPattern: other &- turn) > 0 { (turn, turnSize) = (other, 0) }
@@ -57,7 +64,7 @@ struct Collector: Sendable {
   mutating func submit(_ sections: [UInt8], _ trees: Trees, _ node: inout LocalNode) -> Bool {
     // A full packet leaves any member at once. Random members share that load best.
     let isFull = Self.isFull(sections, node)
-    let rank = isFull ? node.random.next() : mix64(UInt64(turn), 0)
+    let rank = isFull ? Self.randomRank(&node) : mix64(UInt64(turn), 0)
     let slot = Self.slot(from: rank, isSelfEligible: !isFull, trees, &node)
     guard slot != node.slot else {
       add(sections, trees, &node)
@@ -68,7 +75,7 @@ struct Collector: Sendable {
     // The submission names the next turn. A collector of an older release forwards it unchanged,
     // and so passes the turn on.
     let bytes = Self.marked(sections, turn &+ 1, by: node.key)
-    let count = trees.hasRandomLoss && !isFull ? trees.network.treeCount(node.configuration) : 1
+    let count = trees.hasRandomLoss && !isFull ? trees.network.treeCount(node) : 1
     for _ in 0..<count { Trees.send(bytes, to: branch, hops: 1, &node) }
     return true
   }
@@ -90,7 +97,8 @@ struct Collector: Sendable {
     dueAt = .never
     guard !batch.isEmpty else { return }
     turnSize += batch.count
-    if turnSize >= Self.packetsPerTurn * Self.capacity(node),
+    // Without UDP the turn stays, because every writer would have to connect to each collector.
+    if turnSize >= Self.packetsPerTurn * Self.capacity(node), !node.prefersContacts,
       Self.slot(from: mix64(UInt64(turn), 0), trees, &node) == node.slot
     {
       adopt(turn &+ 1)
@@ -102,7 +110,7 @@ struct Collector: Sendable {
   mutating func share(_ sections: [UInt8], _ trees: Trees, _ node: inout LocalNode) {
     lastPushAt = node.clock
     // In a steady stream, the next push reveals a gap. So one tree is enough without loss.
-    let count = trees.hasRandomLoss ? trees.network.treeCount(node.configuration) : 1
+    let count = trees.hasRandomLoss ? trees.network.treeCount(node) : 1
     trees.start(Self.marked(sections, turn, by: node.key), count: count, isShared: true, &node)
   }
 

@@ -18,7 +18,7 @@ struct PreviewPush: Sendable {
   /// Pushes the reserved entries now, and again in the next intervals.
   mutating func start(_ trees: Trees, _ node: inout LocalNode) {
     repeatsLeft = Self.repeatCount
-    push(treeCount: trees.network.treeCount(node.configuration), trees, &node)
+    push(treeCount: trees.network.treeCount(node), trees, &node)
   }
 
   mutating func runRound(_ trees: Trees, _ node: inout LocalNode) {

@@ -198,7 +198,7 @@ extension StatePush {
 
   private mutating func repeatPush(_ trees: Trees, _ node: inout LocalNode) {
     guard let (sections, used, _) = exchange(&repetition, with: nil) else { return }
-    let count = trees.network.treeCount(node.configuration) - 1
+    let count = trees.network.treeCount(node) - 1
     trees.repeatPush(sections, count: count, avoiding: used, &node)
   }
 

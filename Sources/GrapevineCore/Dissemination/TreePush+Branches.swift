@@ -17,6 +17,8 @@ extension TreePush {
   ///
   /// During a mass failure (`lossAt` is set), suspected members are excluded, and members that sent
   /// a packet since `lossAt` are preferred.
+  ///
+  /// With `contacts`, each part begins at its receiver, which is a contact if possible.
   /// - Complexity: O(fanout × log(members)); O(members on the arc) if any may be excluded.
   package static func branches(
     of arc: Arc,
@@ -25,10 +27,11 @@ extension TreePush {
     avoiding avoided: [Int] = [],
     lossAt: Instant? = nil,
     leavingOut detached: DetachedMembers = DetachedMembers(),
+    through contacts: [Int]? = nil,
     in table: MemberTable,
     random: inout Xoshiro256
   ) -> [Branch] {
-    var splitter = ArcSplitter(table: table, avoided: avoided, lossAt: lossAt)
+    var splitter = ArcSplitter(table: table, avoided: avoided, lossAt: lossAt, contacts: contacts)
     guard lossAt != nil || !detached.isEmpty else {
       let slots = LiveSlots(on: arc, in: table)
       splitter.split(slots, around: slots.index(of: own), own, arc, fanout, &random)
@@ -57,13 +60,8 @@ extension TreePush {
     let table: MemberTable
     let avoided: [Int]
     let lossAt: Instant?
+    let contacts: [Int]?
     var branches: [Branch] = []
-
-    init(table: MemberTable, avoided: [Int], lossAt: Instant?) {
-      self.table = table
-      self.avoided = avoided
-      self.lossAt = lossAt
-    }
 
     /// Splits the members on both sides of `own` into parts.
     ///
@@ -96,6 +94,7 @@ extension TreePush {
     ) where Slots.Index == Int {
       let count = min(partCount, slots.count)
       guard count > 0 else { return }
+      if let contacts { return split(slots, arc, count, at: contacts) }
       var start = slots.startIndex
       var lower = arc.lower
       for part in 1...count {
@@ -108,6 +107,38 @@ extension TreePush {
       }
     }
 
+    /// Splits members into at most `partCount` parts, which begin at the first one and at contacts.
+    private mutating func split<Slots: RandomAccessCollection<Int>>(
+      _ slots: Slots,
+      _ arc: Arc,
+      _ partCount: Int,
+      at contacts: [Int]
+    ) where Slots.Index == Int {
+      func offset(_ slot: Int) -> UInt64 { table.key(inSlot: slot).rawValue &- arc.lower.rawValue }
+      var heads = [slots.firstIndex(where: canForward) ?? slots.startIndex]
+      for slot in contacts where arc.contains(table.key(inSlot: slot)) && canForward(slot) {
+        let index = slots.partitionPoint { offset($0) >= offset(slot) }
+        if index > heads[0], index < slots.endIndex, slots[index] == slot { heads.append(index) }
+      }
+      var bounds = heads.sorted() + [slots.endIndex]
+      func mergedSize(_ index: Int) -> Int { bounds[index + 1] - bounds[index - 1] }
+      while bounds.count > partCount + 1,
+        let index = (1..<bounds.count - 1).min(by: { mergedSize($0) < mergedSize($1) })
+      {
+        bounds.remove(at: index)
+      }
+      var lower = arc.lower
+      for (head, end) in zip(bounds, bounds.dropFirst()) {
+        let upper = end == slots.endIndex ? arc.upper : table.key(inSlot: slots[end]).previous
+        branches.append(Branch(slot: slots[head], arc: Arc(lower: lower, upper: upper)))
+        lower = upper.next
+      }
+    }
+
+    private func canForward(_ slot: Int) -> Bool {
+      !table.isSuspected(slot) && !avoided.contains(slot)
+    }
+
     private func chooseReceiver<Slots: RandomAccessCollection<Int>>(
       _ slots: Slots,
       _ random: inout Xoshiro256
@@ -118,7 +149,7 @@ extension TreePush {
         return heard.isEmpty ? chosen : heard[random.index(heard.count)]
       }
       var attempts = 0
-      while slots.count > 1, attempts < 4, table.isSuspected(chosen) || avoided.contains(chosen) {
+      while slots.count > 1, attempts < 4, !canForward(chosen) {
         chosen = slots[slots.startIndex + random.index(slots.count)]
         attempts += 1
       }

@@ -164,7 +164,7 @@ extension TreePush {
   ) -> Bool {
     let configuration = node.configuration
     guard count < configuration.pushLimit else { return false }
-    let treeCount = isFlooded(outlook, node) ? 1 : outlook.treeCount(configuration)
+    let treeCount = isFlooded(outlook, node) ? 1 : outlook.treeCount(node)
     if sections.isRateLimited {
       // This node's refutation ignores the budget, because no other node can send it.
       let cost = min(treeCount * configuration.pushFanout, membershipBudget.capacity)
@@ -186,7 +186,10 @@ extension TreePush {
     _ trees: Trees,
     _ node: inout LocalNode
   ) {
-    let branches = trees.branches(after: header, size: start.end, isShared: isShared, &node)
+    // No second tree of contacts makes up for a member that this very push reports as failed.
+    let failed = node.prefersContacts && !isShared ? Self.failedMembers(bytes, start, node) : []
+    let branches =
+      trees.branches(after: header, size: start.end, avoiding: failed, isShared: isShared, &node)
     guard !branches.isEmpty else { return }
     let isRateLimited = PushHeader.isRateLimited(bytes, start)
     let sections = copy(bytes, start.offset..<start.end)
@@ -194,5 +197,22 @@ extension TreePush {
       guard !isRateLimited || membershipBudget.consume(1, now: node.clock) else { return }
       Trees.send(sections, to: branch, hops: header.hops + 1, &node)
     }
+  }
+
+  /// Returns the slots of the members that a push reports as suspected, down or left.
+  private static func failedMembers(
+    _ bytes: Span<UInt8>,
+    _ start: WireReader,
+    _ node: borrowing LocalNode
+  ) -> [Int] {
+    var (reader, slots): (WireReader, [Int]) = (start, [])
+    while !reader.isAtEnd, let section = try? Section.readValidated(bytes, &reader) {
+      guard let status = section.claim?.status,
+        status.state != .alive || !status.suspectedBy.isEmpty,
+        let slot = node.members.slot(of: section.key)
+      else { continue }
+      slots.append(slot)
+    }
+    return slots
   }
 }

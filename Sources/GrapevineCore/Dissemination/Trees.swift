@@ -58,6 +58,7 @@ struct Trees {
   func branches(
     after header: PushHeader,
     size: Int,
+    avoiding avoided: [Int] = [],
     isShared: Bool,
     _ node: inout LocalNode
   ) -> [TreePush.Branch] {
@@ -66,7 +67,7 @@ struct Trees {
       size <= node.configuration.maximumPacketSize,
       header.arc.lower != node.key || header.arc.upper != node.key
     else { return [] }
-    var branches = branches(of: header.arc, hops: header.hops, avoiding: [], isShared, &node)
+    var branches = branches(of: header.arc, hops: header.hops, avoiding: avoided, isShared, &node)
     branches.removeAll { _ in node.injectedFaults.fires(at: .prunedPush) }
     return branches
   }
@@ -119,6 +120,7 @@ struct Trees {
       avoiding: avoided,
       lossAt: network.massFailureStart,
       leavingOut: isShared ? detached : DetachedMembers(),
+      through: node.contacts(afterHops: hops),
       in: node.members,
       random: &node.random
     )

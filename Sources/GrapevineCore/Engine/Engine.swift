@@ -136,6 +136,7 @@ extension Engine {
     push.beginRound()
     // Acks are rare, so decay the estimate. Otherwise one slow ack would inflate timeouts forever.
     node.roundTrip -= node.roundTrip / 64
+    node.connections.beginRound(interval: node.interval)
     for key in node.expireMembers() { forgetMember(key) }
     heartbeats.recordMemberCount(node.members.count)
     inquiries.expireRelays(&node)

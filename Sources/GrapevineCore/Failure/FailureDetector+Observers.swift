@@ -41,6 +41,7 @@ extension FailureDetector {
       observers: (heartbeatTargets ?? assignment.observers).map { node.members.key(inSlot: $0) },
       arcs: failureStart == nil ? assignment.reach : nil
     )
+    node.connections.observers = rings.observers ?? []
     guard node.phase == .active else {
       observations = []
       return
@@ -92,11 +93,11 @@ extension FailureDetector {
   /// Probes a random unobserved member every 16 rounds, or every round during a mass failure.
   ///
   /// Members that crash together may be each other's observers, in which case no other node would
-  /// notice the crashes.
+  /// notice the crashes until the rings have changed. That isn't worth two connections per probe.
   mutating func probeRandomMember(inRound round: UInt64, _ node: inout LocalNode) {
     guard node.phase == .active else { return }
     observations.removeAll { $0.isSample && $0.dueAt == .never && !$0.isSuspected }
-    guard round % 16 == 8 || massFailureStart(node.members) != nil,
+    guard round % 16 == 8 && !node.prefersContacts || massFailureStart(node.members) != nil,
       let slot = node.randomLiveMember(),
       !node.members.isSuspected(slot), node.members.heardAt(slot) < recentCutoff(node)
     else { return }

@@ -61,7 +61,7 @@ extension FailureDetector {
     exits.removeAll(&node.streams)
   }
 
-  /// Restarts all silence timers and grace periods after this node was declared down.
+  /// Restarts all silence timers and grace periods after this node was declared down or stalled.
   ///
   /// The node was probably cut off, so the silence it measured says nothing about other members.
   mutating func resetSilenceTimers(_ node: inout LocalNode) {
@@ -89,8 +89,12 @@ extension FailureDetector {
     }
     guard !Mutation.suspectWithoutProbe.isEnabled else { return suspect(index, slot, &node) }
     guard let probe = observations[index].probe else {
-      if node.clock < observations[index].probeAt {
-        pingOverdue(index, slot, &node)
+      // While dials are slow, the connections of an indirect probe would slow them further.
+      let probeAt = observations[index].probeAt.advanced(by: node.dialAllowance)
+      if node.clock < probeAt {
+        // Any packet from the member counts as an answer.
+        node.ping(slot, node.nextSequence())
+        observations[index].dueAt = min(node.clock.advanced(by: node.responseTimeout.half), probeAt)
       } else {
         beginProbing(index, slot, &node)
       }
@@ -112,13 +116,6 @@ extension FailureDetector {
       return nil
     }
     return suspect(index, slot, &node)
-  }
-
-  /// Pings a member whose heartbeat is overdue; any packet from it counts as an answer.
-  private mutating func pingOverdue(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
-    node.ping(slot, node.nextSequence())
-    let next = node.clock.advanced(by: node.responseTimeout.half)
-    observations[index].dueAt = min(next, observations[index].probeAt)
   }
 
   /// Returns whether at least `count` members are being probed.

@@ -13,8 +13,11 @@ struct NetworkHealth: Sendable {
   var isLossy: Bool { lossExceeds(oneIn: 20) }
 
   /// Returns the number of trees for a lone push: one more under packet loss.
-  func treeCount(_ configuration: GossipConfiguration) -> Int {
-    configuration.pushRedundancy + (isLossy ? 1 : 0)
+  func treeCount(_ node: borrowing LocalNode) -> Int { Self.treeCount(isLossy: isLossy, node) }
+
+  static func treeCount(isLossy: Bool, _ node: borrowing LocalNode) -> Int {
+    // There is only one tree of contacts.
+    node.prefersContacts ? 1 : node.configuration.pushRedundancy + (isLossy ? 1 : 0)
   }
 
   /// Returns whether more than one in `count` heartbeats is lost; false until 16 have arrived.

@@ -103,7 +103,7 @@ struct FlowControl: Sendable {
   private mutating func announce(_ network: NetworkHealth, _ node: inout LocalNode) {
     detached.record(node.key, for: isDetached ? DetachedMembers.lease : .zero, now: node.clock)
     // Only a lost notice of detachment is followed by reminders.
-    let count = isDetached ? 1 : network.treeCount(node.configuration)
+    let count = isDetached ? 1 : network.treeCount(node)
     Trees(network: network, detached: detached).start(notice(of: node.key), count: count, &node)
   }
 

@@ -169,12 +169,19 @@ struct LinkMonitor: Sendable {
     _ = recordPushes(size: Self.probeSize, &node)
   }
 
-  /// Chooses members at growing distances on the circle, or all members of a small cluster.
-  ///
-  /// Each member is thus the neighbor of equally many others, and few steps from any of them.
   mutating func updateNeighbors(_ node: inout LocalNode) {
     guard changeCount != node.members.membershipChanges else { return }
     changeCount = node.members.membershipChanges
+    neighbors = (node.prefersContacts ? node.contacts : Self.spacedMembers(node))
+      .prefix(Self.neighborLimit)
+      .map { node.members.key(inSlot: $0) }
+      .map { key in neighbors.first { $0.key == key } ?? Neighbor(key: key) }
+  }
+
+  /// Chooses members at growing distances on the circle, or all members of a small cluster.
+  ///
+  /// Each member is thus the neighbor of equally many others, and few steps from any of them.
+  private static func spacedMembers(_ node: borrowing LocalNode) -> [Int] {
     let slots = LiveSlots(on: Arc(excluding: node.key), in: node.members)
     var distances: [Int] = []
     for step in 0..<min(Self.neighborLimit, slots.count) {
@@ -182,9 +189,7 @@ struct LinkMonitor: Sendable {
       let shift = (Self.neighborLimit - step) * bits / (Self.neighborLimit + 1)
       distances.append(max((distances.last ?? 0) + 1, slots.count >> (shift + 1)))
     }
-    neighbors = distances.filter { $0 <= slots.count }
-      .map { node.members.key(inSlot: slots[$0 - 1]) }
-      .map { key in neighbors.first { $0.key == key } ?? Neighbor(key: key) }
+    return distances.filter { $0 <= slots.count }.map { slots[$0 - 1] }
   }
 
   private mutating func dropProbes(_ count: Int, _ node: inout LocalNode) {

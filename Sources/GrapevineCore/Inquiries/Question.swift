@@ -22,7 +22,7 @@ package struct Question: Sendable {
 
 extension LocalNode {
   /// How long to wait for a direct reply before using relays.
-  var directReplyTimeout: TimeAmount { max(Question.minimumTimeout, 2 * roundTrip) }
+  var directReplyTimeout: TimeAmount { max(Question.minimumTimeout, 2 * roundTrip) + dialAllowance }
 
   /// Sends a request to a member or a relay, on behalf of `requester` if one is given.
   mutating func send(

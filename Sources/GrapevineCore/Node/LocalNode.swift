@@ -11,7 +11,6 @@ package struct LocalNode: Sendable {
   let interval: TimeAmount
   /// A random number that distinguishes this process from another one with the same identity.
   let instance: UInt64
-  let startedAt: Instant
 
   var key: MemberKey
   var phase = Phase.active
@@ -27,6 +26,7 @@ package struct LocalNode: Sendable {
   var members: MemberTable
   var tombstones: MemberTombstones
   var streams: Streams
+  var connections: Connections = Connections()
   var acks: AckTable
   package internal(set) var outbox: Outbox
 
@@ -45,7 +45,7 @@ package struct LocalNode: Sendable {
     seed: UInt64,
     now: Instant
   ) {
-    settings = Settings(configuration)
+    settings = Settings(configuration, startedAt: now)
     interval = TimeAmount(configuration.interval)
     random = Xoshiro256(seed: seed)
     members = MemberTable(hash: SipHash(key0: random.next(), key1: random.next()))
@@ -60,7 +60,6 @@ package struct LocalNode: Sendable {
     streams = Streams(configuration)
     outbox = Outbox(configuration)
     clock = now
-    startedAt = now
     key = MemberKey(id)
     members.insert(
       MemberRecord(
@@ -76,8 +75,10 @@ package struct LocalNode: Sendable {
 
 private final class Settings: Sendable {
   let configuration: GossipConfiguration
+  let startedAt: Instant
 
-  init(_ configuration: GossipConfiguration) {
+  init(_ configuration: GossipConfiguration, startedAt: Instant) {
+    self.startedAt = startedAt
     self.configuration = configuration
   }
 }
@@ -87,6 +88,8 @@ extension LocalNode {
   var configuration: GossipConfiguration {
     @inline(__always) _read { yield settings.configuration }
   }
+
+  var startedAt: Instant { settings.startedAt }
 
   @inline(__always)
   var slot: Int {
@@ -119,8 +122,12 @@ extension LocalNode {
   /// the timeout indefinitely.
   @inline(__always)
   var responseTimeout: TimeAmount {
-    max(interval, 4 * min(roundTrip, Self.roundTripLimit * interval))
+    max(interval, 4 * min(roundTrip, Self.roundTripLimit * interval)) + dialAllowance
   }
+
+  /// How long a question and its answer may wait for their connections.
+  @inline(__always)
+  var dialAllowance: TimeAmount { 2 * connections.delay }
 
   /// The longest round trip that counts toward timeouts, in intervals.
   static var roundTripLimit: Int { 8 }
@@ -181,8 +188,9 @@ extension LocalNode {
 
 // MARK: Peer selection
 extension LocalNode {
-  /// Returns the slot of a random live peer, or nil if there is none.
+  /// Returns the slot of a random live peer, or nil if there is none; see ``Connections``.
   mutating func randomLiveMember() -> Int? {
+    guard !prefersContacts else { return randomLiveMembers(1).first }
     func isEligible(_ slot: Int) -> Bool {
       members.isLive(slot) && members.key(inSlot: slot) != key
     }
@@ -194,9 +202,14 @@ extension LocalNode {
     return (start..<members.count).first(where: isEligible) ?? (0..<start).first(where: isEligible)
   }
 
-  /// Returns the slots of up to `count` distinct random live peers.
+  /// Returns the slots of up to `count` distinct random live peers, contacts first.
   mutating func randomLiveMembers(_ count: Int) -> [Int] {
     var chosen: [Int] = []
+    if prefersContacts {
+      chosen = contacts.filter { !members.isSuspected($0) }
+      random.shuffle(&chosen)
+      chosen.removeLast(max(0, chosen.count - count))
+    }
     var attempts = 0
     while chosen.count < count, attempts < 16 * count {
       attempts += 1

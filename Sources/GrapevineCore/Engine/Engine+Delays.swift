@@ -1,0 +1,26 @@
+// Handles delays of packets inside this process, which must not count as the silence of members.
+extension Engine {
+  /// Records how long packets have waited for a connection, which lengthens timeouts for a while.
+  package mutating func recordDialDelay(_ delay: TimeAmount) {
+    node.connections.record(delay: delay, interval: node.interval)
+  }
+
+  /// Records that the threads that carry this node's bytes haven't run for `length`.
+  ///
+  /// To other members, such a stall looks like a pause of the process. Call this several times in
+  /// each interval while the stall lasts.
+  ///
+  /// - Returns: Whether the stall is long enough to count as a pause.
+  @discardableResult
+  package mutating func recordStall(of length: TimeAmount, now: Instant) -> Bool {
+    tick(now)
+    node.connections.record(delay: min(length, node.minimumPauseLimit), interval: node.interval)
+    guard length >= node.minimumPauseLimit, node.members.count > 1, !node.isSuperseded else {
+      return false
+    }
+    detector.resetSilenceTimers(&node)
+    detector.challenges = Challenges()
+    locks.handlePause(lateness: length, &node)
+    return true
+  }
+}
