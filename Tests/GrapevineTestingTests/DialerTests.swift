@@ -59,12 +59,22 @@ import Testing
     #expect(error?.code == .closed)
   }
 
-  @Test func `A dial that never returns delays no other`() async throws {
-    struct Stalling: StreamAcceptor {
-      func accept(_ stream: ByteStream, from source: Endpoint?) async throws {
-        try await Task.sleep(for: .seconds(3_600))
-      }
+  private struct Stalling: StreamAcceptor {
+    func accept(_ stream: ByteStream, from source: Endpoint?) async throws {
+      try await Task.sleep(for: .seconds(3_600))
     }
+  }
+
+  @Test(.slow) func `A dial that hangs is logged`() async throws {
+    let log = FailureLog()
+    transport.serve(Stalling(), at: try #require(Endpoint("192.0.2.9:443")))
+    let node = try transport.start(1) { ($0.logSink, $0.seedAddresses) = (log, ["192.0.2.9:443"]) }
+    defer { node.close() }
+    try await eventually("it logs") { log.reasons.withLock { !$0.isEmpty } }
+    #expect(log.reasons.withLock { $0 } == ["the server didn't answer in time"])
+  }
+
+  @Test func `A dial that never returns delays no other`() async throws {
     let nodes = try await cluster(of: 2)
     defer { for node in nodes { node.close() } }
     transport.serve(Stalling(), at: try #require(Endpoint("192.0.2.9:443")))
@@ -123,11 +133,13 @@ import Testing
     #expect(codes == [.busy] + Array(repeating: nil, count: 1_024))
   }
 
-  @Test func `A dialer's idle streams stay open for five minutes`() {
+  @Test func `A dialer's streams are opened in turns, and stay open longer`() {
     var configuration = Node.Configuration()
     configuration.dialer = transport
     #expect(configuration.effectiveTunnelLimits?.idleTime == .seconds(300))
     #expect(configuration.effectiveTunnelLimits?.inboundIdleTime == .seconds(600))
+    #expect(configuration.effectiveTunnelLimits?.handshakeLimit == 4)
+    #expect(configuration.effectiveTunnelLimits?.openTimeout == .seconds(10))
   }
 
   @Test func `Invalid combinations of a dialer and other settings are refused`() async throws {

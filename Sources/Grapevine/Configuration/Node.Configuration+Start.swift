@@ -59,7 +59,7 @@ extension Node.Configuration {
   func makeDialerNetwork(log: NodeLog) throws(NodeError) -> DialerNetwork? {
     guard let dialer, let endpoint = try? bindEndpoint() else { return nil }
     do {
-      return try DialerNetwork(dialer, at: endpoint, log: log)
+      return try DialerNetwork(dialer, at: endpoint, interval: gossip.interval, log: log)
     } catch {
       throw NodeError(error, value: bind)
     }
@@ -70,7 +70,9 @@ extension Node.Configuration {
     guard transport == .streams || dialer != nil else { return nil }
     var limits = tunnelLimits
     if dialer != nil {
-      // Opening a dialer's stream may cost a TLS handshake, so keep idle tunnels longer.
+      // Opening a dialer's stream may cost a TLS handshake.
+      limits.handshakeLimit = DialerNetwork.handshakeLimit
+      limits.openTimeout = DialerNetwork.openTimeout
       limits.idleTime *= 10
       limits.inboundIdleTime *= 10
     }
@@ -87,6 +89,7 @@ extension Node.Configuration {
     if sealing != nil { gossip.maximumPacketSize -= Seal.packetOverhead }
     // Disable fast detection: a dialer's stream can close while the peer's process still runs.
     if dialer != nil { gossip.fastDetection = false }
+    gossip.sendsOverConnections = effectiveTunnelLimits != nil
     let now = MonotonicClock.now()
     var engine = Engine(
       id: id,

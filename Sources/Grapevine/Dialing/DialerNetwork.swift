@@ -6,6 +6,20 @@ import GrapevineTransport
 /// The node's listener retains this object. Once the listener closes, the backlog refuses new
 /// streams.
 final class DialerNetwork: SubstituteNetwork, SubstituteListener {
+  /// The maximum number of tunnels that a node dials at a time.
+  static let handshakeLimit: Int = 4
+  /// How long the dial of a tunnel may take, unless recent ones were slow.
+  static let openTimeout: Duration = .seconds(10)
+  /// How long a dial must have hung to be logged; a probe gives up much sooner.
+  private static let hangTime: Duration = .seconds(5)
+
+  private struct NoAnswer: Error, CustomStringConvertible {
+    var description: String { "the server didn't answer in time" }
+  }
+
+  let stallWatch: StallWatch
+  /// Where the dials run; nil for Swift's task pool.
+  private let executor: (any TaskExecutor)?
   /// Inbound streams from the program's server that the event loop has not accepted yet.
   let backlog: MemoryBacklog
   private let signal: MemorySignal
@@ -13,9 +27,13 @@ final class DialerNetwork: SubstituteNetwork, SubstituteListener {
   private let log: NodeLog
   private let failures = Locked(DialFailures())
 
-  init(_ dialer: any StreamDialer, at endpoint: Endpoint, log: NodeLog) throws(SystemError) {
+  init(_ dialer: any StreamDialer, at endpoint: Endpoint, interval: Duration, log: NodeLog)
+    throws(SystemError)
+  {
     self.dialer = dialer
     self.log = log
+    executor = (dialer as? any DialerWithExecutor)?.executor
+    stallWatch = StallWatch(interval: interval, dialerExecutor: executor, log: log)
     signal = try MemorySignal()
     backlog = MemoryBacklog(endpoint: endpoint, capacity: StreamBridge.capacity, signal: signal)
   }
@@ -42,9 +60,11 @@ final class DialerNetwork: SubstituteNetwork, SubstituteListener {
     bridge.pipe.enqueue(capacity: StreamBridge.capacity)
     let end = MemoryEnd(bridge.pipe, .opener)
     end.attach(signal)
-    Task { [dialer, failures, log] in
+    Task(executorPreference: executor) { [dialer, failures, log] in
       do {
+        let hangsAt = MonotonicClock.now() + Self.hangTime
         try await bridge.dial(address, with: dialer)
+        if !bridge.hasResponse, MonotonicClock.now() >= hangsAt { throw NoAnswer() }
       } catch {
         if !bridge.hasResponse, let reason = failures.withLock({ $0.record(error, at: address) }) {
           let fields: KeyValuePairs = ["address": "\(address)", "reason": reason]

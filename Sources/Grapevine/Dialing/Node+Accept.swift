@@ -29,4 +29,11 @@ extension Node: StreamAcceptor {
     }
     try await bridge.accept(stream)
   }
+
+  /// Returns the dialer's executor, if it has one, on which the caller must then run the server.
+  ///
+  /// A busy task pool no longer counts as a pause of such a node.
+  package func adoptExecutorForServer() -> (any TaskExecutor)? {
+    runtime.driver.table.withLock { $0.stallWatch }?.watchDialerExecutor()
+  }
 }

@@ -19,6 +19,11 @@ public protocol StreamDialer: Sendable {
   func dial(_ address: Endpoint, carrying stream: ByteStream) async throws
 }
 
+/// A dialer whose tasks run outside of Swift's task pool.
+package protocol DialerWithExecutor: StreamDialer {
+  var executor: any TaskExecutor { get }
+}
+
 /// Accepts the streams that arrive at the program's own server; ``Node`` conforms.
 public protocol StreamAcceptor: Sendable {
   /// Serves `stream` until it ends; finish the response when this returns.

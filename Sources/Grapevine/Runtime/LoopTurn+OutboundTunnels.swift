@@ -10,18 +10,17 @@ extension LoopTurn {
   /// Moves the mailbox's packets to their tunnels, and flushes the tunnels.
   mutating func sendTunnelPackets() {
     guard let mailbox = driver.mailbox else { return }
-    let packets = mailbox.drain()
-    if !packets.isEmpty {
-      let now = MonotonicClock.now()
-      for packet in packets { enqueuePacket(packet, at: now) }
-    }
+    let now = MonotonicClock.now()
+    for packet in mailbox.drain() { enqueuePacket(packet, at: now) }
+    while let request = table.tunnels.dials.next(at: now) { openTunnel(for: request, at: now) }
     flushTunnels()
   }
 
   private mutating func enqueuePacket(_ packet: TunnelMailbox.Packet, at now: Instant) {
-    let existing = table.tunnels.outbound[packet.destination]
-    guard let tunnel = existing ?? openTunnel(to: packet.destination, at: now) else {
-      driver.metrics.withLock { $0.sendsWithoutTunnel += 1 }
+    guard let tunnel = table.tunnels.outbound[packet.destination] else {
+      if !table.tunnels.requestTunnel(for: packet, at: now) {
+        driver.metrics.withLock { $0.sendsWithoutTunnel += 1 }
+      }
       return
     }
     tunnel.lastUse = now
@@ -33,10 +32,8 @@ extension LoopTurn {
     if tunnel.isOpen { table.tunnels.markUnflushed(tunnel) }
   }
 
-  private mutating func openTunnel(to endpoint: Endpoint, at now: Instant) -> OutboundTunnel? {
-    guard let sockets = table.sockets, let client = table.registrations?.client,
-      !table.tunnels.isBackingOff(endpoint, at: now)
-    else { return nil }
+  private mutating func openTunnel(for request: DialQueue.Request, at now: Instant) {
+    guard let sockets = table.sockets, let client = table.registrations?.client else { return }
     if let victim = table.tunnels.outboundToEvict {
       driver.metrics.withLock { $0.tunnelsEvicted += 1 }
       close(victim)
@@ -45,16 +42,19 @@ extension LoopTurn {
     let number = table.tunnels.makeNumber()
     let source = EventSource.outboundTunnel(number).rawValue
     do {
-      let connection = try sockets.connect(to: endpoint)
+      let connection = try sockets.connect(to: request.endpoint)
       connection.limitSending(bufferSize: limits.kernelBufferSize, stallLimit: limits.stallLimit)
       let registration = try context.register(connection, .writable, as: source, for: client)
-      let tunnel = OutboundTunnel(to: endpoint, number, connection, registration, at: now)
+      let tunnel = OutboundTunnel(for: request, number, connection, registration, at: now)
       table.tunnels.add(tunnel)
-      return tunnel
+      driver.state.withLock { $0.engine.recordDialDelay(tunnel.queueTime) }
     } catch {
-      driver.metrics.withLock { $0.tunnelsFailed += 1 }
-      table.tunnels.backOff(endpoint, at: now)
-      return nil
+      driver.metrics.withLock {
+        $0.tunnelsFailed += 1
+        $0.sendsWithoutTunnel += request.frames.count
+      }
+      table.tunnels.dials.finish(request.endpoint)
+      table.tunnels.backOff(request.endpoint, at: now)
     }
   }
 
@@ -94,7 +94,11 @@ extension LoopTurn {
           return
         }
         guard tunnel.replyBytes.count == acceptance.count else { return }
-        tunnel.open(at: MonotonicClock.now())
+        let now = MonotonicClock.now()
+        tunnel.open(at: now)
+        table.tunnels.dials.finish(tunnel.endpoint)
+        let handshake = table.tunnels.dials.recordHandshake(now.since(tunnel.createdAt))
+        driver.state.withLock { $0.engine.recordDialDelay(tunnel.queueTime + handshake) }
         table.tunnels.markUnflushed(tunnel)
         driver.metrics.withLock { $0.tunnelsOpened += 1 }
       }
@@ -116,7 +120,7 @@ extension LoopTurn {
         handleError(tunnel, error)
         continue
       }
-      table.tunnels.scheduleSweep(by: tunnel.expiry(table.tunnels.limits))
+      table.tunnels.scheduleSweep(by: tunnel.expiry(table.tunnels.limits, table.tunnels.dials))
       updateInterest(tunnel.connection, tunnel.registration, &tunnel.interest)
     }
   }

@@ -63,6 +63,16 @@ extension LoopTurn {
     context.setDeadline(min(deadline, table.nextDeadline), for: registrations.client)
   }
 
+  /// Tells the engine if the tasks that carry its bytes don't get to run.
+  mutating func checkForStall() {
+    guard let watch = table.stallWatch else { return }
+    watch.check(at: MonotonicClock.now()) { length in
+      var isPause = false
+      feed { engine, now in isPause = engine.recordStall(of: length, now: now) }
+      return isPause
+    }
+  }
+
   private func drainActions() -> ([StreamAction], Instant) {
     driver.state.withLock { state in
       var actions: [StreamAction] = []

@@ -59,6 +59,7 @@ package final class NodeRuntime: Sendable {
       streamTimeout: streamTimeout,
       sealing: sealing
     )
+    driver.table.withLock { $0.stallWatch = (network as? DialerNetwork)?.stallWatch }
   }
 
   private static func makeSockets(

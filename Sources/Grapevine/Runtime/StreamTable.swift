@@ -27,6 +27,8 @@ struct StreamTable {
   var opener = PacketOpener()
   /// The server for HTTP connections; nil without a status page.
   var statusServer: StatusServer?
+  /// Watches the tasks of the program's own transport; nil without a dialer.
+  var stallWatch: StallWatch?
 
   struct Registrations {
     let client: ClientID
@@ -81,6 +83,7 @@ extension StreamTable {
   /// The earliest deadline of any socket retry, address check, tunnel or finished stream.
   var nextDeadline: Instant {
     var deadline = min(acceptResumeTime ?? .never, tunnels.nextSweep, outages.nextAttempt)
+    deadline = min(deadline, tunnels.dials.nextTurn, stallWatch?.nextDue ?? .never)
     if let addressSelector { deadline = min(deadline, addressSelector.nextCheck) }
     guard finishingCount > 0 else { return deadline }
     return streams.values.reduce(deadline) { min($0, $1.expiry) }

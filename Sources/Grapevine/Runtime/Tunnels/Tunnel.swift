@@ -8,6 +8,8 @@ final class OutboundTunnel {
   let connection: StreamConnection
   let registration: RegistrationID
   let createdAt: Instant
+  /// How long the dial waited for its turn; zero for a retry, which lets other dials pass.
+  let queueTime: TimeAmount
   var interest = Interest.writable
   var stage = Stage.connecting
   /// Packets queued until the peer accepts the tunnel.
@@ -32,19 +34,21 @@ final class OutboundTunnel {
   }
 
   init(
-    to endpoint: Endpoint,
+    for request: DialQueue.Request,
     _ number: UInt64,
     _ connection: StreamConnection,
     _ registration: RegistrationID,
     at now: Instant
   ) {
-    self.endpoint = endpoint
+    endpoint = request.endpoint
+    queueTime = request.isRetry ? .zero : now.since(request.since)
     self.number = number
     self.connection = connection
     self.registration = registration
     createdAt = now
     lastUse = now
     lastProgress = now
+    for frame in request.frames { enqueue(frame, at: now) }
   }
 }
 
@@ -101,8 +105,8 @@ extension OutboundTunnel {
   }
 
   /// Returns when the tunnel times out unless there is further activity.
-  func expiry(_ limits: TunnelLimits) -> Instant {
-    guard isOpen else { return createdAt + limits.openTimeout }
+  func expiry(_ limits: TunnelLimits, _ dials: DialQueue) -> Instant {
+    guard isOpen else { return createdAt.advanced(by: dials.timeout) }
     let end = queuedByteCount > 0 ? lastProgress + limits.stallLimit : lastUse + limits.idleTime
     return min(end, confirmationDeadline(limits))
   }

@@ -4,6 +4,10 @@ package struct TunnelLimits: Sendable {
   package var outboundLimit = 256
   /// The maximum number of outbound tunnels that the peer has not accepted yet.
   package var openingLimit = 64
+  /// The maximum number of handshakes in flight; see ``DialQueue``.
+  package var handshakeLimit: Int = 64
+  /// The shortest time for which a dial counts toward `handshakeLimit`.
+  package var turnTime: Duration = .milliseconds(500)
   /// The maximum number of inbound tunnels.
   package var inboundLimit = 256
   /// The maximum number of inbound connections that have not identified themselves yet.
@@ -12,7 +16,7 @@ package struct TunnelLimits: Sendable {
   package var idleTime = Duration.seconds(30)
   /// The time without a packet after which the receiver closes a tunnel.
   package var inboundIdleTime = Duration.seconds(60)
-  /// The timeout from a tunnel's first queued packet to the peer's acceptance.
+  /// The timeout from the start of a dial to the peer's acceptance.
   package var openTimeout = Duration.seconds(3)
   /// The minimum time between two keep-alive checks of a tunnel that is in use.
   package var checkInterval = Duration.seconds(2)

@@ -8,6 +8,7 @@ struct TunnelTable {
   var advertised: Endpoint
   private(set) var outbound: [Endpoint: OutboundTunnel] = [:]
   private(set) var inbound: [UInt64: InboundTunnel] = [:]
+  var dials: DialQueue
   private var endpoints: [UInt64: Endpoint] = [:]
   private var backoffs: [Endpoint: Backoff] = [:]
   private var lastNumber: UInt64 = 0
@@ -27,6 +28,7 @@ struct TunnelTable {
   init(limits: TunnelLimits, advertised: Endpoint) {
     self.limits = limits
     self.advertised = advertised
+    dials = DialQueue(limits: limits)
   }
 
   /// The first bytes that the node sends on each outbound tunnel.
@@ -47,7 +49,7 @@ extension TunnelTable {
   mutating func add(_ tunnel: OutboundTunnel) {
     outbound[tunnel.endpoint] = tunnel
     endpoints[tunnel.number] = tunnel.endpoint
-    scheduleSweep(by: tunnel.expiry(limits))
+    scheduleSweep(by: tunnel.expiry(limits, dials))
   }
 
   mutating func add(_ tunnel: InboundTunnel) {
@@ -58,6 +60,7 @@ extension TunnelTable {
   mutating func remove(_ tunnel: OutboundTunnel) {
     outbound[tunnel.endpoint] = nil
     endpoints[tunnel.number] = nil
+    dials.finish(tunnel.endpoint)
   }
 
   mutating func remove(_ tunnel: InboundTunnel) {
@@ -70,6 +73,7 @@ extension TunnelTable {
     outbound = [:]
     inbound = [:]
     endpoints = [:]
+    dials = DialQueue(limits: limits)
     unflushed = []
     partialByteCount = 0
     nextSweep = .never
@@ -92,7 +96,7 @@ extension TunnelTable {
     nextSweep = .never
     var (expiredOutbound, expiredInbound): ([OutboundTunnel], [InboundTunnel]) = ([], [])
     for tunnel in outbound.values {
-      let expiry = tunnel.expiry(limits)
+      let expiry = tunnel.expiry(limits, dials)
       if expiry <= now { expiredOutbound.append(tunnel) } else { scheduleSweep(by: expiry) }
     }
     for tunnel in inbound.values {
@@ -142,8 +146,12 @@ extension TunnelTable {
 
 // MARK: Back-off
 extension TunnelTable {
-  func isBackingOff(_ endpoint: Endpoint, at now: Instant) -> Bool {
-    backoffs[endpoint].map { now < $0.end } ?? false
+  /// Queues a packet for an address without a tunnel; returns false if the packet is dropped.
+  mutating func requestTunnel(for packet: TunnelMailbox.Packet, at now: Instant) -> Bool {
+    let backoff = backoffs[packet.destination]
+    guard now >= backoff?.end ?? now else { return false }
+    let isRetry = backoff.map { now < $0.end + limits.maximumBackoff } ?? false
+    return dials.add(packet.frame, to: packet.destination, isRetry: isRetry, at: now)
   }
 
   /// Starts a back-off for the endpoint; the length doubles if the previous back-off was recent.

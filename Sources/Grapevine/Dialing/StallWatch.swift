@@ -1,0 +1,66 @@
+import GrapevineCore
+import GrapevineTransport
+
+/// Notices that the tasks of a program's own transport don't get to run.
+///
+/// The engine has a thread of its own, so it stays on time while its bytes are stuck.
+final class StallWatch: Sendable {
+  private struct State {
+    /// Where the transport's tasks run; nil for Swift's task pool.
+    var executor: (any TaskExecutor)?
+    var probeStartedAt: Instant = .zero
+    var isProbing: Bool = false
+    var nextReportAt: Instant = .zero
+    var nextWarningAt: Instant = .zero
+  }
+
+  /// How often a probe queues for a thread, which is about as often as a ping and its ack do.
+  private static let hopCount: Int = 4
+  /// How long the tasks must have run on time before another stall is logged.
+  private static let warningGap: TimeAmount = .seconds(10)
+
+  private let state: Locked<State> = Locked(State())
+  private let interval: TimeAmount
+  private let dialerExecutor: (any TaskExecutor)?
+  private let log: NodeLog
+
+  init(interval: Duration, dialerExecutor: (any TaskExecutor)?, log: NodeLog) {
+    (self.interval, self.dialerExecutor, self.log) = (TimeAmount(interval), dialerExecutor, log)
+  }
+
+  /// When to call `check` at the latest; otherwise the node's own timers are frequent enough.
+  var nextDue: Instant { state.withLock { $0.isProbing ? $0.nextReportAt : .never } }
+
+  /// Watches the dialer's executor instead of the task pool, and returns it.
+  func watchDialerExecutor() -> (any TaskExecutor)? {
+    state.withLock { $0.executor = dialerExecutor }
+    return dialerExecutor
+  }
+
+  /// Starts a probe, or calls `report` with the age of one that is overdue.
+  ///
+  /// `report` returns whether the stall counts as a pause.
+  func check(at now: Instant, report: (TimeAmount) -> Bool) {
+    let length: TimeAmount? = state.withLock { state in
+      guard now >= state.nextReportAt else { return nil }
+      if state.isProbing {
+        state.nextReportAt = now.advanced(by: interval.quarter)
+        return now.since(state.probeStartedAt)
+      }
+      (state.isProbing, state.probeStartedAt) = (true, now)
+      state.nextReportAt = now.advanced(by: interval.half)
+      Task(executorPreference: state.executor) { await self.probe() }
+      return nil
+    }
+    guard let length, report(length) else { return }
+    let allowedAt = state.withLock {
+      exchange(&$0.nextWarningAt, with: now.advanced(by: Self.warningGap))
+    }
+    if now >= allowedAt { log.write(.warning, "busy tasks hold up the transport", [:]) }
+  }
+
+  private func probe() async {
+    for _ in 1..<Self.hopCount { await Task.yield() }
+    state.withLock { $0.isProbing = false }
+  }
+}

@@ -1,0 +1,54 @@
+import Grapevine
+import GrapevineCore
+import Testing
+
+@Suite struct DialQueueTests {
+  private var queue: DialQueue
+
+  init() {
+    var limits = TunnelLimits()
+    limits.handshakeLimit = 2
+    queue = DialQueue(limits: limits)
+  }
+
+  @discardableResult
+  private mutating func add(_ port: UInt16, size: Int = 1, isRetry: Bool = false) -> Bool {
+    let frame = [UInt8](repeating: 0, count: size)
+    return queue.add(frame, to: Endpoint(ipv4: 1, port: port), isRetry: isRetry, at: .zero)
+  }
+
+  private mutating func dial(atMilliseconds time: Int) -> [UInt16] {
+    var ports: [UInt16] = []
+    while let request = queue.next(at: .zero + .milliseconds(time)) {
+      ports.append(request.endpoint.port)
+    }
+    return ports
+  }
+
+  @Test mutating func `A dial starts when another ends or hangs, and retries come last`() {
+    add(9, isRetry: true)
+    for port: UInt16 in [1, 2, 3, 1, 4] { add(port) }
+    let first = dial(atMilliseconds: 0)
+    queue.finish(Endpoint(ipv4: 1, port: 2))
+    let later = [100, 499, 500, 600].map { dial(atMilliseconds: $0) }
+    #expect([first] + later == [[1, 2], [3], [], [4], [9]])
+    #expect(queue.nextTurn == .never)
+  }
+
+  @Test mutating func `Slow handshakes lengthen turns and timeouts, but a single one doesn't`() {
+    let timeouts = [2, 0, 2, 2, 60, 60].map { seconds in
+      _ = queue.recordHandshake(TimeAmount(.seconds(seconds)))
+      return Duration(queue.timeout)
+    }
+    #expect(timeouts == [3, 3, 3, 8, 8, 18].map { .seconds($0) })
+    for port: UInt16 in 1...3 { add(port) }
+    let turns = [0, 119_999, 120_000].map { dial(atMilliseconds: $0) }
+    #expect(turns == [[1, 2], [], [3]])
+  }
+
+  @Test mutating func `The queue holds 64 KiB for each of 256 addresses`() {
+    let addresses = (1...300).count { add($0) }
+    let packets = (1...100).count { _ in add(1, size: 1_024) }
+    #expect(addresses == 256 && packets == 63)
+  }
+}
