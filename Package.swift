@@ -56,6 +56,11 @@ let integrations: [Target] = [
       "Grapevine", "GrapevineTransport", product("GRPCCore", of: "grpc-swift-2", for: "GRPC"),
       product("GRPCNIOTransportHTTP2Posix", of: "grpc-swift-nio-transport", for: "GRPC"),
       product("X509", of: "swift-certificates", for: "GRPC"),
+      product("SwiftASN1", of: "swift-asn1", for: "GRPC"),
+      product("NIOCore", of: "swift-nio", for: "GRPC"),
+      product("NIOPosix", of: "swift-nio", for: "GRPC"),
+      product("NIOTLS", of: "swift-nio", for: "GRPC"),
+      product("NIOSSL", of: "swift-nio-ssl", for: "GRPC"),
     ]
   ),
 ]
@@ -259,6 +264,9 @@ let package = Package(
     .package(url: "https://github.com/grpc/grpc-swift-2.git", from: "2.4.0"),
     .package(url: "https://github.com/grpc/grpc-swift-nio-transport.git", from: "2.9.0"),
     .package(url: "https://github.com/apple/swift-certificates.git", from: "1.14.0"),
+    .package(url: "https://github.com/apple/swift-asn1.git", from: "1.1.0"),
+    .package(url: "https://github.com/apple/swift-nio.git", from: "2.81.0"),
+    .package(url: "https://github.com/apple/swift-nio-ssl.git", from: "2.31.0"),
   ],
   targets: Array(
     [engine, library, integrations, testing, command, evaluation, testSupport, tests].joined()

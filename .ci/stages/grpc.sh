@@ -9,6 +9,9 @@ needs_namespaces
 needs nginx nginx-light
 needs openssl openssl
 needs curl curl
+needs python3 python3
+needs nft nftables
+needs /etc/ssl/certs/ca-certificates.crt ca-certificates
 needs /usr/include/zlib.h zlib1g-dev
 rm -f Tests/GRPCTests/Package.resolved docs/hummingbird-node/Package.resolved
 TEST_INDEX=$PWD/.build-etcd/$(uname -m)-unknown-linux-gnu/debug/index/store \
@@ -17,6 +20,7 @@ TEST_INDEX=$PWD/.build-etcd/$(uname -m)-unknown-linux-gnu/debug/index/store \
 tested_slowly "${package[@]}" --scratch-path .build-etcd
 timeout 600 Tests/GRPCTests/cluster.sh .build-etcd/debug/GRPCMember
 PROXY=1 timeout 600 Tests/GRPCTests/cluster.sh .build-etcd/debug/GRPCMember
+bounded python3 -B Tests/GRPCTests/scenes.py .build-etcd/debug/GRPCNode
 
 documented_with_c .build-etcd GrapevineCore GrapevineSharding Grapevine GrapevineGRPC
 snippets_of_trait GRPC --scratch-path .build-etcd "${lean[@]}"

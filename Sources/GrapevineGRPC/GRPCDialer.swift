@@ -1,19 +1,22 @@
 #if GRPC
-  import GRPCCore
+  public import GRPCCore
   public import GRPCNIOTransportHTTP2Posix
   public import Grapevine
+  import GrapevineTransport
+  public import X509
 
   /// Opens a node's streams as gRPC calls to the ``GossipService`` of other nodes.
   ///
-  /// Each stream has its own connection, so a large transfer or a stalled peer delays no other
-  /// stream. After a failure, the node waits up to five seconds before it dials the same address
-  /// again.
+  /// The streams to an address share one connection, which closes ten seconds after the last of
+  /// them. They run on a thread of their own, and not on Swift's task pool.
   public struct GRPCDialer: StreamDialer {
-    /// The HTTP/2 flow-control window: how many unread bytes a server may send.
-    private static let windowSize = 1 << 20
+    /// The HTTP/2 flow-control window: how many bytes a server may send ahead of another stream's.
+    private static let windowSize: Int = 256 << 10
+    /// The most bytes in one message, so that a server's limit on requests can be as low as 8 KiB.
+    private static let chunkSize: Int = 8_000
 
-    private let security: HTTP2ClientTransport.Posix.TransportSecurity
-    private let configuration: HTTP2ClientTransport.Posix.Config
+    var settings: SharedConnection.Settings
+    private let connections: Locked<[Grapevine.Endpoint: SharedConnection]> = Locked([:])
 
     /// Creates a dialer.
     ///
@@ -28,76 +31,107 @@
       serverName: String? = nil,
       configure: (inout HTTP2ClientTransport.Posix.Config) -> Void = { _ in }
     ) {
-      self.security = security
-      configuration = .defaults {
+      self.init(security: security, serverName: serverName, admits: nil, configure: configure)
+    }
+
+    /// Creates a dialer that checks servers, or adds tokens to its calls.
+    ///
+    /// - Parameters:
+    ///   - security: Your client's TLS settings.
+    ///   - serverName: The name that the other nodes' certificates must have.
+    ///   - interceptors: They run at the start of each stream, and must not block their thread.
+    ///   - admits: Returns whether the node may send to the server with this TLS-verified
+    ///     certificate. It runs once for each connection, and must not block.
+    ///   - configure: Changes the settings of gRPC's client transport.
+    @_disfavoredOverload
+    public init(
+      security: HTTP2ClientTransport.Posix.TransportSecurity,
+      serverName: String? = nil,
+      interceptors: [any ClientInterceptor] = [],
+      admits: (@Sendable (Certificate) -> Bool)? = nil,
+      configure: (inout HTTP2ClientTransport.Posix.Config) -> Void = { _ in }
+    ) {
+      let configuration = HTTP2ClientTransport.Posix.Config.defaults {
         $0.http2.authority = serverName
         $0.http2.targetWindowSize = Self.windowSize
         // The node already batches its writes.
         $0.connection.flushCoalescing = nil
         configure(&$0)
       }
+      settings = SharedConnection.Settings(
+        security: security,
+        configuration: configuration,
+        check: ServerCheck(name: serverName, admits: admits),
+        interceptors: interceptors
+      )
     }
 
-    /// Connects to `address`, and carries the stream in one call.
+    /// Carries the stream in one call, and connects to `address` first if necessary.
     public func dial(_ address: Grapevine.Endpoint, carrying stream: ByteStream) async throws {
-      let (host, port) = (address.address, Int(address.port))
-      let target: any ResolvableTarget =
-        address.isIPv6 ? .ipv6(address: host, port: port) : .ipv4(address: host, port: port)
       do {
-        let client = GRPCClient(
-          transport: try HTTP2ClientTransport.Posix(
-            target: target,
-            transportSecurity: security,
-            config: configuration
-          )
-        )
-        try await withThrowingTaskGroup { group in
-          group.addTask { try await client.runConnections() }
-          defer { group.cancelAll() }
-          try await Self.call(client, carrying: stream)
-        }
+        while try await !Self.carry(stream, in: beginCall(to: address)) {}
       } catch {
         throw DialError(error)
       }
     }
 
-    private static func call(
-      _ client: GRPCClient<HTTP2ClientTransport.Posix>,
-      carrying stream: ByteStream
-    ) async throws {
-      let request = StreamingClientRequest<[UInt8]> { writer in
-        // Ignore write errors. A write fails once the server has ended the call, but the server's
-        // last bytes must still be read.
-        do { for try await bytes in stream { try await writer.write(bytes) } } catch {}
+    private func beginCall(to address: Grapevine.Endpoint) throws -> SharedConnection.Call {
+      try connections.withLock { open in
+        while true {
+          if let call = open[address]?.beginCall() { return call }
+          open[address] = try SharedConnection(to: address, settings) { [connections] closed in
+            connections.withLock { if $0[address] === closed { $0[address] = nil } }
+          }
+        }
       }
-      try await client.bidirectionalStreaming(
-        request: request,
-        descriptor: .gossip,
-        serializer: ChunkCoder(),
-        deserializer: ChunkCoder(),
-        options: .defaults
-      ) { response in
-        for try await bytes in response.messages { try await stream.write(bytes) }
+    }
+
+    /// Makes the call; returns false if the stream is untouched, and needs a new connection.
+    private static func carry(_ stream: ByteStream, in call: SharedConnection.Call) async throws
+      -> Bool
+    {
+      defer { call.connection.end(call) }
+      let hasStarted = Locked(false)
+      let request = StreamingClientRequest<[UInt8]> { writer in
+        hasStarted.withLock { $0 = true }
+        call.connection.markReady()
+        // A write fails once the server has ended the call, but its last bytes must still be read.
+        try? await copy(stream, to: writer)
+      }
+      do {
+        try await withTaskCancellationHandler {
+          try await call.client.bidirectionalStreaming(
+            request: request,
+            descriptor: .gossip,
+            serializer: ChunkCoder(),
+            deserializer: ChunkCoder(),
+            options: .defaults
+          ) { response in
+            for try await bytes in response.messages { try await stream.write(bytes) }
+          }
+        } onCancel: {
+          // A call to a peer that doesn't read may end only when its connection closes.
+          call.connection.end(call)
+        }
+        return true
+      } catch {
+        let isUnavailable = (error as? RPCError)?.code == .unavailable || error is RuntimeError
+        guard isUnavailable, !Task.isCancelled, !hasStarted.withLock({ $0 }) else { throw error }
+        call.connection.retire()
+        guard call.isReusing else { throw error }
+        return false
+      }
+    }
+
+    private static func copy(_ stream: ByteStream, to writer: RPCWriter<[UInt8]>) async throws {
+      for try await bytes in stream {
+        let starts = stride(from: 0, to: bytes.count, by: chunkSize)
+        try await writer.write(contentsOf: starts.map { Array(bytes[$0...].prefix(chunkSize)) })
       }
     }
   }
 
-  /// The innermost cause of a failed call, which gRPC wraps in several errors of its own.
-  private struct DialError: Error, CustomStringConvertible {
-    let description: String
-
-    init(_ error: any Error) {
-      if let cause = (error as? RPCError)?.cause ?? (error as? RuntimeError)?.cause {
-        self.init(cause)
-      } else if (error as? RPCError)?.code == .unimplemented {
-        self.init(description: "the server has no GossipService")
-      } else {
-        self.init(description: (error as? RPCError)?.message ?? "\(error)")
-      }
-    }
-
-    private init(description: String) {
-      self.description = description
-    }
+  extension GRPCDialer: DialerWithExecutor {
+    package var executor: any TaskExecutor { TransportThread.shared }
   }
 #endif

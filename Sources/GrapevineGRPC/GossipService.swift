@@ -20,7 +20,7 @@
     ///   - node: A node whose dialer is a ``GRPCDialer``.
     ///   - admits: Returns whether the client with this TLS-verified certificate may open a stream.
     ///     If `admits` is set, clients without a certificate are refused. If it is nil, the service
-    ///     accepts all of the server's clients.
+    ///     accepts all of the server's clients. It must not block.
     public init(_ node: any StreamAcceptor, admits: (@Sendable (Certificate) -> Bool)? = nil) {
       acceptor = node
       self.admits = admits

@@ -10,6 +10,9 @@
     /// task is cancelled, as `withNode` does on a signal. The server accepts calls until the node
     /// has left, so peers don't see a crash.
     ///
+    /// The transport also takes gossip off Swift's task pool, so that the node stays up while the
+    /// pool is busy. Your own calls still run on the pool.
+    ///
     /// - Parameters:
     ///   - node: The node whose ``GossipService`` the server hosts.
     ///   - drain: How long `beginGracefulShutdown()` keeps the node running after announcing its
@@ -51,11 +54,13 @@
         @escaping @Sendable @concurrent (RPCStream<Inbound, Outbound>, ServerContext) async -> Void
     ) async throws {
       // Listen in an unstructured task, so that cancellation doesn't abort all calls immediately.
-      let listening = Task {
+      let listening = Task(executorPreference: node.adoptExecutorForServer()) { [self] in
         do {
           try await base.listen { [self] stream, context in
             updateCalls { $0.count += 1 }
-            await streamHandler(stream, context)
+            let isGossip = context.descriptor.service == MethodDescriptor.gossip.service
+            let executor = isGossip ? nil : globalConcurrentExecutor
+            await withTaskExecutorPreference(executor) { await streamHandler(stream, context) }
             updateCalls { $0.count -= 1 }
           }
           outcomes.continuation.yield(.success(()))
@@ -70,7 +75,7 @@
       } onCancel: {
         Task {
           await shutDown(drain: .zero)
-          await endAfterTimeout(with: .failure(CancellationError()))
+          await endAfterTimeout()
         }
       }
     }
@@ -87,14 +92,14 @@
         change(&calls)
         return calls == (0, true)
       }
-      if isDone { Task { await endAfterTimeout(with: .success(())) } }
+      if isDone { Task { await endAfterTimeout() } }
     }
 
     /// Ends `listen` after `timeout`, because gRPC waits forever for a dead peer to close its
     /// streams.
-    private func endAfterTimeout(with outcome: Result<Void, any Error>) async {
+    private func endAfterTimeout() async {
       try? await Task.sleep(for: timeout)
-      outcomes.continuation.yield(outcome)
+      outcomes.continuation.yield(.success(()))
     }
 
     private func shutDown(drain: Duration) async {

@@ -40,6 +40,12 @@ let package = Package(
       path: "Member",
       swiftSettings: strict
     ),
+    .executableTarget(
+      name: "GRPCNode",
+      dependencies: libraries,
+      path: "Node",
+      swiftSettings: strict
+    ),
     .testTarget(
       name: "GRPCTests",
       dependencies: libraries + [.product(name: "GrapevineTesting", package: "Grapevine")],

@@ -154,3 +154,4 @@ echo '--- frozen peers delay a shutdown by its timeout at most'
 for port in {7001..7005}; do kill -STOP "${processes[$port]}"; done
 kill -TERM "${processes[7000]}"
 timeout 40 tail --pid "${processes[7000]}" -f /dev/null
+wait "${processes[7000]}"

@@ -63,7 +63,10 @@ private let arrows = [
   ),
   Arrow(
     "Sources/GrapevineGRPC",
-    ["Grapevine", "GrapevineTransport", "GRPCCore", "GRPCNIOTransportHTTP2Posix", "X509"]
+    [
+      "Grapevine", "GrapevineTransport", "GRPCCore", "GRPCNIOTransportHTTP2Posix", "X509",
+      "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "SwiftASN1",
+    ]
   ),
   Arrow("Sources/GrapevineCommandLine", ["GrapevineCore", "GrapevineHashing", "Glibc"]),
   Arrow(

@@ -43,13 +43,19 @@ internal import GrapevineCommandLine
         }
       )
       let server = GRPCServer(transport: transport, services: [GossipService(acceptor)])
-      serving = Task { try await server.serve() }
+      // This is where `leavingFirst` runs a server; it can't be used before the node exists.
+      serving = Task(executorPreference: (dialer as? GRPCDialer)?.executor) {
+        try await server.serve()
+      }
       self.port = try Self.port(of: transport)
     }
 
     deinit { serving.cancel() }
 
-    func serve(_ node: Node) { acceptor.node.withLock { $0 = node } }
+    func serve(_ node: Node) {
+      _ = node.adoptExecutorForServer()
+      acceptor.node.withLock { $0 = node }
+    }
 
     /// Blocks until the server is listening, and returns its port.
     private static func port(of transport: HTTP2ServerTransport.Posix) throws -> UInt16 {

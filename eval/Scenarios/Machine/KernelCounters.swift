@@ -12,11 +12,20 @@ package enum KernelCounters {
     return TrafficCount(packets: packets, packetBytes: bytes - headers)
   }
 
-  /// Parses `OutDatagrams` from `/proc/net/snmp`, where a line of names precedes a line of values.
+  /// The number of established TCP sockets; a connection on loopback has two.
+  static var connectionCount: Double? {
+    try? counter("CurrEstab", of: "Tcp", in: readFile("/proc/net/snmp"))
+  }
+
   static func udpPacketsOut(_ text: String) -> Double? {
-    let lines = procFields("Udp", in: text)
+    counter("OutDatagrams", of: "Udp", in: text)
+  }
+
+  /// Parses a counter from `/proc/net/snmp`, where a line of names precedes a line of values.
+  private static func counter(_ name: String, of group: String, in text: String) -> Double? {
+    let lines = procFields(group, in: text)
     guard lines.count == 2 else { return nil }
-    return zip(lines[0], lines[1]).first { $0.0 == "OutDatagrams" }.flatMap { Double($0.1) }
+    return zip(lines[0], lines[1]).first { $0.0 == name }.flatMap { Double($0.1) }
   }
 
   /// Parses the bytes sent over loopback: the ninth number on the `lo:` line of `/proc/net/dev`.

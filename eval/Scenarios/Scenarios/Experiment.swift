@@ -105,21 +105,9 @@ extension Experiment {
     phase = "starting"
     defer { phase = outerPhase }
     try start(count ?? options.nodes, recordingDownReports: recordingDownReports)
-    if options.grpcFolder == nil { try requireBootstrap() } else { try joinOneByOne() }
+    try requireBootstrap()
     try settle()
     if let speed = options.linkSpeed { try cluster.limitLinks(to: speed) }
-  }
-
-  /// Joins the nodes sequentially, so that their TLS handshakes don't compete for processors.
-  private func joinOneByOne() throws {
-    for (index, node) in nodes.enumerated().dropFirst() {
-      cluster.join([node], through: nodes[index - 1])
-      phase = "starting node \(index + 1) of \(nodes.count)"
-      try settle()
-    }
-    guard try waitForAgreement(on: .liveMembers) != nil else {
-      throw CommandError("the cluster did not start: the nodes did not agree \(timeoutSuffix)")
-    }
   }
 
   /// Joins all nodes and returns the milliseconds until they all know each other, or throws on

@@ -40,6 +40,7 @@ final class Idle: Experiment {
       "scraped_bytes_per_node_per_s": scraped.map { $0.wireBytes * scale },
       "peak_packets_per_s": cluster.packetPeak(of: nodes),
     ])
+    if isReal { try measureConnections() }
     let counts = [usage?.kernel, scraped].map { count in count.map { ($0 * scale).figures } }
     let all = outcome.json.adding(["kernel": counts[0], "scraped": counts[1]])
     let rows = Idle.columns.filter { $0.value(in: all) != nil }.map {
@@ -57,6 +58,16 @@ final class Idle: Experiment {
     }
   }
 
+  /// Counts the connections that are still open, and times an update that depends on them.
+  private func measureConnections() throws {
+    let connections = KernelCounters.connectionCount.map { $0 / Double(nodes.count) }
+    let (writer, begin) = (pick(nodes), cluster.now)
+    try cluster.update(writer, [.set(key: "key", value: [1])])
+    let times = try waitForWrites(from: writer, to: nodes, since: begin)
+    let slowest = times.contains(nil) ? nil : times.compactMap { $0?.milliseconds }.max()
+    outcome.add(["connections_per_node": connections, "first_update_ms": slowest])
+  }
+
   private static let columns = [
     Column("bytes sent per second, with headers", "bytes_per_node_per_s", digits: 1),
     Column("packets sent per second", "packets_per_node_per_s", digits: 2),
@@ -67,6 +78,8 @@ final class Idle: Experiment {
     Column("  as the nodes' metrics say, packets", "scraped.packets_per_node_per_s", digits: 2),
     Column("processor time, µs per second", "cpu_s_per_node_per_s", unit: 1e-6, digits: 1),
     Column("resident memory", "rss_bytes_per_node") { $0.asBytes },
+    Column("TCP connections, in and out", "connections_per_node", digits: 1),
+    Column("ms until the next update reaches all", "first_update_ms", digits: 1),
     Column("peak packets of one node in a second", "peak_packets_per_s"),
     Column("live members reported down", "false_down"),
   ]
