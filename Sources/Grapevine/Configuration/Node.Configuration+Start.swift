@@ -71,8 +71,9 @@ extension Node.Configuration {
     var limits = tunnelLimits
     if dialer != nil {
       // Opening a dialer's stream may cost a TLS handshake.
-      limits.handshakeLimit = DialerNetwork.handshakeLimit
-      limits.openTimeout = DialerNetwork.openTimeout
+      limits.handshakeLimit = 4
+      limits.initialHandshakeTime = .milliseconds(500)
+      limits.openTimeout = .seconds(10)
       limits.idleTime *= 10
       limits.inboundIdleTime *= 10
     }

@@ -6,10 +6,6 @@ import GrapevineTransport
 /// The node's listener retains this object. Once the listener closes, the backlog refuses new
 /// streams.
 final class DialerNetwork: SubstituteNetwork, SubstituteListener {
-  /// The maximum number of tunnels that a node dials at a time.
-  static let handshakeLimit: Int = 4
-  /// How long the dial of a tunnel may take, unless recent ones were slow.
-  static let openTimeout: Duration = .seconds(10)
   /// How long a dial must have hung to be logged; a probe gives up much sooner.
   private static let hangTime: Duration = .seconds(5)
 

@@ -43,7 +43,7 @@ extension EngineDriver: EventLoopClient {
       // Read queued packets first, so that a busy loop doesn't mistake its own delay for silent
       // peers.
       if isLate { turn.receiveWaitingDatagrams() }
-      turn.checkForStall()
+      turn.reportDelays()
       turn.feed { engine, now in engine.advance(to: now) }
       let now = MonotonicClock.now()
       turn.resumeAccepting(at: now)

@@ -97,7 +97,7 @@ extension LoopTurn {
         let now = MonotonicClock.now()
         tunnel.open(at: now)
         table.tunnels.dials.finish(tunnel.endpoint)
-        let handshake = table.tunnels.dials.recordHandshake(now.since(tunnel.createdAt))
+        let handshake = table.tunnels.dials.recordHandshake(now.since(tunnel.createdAt), at: now)
         driver.state.withLock { $0.engine.recordDialDelay(tunnel.queueTime + handshake) }
         table.tunnels.markUnflushed(tunnel)
         driver.metrics.withLock { $0.tunnelsOpened += 1 }

@@ -63,8 +63,11 @@ extension LoopTurn {
     context.setDeadline(min(deadline, table.nextDeadline), for: registrations.client)
   }
 
-  /// Tells the engine if the tasks that carry its bytes don't get to run.
-  mutating func checkForStall() {
+  /// Tells the engine how long its packets have been waiting for dials, or for a dialer's tasks.
+  mutating func reportDelays() {
+    guard driver.mailbox != nil else { return }
+    let backlog = table.tunnels.dials.backlog(at: MonotonicClock.now())
+    if backlog > .zero { driver.state.withLock { $0.engine.recordDialDelay(backlog) } }
     guard let watch = table.stallWatch else { return }
     watch.check(at: MonotonicClock.now()) { length in
       var isPause = false

@@ -36,14 +36,24 @@ import Testing
   }
 
   @Test mutating func `Slow handshakes lengthen turns and timeouts, but a single one doesn't`() {
-    let timeouts = [2, 0, 2, 2, 60, 60].map { seconds in
-      _ = queue.recordHandshake(TimeAmount(.seconds(seconds)))
+    let timeouts = [1, 0, 1, 1, 30, 30].map { seconds in
+      _ = queue.recordHandshake(TimeAmount(.seconds(seconds)), at: .zero)
       return Duration(queue.timeout)
     }
-    #expect(timeouts == [3, 3, 3, 8, 8, 18].map { .seconds($0) })
+    #expect(timeouts == [3, 3, 3, 16, 16, 18].map { .seconds($0) })
     for port: UInt16 in 1...3 { add(port) }
     let turns = [0, 119_999, 120_000].map { dial(atMilliseconds: $0) }
     #expect(turns == [[1, 2], [], [3]])
+  }
+
+  @Test mutating func `Hanging dials are a backlog only as far as handshakes explain them`() {
+    for _ in 0..<2 { _ = queue.recordHandshake(.milliseconds(250), at: .zero) }
+    for port: UInt16 in 1...3 { add(port) }
+    _ = dial(atMilliseconds: 0)
+    let ofTwo = queue.backlog(at: .zero + .seconds(1))
+    _ = dial(atMilliseconds: 1_000)
+    let ofThree = [1, 9, 60].map { (time: Int) in queue.backlog(at: .zero + .seconds(time)) }
+    #expect(ofTwo == .zero && ofThree == [.seconds(1), .seconds(4), .zero])
   }
 
   @Test mutating func `The queue holds 64 KiB for each of 256 addresses`() {

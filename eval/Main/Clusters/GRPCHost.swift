@@ -12,7 +12,7 @@ internal import GrapevineCommandLine
     let port: UInt16
     let dialer: any StreamDialer
     private let acceptor = LateAcceptor()
-    private let serving: Task<Void, any Error>
+    private let server: GRPCServer<HTTP2ServerTransport.Posix>
 
     /// Forwards streams to a node that is set later.
     ///
@@ -42,15 +42,16 @@ internal import GrapevineCommandLine
           $0.trustRoots = .certificates(roots)
         }
       )
-      let server = GRPCServer(transport: transport, services: [GossipService(acceptor)])
+      server = GRPCServer(transport: transport, services: [GossipService(acceptor)])
       // This is where `leavingFirst` runs a server; it can't be used before the node exists.
-      serving = Task(executorPreference: (dialer as? GRPCDialer)?.executor) {
+      Task(executorPreference: (dialer as? GRPCDialer)?.executor) { [server] in
         try await server.serve()
       }
       self.port = try Self.port(of: transport)
     }
 
-    deinit { serving.cancel() }
+    // Cancelling a server while it accepts a connection makes swift-nio trap.
+    deinit { server.beginGracefulShutdown() }
 
     func serve(_ node: Node) {
       _ = node.adoptExecutorForServer()

@@ -91,7 +91,7 @@ extension Options {
     Row(
       "--grpc FOLDER",
       "Gives each node a gRPC server under mutual TLS. FOLDER has ca.pem, and node.pem with "
-        + "node.key for 127.0.0.1. The nodes join one by one. Needs a build with the trait GRPC."
+        + "node.key for 127.0.0.1. Needs a build with the trait GRPC."
     )
     .file(\.grpcFolder, "the name of a folder").only(for: Scenario.withNetwork, on: .loopback),
     Row(

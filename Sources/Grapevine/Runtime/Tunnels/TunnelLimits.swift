@@ -8,6 +8,8 @@ package struct TunnelLimits: Sendable {
   package var handshakeLimit: Int = 64
   /// The shortest time for which a dial counts toward `handshakeLimit`.
   package var turnTime: Duration = .milliseconds(500)
+  /// The assumed duration of a handshake, until the node has measured some.
+  package var initialHandshakeTime: Duration = .zero
   /// The maximum number of inbound tunnels.
   package var inboundLimit = 256
   /// The maximum number of inbound connections that have not identified themselves yet.
