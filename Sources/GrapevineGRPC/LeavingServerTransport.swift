@@ -38,6 +38,7 @@
     private let drain: Duration
     private let timeout: Duration
     private let calls = Locked((count: 0, isStopping: false))
+    private let isShutDown: Locked<Bool> = Locked(false)
     /// `listen` finishes with the first result that is yielded here.
     private let outcomes = AsyncStream<Result<Void, any Error>>.makeStream()
 
@@ -65,7 +66,8 @@
           }
           outcomes.continuation.yield(.success(()))
         } catch {
-          outcomes.continuation.yield(.failure(error))
+          // A server that is shut down before it has bound its port throws.
+          outcomes.continuation.yield(isShutDown.withLock { $0 } ? .success(()) : .failure(error))
         }
       }
       defer { listening.cancel() }
@@ -105,6 +107,7 @@
     private func shutDown(drain: Duration) async {
       // The server must stop even if no member acknowledges the leave, or the node is closed.
       _ = try? await node.leave(drain: drain)
+      isShutDown.withLock { $0 = true }
       base.beginGracefulShutdown()
     }
   }

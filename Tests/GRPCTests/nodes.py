@@ -49,8 +49,9 @@ class Node:
         return [words[1:] for words in self.lines[:] if words[0] == kind]
 
     def sees(self, count):
+        before = len(self.said("members"))
         self.tell("members")
-        return self.said("members")[-1:] == [[str(count)]]
+        return wait_for("a count", lambda: self.said("members")[before:], 240) == [[str(count)]]
 
     def wait_for_log(self, text):
         wait_for(f"“{text}” in {self.log}", lambda: text in self.log.read_text())

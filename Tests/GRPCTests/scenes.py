@@ -89,6 +89,23 @@ def start_under_load(cluster):
 
 
 @scene
+def crash_after_a_split(cluster):
+    """Dials that have waited out the split must not pass for slow handshakes."""
+    *others, victim = cluster.form(12)
+    time.sleep(4)
+    lab.isolate([1, 2, 3, 4, 5, 6])
+    time.sleep(9)
+    lab.cut([])
+    cluster.form(12, seconds=60)
+    time.sleep(1)
+    lab.isolate([victim.host])
+    start = time.time()
+    wait_for("all to notice the crash", lambda: all(node.sees(11) for node in others), 12)
+    print(f"  all know after {time.time() - start:.1f} s")
+    lab.cut([])
+
+
+@scene
 def large_values(cluster):
     cluster.form(4)
     time.sleep(3)

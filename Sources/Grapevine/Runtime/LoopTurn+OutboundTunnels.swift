@@ -47,7 +47,7 @@ extension LoopTurn {
       let registration = try context.register(connection, .writable, as: source, for: client)
       let tunnel = OutboundTunnel(for: request, number, connection, registration, at: now)
       table.tunnels.add(tunnel)
-      driver.state.withLock { $0.engine.recordDialDelay(tunnel.queueTime) }
+      driver.state.withLock { $0.engine.recordDialDelay(now.since(request.since ?? now)) }
     } catch {
       driver.metrics.withLock {
         $0.tunnelsFailed += 1
@@ -96,9 +96,8 @@ extension LoopTurn {
         guard tunnel.replyBytes.count == acceptance.count else { return }
         let now = MonotonicClock.now()
         tunnel.open(at: now)
-        table.tunnels.dials.finish(tunnel.endpoint)
-        let handshake = table.tunnels.dials.recordHandshake(now.since(tunnel.createdAt), at: now)
-        driver.state.withLock { $0.engine.recordDialDelay(tunnel.queueTime + handshake) }
+        let delay = table.tunnels.dials.succeed(tunnel.endpoint, at: now)
+        driver.state.withLock { $0.engine.recordDialDelay(delay) }
         table.tunnels.markUnflushed(tunnel)
         driver.metrics.withLock { $0.tunnelsOpened += 1 }
       }

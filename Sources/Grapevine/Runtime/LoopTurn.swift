@@ -66,10 +66,14 @@ extension LoopTurn {
   /// Tells the engine how long its packets have been waiting for dials, or for a dialer's tasks.
   mutating func reportDelays() {
     guard driver.mailbox != nil else { return }
-    let backlog = table.tunnels.dials.backlog(at: MonotonicClock.now())
+    let now = MonotonicClock.now()
+    table.tunnels.dials.doubtPeers(at: now) { [driver] in
+      driver.state.withLock { $0.engine.healthyAddresses }
+    }
+    let backlog = table.tunnels.dials.backlog(at: now)
     if backlog > .zero { driver.state.withLock { $0.engine.recordDialDelay(backlog) } }
     guard let watch = table.stallWatch else { return }
-    watch.check(at: MonotonicClock.now()) { length in
+    watch.check(at: now) { length in
       var isPause = false
       feed { engine, now in isPause = engine.recordStall(of: length, now: now) }
       return isPause

@@ -1,5 +1,14 @@
 // Handles delays of packets inside this process, which must not count as the silence of members.
 extension Engine {
+  /// The addresses of the members that are live and not suspected, and so should answer a dial.
+  ///
+  /// - Complexity: O(members).
+  package var healthyAddresses: Set<Endpoint> {
+    let members = node.members
+    let slots = (0..<members.count).lazy.filter { members.isLive($0) && !members.isSuspected($0) }
+    return Set(slots.map(members.endpoint(inSlot:)))
+  }
+
   /// Records how long packets have waited for a connection, which lengthens timeouts for a while.
   package mutating func recordDialDelay(_ delay: TimeAmount) {
     node.connections.record(delay: delay, interval: node.interval)

@@ -69,6 +69,17 @@ import Testing
     #expect(seen == ["leaving", "left"])
   }
 
+  @Test func `A server that is cancelled while it starts ends without an error`() async throws {
+    for _ in 0..<50 {
+      let node = try node(port: 17_107)
+      node.close()
+      let server = GRPCServer(transport: transport().leavingFirst(node), services: [])
+      let serving = Task { try await server.serve() }
+      serving.cancel()
+      try await serving.value
+    }
+  }
+
   @Test func `A cancelled server ends running calls after its timeout`() async throws {
     /// A service whose calls end only when their task is canceled.
     struct Endless: RegistrableRPCService {

@@ -56,6 +56,16 @@ import Testing
     #expect(ofTwo == .zero && ofThree == [.seconds(1), .seconds(4), .zero])
   }
 
+  @Test(arguments: [true, false])
+  mutating func `Dials that have waited out a cut are no delay`(wereHealthy: Bool) {
+    let peers = [1, 2].map { Endpoint(ipv4: 1, port: $0) }
+    for peer in peers { add(peer.port) }
+    _ = dial(atMilliseconds: 0)
+    queue.doubtPeers(at: .zero + .seconds(1)) { wereHealthy ? Set(peers) : [] }
+    let delays = peers.map { queue.succeed($0, at: .zero + .seconds(2)) }
+    #expect(delays == [.zero, wereHealthy ? .seconds(2) : .zero])
+  }
+
   @Test mutating func `The queue holds 64 KiB for each of 256 addresses`() {
     let addresses = (1...300).count { add($0) }
     let packets = (1...100).count { _ in add(1, size: 1_024) }

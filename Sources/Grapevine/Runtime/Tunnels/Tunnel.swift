@@ -8,8 +8,6 @@ final class OutboundTunnel {
   let connection: StreamConnection
   let registration: RegistrationID
   let createdAt: Instant
-  /// How long the dial waited for its turn; zero for a retry, which lets other dials pass.
-  let queueTime: TimeAmount
   var interest = Interest.writable
   var stage = Stage.connecting
   /// Packets queued until the peer accepts the tunnel.
@@ -41,7 +39,6 @@ final class OutboundTunnel {
     at now: Instant
   ) {
     endpoint = request.endpoint
-    queueTime = request.isRetry ? .zero : now.since(request.since)
     self.number = number
     self.connection = connection
     self.registration = registration
