@@ -1,16 +1,21 @@
 # Catches requests that a sharded service loses, repeats or fails, in real processes under rolling
-# updates, kills, pauses and cuts, beside an election, presence and busy writers.
+# updates, kills, pauses and cuts, beside an election, presence and busy writers, on each transport.
 #
 #   UPDATES=20 .ci/run services      makes so many rolling updates of the carts alone
 #   DURATION=600 .ci/run services    injects random faults for so many seconds per kind of lock
+#   TRANSPORTS=grpc .ci/run services uses only these transports
 source .ci/lib/common.sh
 
 needs_namespaces
 needs python3 python3
 needs nft nftables
-built -c release --package-path Tests/Services --scratch-path .build-services
+needs openssl openssl
+needs /usr/include/zlib.h zlib1g-dev
+built -c release --package-path Tests/Services --scratch-path .build-grpc
 
 updates=${UPDATES:-4} duration=${DURATION:-30}
 draw_fresh_seed
-patience=$((30 * updates + 2 * duration + 900)) bounded python3 -B Tests/Services/scenes.py \
-  .build-services/release/shop "$updates" "$duration" "$fresh"
+for transport in ${TRANSPORTS:-udp tcp encrypted grpc}; do
+  patience=$((30 * updates + 2 * duration + 900)) bounded python3 -B Tests/Services/scenes.py \
+    .build-grpc/release/shop "$transport" "$updates" "$duration" "$fresh"
+done

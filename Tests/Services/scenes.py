@@ -1,6 +1,8 @@
 """Checks what the users of a sharded service see through rolling updates, kills, pauses and cuts.
 
-    scenes.py SHOP UPDATES SECONDS SEED [withNode|NodeService|kills|default|majority]...
+    scenes.py SHOP TRANSPORT UPDATES SECONDS SEED [withNode|NodeService|kills|default|majority]...
+
+The transport is udp, tcp, encrypted or grpc.
 
 The first two scenes share the rolling updates. The last two each inject faults for at least so many
 seconds. The seed decides the faults, but not the leader, at which half of them aim.
@@ -20,11 +22,16 @@ from lab import Lab, wait_for
 
 lab = Lab(5)
 program = os.path.abspath(sys.argv[1])
-updates, seconds, seed = map(int, sys.argv[2:5])
+transport = sys.argv[2]
+assert transport in ["udp", "tcp", "encrypted", "grpc"], __doc__
+updates, seconds, seed = map(int, sys.argv[3:6])
 dice = random.Random()
 STYLES = ["withNode", "NodeService"]
 # Callers can still send to a killed process for this long, until they notice that it has ended.
-DETECTION = 0.1
+# Over gRPC, only missing heartbeats show that.
+DETECTION = 5 if transport == "grpc" else 0.1
+lab.run(None, "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj"
+              f" /CN=shop.internal -keyout {lab.folder}/tls.key -out {lab.folder}/tls.pem")
 
 
 def expect_none(what, found):
@@ -76,7 +83,7 @@ def roll(cluster, hosts, gap):
 
 
 def rolling_updates(style):
-    cluster = Cluster(lab, program, dice, style, 3, [style])
+    cluster = Cluster(lab, program, dice, style, 3, [style], transport)
     for number in range((updates + 1) // 2):
         start, (pace, gap) = time.time(), [("quick", 0), ("slow", 3)][number % 2]
         roll(cluster, cluster.hosts, gap)
@@ -87,7 +94,7 @@ def rolling_updates(style):
 
 
 def kills(name):
-    cluster = Cluster(lab, program, dice, name, 3, STYLES)
+    cluster = Cluster(lab, program, dice, name, 3, STYLES, transport)
     deaths = []
     for host in cluster.hosts:
         time.sleep(3.5)
@@ -184,7 +191,7 @@ def planned_update(cluster, _):
 
 
 def everything(locks):
-    cluster = Cluster(lab, program, dice, locks, 5, STYLES, "everything", locks)
+    cluster = Cluster(lab, program, dice, locks, 5, STYLES, transport, "everything", locks)
     end = time.time() + seconds
     first = wait_for("a leader", lambda: leaders(cluster, 0))[-1]
     # This cut gives the default locks two leaders, which shows that overlaps are noticed.
@@ -217,7 +224,7 @@ def everything(locks):
 
 scenes = {"withNode": rolling_updates, "NodeService": rolling_updates, "kills": kills,
           "default": everything, "majority": everything}
-for scene in sys.argv[5:] or scenes:
-    print("python3 -B", *sys.argv[:5], scene)
+for scene in sys.argv[6:] or scenes:
+    print("python3 -B", *sys.argv[:6], scene)
     dice.seed(f"{seed} {scene}")
     scenes[scene](scene)

@@ -7,7 +7,7 @@ import UnixSignals
 
 /// A server of shopping carts, which saves them in the current folder.
 ///
-///     shop NAME ADDRESS SEED,SEED,… withNode|NodeService [everything] [majority]
+///     shop NAME ADDRESS SEED,SEED,… withNode|NodeService TRANSPORT [everything] [majority]
 @main enum Shop {
   static let carts = ClusterQuestion<String, Int>("carts").sharded(into: 64)
   static let words = CommandLine.arguments
@@ -18,14 +18,15 @@ import UnixSignals
   static func main() async throws {
     var configuration = Node.Configuration(name: words[1], bind: words[2], seedAddresses: seeds)
     configuration.logSink = StandardErrorSink(minimumLevel: .info)
+    let transport = Transport(rawValue: words[5]) ?? .udp
+    try transport.configure(&configuration)
     let writers = Writers()
     guard usesNodeService else {
       return try await withNode(configuration, leavingOn: [.sigterm]) { node in
         try await withThrowingDiscardingTaskGroup { group in
           group.addTask { try await work(on: node, writers) }
           group.addTask { try await FrontEnd(node: node, writers: writers).run() }
-          // Like a real server, this one runs until it is cancelled.
-          group.addTask { try await Task.sleep(for: .seconds(86_400)) }
+          group.addTask { try await transport.serve(node) }
         }
       }
     }
@@ -35,6 +36,7 @@ import UnixSignals
       gracefulShutdownSignals: [.sigterm],
       logger: Logger(label: "shop")
     )
+    async let _: Void = transport.serve(node)
     async let working: Void = work(on: node, writers)
     try await group.run()
     try await working
