@@ -158,14 +158,14 @@ import Testing
     try await eventually("all know all") { nodes.allSatisfy { $0.liveMemberCount == 64 } }
   }
 
-  @Test func `an in-memory node opens no real sockets`() throws {
-    let network = MemoryNetwork()
-    let before = socketCount()
-    let nodes = try (0..<8).map { try makeNode("node-\($0)", on: network) }
-    let after = socketCount()
-    for node in nodes { node.close() }
-    // Other tests may open sockets meanwhile, but real ones for these nodes would add 16.
-    #expect(after < before + 16)
+  @Test func `an in-memory node opens no real sockets`() async throws {
+    // Other tests open sockets too, but real ones for these nodes would add 16 in each attempt.
+    try await eventually("eight nodes add no socket") {
+      let (network, before) = (MemoryNetwork(), socketCount())
+      let nodes = (0..<8).compactMap { try? makeNode("node-\($0)", on: network) }
+      defer { for node in nodes { node.close() } }
+      return nodes.count == 8 && socketCount() == before
+    }
   }
 
   @Test
