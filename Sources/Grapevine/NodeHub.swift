@@ -127,7 +127,7 @@ extension NodeHub {
       .warning,
       "work outlasts the drain period, so it may run beside that of the next holder",
       [
-        "ring": ring, "key": key, "drain": "\(drain)",
+        "ring": ring, "key": key, "drain": drain.readable,
         "fix": "end the work sooner when it is cancelled, or pass a longer `drain`",
       ]
     )

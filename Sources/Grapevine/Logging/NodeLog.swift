@@ -111,7 +111,7 @@ extension NodeLog {
     case .answersByStreamOnly(let id):
       append(.warning, "packets do not get through, streams do", ["member": "\(id)"])
     case .wasPaused(let duration):
-      append(.warning, "the process did not run for a while", ["duration": "\(duration)"])
+      append(.warning, "the process did not run for a while", ["duration": duration.readable])
     case .superseded(let winner, let address):
       append(
         .error,

@@ -131,7 +131,7 @@ extension Node {
       .sizeNotReached,
       value: "\(count)",
       reason: "waited for \(count) members, found \(liveMemberCount), this node included, "
-        + "within \(timeout)"
+        + "within \(timeout.readable)"
     )
   }
 }

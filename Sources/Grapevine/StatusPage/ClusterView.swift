@@ -55,7 +55,8 @@ struct ClusterView {
     json.add("node", report.id.name)
     json.add("filtered", !filter.isEmpty)
     json.add("members", each: members) { json, member in
-      write(member, keyLimit: 4, sizeLimit: 64, holdings: holdings, to: &json)
+      let asked = filter.entries(of: member, engine)
+      write(member, keyLimit: 4, sizeLimit: 64, asked: asked, holdings: holdings, to: &json)
     }
   }
 
@@ -64,14 +65,14 @@ struct ClusterView {
     return peers[member.id]?.isAccused == true ? "suspected" : member.isLeaving ? "leaving" : "live"
   }
 
-  /// Writes a member with its first `keyLimit` entries, plus `entry` if one is given.
+  /// Writes a member with the `asked` entries in full, and its first `keyLimit` entries.
   ///
-  /// Each key and value is truncated to `sizeLimit` bytes.
+  /// Each other key and value is truncated to `sizeLimit` bytes.
   func write(
     _ member: Member,
     keyLimit: Int,
     sizeLimit: Int,
-    entry: Entry? = nil,
+    asked: [Entry] = [],
     holdings: [MemberID: Holdings]? = nil,
     to json: inout JSONObject
   ) {
@@ -86,7 +87,9 @@ struct ClusterView {
       sizeLimit: sizeLimit,
       rings: rings.map(\.scope)
     )
-    if let entry { entries.append(EntryPreview(entry, limit: sizeLimit)) }
+    entries.removeAll { entry in asked.contains { $0.version == entry.version } }
+    let keys =
+      asked.map { (EntryPreview($0, limit: .max), Int.max) } + entries.map { ($0, sizeLimit) }
     json.add("name", member.name)
     json.add("generation", member.generation)
     json.add("address", member.address.description)
@@ -104,7 +107,7 @@ struct ClusterView {
     json.add("leads", texts: held.elections.sorted())
     json.add("lockCount", held.lockCount)
     json.add("keyCount", count)
-    json.add("keys", each: entries) { $1.write(to: &$0, keySizeLimit: sizeLimit) }
+    json.add("keys", each: keys) { $1.0.write(to: &$0, keySizeLimit: $1.1) }
   }
 }
 

@@ -25,6 +25,11 @@ package struct MemberFilter {
 
   var isEmpty: Bool { states.isEmpty && keys.isEmpty }
 
+  /// Returns the member's entries for the keys that the query names.
+  func entries(of member: Member, _ engine: Engine) -> [Entry] {
+    Set(keys.map(\.key)).sorted().compactMap { engine.entry($0, of: member.name) }
+  }
+
   /// Returns whether the member is in one of the states and has all of the keys.
   func matches(_ member: Member, inState state: String, _ engine: Engine) -> Bool {
     (states.isEmpty || states.contains(state))

@@ -82,6 +82,6 @@ struct StatusRoutes: Sendable {
     guard let entry = view.engine.entry(key, of: name) else {
       return .error(.notFound, "the member “\(name)” has no key “\(key)”")
     }
-    return .json { view.write(member, keyLimit: 0, sizeLimit: .max, entry: entry, to: &$0) }
+    return .json { view.write(member, keyLimit: 0, sizeLimit: .max, asked: [entry], to: &$0) }
   }
 }

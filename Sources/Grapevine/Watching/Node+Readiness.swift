@@ -87,7 +87,8 @@ extension NodeError {
       state = "no member of that name is known"
     }
     let when =
-      member?.isSelf == true ? "of this node itself, which is not waited for," : "after \(timeout)"
+      member?.isSelf == true
+      ? "of this node itself, which is not waited for," : "after \(timeout.readable)"
     return NodeError(.keysMissing, value: name, reason: "\(when) \(state)")
   }
 }

@@ -91,7 +91,10 @@ extension PageFiles {
     th button { width: 100%; border: 0; text-align: inherit; white-space: nowrap; }
     th[aria-sort=ascending] button::after { content: " ↑"; }
     th[aria-sort=descending] button::after { content: " ↓"; }
-    th.name, th.address, th.locks { width: 14%; }
+    th.name { width: 20%; }
+    th.address, th.locks { width: 13%; }
+    /* Names wrap, because those of pods differ only at the end. */
+    td.name, td.holder, .shares a { white-space: normal; overflow-wrap: anywhere; }
     th.age, th.lag { width: 82px; }
     th.keys { width: auto; }
     tr .age, tr .trip, tr .lag { text-align: right; }
