@@ -9,12 +9,16 @@ package struct Argument: Sendable, Equatable, ExpressibleByStringLiteral {
   package init(_ text: String) { self.init(bytes: text.utf8) }
   package init(stringLiteral text: String) { self.init(text) }
 
+  package init(cString: UnsafePointer<CChar>) {
+    self.init(bytes: UnsafeRawBufferPointer(start: cString, count: strlen(cString)))
+  }
+
   /// This process's arguments after the program name, as raw bytes.
   ///
   /// `CommandLine.arguments` replaces invalid UTF-8, which can make different arguments equal.
   package static var ofProcess: [Argument] {
     (0..<Int(CommandLine.argc)).dropFirst().compactMap { CommandLine.unsafeArgv[$0] }.map {
-      Argument(bytes: UnsafeRawBufferPointer(start: $0, count: strlen($0)))
+      Argument(cString: $0)
     }
   }
 

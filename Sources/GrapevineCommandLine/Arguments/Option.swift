@@ -26,9 +26,9 @@ package struct Option<Target: OptionTarget>: Sendable {
   }
 
   package var name: String { String(usage.prefix { $0 != " " }) }
-  var needsValue: Bool { usage != name }
+  package var needsValue: Bool { usage != name }
   /// Whether the option has two placeholders, and so consumes two arguments; see ``Argument/pair``.
-  private var needsTwoValues: Bool { usage.split(separator: " ").count == 3 }
+  package var needsTwoValues: Bool { usage.split(separator: " ").count == 3 }
 }
 
 // MARK: Builders

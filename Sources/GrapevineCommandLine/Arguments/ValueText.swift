@@ -13,6 +13,8 @@ package enum ValueText {
   /// Parses a duration such as `500ms`, `2s` or `1.5s`; nil if it is malformed, negative or has no
   /// unit.
   package static func duration(_ text: String) -> Duration? {
+    // systemd, Go and sleep(1) write minutes as `5m`.
+    let text = text.hasSuffix("m") ? text + "in" : text
     guard let unit = units.last(where: { text.hasSuffix($0.name) }),
       let number = decimal(text.dropLast(unit.name.count))
     else { return nil }

@@ -19,9 +19,14 @@ package struct OutputFile: ~Copyable {
   ///
   /// By default the file is truncated, so that old content isn't mistaken for a result if the run
   /// fails.
+  ///
+  /// The path `-` means standard output. The program's other output then goes to standard error.
   package init(path: String, truncate: Bool = true, mode: UInt32 = 0o644) throws {
-    let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | (truncate ? O_TRUNC : 0), mode)
+    let flags = O_WRONLY | O_CREAT | O_CLOEXEC | (truncate ? O_TRUNC : 0)
+    let descriptor =
+      path == "-" ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3) : open(path, flags, mode)
     guard descriptor >= 0 else { throw CommandError(action: "open", path: path) }
+    if path == "-" { dup2(STDERR_FILENO, STDOUT_FILENO) }
     self.path = path
     self.descriptor = descriptor
   }
@@ -33,7 +38,7 @@ package struct OutputFile: ~Copyable {
   /// Replaces the file's content with `bytes`.
   package func write(_ bytes: [UInt8]) throws {
     // Ignore a failure: a pipe or a terminal can't be truncated, and doesn't need to be.
-    _ = ftruncate(descriptor, 0)
+    if path != "-" { _ = ftruncate(descriptor, 0) }
     if writeAll(descriptor, bytes) != nil { throw CommandError(action: "write", path: path) }
   }
 }
@@ -103,7 +108,7 @@ package enum StandardInput {
 }
 
 /// Writes all bytes; returns `errno` on failure, or nil on success.
-private func writeAll(_ descriptor: CInt, _ bytes: [UInt8]) -> CInt? {
+package func writeAll(_ descriptor: CInt, _ bytes: [UInt8]) -> CInt? {
   var offset = 0
   while offset < bytes.count {
     let count = bytes[offset...].withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }

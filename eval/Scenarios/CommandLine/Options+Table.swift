@@ -304,7 +304,7 @@ extension Options {
     Row(
       "--json FILE",
       "Also writes the results and failures to FILE as one JSON object. A run that doesn't finish "
-        + "leaves FILE empty."
+        + "leaves FILE empty. With -, standard output has only the JSON."
     )
     .file(\.jsonPath)
   ]
