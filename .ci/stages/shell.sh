@@ -1,8 +1,15 @@
-# Catches faults of the commands that join a cluster, and processes that `grapevine lead` leaves
-# behind.
+# Catches faults of the command as real processes: its control socket, the manual's nginx recipe, and
+# processes that `grapevine lead` leaves behind. It needs root, to act as other users.
 source .ci/lib/builds.sh
 
 needs_namespaces
+needs /usr/bin/python3 python3
+needs nft nftables
+needs nginx nginx-light
+needs curl curl
+needs systemd-analyze systemd
 build_release
 timeout 600 Tests/Operators/commands.sh "$grapevine_program"
 timeout 600 Tests/Operators/lead.sh "$grapevine_program"
+bounded python3 -B Tests/Operators/daemon.py "$grapevine_program"
+bounded python3 -B Tests/Operators/recipe.py "$grapevine_program"

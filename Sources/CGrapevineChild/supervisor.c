@@ -1,7 +1,6 @@
 #define _GNU_SOURCE
 #include "CGrapevineChild.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -19,7 +18,12 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { control_file = 3, lifeline_file = 4, cannot_start = 126, not_found = 127, running = -1 };
+#include "descendants.h"
+
+enum { cannot_start = 126, not_found = 127, running = -1 };
+
+// The supervisor's ends of its two channels to the parent.
+static int control_file, lifeline_file;
 
 static const int64_t never = INT64_MAX, second = 1000000000;
 
@@ -27,6 +31,8 @@ static const int64_t never = INT64_MAX, second = 1000000000;
 struct job {
   const struct grapevine_command *command;
   pid_t child;
+  // The wait status of the child, or `running`.
+  int status;
   // This is `never` without a lease, and after the lease has expired.
   int64_t lease_end;
   // This is `never` until the command has got SIGTERM.
@@ -43,17 +49,25 @@ static int64_t earlier(int64_t one, int64_t other) { return one < other ? one : 
 
 _Noreturn static void fail(const char *program) {
   int code = errno;
-  dprintf(STDERR_FILENO, "grapevine: can't run %s: %s\n", program, strerror(code));
+  struct pollfd errors = {STDERR_FILENO, POLLOUT, 0};
+  if (poll(&errors, 1, 100) > 0) {
+    dprintf(STDERR_FILENO, "grapevine: can't run %s: %s\n", program, strerror(code));
+  }
   _exit(code == ENOENT ? not_found : cannot_start);
 }
 
-// Closes inherited descriptors. If the node's sockets outlived it, peers would need seconds to
-// detect its crash.
-static void close_files_from(int first) {
+static void close_files(unsigned first, unsigned last) {
 #ifdef SYS_close_range
-  if (syscall(SYS_close_range, first, ~0U, 0) == 0) return;
+  if (first > last || syscall(SYS_close_range, first, last, 0) == 0) return;
 #endif
-  for (long file = sysconf(_SC_OPEN_MAX); file >= first; file--) close((int)file);
+  for (long file = earlier(last, sysconf(_SC_OPEN_MAX)); file >= first; file--) close((int)file);
+}
+
+// If the node's sockets outlived it, peers would need seconds to detect its crash.
+static void close_files_except(const int *kept) {
+  unsigned first = STDERR_FILENO + 1;
+  for (; *kept >= 0; first = *kept++ + 1) close_files(first, *kept - 1);
+  close_files(first, ~0U);
 }
 
 // Has the kernel kill this process group while it closes the files of a dying node. The next leader
@@ -67,7 +81,7 @@ static void attach_lifeline(void) {
   close(lifeline_file);
 }
 
-_Noreturn static void execute(const struct grapevine_command *command, pid_t supervisor) {
+_Noreturn static void execute(char *const *arguments, char *const *environment, pid_t supervisor) {
   setpgid(0, 0);
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (getppid() != supervisor) _exit(cannot_start);
@@ -77,28 +91,26 @@ _Noreturn static void execute(const struct grapevine_command *command, pid_t sup
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, NULL);
-  execvpe(command->arguments[0], command->arguments, command->environment);
-  fail(command->arguments[0]);
+  execvpe(arguments[0], arguments, environment);
+  fail(arguments[0]);
 }
 
-static void signal_group(pid_t child, int number) {
-  // The child may not have created its process group yet.
-  if (kill(-child, number) != 0) kill(child, number);
-}
-
-// Reaps all exited processes, and stores the child's status if it is among them.
-static void reap(pid_t child, int *status) {
-  int code;
-  for (pid_t ended; (ended = waitpid(-1, &code, WNOHANG)) > 0;) {
-    if (ended == child) *status = code;
+// Reaps all exited processes, and returns whether any are left.
+static int reap(struct job *job) {
+  int status;
+  pid_t ended;
+  while ((ended = waitpid(-1, &status, WNOHANG)) > 0) {
+    if (ended == job->child) job->status = status;
   }
+  return ended == 0;
 }
 
 static void stop(struct job *job) {
   if (job->kill_time != never) return;
   job->kill_time = now() + job->command->stop_nanoseconds;
-  signal_group(job->child, SIGTERM);
-  signal_group(job->child, SIGCONT);
+  grapevine_signal_descendants(SIGTERM, job->child);
+  kill(-job->child, SIGTERM);
+  kill(-job->child, SIGCONT);
 }
 
 static void report_expiry(void) { send(control_file, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL); }
@@ -117,6 +129,8 @@ static int read_messages(struct job *job) {
   while ((size = recv(control_file, &message, sizeof message, MSG_DONTWAIT)) == sizeof message) {
     if (message == grapevine_stop) {
       stop(job);
+    } else if (message < grapevine_first_signal) {
+      if (job->status == running) kill(job->child, (int)(grapevine_first_signal - message));
     } else if (job->lease_end != never) {
       job->lease_end = message == grapevine_end_lease ? earlier(job->lease_end, now()) : message;
     }
@@ -124,97 +138,81 @@ static int read_messages(struct job *job) {
   return size < 0 && errno == EAGAIN;
 }
 
-// Returns the child's exit status, or `running` if the caller must kill the child.
-static int watch(struct job job, int ends, int timer) {
+// Returns when the job has ended, or must be killed.
+static void watch(struct job *job, int ends, int timer) {
   struct pollfd files[] = {{control_file, POLLIN, 0}, {ends, POLLIN, 0}, {timer, POLLIN, 0}};
-  for (int status = running;;) {
-    reap(job.child, &status);
-    // After SIGTERM, wait for the whole process group: a wrapper may exit before its worker.
-    if (status != running && (job.kill_time == never || kill(-job.child, 0) != 0)) return status;
-    if (!read_messages(&job)) return status;
-    if (job.lease_end <= now()) expire_lease(&job);
-    if (job.kill_time <= now()) return status;
+  // After SIGTERM, wait for all descendants: a wrapper may exit before its worker.
+  while (reap(job) && (job->status == running || job->kill_time != never) && read_messages(job)) {
+    if (job->lease_end <= now()) expire_lease(job);
+    if (job->kill_time <= now()) return;
 
-    int64_t due = earlier(job.lease_end, job.kill_time);
+    int64_t due = earlier(job->lease_end, job->kill_time);
     struct itimerspec limit = {.it_value = {due / second, due % second}};
-    if (due != never && timerfd_settime(timer, TFD_TIMER_ABSTIME, &limit, NULL) != 0) return status;
+    if (due != never && timerfd_settime(timer, TFD_TIMER_ABSTIME, &limit, NULL) != 0) return;
     if (poll(files, 3, -1) <= 0) continue;
     struct signalfd_siginfo buffer;
-    if (files[1].revents && read(ends, &buffer, sizeof buffer) < 0) return status;
+    if (files[1].revents && read(ends, &buffer, sizeof buffer) < 0) return;
   }
 }
 
-// Sends SIGKILL to all direct children, and returns how many were signaled.
-static int kill_children(void) {
-  int count = 0;
-  DIR *folder = opendir("/proc");
-  for (struct dirent *entry; folder && (entry = readdir(folder));) {
-    siginfo_t info;
-    pid_t process = atoi(entry->d_name);
-    // waitid fails for any process that isn't a child.
-    if (process > 0 && waitid(P_PID, process, &info, WEXITED | WNOHANG | WNOWAIT) == 0) {
-      count += kill(process, SIGKILL) == 0;
-    }
-  }
-  if (folder) closedir(folder);
-  return count;
-}
-
-// Kills all descendants. The supervisor is a subreaper, so it inherits every orphan, even from
-// another session.
-static void kill_descendants(void) {
-  for (pid_t ended; (ended = waitpid(-1, NULL, WNOHANG)) >= 0;) {
-    if (ended > 0) continue;
-    if (kill_children() == 0) return;
-    waitpid(-1, NULL, 0);
-  }
-}
-
-_Noreturn static void supervise(const struct grapevine_command *command) {
-  sigset_t signals;
-  sigfillset(&signals);
-  sigprocmask(SIG_SETMASK, &signals, NULL);
-  signal(SIGCHLD, SIG_DFL);
-  // Signals aimed at the parent's terminal, process group or name must not reach the supervisor.
-  setsid();
+// Returns the wait status of the command's first process.
+static int supervise(const struct grapevine_command *command, char *const *arguments,
+                     char *const *environment) {
   prctl(PR_SET_NAME, "supervisor");
   prctl(PR_SET_CHILD_SUBREAPER, 1);
-  dup2(command->input, STDIN_FILENO);
-  dup2(command->output, STDOUT_FILENO);
-  int lifeline = command->lifeline == control_file ? dup(control_file) : command->lifeline;
-  dup2(command->control, control_file);
-  dup2(lifeline, lifeline_file);
-  close_files_from(lifeline_file + 1);
   // The parent may have been paused since it checked the lease.
   if (command->lease_end <= now()) {
     report_expiry();
     _exit(128 + SIGTERM);
   }
 
+  sigset_t signals;
   sigemptyset(&signals);
   sigaddset(&signals, SIGCHLD);
   int ends = signalfd(-1, &signals, SFD_CLOEXEC);
   int timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
   pid_t supervisor = getpid(), child = ends < 0 || timer < 0 ? -1 : fork();
-  if (child < 0) fail(command->arguments[0]);
-  if (child == 0) execute(command, supervisor);
+  if (child < 0) fail(arguments[0]);
+  if (child == 0) execute(arguments, environment, supervisor);
+  // The child may not have created its process group yet.
+  setpgid(child, child);
 
-  int status = watch((struct job){command, child, command->lease_end, never}, ends, timer);
-  if (status == running) {
-    kill(-child, SIGKILL);
-    kill(child, SIGKILL);
+  struct job job = {command, child, running, command->lease_end, never};
+  watch(&job, ends, timer);
+  if (reap(&job)) kill(-child, SIGKILL);
+  if (job.status == running) {
     // Daemons must not run on while a large child takes its time to exit.
-    kill_children();
-    waitpid(child, &status, 0);
+    grapevine_signal_descendants(SIGKILL, child);
+    waitpid(child, &job.status, 0);
   }
-  kill_descendants();
-  _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+  return job.status;
 }
 
-pid_t grapevine_supervise(const struct grapevine_command *command) {
-  pid_t process = fork();
-  if (process == 0) supervise(command);
-  return process;
+pid_t grapevine_supervise(const struct grapevine_command *command, char *const *arguments,
+                          char *const *environment, const int *kept_files) {
+  pid_t guard = fork();
+  if (guard != 0) return guard;
+
+  sigset_t signals;
+  sigfillset(&signals);
+  sigprocmask(SIG_SETMASK, &signals, NULL);
+  signal(SIGCHLD, SIG_DFL);
+  // Signals aimed at the parent's terminal, process group or name must not reach these processes.
+  setsid();
+  prctl(PR_SET_NAME, "job-guard");
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  for (int file = 0; file <= STDERR_FILENO; file++) dup2(command->standard_files[file], file);
+  close_files_except(kept_files);
+  control_file = command->control;
+  lifeline_file = command->lifeline;
+
+  int status = 0;
+  pid_t supervisor = fork();
+  if (supervisor < 0) fail(arguments[0]);
+  if (supervisor == 0) status = supervise(command, arguments, environment);
+  if (supervisor > 0) waitpid(supervisor, &status, 0);
+  grapevine_end_descendants();
+  grapevine_exit_like(status);
 }
 
 int grapevine_memory_file(const void *bytes, size_t count) {

@@ -30,7 +30,11 @@ extension CommandOptions {
   /// Parses the arguments that follow the command's name.
   ///
   /// - Throws: ``UsageError``, which names the invalid argument and the expected form.
-  init(_ arguments: [Argument], of command: Subcommand) throws {
+  init(
+    _ arguments: [Argument],
+    of command: Subcommand,
+    variables: OptionVariables = OptionVariables()
+  ) throws {
     self.init()
     let leading = Array(arguments.prefix { $0 != "--" })
     let names = (command.rawValue, "grapevine \(command) --help")
@@ -40,9 +44,55 @@ extension CommandOptions {
     }
     for (option, value) in given { try option.apply(value, to: &self) }
     (operands, trailing) = (words, Array(arguments.dropFirst(leading.count + 1)))
-    let nodeOptions = given.map(\.option.name).filter(Self.nodeOptionNames.contains)
-    joinsCluster = !Subcommand.queries.contains(command) || !nodeOptions.isEmpty
-    if joinsCluster { try node.finalize(given: nodeOptions) }
+    try chooseNode(for: command, given: given.map(\.option.name), variables)
+  }
+
+  /// Decides between a control socket, a status page and a join; arguments come before variables.
+  private mutating func chooseNode(
+    for command: Subcommand,
+    given: [String],
+    _ variables: OptionVariables
+  ) throws {
+    let isQuery = Subcommand.queries.contains(command) && (command != .watch || keys.isEmpty)
+    let words = operands + trailing
+    let hasAddress =
+      isQuery && !words.isEmpty
+      && (command != .get || words.count > 2
+        || node.controlPath == nil && words[0].bytes.contains(UInt8(ascii: ":")))
+    let joinOption = given.first(where: Self.nodeOptionNames.contains)
+    let rival = hasAddress ? "HOST:PORT" : joinOption
+    if let rival, node.controlPath != nil {
+      throw UsageError("--control takes the place of \(rival): leave out one of them")
+    }
+    let ignored = given + (rival == nil ? [] : ["--control"]) + (hasAddress ? ["--join"] : [])
+    let open = Self.table(for: command).filter {
+      !ignored.contains($0.name)
+        && (command == .lead || OptionVariables.sharedOptions.contains($0.name))
+    }
+    let others = try variables.apply(open, to: &self)
+    let needsJoin = joinOption != nil || others.contains("--join") || others.contains("--key-file")
+    joinsCluster = node.controlPath == nil && (!isQuery || needsJoin)
+    if joinsCluster { try node.finalize(given: given + others) }
+  }
+
+  /// The client of the local node; nil if the command doesn't use a control socket.
+  var controlClient: ControlClient? {
+    let style: ControlLine.Style =
+      isJSON ? .json : QueryOutput.standard.isTerminal ? .terminal : .pipe
+    return node.controlPath.map { ControlClient(path: $0, style: style, timeout: timeout) }
+  }
+
+  /// Returns the second operand, or standard input if that is `-`.
+  func payload() throws -> [UInt8] {
+    guard operands.dropFirst().first == "-" else {
+      return (operands + trailing).dropFirst().first?.bytes ?? []
+    }
+    let limit = ClusterMessage.payloadSizeLimit
+    let bytes = try StandardInput.readToEnd(atMost: limit + 1)
+    guard bytes.count <= limit else {
+      throw CommandError("the input is too long: it has more than \(limit) bytes")
+    }
+    return bytes
   }
 
   /// Returns all operands as strings, or throws a usage error if their number is outside `count`.
@@ -71,6 +121,11 @@ extension CommandOptions {
         $0.keys.append(try Optional($1.text()).validated { !$0.isEmpty && !$0.hasPrefix("=") })
       }
       .repeatable.limited(to: [.members, .ask]),
+    Row("--key KEY", "Runs the command after -- with the values of this key.")
+      .accepts("a key, such as service/web") {
+        $0.keys = [try Optional($1.text()).validated { !$0.isEmpty }]
+      }
+      .limited(to: [.watch]),
     Row("--to MEMBER", "Asks only this member. Repeat the option for more members.")
       .accepts("a member's name", default: "all") { $0.recipients.append(try $1.text()) }
       .repeatable.limited(to: [.ask]),
@@ -95,10 +150,13 @@ extension CommandOptions {
     )
     .duration(\.node.minorityWait, "0s..24h", "0s or 2min").limited(to: [.lead]),
     Row("--stop-timeout TIME", "The time between SIGTERM and SIGKILL when COMMAND is stopped.")
-      .duration(\.stopTimeout, "0s..24h", "500ms or 30s").limited(to: [.lead]),
+      .duration(\.stopTimeout, "0s..24h", "500ms or 30s").limited(to: [.lead, .watch]),
     Row("--timeout TIME", "How long to wait for an answer.")
       .duration(\.timeout, "10ms..60min", "500ms or 10s")
       .limited(to: Subcommand.allCases.filter { $0 != .lead }),
+    NodeOptions.controlOption("Uses the node that has this --control, and joins no cluster.")
+      .describingDefault { _ in "$GRAPEVINE_CONTROL" }
+      .applied(to: \Self.node).limited(to: Subcommand.allCases.filter { $0 != .lead }),
     Row("--json", "Prints one JSON object per line instead of text.").flag(\.isJSON),
   ]
 

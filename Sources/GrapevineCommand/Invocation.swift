@@ -1,15 +1,22 @@
+internal import CGrapevineChild
 internal import Glibc
 internal import GrapevineCommandLine
 
 /// Runs the program `grapevine`, and returns its exit status.
+///
+/// It takes the arguments of `main`, because `CommandLine` is empty where /proc isn't mounted.
 @_cdecl("grapevine_main")
-public func runGrapevine() -> CInt {
+public func runGrapevine(_ count: CInt, _ words: UnsafePointer<UnsafePointer<CChar>>) -> CInt {
+  grapevine_continue_under_init()
+  defer { for queue: OutputQueue in [.standardOutput, .standardError] { queue.flush() } }
   do {
-    return try Invocation(arguments: Argument.ofProcess).run()
+    let variables = OptionVariables(variables: OptionVariables.environment)
+    let arguments = (0..<Int(count)).dropFirst().map { Argument(cString: words[$0]) }
+    return try Invocation(arguments: arguments, variables: variables).run()
   } catch is QueryOutput.Closed {
     return 0
   } catch {
-    StandardError.write("grapevine: \(error)\n")
+    OutputQueue.standardError.append("grapevine: \(error)\n")
     return error is UsageError ? 2 : 1
   }
 }
@@ -18,13 +25,13 @@ public func runGrapevine() -> CInt {
 enum Invocation {
   /// Prints the help or the version.
   case text(String)
-  case node([Argument])
+  case node(NodeOptions)
   case command(Subcommand, CommandOptions)
 
   /// Parses the arguments that follow the program's name.
   ///
   /// - Throws: ``UsageError``, which names the invalid argument and the expected form.
-  init(arguments: [Argument]) throws {
+  init(arguments: [Argument], variables: OptionVariables = OptionVariables()) throws {
     let words = arguments.prefix { $0 != "--" }
     let rest = Array(arguments.dropFirst())
     guard let first = arguments.first, first != "help", !words.contains(where: \.isHelp) else {
@@ -36,9 +43,9 @@ enum Invocation {
     if words.contains("--version") {
       self = .text(VersionText.text)
     } else if first == "node" {
-      self = .node(rest)
+      self = .node(try NodeOptions(arguments: rest, of: Self.program, variables: variables))
     } else if let command = Subcommand(rawValue: "\(first)") {
-      self = .command(command, try CommandOptions(rest, of: command))
+      self = .command(command, try CommandOptions(rest, of: command, variables: variables))
     } else if first.isOption {
       throw UsageError("a command must come before “\(first)”: grapevine --help lists them")
     } else {
@@ -51,7 +58,7 @@ enum Invocation {
     signal(SIGPIPE, SIG_IGN)
     switch self {
     case .text(let text): StandardOutput.write(text + "\n")
-    case .node(let arguments): return try Self.program.run(arguments)
+    case .node(let options): return try NodeSession.run(options)
     case .command(let command, let options): return try Self.run(command, options)
     }
     return 0
@@ -60,12 +67,14 @@ enum Invocation {
   private static func run(_ command: Subcommand, _ options: CommandOptions) throws -> CInt {
     switch command {
     case .lead: return try LeadCommand(options).run()
-    case .broadcast:
-      return try CommandSession.run(options, MessageCommand(options, of: command).broadcast)
-    case .ask: return try CommandSession.run(options, MessageCommand(options, of: command).ask)
-    case .reach:
-      let name = try options.operandTexts(1...1, of: command)[0]
-      return try CommandSession.run(options) { try await $0.reach(name) }
+    case .watch where !options.keys.isEmpty: return try WatchCommand(options).run()
+    case .set, .delete, .leave, .broadcast, .ask, .reach:
+      if let client = options.controlClient { return try client.run(command, options) }
+      guard !Subcommand.changes.contains(command) else {
+        let advice = "as in: grapevine \(command.example)"
+        throw UsageError("\(command) needs --control PATH or GRAPEVINE_CONTROL, \(advice)")
+      }
+      return try CommandSession.run(options, CommandSession.body(of: command, options))
     default: return try Query(command, options).run()
     }
   }
@@ -81,22 +90,24 @@ extension Invocation {
   }
 
   static var help: String {
-    let entries = Subcommand.allCases.map { ($0.usage, $0.summary) }
-    let (queries, others) = (
-      entries.prefix(Subcommand.queries.count), entries.dropFirst(Subcommand.queries.count)
-    )
+    func section(_ title: String, _ commands: [Subcommand], first: [(String, String)] = [])
+      -> [String]
+    {
+      Help.section(title, first + commands.map { ($0.usage, $0.summary) }, 30)
+    }
     let parts: [[String]] = [
       ["grapevine runs a node of a cluster, looks into a cluster, and uses it.", ""],
       [
         "usage: grapevine COMMAND [OPTIONS]", "       grapevine COMMAND --help",
         "       grapevine --version",
       ],
-      Help.section("commands that read a node's status page:", Array(queries), 30),
-      Help.section(
-        "commands that join the cluster as a node:",
-        [("node", "Runs a node.")] + others,
-        30
+      section("commands that run a node:", [.lead], first: [("node", "Runs a node.")]),
+      section("commands that read a node's status page or control socket:", Subcommand.queries),
+      section(
+        "commands that join the cluster, or use a control socket:",
+        [.broadcast, .ask, .reach]
       ),
+      section("commands that change a node through its control socket:", Subcommand.changes),
     ]
     return parts.joined().joined(separator: "\n")
   }

@@ -4,13 +4,16 @@ internal import GrapevineCommandLine
 enum Subcommand: String, CaseIterable, Sendable {
   case members, watch, get, status, locks, topics
   case lead, broadcast, ask, reach
+  case set, delete, leave
 
   /// The commands that read a status page.
   static let queries: [Subcommand] = [.members, .watch, .get, .status, .locks, .topics]
+  /// The commands that change the local node, and so need its control socket.
+  static let changes: [Subcommand] = [.set, .delete, .leave]
   /// The commands that can join the cluster as a node.
   ///
-  /// A query joins only if it is given a node option. The other commands always join.
-  static let joiningCommands = allCases.filter { $0 != .status && $0 != .topics }
+  /// A query joins only if it is given a node option. The others join unless they have a socket.
+  static let joiningCommands = allCases.filter { !(changes + [.status, .topics]).contains($0) }
 
   var usage: String {
     switch self {
@@ -19,6 +22,9 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .lead: "lead NAME -- COMMAND…"
     case .broadcast, .ask: "\(self) TOPIC [TEXT]"
     case .reach: "reach MEMBER"
+    case .set: "set KEY VALUE"
+    case .delete: "delete KEY"
+    case .leave: "leave"
     }
   }
 
@@ -27,17 +33,20 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .members: "members :7000 --state live --key role=web"
     case .watch, .status, .locks, .topics: "\(self) :7000"
     case .get: "get :7000 web-1 role"
-    case .lead: "lead --join web-1:7000 cron -- ./run-jobs"
+    case .lead: "lead --join web-1:7000 scheduler -- ./scheduler"
     case .broadcast: "broadcast --join web-1:7000 deploy v42"
     case .ask: "ask --join web-1:7000 load"
     case .reach: "reach --join web-1:7000 db-1"
+    case .set: "set --control /run/grapevine/control role db"
+    case .delete: "delete --control /run/grapevine/control role"
+    case .leave: "leave --control /run/grapevine/control"
     }
   }
 
   var summary: String {
     switch self {
     case .members: "Lists the members."
-    case .watch: "Prints changes until Ctrl-C."
+    case .watch: "Prints changes, or runs a command for them."
     case .get: "Shows a member's keys, or one value."
     case .status: "Shows a node's own state and counters."
     case .locks: "Shows leaders, and who holds which lock."
@@ -46,6 +55,9 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .broadcast: "Sends a message to all members."
     case .ask: "Asks members, and prints their answers."
     case .reach: "Says by which ways a member answers."
+    case .set: "Sets a key of the node."
+    case .delete: "Deletes a key of the node."
+    case .leave: "Makes the node leave and exit."
     }
   }
 
@@ -69,7 +81,13 @@ enum Subcommand: String, CaseIterable, Sendable {
     let payloadHelp = "TEXT is empty by default; with - it is read from standard input."
     return switch self {
     case .members, .status, .locks, .topics: "Without an address it asks :7000. \(Self.addressHelp)"
-    case .watch: "If the node goes away, it says so and waits for it. \(Self.addressHelp)"
+    case .watch:
+      """
+      grapevine watch --key KEY -- COMMAND… runs COMMAND at the start and after changes, one run \
+      at a time. COMMAND gets the live members' values on standard input, one on each line. This \
+      form joins the cluster unless it has --control. Without --key, watch prints all changes. If \
+      the node goes away, it says so and waits for it. \(Self.addressHelp)
+      """
     case .get: "A pipe or file gets the exact bytes of a value. \(Self.addressHelp)"
     case .lead:
       """
@@ -81,16 +99,19 @@ enum Subcommand: String, CaseIterable, Sendable {
       grapevine prints to standard error.
       """
     case .broadcast:
-      "Joins the cluster, and waits until all members have the message. \(payloadHelp)"
-    case .ask: "Joins the cluster, and asks. grapevine node --on answers. \(payloadHelp)"
-    case .reach: "Joins the cluster, and tries MEMBER by packet, by stream and through relays."
+      "Waits until all members have the message. \(payloadHelp)"
+    case .ask: "Asks all members by default. grapevine node --on answers. \(payloadHelp)"
+    case .reach: "Tries MEMBER by packet, by stream and through relays."
+    case .set: "With - as VALUE, it reads standard input. The key lasts until the node stops."
+    case .delete: "It fails if the node has no such key."
+    case .leave: "It returns when the node has left, and its port and socket are free."
     }
   }
 
   private static let addressHelp = """
     HOST:PORT is the address that a node gossips on, such as web-1:7000 or [::1]:7000, or the URL \
-    of its status page, which must be on. :7000 is this machine. Put -- \
-    before a word that begins with a hyphen.
+    of its status page, which must be on. :7000 is this machine. Leave it out with --control. \
+    Put -- before a word that begins with a hyphen.
     """
 
   private var exitStatuses: [(String, String)] {
@@ -105,6 +126,7 @@ enum Subcommand: String, CaseIterable, Sendable {
           "None answered, or one failed."
         )
       case .reach: ("The member answers packets and streams.", "It doesn't.")
+      case .set, .delete, .leave: ("The node has done it.", "It refused, or can't be reached.")
       default:
         ("The node answered.", "The node can't be asked, or knows no such member, key or ring.")
       }

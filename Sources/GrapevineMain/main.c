@@ -2,6 +2,6 @@
 // build files of `Grapevine` on a case-insensitive file system, such as a Mac's shared folder.
 
 // Defined in Sources/GrapevineCommand/Invocation.swift.
-extern int grapevine_main(void);
+extern int grapevine_main(int count, char **words);
 
-int main(void) { return grapevine_main(); }
+int main(int count, char **words) { return grapevine_main(count, words); }

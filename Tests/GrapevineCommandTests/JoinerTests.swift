@@ -31,7 +31,7 @@ import Testing
   private func makeJoining(
     _ node: Node,
     limit: Duration,
-    report: @escaping @Sendable (NodeMessage) -> Void = { _ in }
+    report: @escaping @Sendable (Joiner.Progress) -> Void = { _ in }
   ) -> Joiner {
     Joiner(node: node, addresses: ["pods.test"], timeout: limit, report: report)
   }
@@ -40,7 +40,7 @@ import Testing
     let places = makePlaces(on: 28)
     let first = try makeNode(at: places[0], findingAll: places)
     defer { first.close() }
-    let (messages, sink) = AsyncStream<NodeMessage>.makeStream()
+    let (messages, sink) = AsyncStream<Joiner.Progress>.makeStream()
     let joining = makeJoining(first, limit: .seconds(30)) { sink.yield($0) }
     let outcome = Task { await joining.run() }
     let message = await messages.first { _ in true }

@@ -145,8 +145,10 @@ extension NodeLoopbackTests {
     two.stop()
     one.signal(signal)
     try await one.line("stopping on \(StopSignals.name(signal))")
-    one.signal(signal)
-    #expect(try await one.status() == 128 + signal, "\(one.transcript)")
+    // Neither SIGHUP nor an immediate repetition is a second request.
+    try await Task.sleep(for: .milliseconds(250))
+    for number in [SIGHUP, SIGTERM] { one.signal(number) }
+    #expect(try await one.status() == 128 + SIGTERM, "\(one.transcript)")
     #expect(!one.output.contains("gone"))
   }
 

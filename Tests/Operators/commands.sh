@@ -28,7 +28,7 @@ fi
 touch "$folder"/700{0,1,2,3}
 node 7000 --name web-1 --set role=web --on echo cat --on news "cat >>$folder/news" --on job 'exit 3'
 node 7001 --name web-2 --set role=web --on echo 'echo "$GRAPEVINE_NODE"; echo two' --on job true
-node 7002 --name db-1 --set role=db
+node 7002 --name db-1 --set role=db --control "$folder/control"
 db=$!
 shows 7001 'joined  *db-1'
 [[ $(grep -c WARNING "$folder/7000" || true) == "$([[ ${KEYED:-} ]] && echo 0 || echo 1)" ]]
@@ -75,9 +75,11 @@ kill -CONT "$db"
 [[ ${KEYED:-} ]] || exit 0
 echo '--- wrong keys'
 key=()
+expect 0 '^web-1: hello' ask --control "$folder/control" echo hello
+expect 0 '^web-2 ' members --control "$folder/control"
 expect 1 'use grapevine with --key-file' members
 openssl rand -hex 32 >"$folder/other"
 expect 1 'key or certificate was refused' ask --key-file "$folder/other" --join-timeout 1s echo
-echo secret >"$folder/other"
-expect 1 'key file .* hexadecimal' ask --key-file "$folder/other" echo
+printf '# keys\r\n\r\nsecret\r\n' >"$folder/other"
+expect 1 'key file .* line 3: .* hexadecimal' ask --key-file "$folder/other" echo
 ! grep secret "$folder/out" || exit 1

@@ -44,6 +44,8 @@ private struct Exception: Sendable {
       Exception(file: "Files.swift", reason: "programs use files, the transport does not"),
       Exception(file: "ChildProgram.swift", reason: "eval runs programs, the transport does not"),
       Exception(file: "ChildCommand.swift", reason: "so does the command grapevine"),
+      Exception(file: "File.swift", reason: "it wraps the command's blocking calls"),
+      Exception(file: "UnixAddress.swift", reason: "only the command has Unix sockets"),
       Exception(file: "PlainSocket.swift", reason: "the transport is compared with it"),
     ]
     for file in shipped where !exceptions.contains(where: { $0.file == file.name }) {

@@ -11,15 +11,14 @@
 static const int64_t grapevine_stop = -1;
 /// The control message that ends the lease now.
 static const int64_t grapevine_end_lease = -2;
+/// The control message that, minus a signal's number, sends that signal to the first process.
+static const int64_t grapevine_first_signal = -100;
 
-/// A command to run, and its file descriptors.
+/// The file descriptors and time limits of a command.
 struct grapevine_command {
-  /// The NULL-terminated argument list; the program is looked up on PATH.
-  char *const *arguments;
-  char *const *environment;
-  int input;
-  int output;
-  /// A stream socket for `int64_t` messages: one of the two above, or a later end of the lease.
+  /// Standard input, output and error.
+  int standard_files[3];
+  /// A stream socket for `int64_t` messages: one of those above, or a later end of the lease.
   ///
   /// Closing it sends SIGKILL to the command. The supervisor writes one byte to it if the lease
   /// ends before the command does.
@@ -34,11 +33,21 @@ struct grapevine_command {
   int64_t lease_stop_nanoseconds;
 };
 
-/// Starts a supervisor process that runs the command; returns its PID, or -1 with errno set.
+/// Runs a command under a supervisor, which runs under a guard; returns the guard's PID, or -1.
 ///
-/// The supervisor outlives its parent. When the command exits, the supervisor kills all of the
-/// command's descendants. It then exits with the command's status, or 128 plus the signal number.
-pid_t grapevine_supervise(const struct grapevine_command *command);
+/// Both outlive their parent. When the command exits or one of the two is killed, they kill all of
+/// the command's descendants, and wait for them. The control socket stays open until then. They exit
+/// with the command's status, or 128 plus the signal number.
+///
+/// `arguments` and `environment` end with NULL, and the program is looked up on PATH. `kept_files`
+/// are the further descriptors that stay open, in ascending order, followed by -1.
+pid_t grapevine_supervise(const struct grapevine_command *command, char *const *arguments,
+                          char *const *environment, const int *kept_files);
+
+/// In the first process of a container, returns in a child; call it before starting any thread.
+///
+/// The first process then forwards signals, reaps orphans, and exits when the child does.
+void grapevine_continue_under_init(void);
 
 /// Returns the descriptor of an in-memory file with these bytes, or -1 with errno set.
 int grapevine_memory_file(const void *bytes, size_t count);

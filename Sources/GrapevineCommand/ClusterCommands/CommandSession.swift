@@ -2,45 +2,52 @@ internal import Glibc
 internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
-internal import GrapevineTransport
 
-/// Runs a temporary node that joins the cluster for the duration of one command.
+/// The node on which one command runs, and the destination of the command's output.
 struct CommandSession: Sendable {
+  typealias Body = @Sendable (CommandSession) async throws -> CInt
+
   let node: Node
   let options: CommandOptions
+  /// Whether the node exists only for this command, and so is no member that the user means.
+  var isTemporary: Bool = true
+  var isTerminal: Bool = QueryOutput.standard.isTerminal
+  var write: @Sendable ([UInt8]) throws -> Void = { try QueryOutput.standard.write($0) }
+  /// Writes to the command's standard error.
+  var diagnose: @Sendable (String) -> Void = { OutputQueue.standardError.append($0) }
 
-  /// Joins the cluster, runs `body`, and leaves; returns the exit status.
+  /// Checks the operands of `broadcast`, `ask` or `reach`, and returns the command's work.
+  static func body(of command: Subcommand, _ options: CommandOptions) throws -> Body {
+    guard command == .reach else {
+      let message = try MessageCommand(options, of: command)
+      return { try await command == .ask ? message.ask($0) : message.broadcast($0) }
+    }
+    let name = try options.operandTexts(1...1, of: command)[0]
+    return { try await $0.reach(name) }
+  }
+
+  /// Joins the cluster as a temporary node, runs `body`, and leaves; returns the exit status.
   ///
   /// The first signal cancels `body`, and a second one exits the process.
   static func run(
     _ options: CommandOptions,
     logSink: (any LogSink)? = nil,
-    _ body: @escaping @Sendable (CommandSession) async throws -> CInt
+    job: ChildCommand? = nil,
+    _ body: @escaping Body
   ) throws -> CInt {
-    let signals = StopSignals.prepareForNode()
+    let forwarded = job == nil ? [] : [SIGQUIT, SIGPWR, SIGXCPU, SIGVTALRM, SIGIO]
+    let signals = StopSignals.prepareForNode(also: forwarded)
     let session = CommandSession(node: try options.node.start(logSink: logSink), options: options)
     defer { session.node.close() }
-    let (signal, outcome) = (Locked<CInt?>(nil), Locked<Result<CInt, any Error>?>(nil))
-    let work = Task {
+    return try signals.run(for: job) {
       try await session.join()
       return try await body(session)
-    }
-    _ = try WorkerThread {
-      let first = signals.next()
-      signal.withLock { $0 = first }
+    } willStop: {
       // Stop voting now, since a replacement may start while `body` is still stopping.
       try? session.node.announceLeaving()
-      work.cancel()
-      StopSignals.exitProcess(signals.next())
-    }
-    Task {
-      let result = await work.result
+    } finally: {
       _ = try? await session.node.leave()
-      outcome.withLockNotifying { $0 = result }
     }
-    let result: Result<CInt, any Error> = outcome.wait { $0 }
-    if case .failure = result, let signal = signal.withLock({ $0 }) { return 128 + signal }
-    return try result.get()
   }
 
   private func join() async throws {
@@ -61,24 +68,18 @@ struct CommandSession: Sendable {
     if let error = CommandError(nameConflictOf: node) { throw error }
   }
 
-  /// Returns the member called `name`, which must not be this node.
+  /// Returns the member called `name`, which must not be a temporary node itself.
   ///
   /// - Throws: ``CommandError`` if there is no such member. The error lists the known names.
   func member(named name: String) throws -> Member {
-    if let member = node.member(named: name), !member.isSelf { return member }
-    let names = node.memberSummaries.filter { !$0.isSelf && !$0.hasLeft }.map(\.name)
+    if let member = node.member(named: name), includes(member) { return member }
+    let names = node.memberSummaries.filter { includes($0) && !$0.hasLeft }.map(\.name)
     throw CommandError(missing: "member", name, among: names.map(ByteText.word))
   }
 
-  /// Renders a line as text, or as JSON with `--json`.
-  func rendered(_ line: SessionLine) -> String {
-    guard !options.isJSON else {
-      return line.fields.withCommonFields(event: line.eventName).printableLine + "\n"
-    }
-    return ([line.text] + line.details).map { "\($0)\n" }.joined()
-  }
+  func includes(_ member: Member) -> Bool { !member.isSelf || !isTemporary }
 
   func print(_ line: SessionLine) throws {
-    try QueryOutput.standard.write(Array(rendered(line).utf8))
+    try write(Array(line.rendered(isJSON: options.isJSON).utf8))
   }
 }

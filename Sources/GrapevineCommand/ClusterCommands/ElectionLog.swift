@@ -1,4 +1,3 @@
-internal import Glibc
 internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
@@ -11,7 +10,7 @@ struct ElectionLog: Sendable {
   let isJSON: Bool
 
   func report(_ event: String, _ text: String, _ fields: JSON) {
-    StandardError.write(line(event, text, fields))
+    OutputQueue.standardError.append(line(event, text, fields))
   }
 
   /// Renders a record, or returns nil if it has no bearing on the election.
@@ -37,9 +36,6 @@ struct ElectionLog: Sendable {
 
 extension ElectionLog: LogSink {
   func log(_ record: LogRecord) {
-    // Drop the record if the reader has stalled, because the node's watchers share this thread.
-    var state = pollfd(fd: STDERR_FILENO, events: Int16(POLLOUT), revents: 0)
-    guard let line = line(for: record), poll(&state, 1, 100) == 1 else { return }
-    StandardError.write(line)
+    if let line = line(for: record) { OutputQueue.standardError.append(line) }
   }
 }

@@ -11,9 +11,10 @@ struct LeadCommand: Sendable {
   private let command: ChildCommand
   private let log: ElectionLog
 
-  /// Extra time that the next leader waits beyond `--stop-timeout`, so that SIGKILL can take
-  /// effect.
-  private static let killGrace = Duration.seconds(2)
+  /// How long after SIGKILL a job that still runs is reported.
+  private static let killGrace: Duration = .seconds(2)
+  /// The lock stays until the job has ended, even if the job can't be killed.
+  private static let drain: Duration = .seconds(10 * 365 * 86_400)
 
   init(_ options: CommandOptions) throws {
     guard options.operands.count == 1, !options.trailing.isEmpty, options.operands[0] != "" else {
@@ -23,19 +24,18 @@ struct LeadCommand: Sendable {
     options.node.statusPage = .local
     self.options = options
     election = try options.operands[0].operandText()
-    command = ChildCommand(commandLine: options.trailing, stopTimeout: options.stopTimeout)
+    var command = ChildCommand(commandLine: options.trailing, stopTimeout: options.stopTimeout)
+    command.inheritedFiles = ChildCommand.openFiles()
+    self.command = command
     log = ElectionLog(election: election, isJSON: options.isJSON)
   }
 
   func run() throws -> CInt {
-    guard command.isExecutable else {
-      StandardError.write("grapevine: “\(command.commandLine[0])” is no program that can be run\n")
-      return 127
-    }
+    guard command.checkExecutable() else { return ChildCommand.notFoundStatus }
     // Ignore Ctrl-Z: it would stop only this process, and the command would keep running without
     // the lock.
-    signal(SIGTSTP, SIG_IGN)
-    return try CommandSession.run(options, logSink: log, campaign)
+    for number in [SIGTSTP, SIGTTIN, SIGTTOU] { signal(number, SIG_IGN) }
+    return try CommandSession.run(options, logSink: log, job: command, campaign)
   }
 
   private func campaign(_ session: CommandSession) async throws -> CInt {
@@ -50,9 +50,8 @@ struct LeadCommand: Sendable {
     }
     defer { announcer.cancel() }
     let status = Locked<CInt?>(nil)
-    let drain = options.stopTimeout + Self.killGrace
     do {
-      try await node.lead(election, majorityOf: options.majoritySize, drain: drain) { lock in
+      try await node.lead(election, majorityOf: options.majoritySize, drain: Self.drain) { lock in
         currentLock.withLock { $0 = lock }
         status.withLock { $0 = nil }
         let code = try await runCommand(under: lock, session)
@@ -82,11 +81,13 @@ struct LeadCommand: Sendable {
     if options.majoritySize != nil {
       command.lease = try ChildCommand.Lease(of: lock, stopPeriod: options.node.interval)
     }
+    let alarm = Locked<Task<Void, any Error>?>(nil)
+    defer { alarm.withLock { $0 }?.cancel() }
     let outcome = try await withTaskCancellationHandler { [command] in
       try await command.run()
     } onCancel: {
-      // Report from a task, so that a full pipe can't block the cancelling thread.
-      Task { log.report("stopping", "stopping the command", fields) }
+      log.report("stopping", "stopping the command", fields)
+      alarm.withLock { $0 = Task { try await reportSurvivors(fields) } }
     }
     let (status, isHeld) = (outcome.status, lock.isHeld)
     let isLost = outcome.hasLostLease || !isHeld
@@ -107,6 +108,12 @@ struct LeadCommand: Sendable {
     let text = "\(cause)the command ended with status \(status)"
     log.report(isLost ? "lost" : "ended", text, fields.adding(["status": Int(status)]))
     return isLost ? nil : status
+  }
+
+  private func reportSurvivors(_ fields: JSON) async throws {
+    try await Task.sleep(for: options.stopTimeout + Self.killGrace)
+    let message = "the command can't be killed: this host blocks the election until it has ended"
+    log.report("warning", "warning: \(message)", fields.adding(["message": message]))
   }
 
   private func announceLeaders(_ session: CommandSession, isLeading: () -> Bool) async {

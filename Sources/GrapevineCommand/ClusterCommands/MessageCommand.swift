@@ -16,22 +16,25 @@ struct MessageCommand: Sendable {
     guard options.recipients.isEmpty || options.keys.isEmpty else {
       throw UsageError("--to and --key both choose who is asked: leave out one of them")
     }
-    let isPiped = options.operands.dropFirst().first == "-"
-    payload = isPiped ? try Self.readInput() : words.dropFirst().first?.bytes ?? []
+    payload = try options.payload()
+    // This is no error, because scripts and ssh pass on an input that isn't meant for this command.
+    if words.count == 1, Self.hasRedirectedInput {
+      QueryOutput.standard.warn(
+        "the message is empty: put - after the topic to read standard input"
+      )
+    }
   }
 
-  private static func readInput() throws -> [UInt8] {
-    let limit = ClusterMessage.payloadSizeLimit
-    let bytes = try StandardInput.readToEnd(atMost: limit + 1)
-    guard bytes.count <= limit else {
-      throw CommandError("the input is too long: a message has \(limit) bytes at most")
-    }
-    return bytes
+  var operands: [Argument] { [Argument(topic), Argument(bytes: payload)] }
+
+  private static var hasRedirectedInput: Bool {
+    var info = stat()
+    return fstat(STDIN_FILENO, &info) == 0 && (info.st_mode & S_IFMT == S_IFIFO || info.st_size > 0)
   }
 
   func broadcast(_ session: CommandSession) async throws -> CInt {
     let (node, timeout) = (session.node, session.options.timeout)
-    let count = node.liveMemberCount - 1
+    let count = node.liveMemberCount - (session.isTemporary ? 1 : 0)
     try node.broadcast(topic, payload)
     let isDelivered = await node.waitForDelivery(atMost: timeout)
     try Task.checkCancellation()
@@ -50,33 +53,36 @@ struct MessageCommand: Sendable {
     let answers = try await session.node.ask(
       topic,
       payload,
-      to: Self.recipients(options),
+      to: Self.recipients(session),
       timeout: options.timeout
     )
     for await answer in answers { try print(answer, session) }
     try Task.checkCancellation()
     // A member without a handler counts as a failure only if `--to` named it, or if nobody
-    // answered.
+    // answered. The same goes for one that has left, such as the node of another command.
     let isAnswered = answers.unanswered.count < answers.asked.count
     let failures = answers.unanswered.filter {
-      $0.reason != .noListener || !options.recipients.isEmpty || !isAnswered
+      ![.noListener, .left].contains($0.reason) || !options.recipients.isEmpty || !isAnswered
     }
     var summary = SessionLine(asked: answers, on: topic)
     summary.details = failures.map { "\($0)" }
     if options.isJSON {
       try session.print(summary)
     } else {
-      StandardError.write(session.rendered(summary))
+      session.diagnose(summary.rendered(isJSON: false))
     }
     return failures.isEmpty && isAnswered ? 0 : 1
   }
 
-  private static func recipients(_ options: CommandOptions) -> ClusterMessage.Recipients {
+  private static func recipients(_ session: CommandSession) -> ClusterMessage.Recipients {
+    let options = session.options
     guard options.recipients.isEmpty else { return .named(options.recipients) }
     let filters = options.keys.map(MemberFilter.condition).map {
       ClusterMessage.Recipients.having($0, $1)
     }
-    return .matching { member in !member.isSelf && filters.allSatisfy { $0.includes(member) } }
+    return .matching { member in
+      session.includes(member) && filters.allSatisfy { $0.includes(member) }
+    }
   }
 
   /// Prints an answer, with the sender's name before each line.
@@ -84,10 +90,9 @@ struct MessageCommand: Sendable {
   /// Prints the raw bytes instead if `--to` names exactly one member, the output is not a terminal,
   /// and `--json` is not set.
   private func print(_ answer: ClusterMessage, _ session: CommandSession) throws {
-    let output = QueryOutput.standard
-    guard session.options.isJSON || session.options.recipients.count != 1 || output.isTerminal
+    guard session.options.isJSON || session.options.recipients.count != 1 || session.isTerminal
     else {
-      return try output.write(answer.payload)
+      return try session.write(answer.payload)
     }
     let newline = UInt8(ascii: "\n")
     let lines = answer.payload.dropLast(answer.payload.last == newline ? 1 : 0)

@@ -2,6 +2,7 @@ internal import CGrapevineChild
 internal import Glibc
 internal import GrapevineCommandLine
 internal import GrapevineCore
+internal import GrapevineTransport
 
 /// Runs a child program under a supervisor process.
 ///
@@ -14,6 +15,34 @@ struct ChildCommand: Sendable {
   /// The time between SIGTERM and SIGKILL.
   var stopTimeout: Duration
   var lease: Lease?
+  /// The descriptors above standard error that the program gets.
+  var inheritedFiles: [CInt] = []
+  private var hiddenVariables: [String] = []
+  /// The control socket of the current run, which copies of this value share.
+  private let running: Locked<File?> = Locked(nil)
+
+  /// The exit status for a program that can't be run, as in a shell.
+  static let notFoundStatus: CInt = 127
+
+  init(commandLine: [Argument], stopTimeout: Duration) {
+    (self.commandLine, self.stopTimeout) = (commandLine, stopTimeout)
+  }
+
+  /// Creates a node's helper, which must not speak for the node to the service manager.
+  init(shell command: Argument, stopTimeout: Duration) {
+    self.init(commandLine: ["/bin/sh", "-c", command], stopTimeout: stopTimeout)
+    hiddenVariables = [ServiceManager.variable]
+  }
+
+  /// What a program's output is collected for.
+  enum OutputUse {
+    /// It is useless unless it is whole, so a program that prints too much is killed.
+    case answer
+    /// Its beginning is enough.
+    case log
+    /// Its beginning is enough, and it includes standard error.
+    case reason
+  }
 
   /// A time limit that the supervisor enforces, even while this process is paused.
   struct Lease: Sendable {
@@ -33,8 +62,22 @@ struct ChildCommand: Sendable {
     let hasLostLease: Bool
   }
 
+  /// Returns the descriptors that this process has inherited; call it before opening any.
+  static func openFiles() -> [CInt] {
+    let end = CInt(min(sysconf(CInt(_SC_OPEN_MAX)), 65_536))
+    return (STDERR_FILENO + 1..<end).filter { fcntl($0, F_GETFD) == 0 }
+  }
+
+  /// Returns whether the program can be run, and otherwise says so on standard error.
+  func checkExecutable() -> Bool {
+    guard !isExecutable else { return true }
+    let text = "grapevine: “\(commandLine[0])” is no program that can be run\n"
+    OutputQueue.standardError.append(text)
+    return false
+  }
+
   /// Whether the program is executable, searching `PATH` as a shell does.
-  var isExecutable: Bool {
+  private var isExecutable: Bool {
     let name = String(decoding: commandLine[0].bytes, as: UTF8.self)
     let searchPath = getenv("PATH").map { String(cString: $0) } ?? "/bin:/usr/bin"
     let folders = searchPath.split(separator: ":", omittingEmptySubsequences: false)
@@ -48,38 +91,63 @@ struct ChildCommand: Sendable {
   ///
   /// Cancelling the task stops the program.
   func run() async throws -> Outcome {
-    try await run(input: STDIN_FILENO, output: STDOUT_FILENO) { _ in [] }
+    // The program has its own session, so nothing would keep it from taking the shell's keystrokes.
+    let isInBackground = ![-1, getpgrp()].contains(tcgetpgrp(STDIN_FILENO))
+    let input = try File(isInBackground ? open("/dev/null", O_RDONLY) : dup(STDIN_FILENO))
+    defer { withExtendedLifetime(input) {} }
+    return try await run(on: (input.descriptor, STDOUT_FILENO, STDERR_FILENO))
   }
 
-  /// Runs the program on `input`, and kills it once its output exceeds `outputLimit` bytes.
-  func run(input: [UInt8], outputLimit: Int) async throws -> Outcome {
+  /// Runs the program on `input`, with this process's standard output.
+  func run(input: [UInt8]) async throws -> Outcome {
+    let file = try File(grapevine_memory_file(input, input.count))
+    defer { withExtendedLifetime(file) {} }
+    return try await run(
+      on: (file.descriptor, OutputRelay.standardOutput, OutputRelay.standardError)
+    )
+  }
+
+  /// Runs the program on `input`, and collects its output until that exceeds `outputLimit` bytes.
+  func run(input: [UInt8], outputLimit: Int, as use: OutputUse = .answer) async throws -> Outcome {
     let file = try File(grapevine_memory_file(input, input.count))
     var (reader, writer): (File, File?) = try File.pair(pipe)
     defer { withExtendedLifetime(file) {} }
-    return try await run(input: file.descriptor, output: writer?.descriptor ?? -1) {
+    let output = writer?.descriptor ?? -1
+    let errors = use == .reason ? output : OutputRelay.standardError
+    return try await run(on: (file.descriptor, output, errors)) {
       writer = nil
     } collect: { [reader] control in
-      var (output, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 65_536))
-      while output.count <= outputLimit {
-        let count = read(reader.descriptor, &buffer, buffer.count)
-        guard count > 0 || (count < 0 && errno == EINTR) else { return output }
-        output += buffer[..<max(0, count)]
+      var output: [UInt8] = []
+      while let bytes = reader.read() {
+        if output.count <= outputLimit { output += bytes }
+        if output.count > outputLimit, use == .answer { control.killCommand() }
       }
-      shutdown(control.descriptor, CInt(SHUT_WR))
       return output
     }
   }
 
+  /// Sends a signal to the program's first process, if it runs.
+  func signal(_ number: CInt) {
+    running.withLock { $0 }?.send(grapevine_first_signal - Int64(number))
+  }
+
+  /// Kills the program if it runs, and blocks until all its processes have ended.
+  func kill() {
+    running.withLock { $0 }?.killCommand()
+    running.wait { $0 == nil ? () : nil }
+  }
+
   private func run(
-    input: CInt,
-    output: CInt,
+    on files: (CInt, CInt, CInt),
     didStart: () -> Void = {},
-    collect: @escaping @Sendable (_ control: File) -> [UInt8]
+    collect: @escaping @Sendable (_ control: File) -> [UInt8] = { _ in [] }
   ) async throws -> Outcome {
     try Task.checkCancellation()
-    let lifeline: (reader: File, writer: File) = try File.pair(pipe)
-    defer { withExtendedLifetime(lifeline) {} }
-    let (control, supervisor) = try start(input: input, output: output, lifeline: lifeline.reader)
+    var lifeline: (reader: File, writer: File?) = try File.pair(pipe)
+    defer { withExtendedLifetime(lifeline.reader) { lifeline.writer = nil } }
+    let (control, supervisor) = try start(on: files, lifeline: lifeline.reader)
+    running.withLock { $0 = control }
+    defer { running.withLockNotifying { $0 = nil } }
     didStart()
     // The task is unstructured, because a cancelled program needs its lease until it has stopped.
     let forwarder = lease.map { lease in
@@ -93,15 +161,12 @@ struct ChildCommand: Sendable {
       try await withCheckedThrowingContinuation { continuation in
         do {
           try WorkerThread {
-            let output = collect(control)
-            let status = Self.wait(supervisor)
-            let outcome = Outcome(status: status, output: output, hasLostLease: control.hasInput)
-            continuation.resume(returning: outcome)
+            continuation.resume(returning: Self.wait(supervisor, control, output: collect(control)))
           }
           .detach()
         } catch {
-          shutdown(control.descriptor, CInt(SHUT_WR))
-          _ = Self.wait(supervisor)
+          control.killCommand()
+          _ = Self.wait(supervisor, control, output: [])
           continuation.resume(throwing: error)
         }
       }
@@ -110,7 +175,7 @@ struct ChildCommand: Sendable {
     }
   }
 
-  private func start(input: CInt, output: CInt, lifeline: File) throws -> (
+  private func start(on files: (CInt, CInt, CInt), lifeline: File) throws -> (
     control: File, supervisor: pid_t
   ) {
     let (control, childEnd) = try File.pair {
@@ -119,31 +184,26 @@ struct ChildCommand: Sendable {
     let arguments = commandLine.map { strdup(Self.cString($0.bytes)) } + [nil]
     let environment = environment.map { strdup(Self.cString($0)) } + [nil]
     defer { for text in arguments + environment { free(text) } }
-    let supervisor = arguments.withUnsafeBufferPointer { arguments in
-      environment.withUnsafeBufferPointer { environment in
-        var command = grapevine_command(
-          arguments: arguments.baseAddress,
-          environment: environment.baseAddress,
-          input: input,
-          output: output,
-          control: childEnd.descriptor,
-          lifeline: lifeline.descriptor,
-          stop_nanoseconds: Int64(stopTimeout.wholeNanoseconds),
-          lease_end: lease.map { Int64($0.end.nanoseconds) } ?? .max,
-          lease_stop_nanoseconds: Int64(lease?.stopPeriod.wholeNanoseconds ?? 0)
-        )
-        return withExtendedLifetime(childEnd) { grapevine_supervise(&command) }
-      }
+    let kept = (inheritedFiles + [childEnd.descriptor, lifeline.descriptor]).sorted() + [-1]
+    let command = grapevine_command(
+      standard_files: files,
+      control: childEnd.descriptor,
+      lifeline: lifeline.descriptor,
+      stop_nanoseconds: Int64(stopTimeout.wholeNanoseconds),
+      lease_end: lease.map { Int64($0.end.nanoseconds) } ?? .max,
+      lease_stop_nanoseconds: Int64(lease?.stopPeriod.wholeNanoseconds ?? 0)
+    )
+    let supervisor = withExtendedLifetime(childEnd) {
+      grapevine_supervise([command], arguments, environment, kept)
     }
     guard supervisor > 0 else { throw CommandError(action: "run", path: "\(commandLine[0])") }
     return (control, supervisor)
   }
 
   private var environment: [[UInt8]] {
-    let inherited = (0...).lazy.map { environ[$0] }.prefix { $0 != nil }.compactMap(\.self)
-      .map { Argument(bytes: UnsafeRawBufferPointer(start: $0, count: strlen($0))) }
+    let hidden = OptionVariables.ofOneProcess.union(variables.keys).union(hiddenVariables)
     // Replace zero bytes. They would truncate a value, so two different values could look equal.
-    return Array(inherited).filter { variables["\($0.parts.name)"] == nil }.map(\.bytes)
+    return OptionVariables.environment.filter { !hidden.contains("\($0.parts.name)") }.map(\.bytes)
       + variables.map { Array("\($0)=\($1.replacing("\0", with: "\u{fffd}"))".utf8) }
   }
 
@@ -151,44 +211,23 @@ struct ChildCommand: Sendable {
     bytes.map(CChar.init(bitPattern:)) + [0]
   }
 
-  private static func wait(_ process: pid_t) -> CInt {
-    var status: CInt = 0
+  private static func wait(_ process: pid_t, _ control: File, output: [UInt8]) -> Outcome {
+    var (status, hasLostLease): (CInt, Bool) = (0, false)
     while waitpid(process, &status, 0) < 0 && errno == EINTR {}
-    return status & 0x7F == 0 ? status >> 8 & 0xFF : 128 + status & 0x7F
+    // If that process was killed, its partner must still end the program.
+    control.killCommand()
+    while control.read() != nil { hasLostLease = true }
+    status = status & 0x7F == 0 ? status >> 8 & 0xFF : 128 + status & 0x7F
+    return Outcome(status: status, output: output, hasLostLease: hasLostLease)
   }
 }
 
-/// A file descriptor that is closed when its last reference is released.
-private final class File: Sendable {
-  let descriptor: CInt
-
-  init(_ descriptor: CInt) throws {
-    guard descriptor >= 0 else {
-      throw CommandError("can't start a command: \(String(cString: strerror(errno)))")
-    }
-    self.descriptor = descriptor
-  }
-
-  deinit { close(descriptor) }
-
+extension File {
   /// Sends a control message to the supervisor without blocking.
-  func send(_ message: Int64) {
-    _ = Glibc.send(
-      descriptor,
-      [message],
-      MemoryLayout<Int64>.size,
-      CInt(MSG_NOSIGNAL | MSG_DONTWAIT)
-    )
+  fileprivate func send(_ message: Int64) {
+    let flags = CInt(MSG_NOSIGNAL | MSG_DONTWAIT)
+    _ = Glibc.send(descriptor, [message], MemoryLayout<Int64>.size, flags)
   }
 
-  var hasInput: Bool {
-    var byte: UInt8 = 0
-    return recv(descriptor, &byte, 1, CInt(MSG_PEEK | MSG_DONTWAIT)) == 1
-  }
-
-  static func pair(_ open: (UnsafeMutablePointer<CInt>) -> CInt) throws -> (File, File) {
-    var ends: [CInt] = [-1, -1]
-    _ = open(&ends)
-    return try (File(ends[0]), File(ends[1]))
-  }
+  fileprivate func killCommand() { shutdown(descriptor, CInt(SHUT_WR)) }
 }

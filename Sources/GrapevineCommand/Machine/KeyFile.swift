@@ -16,10 +16,13 @@ enum KeyFile {
     #if Encryption
       let bytes = try readBytes(path, atMost: sizeLimit)
       return try CommandError.explaining("the key file “\(Argument(path))” can't be used") {
-        let keys = try TextEncoding.read(bytes).split(whereSeparator: \.isNewline)
-          .map { $0.prefix { $0 != "#" } }
-          .filter { !$0.allSatisfy(\.isWhitespace) }
-          .map { try SealingKey(hexadecimal: $0) }
+        let lines = try TextEncoding.read(bytes)
+          .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        let keys = try zip(1..., lines.map { $0.prefix { $0 != "#" } })
+          .filter { !$1.allSatisfy(\.isWhitespace) }
+          .map { number, text in
+            try CommandError.explaining("line \(number)") { try SealingKey(hexadecimal: text) }
+          }
         guard let first = keys.first else {
           throw CommandError("it has no key: openssl rand -hex 32 makes one")
         }

@@ -1,18 +1,26 @@
 internal import GrapevineTransport
 internal import Glibc
+internal import GrapevineCommandLine
+internal import GrapevineCore
 
 /// Blocks SIGHUP, SIGINT and SIGTERM so that one thread can wait for them.
 package struct StopSignals: Sendable {
   private let set: sigset_t
 
+  private static let stops: [CInt] = [SIGHUP, SIGINT, SIGTERM]
+  /// How soon after a signal another one is part of the same request.
+  ///
+  /// timeout(1) and sudo(8) signal both a process and its group.
+  private static let echoTime: Duration = .milliseconds(200)
+
   /// Blocks the signals.
   ///
   /// Call this before starting any thread. Signals that are already ignored stay ignored: nohup(1)
   /// ignores SIGHUP, and a shell script ignores SIGINT for its background jobs.
-  package init() {
+  package init(also others: [CInt] = []) {
     var set = sigset_t()
     sigemptyset(&set)
-    for signal in [SIGHUP, SIGINT, SIGTERM] where !SignalWatch.isIgnored(signal) {
+    for signal in Self.stops + others where !SignalWatch.isIgnored(signal) {
       sigaddset(&set, signal)
     }
     pthread_sigmask(SIG_BLOCK, &set, nil)
@@ -20,7 +28,9 @@ package struct StopSignals: Sendable {
   }
 
   /// Blocks the signals, and prepares the process for a node's sockets and child processes.
-  static func prepareForNode() -> StopSignals {
+  ///
+  /// The signals of log rotation and the like no longer end the process.
+  static func prepareForNode(also others: [CInt] = []) -> StopSignals {
     // Reopen closed standard descriptors, so that no socket gets their number.
     for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
       _ = open("/dev/null", O_RDWR)
@@ -28,7 +38,55 @@ package struct StopSignals: Sendable {
     signal(SIGPIPE, SIG_IGN)
     // Reset SIGCHLD: if it is ignored, the kernel discards the exit status of child processes.
     signal(SIGCHLD, SIG_DFL)
-    return StopSignals()
+    let realTime = __libc_current_sigrtmin()...__libc_current_sigrtmax()
+    return StopSignals(also: others + [SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH] + realTime)
+  }
+
+  /// Calls `stop` on the first request to stop, and ends the process on the second.
+  ///
+  /// All other signals go to `job`, and the process doesn't end before the job has.
+  func handle(for job: ChildCommand? = nil, _ stop: @escaping @Sendable (CInt) -> Void) throws {
+    try NativeThread.start(name: "signals") {
+      var firstAt: Instant?
+      while true {
+        let signal = next()
+        if !Self.stops.contains(signal) {
+          job?.signal(signal)
+        } else if let firstAt {
+          // A terminal that closes isn't impatient, and it sends SIGHUP more than once.
+          guard signal != SIGHUP, MachineClock.now >= firstAt + Self.echoTime else { continue }
+          job?.kill()
+          Self.exitProcess(signal)
+        } else {
+          firstAt = MachineClock.now
+          stop(signal)
+        }
+      }
+    }
+  }
+
+  /// Runs `body`, which the first signal cancels after `willStop`; returns the exit status.
+  func run(
+    for job: ChildCommand? = nil,
+    _ body: @escaping @Sendable () async throws -> CInt,
+    willStop: @escaping @Sendable () -> Void = {},
+    finally: @escaping @Sendable () async -> Void = {}
+  ) throws -> CInt {
+    let (signal, outcome) = (Locked<CInt?>(nil), Locked<Result<CInt, any Error>?>(nil))
+    let work = Task { try await body() }
+    try handle(for: job) { number in
+      signal.withLock { $0 = number }
+      willStop()
+      work.cancel()
+    }
+    Task {
+      let result = await work.result
+      await finally()
+      outcome.withLockNotifying { $0 = result }
+    }
+    let result: Result<CInt, any Error> = outcome.wait { $0 }
+    if case .failure = result, let signal = signal.withLock({ $0 }) { return 128 + signal }
+    return try result.get()
   }
 
   /// Waits for the next signal and returns its number.

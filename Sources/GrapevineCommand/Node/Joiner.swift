@@ -7,7 +7,15 @@ struct Joiner: Sendable {
   let node: Node
   let addresses: [String]
   let timeout: Duration
-  let report: @Sendable (NodeMessage) async -> Void
+  let report: @Sendable (Progress) -> Void
+
+  enum Progress: Sendable {
+    /// An address hasn't answered yet, and is being retried.
+    case waiting([AddressFailure])
+    case connected([String])
+    /// The node has a peer, but these addresses never answered.
+    case unreached([AddressFailure])
+  }
 
   enum Outcome: Sendable {
     /// The node has a live peer: either a join succeeded, or another node joined this one.
@@ -40,7 +48,7 @@ extension Joiner {
     guard attempts.count == results.count else { return .ended }
     let failures = attempts.filter(\.joined.isEmpty).flatMap(\.failures)
     if hasLivePeer || !attempts.allSatisfy(\.joined.isEmpty) {
-      if !failures.isEmpty { await report(.line(SessionLine("unreached", failures))) }
+      if !failures.isEmpty { report(.unreached(failures)) }
       return .connected
     }
     return attempts.suggestsFirstNode ? .alone(failures) : .failed(failures)
@@ -60,7 +68,7 @@ extension Joiner {
         let attempt = attempts.first, !hasEnded
       else { return nil }
       guard attempt.joined.isEmpty else {
-        await report(.connected(attempts.joinedNames))
+        report(.connected(attempts.joinedNames))
         return attempt
       }
       // Prefer the previous attempt if the deadline interrupted this one. An interrupted attempt
@@ -71,7 +79,7 @@ extension Joiner {
       guard !attempt.failures.isEmpty else { return attempt }
       // Stop retrying once the node has a live peer, because gossip introduces all other members.
       if hasLivePeer || MachineClock.now + Self.retryDelay >= deadline { return attempt }
-      if previous == nil { await report(.waiting(attempt.failures)) }
+      if previous == nil { report(.waiting(attempt.failures)) }
       previous = attempt
       try? await Task.sleep(for: Self.retryDelay)
     }

@@ -28,14 +28,15 @@ enum NodeHelp {
     Commands of --on then get time to finish. A \
     second signal ends it at once. Signals that are ignored at the start, as with nohup, stay \
     ignored. A line that begins with # is a comment. The node continues when standard input \
-    ends, and leaves when nothing reads its output any more.
+    ends. Without --control, it leaves when nothing reads its output any more. Each option can \
+    also come from the environment: GRAPEVINE_KEY_FILE sets --key-file.
     """
 
   /// The event names that can appear in text or JSON output, excluding responses to commands.
   private static let events = [
     "started", "waiting", "connected", "unreached", "alone", "joined", "leaving", "left", "down",
     "up", "restarted", "expired", "set", "deleted", "conflict", "missed", "stopping", "gone",
-    "message", "question", "handled", "failed", "warning", "error",
+    "message", "question", "handled", "failed", "unhealthy", "warning", "error",
   ]
 
   private static let exitStatuses = [
@@ -46,6 +47,6 @@ enum NodeHelp {
         + "failed with --fail-on-error."
     ),
     ("2", "Wrong arguments."),
-    ("129, 130, 143", "A second signal ended it: SIGHUP, SIGINT or SIGTERM."),
+    ("130, 143", "A second signal ended it: SIGINT or SIGTERM."),
   ]
 }

@@ -78,7 +78,17 @@ extension NodeOptions {
     .file(\.keyFile),
   ]
 
+  static func controlOption(_ explanation: String) -> Option<NodeOptions> {
+    Row("--control PATH", explanation)
+      .accepts("the path of a Unix socket, of at most \(UnixAddress.sizeLimit) bytes") {
+        $0.controlPath = try ValueText.path($1.text()).validated {
+          $0.utf8.count <= UnixAddress.sizeLimit
+        }
+      }
+  }
+
   private static let nodeOnlyOptions: [Row] = [
+    controlOption("Serves this user's commands, such as grapevine set, on a Unix socket at PATH."),
     Row(
       "--set KEY=VALUE",
       "A key that the node has from the start. Repeat the option for more keys."
@@ -88,6 +98,24 @@ extension NodeOptions {
         + "around it, that does not begin with \(ReservedKeys.prefix)"
     ) { $0.initialKeys.append(try InitialKey($1).validated()) }
     .repeatable,
+    Row(
+      "--check KEY=VALUE COMMAND",
+      "A key that the node has only while COMMAND, run with /bin/sh, exits with status 0. Repeat "
+        + "the option for more keys."
+    )
+    .accepts("such as --check service/web=10.0.0.5:80 'curl -fsS localhost'") { options, value in
+      let (limit, command) = (GossipConfiguration().valueSizeLimit, value.pair.second)
+      guard let entry = InitialKey(value.pair.first), entry.value.count <= limit else {
+        throw ValueProblem.reason("it must be KEY=VALUE as for --set, such as service/web=web-1:80")
+      }
+      guard command != "" else { throw ValueProblem.reason("its command is empty") }
+      options.checks.append(KeyCheck(key: entry.key, value: entry.value, command: command))
+    }
+    .repeatable,
+    Row("--check-interval TIME", "The pause between two runs of such a command.")
+      .duration(\.checkInterval, "10ms..24h", "500ms or 10s"),
+    Row("--check-timeout TIME", "How long such a command may run before it counts as failed.")
+      .duration(\.checkTimeout, "10ms..24h", "500ms or 10s"),
     Row(
       "--state STATE",
       "The node's part in sharding: a participant owns keys, a viewer doesn't."

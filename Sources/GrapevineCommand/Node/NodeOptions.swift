@@ -26,6 +26,10 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var handlers: [TopicHandler] = []
   var handlerTimeout: Duration = .seconds(60)
   var failsOnError = false
+  var controlPath: String?
+  var checks: [KeyCheck] = []
+  var checkInterval: Duration = .seconds(1)
+  var checkTimeout: Duration = .seconds(5)
 
   /// The defaults for a temporary node, which joins only while one command runs.
   static let temporaryNode = NodeOptions(
@@ -59,14 +63,24 @@ extension NodeOptions {
   /// Parses the arguments that follow `node`.
   ///
   /// - Throws: ``UsageError``, which names the invalid argument and the expected form.
-  init(arguments: [Argument], of program: NodeProgram) throws {
+  init(
+    arguments: [Argument],
+    of program: NodeProgram,
+    variables: OptionVariables = OptionVariables()
+  ) throws {
     self.init(program: program)
     let command = "\(program.name) node"
     let given = try Option.parse(arguments, using: Self.table, of: (command, "\(command) --help")) {
       throw UsageError("node takes only options, not “\($0)”; to join a node there: --join \($0)")
     }
     for (option, value) in given { try option.apply(value, to: &self) }
-    try finalize(given: given.map(\.option.name))
+    let names = given.map(\.option.name)
+    let others = try variables.apply(Self.table.filter { !names.contains($0.name) }, to: &self)
+    try finalize(given: names + others)
+    let keys = initialKeys.map(\.key) + checks.map(\.key)
+    for check in checks where keys.count(where: { $0 == check.key }) > 1 {
+      throw UsageError("--check: the key “\(check.key)” also has a --set or another --check")
+    }
   }
 
   /// Derives the remaining defaults, and validates all options.
@@ -109,9 +123,12 @@ extension NodeOptions {
     return configuration
   }
 
-  func start(logSink: (any LogSink)? = nil) throws -> Node {
+  func start(logSink: (any LogSink)? = nil, isReady: (@Sendable (Node) -> Bool)? = nil) throws
+    -> Node
+  {
     var configuration = configuration
     configuration.logSink = logSink
+    configuration.isReady = isReady
     configuration.sealer = try keyFile.map(KeyFile.sealer)
     do {
       return try Node(configuration)

@@ -30,9 +30,15 @@ struct SessionLine: Sendable {
       + detailLines.joined()
   }
 
+  /// Renders the line as the result of a command.
+  func rendered(isJSON: Bool) -> String {
+    guard isJSON else { return ([text] + details).map { "\($0)\n" }.joined() }
+    return fields.withCommonFields(event: eventName).printableLine + "\n"
+  }
+
   /// Returns the event name for text output, in uppercase for events that need attention.
   static func displayName(for event: String) -> String {
-    ["down", "conflict", "warning"].contains(event) ? event.uppercased() : event
+    ["down", "conflict", "warning", "unhealthy"].contains(event) ? event.uppercased() : event
   }
 }
 
@@ -77,6 +83,10 @@ extension SessionLine {
   init(deleted key: String, version: Version, of id: MemberID) {
     let fields = id.fields.adding(["key": key, "version": version])
     self.init("deleted", "\(ByteText.word(id.name))  \(ByteText.word(key))", fields)
+  }
+
+  init(droppedCount count: Int) {
+    self.init("missed", "events dropped because the output fell behind: \(count)", ["count": count])
   }
 
   init(error: any Error) { self.init("error", "\(error)", ["error": "\(error)"]) }

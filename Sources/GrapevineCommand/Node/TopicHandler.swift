@@ -15,24 +15,24 @@ struct TopicHandler: Sendable, Equatable {
   ///
   /// - Returns: The task that handles messages. It ends once the node is closed and the queued
   ///   messages are handled or dropped.
-  func install(on node: Node, timeout: Duration, _ mailbox: Mailbox<NodeMessage>) throws
+  func install(on node: Node, timeout: Duration, _ log: SessionOutput) throws
     -> Task<Void, Never>
   {
     let (name, messages) = (node.name, try node.messages(topic))
-    try node.answer(topic) { try await handle($0, as: "question", on: name, timeout, mailbox) }
+    try node.answer(topic) { try await handle($0, as: "question", on: name, timeout, log) }
     return Task {
       var (deadline, droppedCount) = (Instant.never, 0)
       for await notice in messages {
         if node.status != .active { deadline = min(deadline, MachineClock.now + timeout) }
         switch notice {
-        case .missed(let count): await mailbox.send(.line(SessionLine(missed: count, on: topic)))
+        case .missed(let count): log.emit(SessionLine(missed: count, on: topic))
         case .message where MachineClock.now >= deadline: droppedCount += 1
         case .message(let message):
-          _ = try? await handle(message, as: "message", on: name, timeout, mailbox)
+          _ = try? await handle(message, as: "message", on: name, timeout, log)
         }
       }
       guard droppedCount > 0 else { return }
-      await mailbox.send(.line(SessionLine(missed: droppedCount, on: topic)))
+      log.emit(SessionLine(missed: droppedCount, on: topic))
     }
   }
 
@@ -41,7 +41,7 @@ struct TopicHandler: Sendable, Equatable {
     as kind: String,
     on node: String,
     _ timeout: Duration,
-    _ mailbox: Mailbox<NodeMessage>
+    _ log: SessionOutput
   ) async throws -> [UInt8] {
     let variables = [
       "GRAPEVINE_TOPIC": topic, "GRAPEVINE_SENDER": message.sender.name, "GRAPEVINE_NODE": node,
@@ -49,30 +49,32 @@ struct TopicHandler: Sendable, Equatable {
     ]
     let sender = "\(kind) of \(ByteText.word(message.sender.name))"
     do {
-      let output = try await run(on: message.payload, variables, timeout)
+      let use: ChildCommand.OutputUse = kind == "question" ? .answer : .log
+      let output = try await run(on: message.payload, as: use, variables, timeout)
       let text = "\(sender), output \(ByteText.formatted(output, limit: 100))"
       let fields = message.sender.fields.adding(output.fields)
-      await mailbox.send(.line(SessionLine("handled", topic: topic, text, fields)))
+      log.emit(SessionLine("handled", topic: topic, text, fields))
       return output
     } catch {
       let fields = message.sender.fields.adding(["reason": "\(error)"])
-      await mailbox.send(.line(SessionLine("failed", topic: topic, "\(sender): \(error)", fields)))
+      log.emit(SessionLine("failed", topic: topic, "\(sender): \(error)", fields))
       throw error
     }
   }
 
-  private func run(on input: [UInt8], _ variables: [String: String], _ timeout: Duration)
+  private func run(
+    on input: [UInt8],
+    as use: ChildCommand.OutputUse,
+    _ variables: [String: String],
+    _ timeout: Duration
+  )
     async throws -> [UInt8]
   {
     let limit = ClusterMessage.payloadSizeLimit
-    let words = ["/bin/sh", "-c", command]
-    let child = ChildCommand(
-      commandLine: words,
-      variables: variables,
-      stopTimeout: Self.stopTimeout
-    )
+    var child = ChildCommand(shell: command, stopTimeout: Self.stopTimeout)
+    child.variables = variables
     let outcome = try await withThrowingTaskGroup(of: ChildCommand.Outcome.self) { group in
-      group.addTask { try await child.run(input: input, outputLimit: limit) }
+      group.addTask { [child] in try await child.run(input: input, outputLimit: limit, as: use) }
       group.addTask {
         guard (try? await Task.sleep(for: timeout)) != nil else {
           throw CommandError("the command was stopped, as nobody waits for it any more")
@@ -82,12 +84,12 @@ struct TopicHandler: Sendable, Equatable {
       defer { group.cancelAll() }
       return try await group.next()
     }
-    guard let outcome, outcome.output.count <= limit else {
+    guard let outcome, outcome.output.count <= limit || use == .log else {
       throw CommandError("the command printed more than \(limit) bytes")
     }
     guard outcome.status == 0 else {
       throw CommandError("the command exited with status \(outcome.status)")
     }
-    return outcome.output
+    return Array(outcome.output.prefix(limit))
   }
 }

@@ -5,8 +5,8 @@ internal import GrapevineCommandLine
 struct Query: Sendable {
   private let command: Subcommand
   private let options: CommandOptions
-  /// The client for a remote page; nil if the command joins the cluster instead.
-  let client: PageClient?
+  /// The client of a running node; nil if the command joins the cluster instead.
+  let client: (any PageSource)?
   /// The address to join through; nil if `--join` was given.
   private let address: String?
   /// The member name and optional key for `get`.
@@ -17,7 +17,7 @@ struct Query: Sendable {
   /// - Throws: ``UsageError``, which names the invalid argument and the expected form.
   init(_ command: Subcommand, _ options: CommandOptions) throws {
     (self.command, self.options) = (command, options)
-    let hasAddress = options.node.joinAddresses.isEmpty
+    let hasAddress = options.node.joinAddresses.isEmpty && options.node.controlPath == nil
     guard hasAddress || options.operands.count < (command == .get ? 3 : 1) else {
       throw UsageError("--join takes the place of HOST:PORT: leave out one of them")
     }
@@ -27,7 +27,7 @@ struct Query: Sendable {
     )
     let address = hasAddress && !words.isEmpty ? words.removeFirst() : ":7000"
     let client = try PageClient(address, timeout: options.timeout)
-    self.client = options.joinsCluster ? nil : client
+    self.client = options.joinsCluster ? nil : options.controlClient as (any PageSource)? ?? client
     self.address = hasAddress ? AddressArgument.withPort(client.displayName) : nil
     operands = words
   }

@@ -1,0 +1,116 @@
+internal import Glibc
+internal import GrapevineCommandLine
+
+/// Has the local node run a command, through its control socket.
+struct ControlClient: PageSource {
+  /// The node isn't running or has gone away, which a restart can change.
+  struct Unavailable: Error, CustomStringConvertible {
+    let description: String
+  }
+
+  let path: String
+  let style: ControlLine.Style
+  /// How long the node may take to accept a request, and to answer a quick one.
+  let timeout: Duration
+
+  var displayName: String { "\(Argument(path))" }
+
+  func request(_ path: String) throws -> (code: Int, body: ArraySlice<UInt8>) {
+    var body: [UInt8] = []
+    let code = try request(.page, [Argument(path)], timeout: timeout) { body = $0 }
+    return (Int(code), body[...])
+  }
+
+  /// Sends a request, passes each piece of output to `receive`, and returns the exit status.
+  ///
+  /// `timeout` limits the node's silence.
+  func request(
+    _ verb: ControlLine.Verb,
+    _ words: [Argument],
+    timeout: Duration?,
+    receive: ([UInt8]) throws -> Void = QueryOutput.standard.write
+  ) throws -> CInt {
+    let socket = try connect()
+    let line = ControlLine(verb, [Argument(style.rawValue)] + words)
+    // After any other error, the node's reply says why it has stopped reading.
+    guard socket.write(Array(line.text.utf8)) != EAGAIN else { throw silence(self.timeout) }
+    var (input, output): (InputLines, [UInt8]) = (InputLines(), [])
+    while File.wait(for: POLLIN, on: socket.descriptor, atMost: timeout) {
+      guard let bytes = socket.read() else {
+        throw Unavailable(description: "the node at \(displayName) closed the connection")
+      }
+      for line in input.consume(bytes) {
+        let reply = ControlLine(line)
+        let word = reply?.words[0].bytes ?? []
+        var text: String { String(decoding: word, as: UTF8.self) }
+        switch reply?.verb {
+        case .part: output += word
+        case .output: try receive(exchange(&output, with: []) + word)
+        case .diagnostic: OutputQueue.standardError.append(text)
+        case .exit: return CInt(text) ?? 1
+        default: throw error(in: line)
+        }
+      }
+    }
+    throw silence(timeout ?? self.timeout)
+  }
+
+  private func error(in line: InputLines.Line) -> CommandError {
+    guard case .complete(let bytes) = line,
+      let reason = try? JSON(text: String(decoding: bytes, as: UTF8.self)).string("error")
+    else { return CommandError("\(displayName) is no control socket of a Grapevine node") }
+    return CommandError(reason)
+  }
+
+  private func silence(_ time: Duration) -> Unavailable {
+    Unavailable(description: "the node at \(displayName) did not answer within \(time.text)")
+  }
+
+  private func connect() throws -> File {
+    let socket = try UnixAddress.makeSocket()
+    let time = Int(timeout.nanoseconds / 1_000)
+    let limit = [timeval(tv_sec: time / 1_000_000, tv_usec: time % 1_000_000)]
+    let size = socklen_t(MemoryLayout<timeval>.size)
+    setsockopt(socket.descriptor, SOL_SOCKET, SO_SNDTIMEO, limit, size)
+    switch UnixAddress(path: path).connect(socket) {
+    case nil: return socket
+    case ENOENT, ECONNREFUSED:
+      let advice = "start one with grapevine node --control \(displayName)"
+      throw Unavailable(description: "no node listens at \(displayName): \(advice)")
+    case EAGAIN: throw silence(timeout)
+    case EACCES:
+      throw CommandError("permission denied: only the node's user may use \(displayName)")
+    default: throw CommandError(action: "connect to", path: path)
+    }
+  }
+}
+
+extension ControlClient {
+  /// Runs `set`, `delete`, `leave`, `broadcast`, `ask` or `reach`.
+  func run(_ command: Subcommand, _ options: CommandOptions) throws -> CInt {
+    var words = options.operands + options.trailing
+    switch command {
+    case .set:
+      guard words.count == 2 else { throw command.usageError }
+      let operands = [Argument(try words[0].operandText()), Argument(bytes: try options.payload())]
+      return try request(.set, operands, timeout: timeout)
+    case .delete:
+      _ = try options.operandTexts(1...1, of: command)
+      return try request(.delete, words, timeout: timeout)
+    case .leave:
+      _ = try options.operandTexts(0...0, of: command)
+      // Make sure that the node runs, because a leave can take much longer than the timeout.
+      _ = try request("/live")
+      return try request(.leave, [], timeout: nil)
+    case .reach: _ = try options.operandTexts(1...1, of: command)
+    default: words = try MessageCommand(options, of: command).operands
+    }
+    let settings =
+      ["--timeout=\(Int(timeout.milliseconds))ms"] + options.recipients.map { "--to=\($0)" }
+      + options.keys.map { "--key=\($0)" } + ["--"]
+    let verb: ControlLine.Verb = command == .ask ? .ask : command == .reach ? .reach : .broadcast
+    // The node may wait that long for its join, and then for the members.
+    let limit = timeout * 2 + .seconds(1)
+    return try request(verb, settings.map { Argument($0) } + words, timeout: limit)
+  }
+}

@@ -1,0 +1,115 @@
+internal import Glibc
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+internal import GrapevineTransport
+
+/// `grapevine watch --key`: runs a command with a key's values, at the start and after changes.
+struct WatchCommand: Sendable {
+  private let options: CommandOptions
+  private let command: ChildCommand
+  /// The latest list; `wakeUps` has an element whenever it may need a run.
+  private let latest: Locked<[UInt8]?> = Locked(nil)
+  private let wakeUps: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation) =
+    AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+
+  /// The pause before a failed run is repeated, which doubles with each failure.
+  private static let retryDelays: ClosedRange<Duration> = .seconds(1) ... .seconds(30)
+  /// The pause between attempts to reach a node that is restarting.
+  private static let reconnectDelay: Duration = .milliseconds(250)
+
+  init(_ options: CommandOptions) throws {
+    guard options.keys.count == 1, !options.keys[0].contains("="), !options.trailing.isEmpty,
+      options.operands.isEmpty
+    else {
+      throw UsageError(
+        "watch takes one --key without a value, no HOST:PORT, and a command after --, as in: "
+          + "grapevine watch --join web-1:7000 --key service/web -- ./update"
+      )
+    }
+    self.options = options
+    var command = ChildCommand(commandLine: options.trailing, stopTimeout: options.stopTimeout)
+    command.inheritedFiles = ChildCommand.openFiles()
+    self.command = command
+  }
+
+  func run() throws -> CInt {
+    guard command.checkExecutable() else { return ChildCommand.notFoundStatus }
+    guard let client = options.controlClient else { return try CommandSession.run(options, watch) }
+    return try StopSignals.prepareForNode().run {
+      let failure = Locked<(any Error)?>(nil)
+      try NativeThread.start(name: "control") {
+        do { try follow(client) } catch { failure.withLock { $0 = error } }
+        wakeUps.continuation.finish()
+      }
+      await runCommands()
+      if let error = failure.withLock({ $0 }) { throw error }
+      return 0
+    }
+  }
+
+  private func watch(_ session: CommandSession) async throws -> CInt {
+    let settledAt = MachineClock.now + options.node.joinTimeout
+    async let _: Void = runCommands()
+    try await ValueLists(
+      node: session.node,
+      key: options.keys[0],
+      isJSON: options.isJSON,
+      settledAt: settledAt,
+      needsPeer: session.node.liveMemberCount == 1
+    )
+    .follow(update)
+    try session.checkNameConflict()
+    return 0
+  }
+
+  /// Reads lists from the local node, across its restarts.
+  private func follow(_ client: ControlClient) throws {
+    var hasWarned = false
+    while true {
+      do {
+        let count = latest.withLock { $0 }?.count { $0 == UInt8(ascii: "\n") } ?? 0
+        let words = [options.keys[0], "\(count)"].map { Argument($0) }
+        _ = try client.request(.values, words, timeout: nil) { list in
+          hasWarned = false
+          update(list)
+        }
+      } catch let error as ControlClient.Unavailable {
+        if !exchange(&hasWarned, with: true) { warn("\(error); retrying") }
+      }
+      MachineClock.sleep(Self.reconnectDelay)
+    }
+  }
+
+  private func update(_ list: [UInt8]) {
+    latest.withLock { $0 = list }
+    wakeUps.continuation.yield()
+  }
+
+  /// Runs the command whenever the latest list isn't the one that it last succeeded with.
+  private func runCommands() async {
+    var (applied, delay): ([UInt8]?, Duration) = (nil, Self.retryDelays.lowerBound)
+    var retry: Task<Void, any Error>?
+    for await _ in wakeUps.stream {
+      guard let list = latest.withLock({ $0 }), list != applied else { continue }
+      retry?.cancel()
+      do {
+        let status = try await command.run(input: list).status
+        guard status == 0 else { throw CommandError("the command exited with status \(status)") }
+        (applied, delay) = (list, Self.retryDelays.lowerBound)
+      } catch {
+        guard !Task.isCancelled else { return }
+        warn("\(error); it runs again in \(delay.text)")
+        retry = Task { [delay] in
+          try await Task.sleep(for: delay)
+          wakeUps.continuation.yield()
+        }
+        (applied, delay) = (nil, min(delay * 2, Self.retryDelays.upperBound))
+      }
+    }
+  }
+
+  private func warn(_ text: String) {
+    OutputQueue.standardError.append("grapevine: warning: \(text)\n")
+  }
+}

@@ -1,0 +1,111 @@
+import Glibc
+import Grapevine
+import GrapevineTransport
+import TestSupport
+import Testing
+
+@testable import GrapevineCommand
+@testable import GrapevineCommandLine
+
+/// Tests the parts of a node as a service; `Tests/Operators/daemon.py` runs the whole command.
+@Suite(.inTurn, .timeLimit(.minutes(3))) struct DaemonTests {
+  private func variables(_ texts: [String]) -> OptionVariables {
+    OptionVariables(variables: texts.map { Argument("GRAPEVINE_\($0)") })
+  }
+
+  private func node(_ arguments: [Argument] = [], with texts: String...) throws -> NodeOptions {
+    let program = NodeOptions.temporaryNode.program
+    return try NodeOptions(arguments: arguments, of: program, variables: variables(texts))
+  }
+
+  @Test func `variables mean the same as options, and give way to them`() throws {
+    let options = try node(
+      ["--name=a"],
+      with: "NAME=b",
+      "JOIN=x, y z",
+      "TCP_ONLY=true",
+      "JSON=0",
+      "LABEL=",
+      "ON_TIMEOUT=5m",
+      #"SET=a=1,2 "b=3 4""#,
+      "ON=s \"echo 1\" t echo \"2\"\nu cat",
+      "CHECK=k=v test -e up"
+    )
+    let expected = try node([
+      "--name=a", "--join=x", "--join=y", "--join=z", "--tcp-only", "--on-timeout=300s",
+      "--set=a=1,2", "--set=b=3 4", "--on", "s", "echo 1", "--on", "t", "echo \"2\"", "--on", "u",
+      "cat", "--check", "k=v", "test -e up",
+    ])
+    #expect(options == expected)
+  }
+
+  @Test func `the variables of a job or a handler are no options`() throws {
+    let options =
+      try node(with: "NODE=a", "EPOCH=1", "ELECTION=e", "TOPIC=t", "SENDER=s", "KIND=message")
+    #expect(try options == node())
+  }
+
+  @Test(arguments: ["JSON=maybe", "INTERVAL=5", "ON=topic", "SET=\"a", "CHECK=key true"])
+  func `an error names the variable`(text: String) {
+    let error = #expect(throws: UsageError.self) { try node(with: text) }
+    #expect(error?.description.hasPrefix("GRAPEVINE_\(text.prefix { $0 != "=" }): ") == true)
+  }
+
+  @Test(arguments: [
+    ("members", "CONTROL=c JOIN=j STATE=participant", "control"), ("members", "JOIN=j", "join"),
+    ("members", "LABEL=l NAME=n", "page"), ("members host", "CONTROL=c JOIN=j", "page"),
+    ("get web role", "CONTROL=c", "control"), ("get :7000 web", "CONTROL=c", "page"),
+    ("ask --join=j t", "CONTROL=c", "join"), ("lead e -- true", "CONTROL=c", "join"),
+    ("watch --key=k -- cat", "CONTROL=c", "control"), ("watch --key=k -- cat", "", "join"),
+  ])
+  func `arguments choose the node before variables do`(line: String, texts: String, way: String)
+    throws
+  {
+    let words = line.split(separator: " ").map(String.init)
+    let options = try CommandOptions(
+      words.dropFirst().map { Argument($0) },
+      of: #require(Subcommand(rawValue: words[0])),
+      variables: variables(texts.split(separator: " ").map(String.init))
+    )
+    #expect(
+      way == (options.joinsCluster ? "join" : options.controlClient == nil ? "page" : "control")
+    )
+  }
+
+  @Test func `a stalled reader loses the lines above the limit, and learns how many`() {
+    let reader = Locked((isStalled: true, size: 0, last: [UInt8]()))
+    let queue = OutputQueue { bytes in
+      reader.wait { $0.isStalled ? nil : () }
+      reader.withLockNotifying { ($0.size, $0.last) = ($0.size + bytes.count, bytes) }
+    }
+    let line = String(repeating: "x", count: OutputQueue.sizeLimit / 8)
+    #expect((0..<11).count { _ in queue.append(line) } == 8)
+    reader.withLockNotifying { $0.isStalled = false }
+    let last = reader.wait { $0.size > OutputQueue.sizeLimit ? $0.last : nil }
+    #expect(last == Array("grapevine: lines dropped: 3\n".utf8))
+  }
+
+  @Test func `a client changes keys through the socket, except those of checks`() async throws {
+    let path = "/tmp/grapevine-test-\(getpid()).sock"
+    let node = try NodeTerminal(
+      ["--bind=127.0.0.1:0", "--name=a", "--control=\(path)", "--check-timeout=1h"]
+        + ["--check", "up=1", "true", "--check", "down=1", "echo why >&2; exit 3"]
+    )
+    try await node.line("set a up = 1")
+    try await node.line("UNHEALTHY down: the command exited with status 3: why")
+    let client = ControlClient(path: path, style: .pipe, timeout: .seconds(60))
+    let value = Argument(bytes: UInt8.min ... .max)
+    #expect(try client.request(.set, ["k", value], timeout: nil) == 0)
+    let keys = try client.get("/members?has=k", having: "members").list("members")[0].list("keys")
+    #expect(keys.map(\.valueBytes) == [value.bytes, [UInt8(ascii: "1")]])
+    #expect(throws: CommandError.self) { try client.request(.delete, ["up"], timeout: nil) }
+    #expect(try client.request(.leave, [], timeout: nil) == 0)
+    #expect(throws: ControlClient.Unavailable.self) { try client.request("/status") }
+    #expect(try await node.status() == 0)
+  }
+
+  @Test func `durations in messages are rounded`() {
+    let durations: [Duration] = [.seconds(5.582_321), .seconds(10), .milliseconds(250)]
+    #expect(durations.map(\.readable) == ["5.6 s", "10 s", "250 ms"])
+  }
+}

@@ -1,0 +1,282 @@
+"""Checks `grapevine` among other users, signals, stalled readers and unruly clients; needs root.
+
+    daemon.py GRAPEVINE [SCENE]...
+"""
+
+import concurrent.futures
+import fcntl
+import json
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+
+sys.path.append(str(pathlib.Path(__file__).parent / "Leaders"))
+from lab import Lab, kill, wait_for
+
+lab = Lab(0)
+lab.folder.chmod(0o755)
+program = shutil.copy(sys.argv[1], lab.folder / "grapevine")
+NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
+scenes = {}
+
+
+def scene(function):
+    scenes[function.__name__] = function
+
+
+def start(*words, before=(), **files):
+    with open("log", "a") as log:
+        return lab.start(None, [*before, program, *words], **{"stdout": log, "stderr": log, **files})
+
+
+def run(*words, before=(), status=0, **options):
+    result = subprocess.run([*before, program, *words], capture_output=True, timeout=60,
+                            env={"PATH": os.environ["PATH"], "GRAPEVINE_CONTROL": "control"},
+                            **options or {"stdin": subprocess.DEVNULL})
+    assert status in [None, result.returncode], result
+    return result
+
+
+def node(*words, **options):
+    process = start("node", "--name=a", "--control=control", *words, **options)
+    wait_for("the node", lambda: b'"ready": true' in run("status", "--json", status=None).stdout)
+    return process
+
+
+def text(path):
+    return pathlib.Path(path).read_text() if os.path.exists(path) else ""
+
+
+def children(process):
+    tasks = pathlib.Path(f"/proc/{process}/task").iterdir()
+    return [int(child) for task in tasks for child in text(task / "children").split()]
+
+
+def full_pipe():
+    _, writer = os.pipe()
+    fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)
+    os.write(writer, b"x" * 4096)
+    return writer
+
+
+def connect():
+    client = socket.socket(socket.AF_UNIX)
+    client.connect("control")
+    return client
+
+
+@scene
+def commands():
+    first = node("--on", "echo", "cat", "--on", "talk", "seq 400000; touch done",
+                 "--status-page=off")
+    start("node", "--name=b", "--bind=:0", "--join=:7000")
+    value = os.urandom(1 << 20)
+    for key in ["a", "b", "c", "d", "two words\n"]:
+        run("set", key, "-", input=value[:60_000])
+    assert run("get", "a", key).stdout == value[:60_000]
+    run("set", "z", "x" * 100)
+    member, = json.loads(run("members", "--key=z", "--json").stdout)["members"]
+    assert member["keys"][0]["value"] == "x" * 100
+    run("delete", key)
+    assert b"has no key" in run("delete", key, status=1).stderr
+    assert run("ask", "--to=a", "echo", "-", input=value).stdout == value
+    wait_for("b", lambda: run("reach", "b", status=None).returncode == 0)
+    result = run("broadcast", "talk", input=b"ignored")
+    assert b"reached 2 members" in result.stdout and b"put - after" in result.stderr
+    wait_for("the end of a talkative handler", lambda: os.path.exists("done"))
+    assert len(json.loads(run("members", "--json").stdout)["members"]) == 2
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda _: run("ask", "--join=:7000", "echo"), range(60)))
+    run("leave")
+    assert not os.path.exists("control") and first.wait(10) == 0
+
+
+@scene
+def socket_file():
+    kill(node())
+    assert b"no node listens" in run("members", status=1).stderr
+    node()
+    assert b"another process listens" in run("node", "--bind=:0", status=1).stderr
+    assert b"isn't a socket" in run("node", "--control=log", status=1).stderr
+    assert os.stat("control").st_mode & 0o777 == 0o600
+    for mode in [0o600, 0o666]:
+        os.chmod("control", mode)
+        assert b"permission denied" in run("leave", before=NOBODY, status=1).stderr
+    run("members")
+
+
+@scene
+def unruly_clients():
+    process = node()
+    start("watch", "--control=control", "--key=key", "--", "sh", "-c", "cat >list")
+    deaf, loud = connect(), connect()
+    deaf.sendall(b"prometheus\n" * 2000)
+    loud.sendall(b"x" * (12 << 20) + b"\n!set zz\xff\n")
+    assert b"more than 4194304 bytes" in loud.makefile("rb").readline()
+    idle = [connect() for _ in range(200)]
+    for client in idle[100:]:
+        client.sendall(b"set half")
+    run("set", "key", "value")
+    wait_for("the list", lambda: text("list") == "value\n")
+    assert idle[0].recv(1) == b""
+    run("leave")
+    assert process.wait(10) == 0
+
+
+@scene
+def stalled_log():
+    pipe = full_pipe()
+    process = node("--check", "up=1", "echo noise >&2", "--on", "t", "echo noise >&2",
+                   "--fail-on-error", stdout=pipe, stderr=pipe, stdin=subprocess.PIPE, bufsize=0)
+    run("ask", "t")
+    start("watch", "--control=control", "--key=up", "--", "sh", "-c", "echo; echo >&2; cat >list",
+          stdout=pipe, stderr=pipe)
+    wait_for("the list", lambda: text("list"))
+    assert run("get", "a", "up").stdout == b"1"
+    assert start("lead", "job", "--", "sh", "-c", "exit 5", stderr=pipe).wait(30) == 5
+    process.stdin.write(b"delete nothing\n")
+    assert process.wait(30) == 1
+
+
+@scene
+def handlers_and_clients():
+    process = node("--on", "drain", f"{program} leave --control=control && touch left",
+                   stdout=subprocess.PIPE)
+    process.stdout.close()
+    client = connect()
+    client.sendall(b"answer drain no\n")
+    assert b"--on already answers" in client.recv(1000)
+    run("broadcast", "drain", status=None)
+    assert process.wait(30) == 0 and os.path.exists("left")
+
+
+@scene
+def scripts():
+    os.mkfifo("pipe")
+    start("node", "--on", "t", "cat >>got", before=["sh", "-c", 'exec "$@" <pipe', "-"])
+    for count in [1, 2]:
+        pathlib.Path("pipe").write_text("broadcast t x\n")
+        wait_for("the message", lambda: text("got") == "x" * count)
+    run("node", "--bind=:0", "--join=:7000", input=b"broadcast t y\nleave\n")
+    wait_for("the script's message", lambda: text("got") == "xxy")
+
+
+@scene
+def service_manager():
+    manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    manager.bind("\0notify")
+    manager.settimeout(30)
+    process = start("node", before=[
+        "env", "NOTIFY_SOCKET=@notify", "GRAPEVINE_NAME=a", "GRAPEVINE_CONTROL=control",
+        "GRAPEVINE_JOIN=:7001", "GRAPEVINE_ON=env env", "GRAPEVINE_CHECK=up=1 sleep 0.5"])
+    wait_for("a join", lambda: b"not ready" in run("status", status=None).stdout)
+    start("node", "--name=b", "--bind=:7001")
+    assert manager.recv(100) == b"READY=1"
+    assert run("get", "a", "up").stdout == b"1" and run("get", "b")
+    names = {line.split(b"=")[0] for line in run("ask", "--to=a", "env").stdout.split(b"\n")}
+    assert b"GRAPEVINE_CONTROL" in names and not {b"GRAPEVINE_NAME", b"NOTIFY_SOCKET"} & names
+    process.terminate()
+    assert manager.recv(100) == b"STOPPING=1" and process.wait(30) == 0
+
+
+@scene
+def lists():
+    first = node()
+    start("watch", "--control=control", "--key=k", "--", "sh", "-c",
+          'list=$(cat); test -e failed || { touch failed; exit 1; }; printf "[%s]" "$list" >>runs')
+    start("node", "--bind=:0", "--join=:7000", "--check-timeout=1s",
+          "--check", "k=$(touch ran)\n", "test ! -e hang || sleep 600")
+    wait_for("a repeated run", lambda: text("runs"))
+    # This node has no seed, so it is alone until the other one finds it.
+    kill(first)
+    node()
+    wait_for("the member", lambda: b"touch" in run("members").stdout)
+    time.sleep(1)
+    assert text("runs") == '["$(touch ran)\\n"]' and not os.path.exists("ran")
+    pathlib.Path("hang").touch()
+    wait_for("an empty list", lambda: text("runs").endswith("[]"))
+    run("set", "k", "own")
+    wait_for("the node's own value", lambda: text("runs").endswith("[own]"))
+    run("leave")
+    time.sleep(1)
+    assert text("runs").endswith("[own]")
+
+
+def lead(script, *options, user=(), **settings):
+    """Starts a candidate, and waits until its job has written the file `up`."""
+    pathlib.Path("up").unlink(missing_ok=True)
+    process = start("lead", *options, "job", "--", *user, "sh", "-c", script, **settings)
+    return process, int(wait_for("the job", lambda: text("up")))
+
+
+@scene
+def signals():
+    node()
+    pathlib.Path("worker").write_text(
+        """trap 'trap "" TERM; sleep 1; echo clean >&7; exit' TERM; echo $$ >up; sleep 60 & wait""")
+    process, _ = lead("trap 'echo usr1 >&7' USR1; timeout 60 sh worker & wait; wait",
+                      before=["sh", "-c", 'exec "$@" 7>seven', "-"])
+    process.send_signal(signal.SIGUSR1)
+    wait_for("the signal", lambda: text("seven"))
+    for _ in range(2):
+        process.send_signal(signal.SIGHUP)
+        time.sleep(0.3)
+    assert process.wait(30) == 143 and text("seven") == "usr1\nclean\n"
+
+
+@scene
+def killed_helpers():
+    node()
+    for depth in [1, 2]:
+        process, daemon = lead("setsid sleep 60 & echo $! >up; wait", user=NOBODY)
+        helper = process.pid
+        for _ in range(depth):
+            helper, = children(helper)
+        os.kill(helper, signal.SIGKILL)
+        assert process.wait(30) == 137 and not os.path.exists(f"/proc/{daemon}")
+
+
+@scene
+def unkillable_job():
+    node()
+    process, job = lead("echo $$ >up; exec sleep 60", "--stop-timeout=0s", user=NOBODY,
+                        before=["setpriv", "--bounding-set=-kill"])
+    rival = start("lead", "job", "--", "true")
+    process.terminate()
+    wait_for("the warning", lambda: "can't be killed" in text("log"))
+    process.terminate()
+    time.sleep(5)
+    assert process.poll() is None and rival.poll() is None
+    os.kill(job, signal.SIGKILL)
+    assert process.wait(30) and rival.wait(30) == 0
+
+
+@scene
+def containers():
+    node()
+    box, _ = lead("trap 'exit 9' TERM; echo $$ >up; sleep 60 & wait",
+                  before=["unshare", "-pf", "--mount-proc"])
+    first, = children(box.pid)
+    subprocess.run(["nsenter", "-t", str(first), "-p", "sh", "-c", "sleep 0.1 &"], check=True)
+    wait_for("the orphan to be reaped", lambda: len(children(first)) == 1)
+    os.kill(first, signal.SIGTERM)
+    assert box.wait(30) == 9
+    # This namespace keeps the outer /proc.
+    run("lead", "job", "--", "sh", "-c", "setsid sleep 600 & echo $! >up; sleep 0.2",
+        before=["unshare", "-pf", "sh", "-c", '"$@" && ! kill -0 "$(cat up)"', "-"])
+
+
+for name in sys.argv[2:] or scenes:
+    place = lab.folder / name
+    place.mkdir()
+    place.chmod(0o777)
+    os.chdir(place)
+    scenes[name]()
+    for started in lab.processes:
+        kill(started)
+    print(name, "passed")
