@@ -106,6 +106,15 @@ def crash_after_a_split(cluster):
 
 
 @scene
+def vanished_hosts(cluster):
+    survivor = cluster.form(4)[0]
+    time.sleep(5)
+    lab.isolate([3, 4])
+    wait_for("their connections to close", lambda: survivor.tcp("CurrEstab") == 2, 60)
+    lab.cut([])
+
+
+@scene
 def large_values(cluster):
     cluster.form(4)
     time.sleep(3)

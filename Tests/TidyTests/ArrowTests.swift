@@ -65,7 +65,7 @@ private let arrows = [
     "Sources/GrapevineGRPC",
     [
       "Grapevine", "GrapevineTransport", "GRPCCore", "GRPCNIOTransportHTTP2Posix", "X509",
-      "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "SwiftASN1",
+      "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "SwiftASN1", "Glibc",
     ]
   ),
   Arrow("Sources/GrapevineCommandLine", ["GrapevineCore", "GrapevineHashing", "Glibc"]),

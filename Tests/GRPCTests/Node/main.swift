@@ -80,6 +80,7 @@ try await withNode(configuration, leavingOn: [.sigterm, .sigint]) { node in
     address: .ipv6(host: "::", port: 8443),
     transportSecurity: try .mTLS(certificateReloader: reloader) { $0.trustRoots = roots },
     config: .defaults {
+      $0.closeDeadConnections()
       $0.connection.maxAge = settings["maxAge"].flatMap { Int($0) }.map { .seconds($0) }
       if let size = settings["payload"].flatMap({ Int($0) }) { $0.rpc.maxRequestPayloadSize = size }
     }
