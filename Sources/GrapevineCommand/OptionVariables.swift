@@ -33,9 +33,10 @@ struct OptionVariables: Sendable {
   func apply<Target>(_ options: [Option<Target>], to target: inout Target) throws -> [String] {
     try options.compactMap { option in
       let name = Self.name(of: option.name)
-      guard let text = variables.first(where: { $0.parts.name == Argument(name) })?.parts.value,
-        !text.bytes.isEmpty
-      else { return nil }
+      let bytes = variables.first { $0.parts.name == Argument(name) }?.parts.value?.bytes ?? []
+      // A file with Windows line ends leaves a carriage return.
+      let text = Argument(bytes: bytes.dropLast(bytes.last == UInt8(ascii: "\r") ? 1 : 0))
+      guard text != "" else { return nil }
       do {
         for value in try Self.values(in: text, of: option) { try option.apply(value, to: &target) }
       } catch {
@@ -69,6 +70,10 @@ struct OptionVariables: Sendable {
           values += word.split(separator: UInt8(ascii: ",")).map(Argument.init(bytes:))
         }
       }
+    }
+    guard !values.contains(where: { [$0, $0.pair.second].contains { "\($0)".hasPrefix("'") } })
+    else {
+      throw UsageError("it is “\(text)”, but only double quotes group words here")
     }
     return values
   }

@@ -102,7 +102,7 @@ enum Subcommand: String, CaseIterable, Sendable {
       "Waits until all members have the message. \(payloadHelp)"
     case .ask: "Asks all members by default. grapevine node --on answers. \(payloadHelp)"
     case .reach: "Tries MEMBER by packet, by stream and through relays."
-    case .set: "With - as VALUE, it reads standard input. The key lasts until the node stops."
+    case .set: "With - as VALUE, it reads standard input. Put -- before a value such as -5."
     case .delete: "It fails if the node has no such key."
     case .leave: "It returns when the node has left, and its port and socket are free."
     }
@@ -119,19 +119,24 @@ enum Subcommand: String, CaseIterable, Sendable {
       switch self {
       case .lead: ("", "The node could not join, or another live member has its name.")
       case .broadcast:
-        ("All members have the message.", "Some may lack it, or the node could not join.")
+        (
+          "All members that are still live have the message.",
+          "Some may lack it, or the node could not join."
+        )
       case .ask:
         (
           "All members of --to answered, or else all that have a handler.",
           "None answered, or one failed."
         )
       case .reach: ("The member answers packets and streams.", "It doesn't.")
+      case .watch: ("A signal or a closed output ended --key.", "The node can't be asked.")
       case .set, .delete, .leave: ("The node has done it.", "It refused, or can't be reached.")
       default:
         ("The node answered.", "The node can't be asked, or knows no such member, key or ring.")
       }
     let leadStatuses = [
       ("that of COMMAND", "COMMAND ran; 128 plus the signal if one ended it."),
+      ("126", "COMMAND could not be started."),
       ("127", "COMMAND was not found, or is not executable."),
       ("129, 130, 143", "A signal came while it didn't lead."),
     ]

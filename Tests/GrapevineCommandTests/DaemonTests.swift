@@ -23,7 +23,7 @@ import Testing
       ["--name=a"],
       with: "NAME=b",
       "JOIN=x, y z",
-      "TCP_ONLY=true",
+      "TCP_ONLY=true\r",
       "JSON=0",
       "LABEL=",
       "ON_TIMEOUT=5m",
@@ -45,7 +45,10 @@ import Testing
     #expect(try options == node())
   }
 
-  @Test(arguments: ["JSON=maybe", "INTERVAL=5", "ON=topic", "SET=\"a", "CHECK=key true"])
+  @Test(arguments: [
+    "JSON=maybe", "INTERVAL=5", "ON=topic", "SET=\"a", "CHECK=key true", "SET='a=1 b=2'",
+    "ON=a 'cat' b 'cat'",
+  ])
   func `an error names the variable`(text: String) {
     let error = #expect(throws: UsageError.self) { try node(with: text) }
     #expect(error?.description.hasPrefix("GRAPEVINE_\(text.prefix { $0 != "=" }): ") == true)

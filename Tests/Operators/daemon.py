@@ -145,7 +145,7 @@ def stalled_log():
 
 @scene
 def handlers_and_clients():
-    process = node("--on", "drain", f"{program} leave --control=control && touch left",
+    process = node("--on", "drain", f"{program} leave && touch left",
                    stdout=subprocess.PIPE)
     process.stdout.close()
     client = connect()

@@ -34,13 +34,18 @@ struct MessageCommand: Sendable {
 
   func broadcast(_ session: CommandSession) async throws -> CInt {
     let (node, timeout) = (session.node, session.options.timeout)
-    let count = node.liveMemberCount - (session.isTemporary ? 1 : 0)
+    let audience = Set(node.memberSummaries.filter { $0.isLive && session.includes($0) }.map(\.id))
     try node.broadcast(topic, payload)
     let isDelivered = await node.waitForDelivery(atMost: timeout)
     try Task.checkCancellation()
     guard isDelivered else {
       throw CommandError("some members did not acknowledge the message within \(timeout.text)")
     }
+    let lost = node.memberSummaries.filter { $0.isDown && audience.contains($0.id) }
+    for name in lost.map({ ByteText.word($0.name) }) {
+      session.diagnose("grapevine: warning: \(name) has gone down, and may lack the message\n")
+    }
+    let count = audience.count - lost.count
     let text = "\(NumberText.bytes(payload.count)) reached \(count) member\(count == 1 ? "" : "s")"
     let fields: JSON = ["size": payload.count, "count": count]
     try session.print(SessionLine("broadcast", topic: topic, text, fields))

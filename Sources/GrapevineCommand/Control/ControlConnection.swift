@@ -147,7 +147,7 @@ extension ControlConnection {
       throw command.usageError
     }
     guard session.startup.wait(atMost: options.timeout), !isClosed else {
-      throw CommandError("the node is still joining after \(options.timeout.text)")
+      throw CommandError("the node hasn't joined and run its checks within \(options.timeout.text)")
     }
     options.isJSON = style == .json
     let body = try CommandSession.body(of: command, options)

@@ -35,6 +35,10 @@ struct WatchCommand: Sendable {
 
   func run() throws -> CInt {
     guard command.checkExecutable() else { return ChildCommand.notFoundStatus }
+    try NativeThread.start(name: "reader") {
+      // The relay hides a closed pipe from the command, so end as any filter in a pipeline does.
+      if File.wait(on: STDOUT_FILENO) { kill(getpid(), SIGTERM) }
+    }
     guard let client = options.controlClient else { return try CommandSession.run(options, watch) }
     return try StopSignals.prepareForNode().run {
       let failure = Locked<(any Error)?>(nil)

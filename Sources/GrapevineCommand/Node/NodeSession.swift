@@ -36,6 +36,7 @@ final class NodeSession: Sendable {
   ///   the node rejects the options.
   static func run(_ options: NodeOptions) throws -> CInt {
     let signals = StopSignals.prepareForNode()
+    if let path = options.controlPath { setenv("GRAPEVINE_CONTROL", path, 1) }
     let control = try options.controlPath.map(ControlServer.init)
     defer { control?.close() }
     let session = try NodeSession(options)

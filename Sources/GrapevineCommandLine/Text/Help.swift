@@ -11,10 +11,14 @@ package enum Help {
     _ indentation: Int
   ) -> [String] {
     ["", heading]
-      + entries.flatMap { title, text in
-        TextLayout.wrapped(text, columns - indentation).enumerated().map { index, line in
-          (index == 0 ? "  \(title)" : "").padded(to: indentation) + line
+      + entries.flatMap { title, text -> [String] in
+        let fits = title.count + 2 < indentation
+        let lines = TextLayout.wrapped(text, columns - indentation).enumerated().map {
+          index,
+          line in
+          (index == 0 && fits ? "  \(title)" : "").padded(to: indentation) + line
         }
+        return fits ? lines : ["  \(title)"] + lines
       }
   }
 }
