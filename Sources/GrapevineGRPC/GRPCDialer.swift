@@ -91,7 +91,7 @@
       -> Bool
     {
       defer { call.connection.end(call) }
-      let hasStarted = Locked(false)
+      let (hasStarted, hasAnswer) = (Locked(false), Locked(false))
       let request = StreamingClientRequest<[UInt8]> { writer in
         hasStarted.withLock { $0 = true }
         call.connection.markReady()
@@ -107,7 +107,10 @@
             deserializer: ChunkCoder(),
             options: .defaults
           ) { response in
-            for try await bytes in response.messages { try await stream.write(bytes) }
+            for try await bytes in response.messages {
+              hasAnswer.withLock { $0 = true }
+              try await stream.write(bytes)
+            }
           }
         } onCancel: {
           // A call to a peer that doesn't read may end only when its connection closes.
@@ -115,10 +118,10 @@
         }
         return true
       } catch {
-        let isUnavailable = (error as? RPCError)?.code == .unavailable || error is RuntimeError
-        guard isUnavailable, !Task.isCancelled, !hasStarted.withLock({ $0 }) else { throw error }
+        guard !Task.isCancelled, !hasAnswer.withLock({ $0 }) else { throw error }
+        // The server may have refused the certificate, and only a new connection shows a new one.
         call.connection.retire()
-        guard call.isReusing else { throw error }
+        guard call.isReusing, !hasStarted.withLock({ $0 }) else { throw error }
         return false
       }
     }
