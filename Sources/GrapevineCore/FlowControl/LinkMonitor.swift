@@ -172,10 +172,20 @@ struct LinkMonitor: Sendable {
   mutating func updateNeighbors(_ node: inout LocalNode) {
     guard changeCount != node.members.membershipChanges else { return }
     changeCount = node.members.membershipChanges
-    neighbors = (node.prefersContacts ? node.contacts : Self.spacedMembers(node))
+    neighbors = (node.prefersContacts ? Self.connectedMembers(node) : Self.spacedMembers(node))
       .prefix(Self.neighborLimit)
       .map { node.members.key(inSlot: $0) }
       .map { key in neighbors.first { $0.key == key } ?? Neighbor(key: key) }
+  }
+
+  /// Chooses the contacts, and then the members that have this node as one, and so dial it anyway.
+  ///
+  /// Further members follow, because a detached node has only one pull open at each neighbor.
+  private static func connectedMembers(_ node: borrowing LocalNode) -> [Int] {
+    let circle = LiveSlots(on: Arc(excluding: node.key), in: node.members)
+    let before = Connections.distances(among: circle.count).map { circle[circle.count - $0] }
+    var seen: Set<Int> = []
+    return (node.contacts + before + spacedMembers(node)).filter { seen.insert($0).inserted }
   }
 
   /// Chooses members at growing distances on the circle, or all members of a small cluster.

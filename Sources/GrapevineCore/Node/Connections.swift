@@ -14,6 +14,13 @@ struct Connections: Sendable {
   /// The longest delay that counts, in intervals.
   static var delayLimit: Int { 32 }
 
+  /// Returns how many places after a node its contacts lie: 1, 3, 9, 18, 36 …
+  ///
+  /// The observers lie anywhere on the circle, so the distances can end at a quarter of it.
+  static func distances(among peerCount: Int) -> [Int] {
+    sequence(first: 1) { $0 * ($0 < 9 ? 3 : 2) }.prefix { $0 <= peerCount / 4 }
+  }
+
   mutating func record(delay: TimeAmount, interval: TimeAmount) {
     self.delay = max(self.delay, min(delay, Self.delayLimit * interval))
   }
@@ -29,18 +36,12 @@ extension LocalNode {
     configuration.sendsOverConnections && livePeerCount > Connections.meshLimit
   }
 
-  /// The slots of this node's observers, and of the live members 1, 3, 9, 18, 36 … places after it.
-  ///
-  /// The observers lie anywhere on the circle, so the distances can end at a quarter of it.
+  /// The slots of a few live members after this node on the circle, and of its observers.
   var contacts: [Int] {
     let circle = LiveSlots(on: Arc(excluding: key), in: members)
-    var slots = connections.observers.compactMap(members.slot(of:)).filter(members.isLive)
-    var distance = 1
-    while distance <= circle.count / 4 {
-      if !slots.contains(circle[distance - 1]) { slots.append(circle[distance - 1]) }
-      distance *= distance < 9 ? 3 : 2
-    }
-    return slots
+    let after = Connections.distances(among: circle.count).map { circle[$0 - 1] }
+    let observers = connections.observers.compactMap(members.slot(of:))
+    return after + observers.filter { members.isLive($0) && !after.contains($0) }
   }
 
   /// Returns the contacts through which a push continues after `hops`; nil for any members.

@@ -37,7 +37,7 @@ extension Swarm {
       options.faults.middlebox = Ratio(middleboxRandom.logUniform(in: 2...60), outOf: 1_000)
     }
     options.configuration.fastDetection = middleboxRandom.chance(7, outOf: 8)
-    options.configuration.sendsOverConnections = middleboxRandom.chance(1, outOf: 4)
+    options.configuration.sendsOverConnections = seed % 4 == 3
     var loadRandom = Xoshiro256(seed: seed ^ 0x4C6F_6164_00)
     if options.nodeCount <= 40, loadRandom.chance(1, outOf: 3) {
       options.work.surgeSize = Int(loadRandom.logUniform(in: 3...20))
