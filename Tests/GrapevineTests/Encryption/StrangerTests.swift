@@ -195,16 +195,17 @@ extension EncryptionTests {
         socket.send(try packet(UInt64(number), by: speaker), to: pair[0].address)
       }
       socket.send(try packet(5_001, by: pair[1].id), to: pair[0].address)
-      socket.send(try packet(3_000, by: insider), to: pair[0].address)
+      // Packets to other receivers may have overtaken this one, so only its copy is a replay.
+      for _ in 0..<2 { socket.send(try packet(3_000, by: insider), to: pair[0].address) }
       socket.send(try packet(.max, by: insider), to: pair[0].address)
-      try await eventually("all but two are refused") {
+      try await eventually("all but three are refused") {
         try refusals(pair[0]).refusedPackets.total == 4
       }
       let found = try refusals(pair[0])
       #expect(found.refusedPackets[.senderMismatch] == 1 && found.refusedPackets[.replayed] == 3)
       // Each answer is an ack of 28 bytes, sealed.
-      let answers = [socket.receive(), socket.receive()].compactMap { $0 }
-      #expect(answers.map(\.count) == [76, 76] && socket.receiveAll().isEmpty)
+      let answers = (0..<3).compactMap { _ in socket.receive() }
+      #expect(answers.map(\.count) == [76, 76, 76] && socket.receiveAll().isEmpty)
     }
 
     @Test func `Packets with forged sessions leave no session state behind`() async throws {
