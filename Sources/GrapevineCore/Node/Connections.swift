@@ -14,7 +14,7 @@ struct Connections: Sendable {
   /// The longest delay that counts, in intervals.
   static var delayLimit: Int { 32 }
 
-  /// Returns how many places after a node its contacts lie: 1, 3, 9, 18, 36 …
+  /// Returns how many places after a node its contacts lie: 1, 3, 9, 18, 36 and so on.
   ///
   /// The observers lie anywhere on the circle, so the distances can end at a quarter of it.
   static func distances(among peerCount: Int) -> [Int] {
