@@ -99,7 +99,8 @@ let evaluation: [Target] = [
     dependencies: [
       "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding",
       "GrapevineSimulation",
-    ]
+    ],
+    path: "eval/Trials"
   ),
   .target(name: "CAllocations", path: "eval/Allocations"),
   .target(

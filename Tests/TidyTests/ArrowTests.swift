@@ -21,7 +21,7 @@ private let arrows = [
   Arrow("Sources/GrapevineHandOver", ["GrapevineCore", "GrapevineSharding"]),
   Arrow("Sources/GrapevineSimulation", ["GrapevineCore", "GrapevineHashing"]),
   Arrow(
-    "Sources/GrapevineTrials",
+    "eval/Trials",
     [
       "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding",
       "GrapevineSimulation",
@@ -123,7 +123,7 @@ private let arrows = [
   @Test func `has no type with the same name as a module`() {
     let modules = Set(arrows.compactMap { $0.folder.split(separator: "/").last.map(String.init) })
     let keywords: Set<Substring> = ["actor", "class", "enum", "protocol", "struct", "typealias"]
-    for file in SourceTree.swiftFiles(under: "Sources") {
+    for file in SourceTree.swiftFiles(under: "Sources", "eval/Trials") {
       let places = file.places { line in
         let words = line.split { !($0.isLetter || $0.isNumber || $0 == "_") }
         return zip(words, words.dropFirst())

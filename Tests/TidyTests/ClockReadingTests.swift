@@ -21,10 +21,10 @@ import Testing
     }
     #expect(
       places.sorted() == [
-        "Sources/Grapevine/Logging/LogTime.swift: WallClock.",
+        "Sources/Grapevine/Diagnostics/Logging/LogTime.swift: WallClock.",
+        "Sources/Grapevine/Diagnostics/StatusPage/ChangeJournal.swift: WallClock.",
+        "Sources/Grapevine/Diagnostics/StatusPage/ClusterView.swift: WallClock.",
         "Sources/Grapevine/Node.swift: WallClock.",
-        "Sources/Grapevine/StatusPage/ChangeJournal.swift: WallClock.",
-        "Sources/Grapevine/StatusPage/ClusterView.swift: WallClock.",
         "Sources/GrapevineCommand/Queries/ChangeFeed.swift: WallClock.",
         "Sources/GrapevineTransport/MonotonicClock.swift: CLOCK_REALTIME",
       ]

@@ -88,7 +88,7 @@ import Testing
 
   @Test func `documents exactly the metrics that the code exports`() throws {
     let code = try ["NodeMetrics", "ClusterMessage.Metrics"].flatMap { type in
-      let home = "Sources/Grapevine/Metrics/\(type)+Families.swift"
+      let home = "Sources/Grapevine/Diagnostics/Metrics/\(type)+Families.swift"
       return try #require(SourceTree.file(home)).text.split(separator: "\"")
     }
     let page = try #require(SourceTree.file("docs/operations/metrics.md")).text
@@ -100,12 +100,12 @@ import Testing
   }
 
   @Test func `uses every mutation, and checks the mutation trait in only one file`() throws {
-    let home = "Sources/GrapevineCore/Support/Mutation.swift"
+    let home = "Sources/GrapevineCore/Basics/Support/Mutation.swift"
     let faults = try #require(SourceTree.file(home)).lines
       .filter { $0.contains(" case ") && $0.contains(" = \"") }
       .compactMap { $0.split(separator: " ").dropFirst().first }
     #expect(faults.count >= 10)
-    let others = SourceTree.swiftFiles(under: "Sources").filter { !$0.path.hasSuffix(home) }
+    let others = SourceTree.swiftFiles(under: "Sources", "eval/Trials").filter { $0.path != home }
     for fault in faults {
       #expect(others.contains { $0.text.hasWord("Mutation.\(fault).isEnabled") }, "\(fault)")
     }

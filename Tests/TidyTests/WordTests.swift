@@ -66,7 +66,7 @@ private struct Exception: Sendable {
       "Sources/GrapevineHandOver",
       "Sources/GrapevineSharding",
       "Sources/GrapevineSimulation",
-      "Sources/GrapevineTrials"
+      "eval/Trials"
     )
   }
 

@@ -84,7 +84,7 @@ struct VectorTests {
 
   /// Reads the current wire format page, or an earlier release's if `WIRE_FORMAT` gives its path.
   private static func readPage(path: String = #filePath) throws -> String {
-    let root = "/" + path.split(separator: "/").dropLast(4).joined(separator: "/")
+    let root = "/" + path.split(separator: "/").dropLast(5).joined(separator: "/")
     let file =
       getenv("WIRE_FORMAT").map { String(cString: $0) } ?? "\(root)/docs/internals/wire-format.md"
     let stream = try #require(fopen(file, "r"), "\(file) can't be read")
