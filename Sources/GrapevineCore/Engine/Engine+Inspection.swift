@@ -22,9 +22,6 @@ extension Engine {
   /// Whether the node has stopped refuting; see ``FlapDamping``.
   package var isDamped: Bool { detector.damping.isActive }
 
-  /// The number of rounds started so far.
-  package var roundNumber: UInt64 { heartbeats.roundCount }
-
   /// The number of observed members; each member's timer may cause this node to send a packet.
   package var observedCount: Int { detector.observations.count }
   package var suspectedCount: Int { detector.suspicions.count }

@@ -178,3 +178,12 @@ extension Engine {
     )
   }
 }
+
+extension Engine {
+  /// Returns a member's entries in O(1), or nil if the member is unknown.
+  package func entrySnapshot(of member: MemberID) -> EntrySnapshot? {
+    node.members.slot(of: MemberKey(member)).map {
+      EntrySnapshot(member: member, state: node.members.state($0))
+    }
+  }
+}

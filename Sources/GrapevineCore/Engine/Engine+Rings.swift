@@ -21,7 +21,9 @@ extension Engine {
       if !entry.isDeleted, entry.key.hasPrefix(ReservedKeys.lockScope) { count += 1 }
       return true
     }
-    guard count < LockScope.limit else { throw .tooManyEntries(limit: LockScope.limit) }
+    guard count < ReservedKeys.ringLimit else {
+      throw .tooManyEntries(limit: ReservedKeys.ringLimit)
+    }
     _ = try setReserved(scope.key, value, now: now)
     locks.enter(scope, terms, &node)
   }

@@ -25,7 +25,7 @@ extension Engine {
   }
 
   /// Schedules early heartbeats after a push, and sooner if the push left something out.
-  mutating func announceUpdate(after outcome: TreePush.Outcome) {
+  mutating func announceUpdate(after outcome: PushOutcome) {
     switch outcome {
     case .deferred: break
     case .pushed: announceUpdate()
@@ -75,7 +75,7 @@ extension Engine {
   }
 
   /// Runs a step of ``StatePush``, and tells heartbeats and flow control what it has sent.
-  mutating func pushChanges(_ step: (inout StatePush, Trees, inout LocalNode) -> TreePush.Outcome) {
+  mutating func pushChanges(_ step: (inout StatePush, Trees, inout LocalNode) -> PushOutcome) {
     guard !node.isSuperseded else { return }
     let (trees, before) = (trees, node.outbox.packets.size)
     let outcome = step(&writes, trees, &node)

@@ -10,7 +10,7 @@ package struct Engine: Sendable {
 
   // MARK: Replication
   var heartbeats: Heartbeats
-  var push: TreePush
+  var push: StatusPush
   var writes: StatePush
   var antiEntropy = AntiEntropy()
   var flow: FlowControl = FlowControl()
@@ -46,7 +46,7 @@ package struct Engine: Sendable {
       seed: seed,
       now: now
     )
-    push = TreePush(node)
+    push = StatusPush(node)
     writes = StatePush(node)
     inquiries = Inquiries(node)
     locks = Locks(configuration, now: now)

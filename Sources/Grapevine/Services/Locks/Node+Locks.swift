@@ -171,7 +171,7 @@ extension Node {
   }
 
   /// The maximum number of lock rings that a node can be a member of at a time.
-  public static var lockRingLimit: Int { LockScope.limit }
+  public static var lockRingLimit: Int { ReservedKeys.ringLimit }
 
   /// Throws unless one announcement can list all evenly distributed keys.
   func checkCapacity(for rules: RingRules) throws(NodeError) {

@@ -138,6 +138,17 @@ extension LocalNode {
     if let slot = members.slot(of: peer) { members.recordRoundTrip(slot, elapsed) }
   }
 
+  /// How long any node can be paused without losing its locks, regardless of settings.
+  var minimumPauseLimit: TimeAmount { 2 * interval }
+
+  /// How long a member can be paused before this node could declare it down, minus one interval.
+  ///
+  /// A node adopts another member's down report after three quarters of its own suspicion grace.
+  var pauseLimit: TimeAmount {
+    let grace = interval * configuration.suspicionGrace
+    return max(minimumPauseLimit, grace.quarter * 3 + interval.half)
+  }
+
   /// How long to wait for an answer from the current holder of a name.
   ///
   /// This is the configured `nameCheckTimeout`, or longer if connecting and the handshake take more

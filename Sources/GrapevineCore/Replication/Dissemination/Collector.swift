@@ -70,7 +70,7 @@ struct Collector: Sendable {
       add(sections, trees, &node)
       return false
     }
-    let branch = TreePush.Branch(slot: slot, arc: Arc(submittingTo: node.members.key(inSlot: slot)))
+    let branch = Trees.Branch(slot: slot, arc: Arc(submittingTo: node.members.key(inSlot: slot)))
     node.metrics.pushesOut += 1
     // The submission names the next turn. A collector of an older release forwards it unchanged,
     // and so passes the turn on.

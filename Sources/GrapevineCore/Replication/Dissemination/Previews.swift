@@ -18,7 +18,7 @@ package struct Previews: Sendable {
   /// The maximum size of all previews, in bytes; further announcements arrive in their turn.
   package static let sizeLimit: Int = 1 << 20
   /// The maximum number of reserved entries of a member, with the changes of each ring.
-  static var entryLimit: Int { ReservedKeys.count + LockScope.limit }
+  static var entryLimit: Int { ReservedKeys.count + ReservedKeys.ringLimit }
   private static var entryOverhead: Int { 128 }
   /// How long a preview outlasts the last progress of its replica.
   package static let stallLimit: TimeAmount = .seconds(60)

@@ -70,7 +70,7 @@ struct StatePush: Sendable {
     isUrgent: Bool,
     _ trees: Trees,
     _ node: inout LocalNode
-  ) -> TreePush.Outcome {
+  ) -> PushOutcome {
     guard node.configuration.push == .tree, node.members.liveCount > 1 else {
       return .leftToHeartbeats
     }
@@ -84,7 +84,7 @@ struct StatePush: Sendable {
 
   /// Runs the timers; no submission counts as lost before it is as old as `patience`.
   mutating func advance(patience: TimeAmount, _ trees: Trees, _ node: inout LocalNode)
-    -> TreePush.Outcome
+    -> PushOutcome
   {
     if node.clock >= repetition?.dueAt ?? .never { repeatPush(trees, &node) }
     if node.clock >= collector.dueAt { collector.flush(trees, &node) }
@@ -141,7 +141,7 @@ extension StatePush {
     _ route: Route,
     _ trees: Trees,
     _ node: inout LocalNode
-  ) -> TreePush.Outcome {
+  ) -> PushOutcome {
     let isUrgent = exchange(&self.isUrgent, with: false)
     // An urgent change would overtake the submitted changes that it builds on, so it repeats them.
     if isUrgent, let open = submissions.removeAll() { base = min(base ?? open.base, open.base) }

@@ -1,5 +1,5 @@
 /// Sends pushes along trees, under the conditions of the moment.
-struct Trees {
+package struct Trees {
   let network: NetworkHealth
   /// The members that shared pushes leave out.
   let detached: DetachedMembers
@@ -61,7 +61,7 @@ struct Trees {
     avoiding avoided: [Int] = [],
     isShared: Bool,
     _ node: inout LocalNode
-  ) -> [TreePush.Branch] {
+  ) -> [Branch] {
     guard node.configuration.push == .tree, Int(header.hops) < node.configuration.pushHopLimit,
       // A push larger than this node's packet size limit is left to heartbeats.
       size <= node.configuration.maximumPacketSize,
@@ -76,7 +76,7 @@ struct Trees {
   static func delegate(_ sections: [UInt8], _ node: inout LocalNode) {
     guard let slot = node.randomLiveMember() else { return }
     node.metrics.pushesOut += 1
-    send(sections, to: TreePush.Branch(slot: slot, arc: Arc(excluding: node.key)), hops: 1, &node)
+    send(sections, to: Branch(slot: slot, arc: Arc(excluding: node.key)), hops: 1, &node)
   }
 
   /// Starts a push that its receiver doesn't forward.
@@ -85,7 +85,7 @@ struct Trees {
     node.metrics.pushesOut += 1
     send(
       sections,
-      to: TreePush.Branch(slot: slot, arc: Arc(lower: key, upper: key)),
+      to: Branch(slot: slot, arc: Arc(lower: key, upper: key)),
       hops: 1,
       &node
     )
@@ -93,7 +93,7 @@ struct Trees {
 
   static func send(
     _ sections: [UInt8],
-    to branch: TreePush.Branch,
+    to branch: Branch,
     hops: UInt8,
     _ node: inout LocalNode
   ) {
@@ -110,10 +110,10 @@ struct Trees {
     avoiding avoided: [Int],
     _ isShared: Bool,
     _ node: inout LocalNode
-  ) -> [TreePush.Branch] {
+  ) -> [Branch] {
     let fanout = node.configuration.pushFanout
     let isNarrow = isShared && isLoaded && 2 * Int(hops) < node.configuration.pushHopLimit
-    return TreePush.branches(
+    return Self.branches(
       of: arc,
       own: node.key,
       fanout: isNarrow ? min(fanout, Self.narrowFanout) : fanout,

@@ -83,12 +83,14 @@ public enum ReservedKeys {
   package static let participant = "grapevine:participant"
   /// The key that a member sets if it has encryption keys; the value is ``MemberSealing/text``.
   package static let sealing = "grapevine:sealing"
-  /// The key prefix for a member's announcement in a ``LockScope``; 16 hexadecimal digits follow.
+  /// The key prefix for a member's announcement in a lock ring; 16 hexadecimal digits follow.
   package static let lockScope = "grapevine:locks:"
-  /// The key prefix for the changes since a lock announcement; the scope's 16 digits follow.
+  /// The key prefix for the changes since a lock announcement; the ring's 16 digits follow.
   package static let lockChanges = "grapevine:moves:"
+  /// The maximum number of lock rings that a member can be in.
+  package static let ringLimit: Int = 8
   /// The number of reserved keys that a member may have beyond its entry limit.
-  package static let count = 3 + LockScope.limit
+  package static let count = 3 + ReservedKeys.ringLimit
   /// The length of the longest reserved key, in bytes.
   package static let sizeLimit = lockScope.utf8.count + 16
 }

@@ -45,7 +45,7 @@ extension LocalNode {
     if log.isLeaving, members.isLive(slot) {
       emit(.member(.leaving(members.id(inSlot: slot))))
     }
-    if outbox.reportsDetails { for ring in log.rings { emit(.detail(.announced(ring))) } }
+    if outbox.reportsDetails { emitAnnouncements(log.announcementKeys) }
     if log.hasRoleChanged { emit(.peerChanged(members.id(inSlot: slot))) }
     guard !log.changes.isEmpty else { return }
     let id = members.id(inSlot: slot)

@@ -71,12 +71,3 @@ package struct PrefixIndex: Sendable {
     first.utf8.lexicographicallyPrecedes(second.utf8)
   }
 }
-
-extension Engine {
-  /// Returns a member's entries in O(1), or nil if the member is unknown.
-  package func entrySnapshot(of member: MemberID) -> EntrySnapshot? {
-    node.members.slot(of: MemberKey(member)).map {
-      EntrySnapshot(member: member, state: node.members.state($0))
-    }
-  }
-}

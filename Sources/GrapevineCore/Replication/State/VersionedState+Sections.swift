@@ -15,8 +15,8 @@ package struct ChangeLog: Sendable {
   /// Whether the member changed a reserved key other than `leaving`, such as its shard weight or a
   /// lock ring entry.
   package var hasRoleChanged = false
-  /// The lock rings in which the member has a new announcement.
-  var rings: [LockScope] = []
+  /// The keys of the member's new announcements.
+  var announcementKeys: [String] = []
 
   package init(isRecording: Bool) {
     self.isRecording = isRecording
@@ -25,7 +25,7 @@ package struct ChangeLog: Sendable {
   package mutating func recordSet(_ entry: StoredEntry) {
     guard !entry.isReserved else {
       if entry.key == ReservedKeys.leaving { isLeaving = true } else { hasRoleChanged = true }
-      if let ring = LockScope(key: entry.key) { rings.append(ring) }
+      if entry.key.hasPrefix(ReservedKeys.lockScope) { announcementKeys.append(entry.key) }
       return
     }
     guard isRecording else { return }

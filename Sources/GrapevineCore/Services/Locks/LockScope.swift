@@ -5,9 +5,6 @@ import GrapevineHashing
 /// Each member of the ring has a reserved entry with its ``RingAnnouncement``. An optional second
 /// entry lists the changes since that announcement.
 package struct LockScope: Hashable, Sendable {
-  /// The maximum number of scopes that a member can have open.
-  package static let limit = 8
-
   package let id: RingID
   let key: String
   let changesKey: String

@@ -69,16 +69,3 @@ extension Locks {
       && !hasListened(for: limit, node)
   }
 }
-
-extension LocalNode {
-  /// How long any node can be paused without losing its locks, regardless of settings.
-  var minimumPauseLimit: TimeAmount { 2 * interval }
-
-  /// How long a member can be paused before this node could declare it down, minus one interval.
-  ///
-  /// A node adopts another member's down report after three quarters of its own suspicion grace.
-  var pauseLimit: TimeAmount {
-    let grace = interval * configuration.suspicionGrace
-    return max(minimumPauseLimit, grace.quarter * 3 + interval.half)
-  }
-}

@@ -1,3 +1,16 @@
+/// Identifies a wait for replication, and matches it with its outcome.
+package struct ReplicationTicket: Hashable, Comparable, Sendable {
+  package let rawValue: UInt64
+
+  package init(rawValue: UInt64) {
+    self.rawValue = rawValue
+  }
+
+  package static func < (first: ReplicationTicket, second: ReplicationTicket) -> Bool {
+    first.rawValue < second.rawValue
+  }
+}
+
 /// Tracks waits for replication, which end when all live members have a given version of this
 /// node's state.
 struct ReplicationWaits: Sendable {

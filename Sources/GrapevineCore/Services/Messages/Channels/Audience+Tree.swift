@@ -4,18 +4,18 @@ extension Audience {
   ///
   /// An inner node forwards to every member on its arc, so the arcs are split to leave out the
   /// members in `excluded` and `leaves`.
-  func tree(withLeaves: Bool, avoiding used: [Int], _ node: inout LocalNode) -> [TreePush.Branch] {
+  func tree(withLeaves: Bool, avoiding used: [Int], _ node: inout LocalNode) -> [Trees.Branch] {
     let avoided = used + leaves.compactMap { node.members.slot(of: $0) }
     return node.branches(of: Arc(excluding: node.key), avoiding: avoided)
       .flatMap { split($0, leaves: withLeaves ? leaves : [], avoiding: avoided, &node) }
   }
 
   private func split(
-    _ branch: TreePush.Branch,
+    _ branch: Trees.Branch,
     leaves: [MemberKey],
     avoiding avoided: [Int],
     _ node: inout LocalNode
-  ) -> [TreePush.Branch] {
+  ) -> [Trees.Branch] {
     let leaf = leaves.first(where: branch.arc.contains)
     guard let key = leaf ?? excluded.first(where: branch.arc.contains) else { return [branch] }
     let (lower, upper) = (branch.arc.lower, branch.arc.upper)
@@ -34,8 +34,8 @@ extension LocalNode {
     afterHops hops: UInt8 = 0,
     fanout: Int? = nil,
     avoiding avoided: [Int] = []
-  ) -> [TreePush.Branch] {
-    TreePush.branches(
+  ) -> [Trees.Branch] {
+    Trees.branches(
       of: arc,
       own: key,
       fanout: fanout ?? configuration.pushFanout,

@@ -96,7 +96,7 @@ extension Courier {
     }
     guard let slot = node.members.slot(of: nextHop) else { return }
     // To a relay, this looks like a push to an arc that contains a single member.
-    let branch = TreePush.Branch(slot: slot, arc: Arc(lower: peer.key, upper: peer.key))
+    let branch = Trees.Branch(slot: slot, arc: Arc(lower: peer.key, upper: peer.key))
     originate(record, along: [branch], to: .member(peer.key), &node)
   }
 
@@ -138,7 +138,7 @@ extension Courier {
     // On a full link, redundant copies would only lengthen the queue.
     let avoidsCopies = paths.isLinkFull(at: node.clock)
     let treeCount = isLossy && !avoidsCopies ? NetworkHealth.treeCount(isLossy: true, node) : 1
-    var branches: [TreePush.Branch] = []
+    var branches: [Trees.Branch] = []
     for _ in 0..<treeCount {
       branches += audience.tree(withLeaves: !avoidsCopies, avoiding: branches.map(\.slot), &node)
     }
@@ -172,7 +172,7 @@ extension Courier {
 
   private mutating func originate(
     _ record: ChannelRecord,
-    along branches: [TreePush.Branch],
+    along branches: [Trees.Branch],
     to destination: Destination,
     copyCount: Int = 1,
     _ node: inout LocalNode
@@ -191,7 +191,7 @@ extension Courier {
 
   private mutating func push(
     _ section: [UInt8],
-    along branches: [TreePush.Branch],
+    along branches: [Trees.Branch],
     hops: UInt8,
     _ node: inout LocalNode
   ) {

@@ -2,7 +2,7 @@ import GrapevineCore
 import Testing
 
 /// Tests how a push is split into branches, for random tables and arcs; `CASES` sets how many.
-struct TreePushTests {
+struct TreesTests {
   /// Follows the branches of a push to their ends.
   private struct Walk {
     let table: MemberTable
@@ -25,7 +25,7 @@ struct TreePushTests {
     mutating func follow(_ arc: Arc, from cutter: MemberKey, hops: Int, _ random: inout Xoshiro256)
     {
       guard hops <= 400 else { return faults.append("no end") }
-      let branches = TreePush.branches(
+      let branches = Trees.branches(
         of: arc,
         own: cutter,
         fanout: fanout,
@@ -102,7 +102,7 @@ struct TreePushTests {
         let key = table.key(inSlot: slot)
         return table.isLive(slot) && key != own && arc.holds(key) ? 1 : 0
       }
-      let replay = Environment.replay(case: index, filter: "TreePushTests")
+      let replay = Environment.replay(case: index, filter: "TreesTests")
       #expect(walk.faults == [], "\(replay)")
       #expect(walk.visits == expected, "\(replay)")
       let count = expected.reduce(0, +)
@@ -135,7 +135,7 @@ struct TreePushTests {
     let table = Samples.table(20, allLive: true, &random)
     let own = table.key(at: 7)
     func count(_ arc: Arc) -> Int {
-      TreePush.branches(of: arc, own: own, fanout: 8, in: table, random: &random).count
+      Trees.branches(of: arc, own: own, fanout: 8, in: table, random: &random).count
     }
     #expect(count(Arc(lower: own, upper: own)) == 0)
     let after = MemberKey(rawValue: own.rawValue + 1)
@@ -156,14 +156,14 @@ struct TreePushTests {
     var doubled = 0
     var total = 0
     for _ in 0..<200 {
-      let first = TreePush.branches(
+      let first = Trees.branches(
         of: Arc(excluding: own),
         own: own,
         fanout: 8,
         in: table,
         random: &random
       )
-      let second = TreePush.branches(
+      let second = Trees.branches(
         of: Arc(excluding: own),
         own: own,
         fanout: 8,
@@ -189,7 +189,7 @@ struct TreePushTests {
       table.insert(record)
     }
     let own = MemberKey(MemberID(name: "member 0", generation: 1))
-    let branches = TreePush.branches(
+    let branches = Trees.branches(
       of: Arc(excluding: own),
       own: own,
       fanout: 2,

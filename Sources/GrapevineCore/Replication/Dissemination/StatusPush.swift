@@ -1,7 +1,7 @@
 /// Pushes statuses and new members along trees, and forwards the pushes of other members.
 ///
 /// Changes of keys have their own queue, ``StatePush``, so that they never delay a status.
-package struct TreePush: Sendable {
+package struct StatusPush: Sendable {
   private(set) var pending = PendingPush()
   private var nextPushAt = Instant.zero
   /// The earliest time at which other members' statuses may be pushed again.
@@ -20,15 +20,6 @@ package struct TreePush: Sendable {
     )
   }
 
-  /// The result of adding an update.
-  enum Outcome {
-    /// Nothing was sent yet; queued updates go out later in one batch.
-    case deferred
-    case pushed
-    /// Some updates were not pushed, so heartbeats must deliver them.
-    case leftToHeartbeats
-  }
-
   mutating func beginRound() { count = 0 }
 
   /// Returns whether there are more membership updates than pushes should carry.
@@ -43,7 +34,7 @@ package struct TreePush: Sendable {
 
 // MARK: Queuing updates
 
-extension TreePush {
+extension StatusPush {
   /// Pushes a member's status.
   ///
   /// Updates about other members are batched for longer than this node's own, because after a mass
@@ -52,7 +43,7 @@ extension TreePush {
     status key: MemberKey,
     _ outlook: NetworkHealth,
     _ node: inout LocalNode
-  ) -> Outcome {
+  ) -> PushOutcome {
     guard key != node.key else {
       pending.add(ownStatus: key)
       return schedule(outlook, &node)
@@ -63,7 +54,7 @@ extension TreePush {
 
   /// Pushes a member's status with this node's ``ExitMark``.
   mutating func add(exit key: MemberKey, _ outlook: NetworkHealth, _ node: inout LocalNode)
-    -> Outcome
+    -> PushOutcome
   {
     if !pending.exits.contains(key) { pending.exits.append(key) }
     return add(status: key, outlook, &node)
@@ -74,7 +65,7 @@ extension TreePush {
     newMember key: MemberKey,
     _ outlook: NetworkHealth,
     _ node: inout LocalNode
-  ) -> Outcome {
+  ) -> PushOutcome {
     pending.add(newMember: key)
     return schedule(outlook, &node)
   }
@@ -87,7 +78,7 @@ extension TreePush {
     notBefore earliest: Instant = .zero,
     _ outlook: NetworkHealth,
     _ node: inout LocalNode
-  ) -> Outcome {
+  ) -> PushOutcome {
     guard !node.isSuperseded else { return .deferred }
     guard node.configuration.push == .tree, node.members.liveCount > 1 else {
       pending = PendingPush()
@@ -102,8 +93,8 @@ extension TreePush {
 
 // MARK: Sending
 
-extension TreePush {
-  mutating func flush(_ outlook: NetworkHealth, _ node: inout LocalNode) -> Outcome {
+extension StatusPush {
+  mutating func flush(_ outlook: NetworkHealth, _ node: inout LocalNode) -> PushOutcome {
     guard !node.isSuperseded else { return .deferred }
     var updates = pending
     pending = PendingPush()

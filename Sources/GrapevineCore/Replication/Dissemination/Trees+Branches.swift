@@ -3,7 +3,7 @@
 // A node splits the members of its arc into `fanout` parts of equal size. The node itself is never
 // inside a part, so each member is reached exactly once. A push to N members takes N − 1 packets
 // and log(N) hops, where the base of the logarithm is the fanout.
-extension TreePush {
+extension Trees {
   package struct Branch: Hashable, Sendable {
     package var slot: Int
     package var arc: Arc
@@ -79,7 +79,7 @@ extension TreePush {
       guard let position else { return split(slots[...], arc, fanout, &random) }
       let before = slots[..<position]
       let after = slots[(position + 1)...]
-      let share = TreePush.partCount(before.count, of: before.count + after.count, fanout)
+      let share = Trees.partCount(before.count, of: before.count + after.count, fanout)
       split(before, Arc(lower: arc.lower, upper: own.previous), share, &random)
       split(after, Arc(lower: own.next, upper: arc.upper), fanout - share, &random)
     }
