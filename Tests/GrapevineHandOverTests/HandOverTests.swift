@@ -30,7 +30,7 @@ private struct LoneMember {
       readyAt: .zero,
       now: now
     )
-    try engine.open(scope, announcing: handOver.firstAnnouncement(), now: now)
+    try engine.joinRing(scope, announcing: handOver.firstAnnouncement(), now: now)
     run()
   }
 

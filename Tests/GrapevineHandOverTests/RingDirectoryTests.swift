@@ -21,7 +21,7 @@ struct RingDirectoryTests {
         seed: 1,
         now: .zero
       )
-      try engine.open(scope, announcing: announcement.encoded(sizeLimit: 1_000), now: .zero)
+      try engine.joinRing(scope, announcing: announcement.encoded(sizeLimit: 1_000), now: .zero)
       return engine.snapshot(of: scope, now: .zero).members
     }
     return RingSnapshot(

@@ -13,7 +13,7 @@ private struct FollowedRing {
     let id = MemberID(name: "a", generation: 1)
     let endpoint = Endpoint(ipv4: 1, port: 1)
     engine = Engine(id: id, endpoint: endpoint, configuration: .init(), seed: 1, now: now)
-    try engine.open(scope, announcing: [], now: now)
+    try engine.joinRing(scope, announcing: [], now: now)
   }
 
   var locks: [RingHistory.Lock] { history.locks(including: [], now: now) }

@@ -17,7 +17,7 @@ struct StandInTests {
       seed: 1,
       now: .zero
     )
-    try engine.open(scope, announcing: value, now: .zero)
+    try engine.joinRing(scope, announcing: value, now: .zero)
     if isLeaving { _ = try engine.beginLeaving(now: .zero) }
     return engine.snapshot(of: scope, now: .zero).members
   }

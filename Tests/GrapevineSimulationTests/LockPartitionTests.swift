@@ -22,7 +22,7 @@ private struct Ring {
       header.usesMajority = size != nil
       let value = RingAnnouncement(header, locks: []).encoded(sizeLimit: 100)
       let terms = RingTerms(drain: .seconds(10), majorityOf: size)
-      try simulation.mutate(node) { try $0.open(scope, terms, announcing: value, now: $1) }
+      try simulation.mutate(node) { try $0.joinRing(scope, terms, announcing: value, now: $1) }
     }
     try run(6)
   }

@@ -24,9 +24,9 @@ final class ControlServer: Sendable {
       guard info.st_mode & S_IFMT == S_IFSOCK else {
         throw CommandError("--control: “\(Argument(path))” exists, and isn't a socket")
       }
-      let probe = try UnixAddress.makeSocket()
-      _ = fcntl(probe.descriptor, F_SETFL, O_NONBLOCK)
-      guard let code = address.connect(probe), code != EAGAIN else {
+      let client = try UnixAddress.makeSocket()
+      _ = fcntl(client.descriptor, F_SETFL, O_NONBLOCK)
+      guard let code = address.connect(client), code != EAGAIN else {
         throw CommandError("--control: another process listens at “\(Argument(path))”")
       }
       guard code == ECONNREFUSED, unlink(path) == 0 else {

@@ -1,7 +1,7 @@
 // Answers lock and version requests from peers, and routes the replies to this node's own requests.
 extension Engine {
-  mutating func ask(_ questions: [Question]) {
-    for question in questions { inquiries.ask(question, &node) }
+  mutating func ask(_ outgoing: [InquiryBatch]) {
+    for batch in outgoing { inquiries.ask(batch, &node) }
   }
 
   /// Adds a member that joined or came back to all requests that need an answer from every live
@@ -17,8 +17,8 @@ extension Engine {
     from peer: MemberKey,
     at source: Endpoint
   ) {
-    if case .relayed(let question, let route) = request, route.target != node.key {
-      return inquiries.forward(question, sequence, route, from: peer, at: source, &node)
+    if case .relayed(let inner, let route) = request, route.target != node.key {
+      return inquiries.forward(inner, sequence, route, from: peer, at: source, &node)
     }
     node.metrics.requestsIn += 1
     node.send(answer(request, to: peer), sequence, to: source)
@@ -30,7 +30,7 @@ extension Engine {
     case .lock(let lock): .lock(locks.answer(single: lock, to: peer, &node))
     case .locks(let batch): .locks(locks.answer(batch, to: peer, &node))
     case .lease(let lease): .lease(locks.answer(lease, to: peer, &node))
-    case .relayed(let question, _): answer(question, to: peer)
+    case .relayed(let inner, _): answer(inner, to: peer)
     }
   }
 

@@ -46,7 +46,7 @@ extension Engine {
   /// The maximum number of lock packets sent at one deadline, excluding packets to relays.
   package var lockPacketLimit: Int {
     let leaseCount = locks.rings.count { $0.lease != nil }
-    // A probe, the round for the lease and the round for its claims can follow each other at once.
+    // The rounds for a pre-vote, for the lease and for its claims can follow each other at once.
     return (locks.sessions.isEmpty ? 0 : Locks.packetLimit + 1) + 3 * leaseCount
       * node.livePeerCount
   }

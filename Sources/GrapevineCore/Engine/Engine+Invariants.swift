@@ -111,7 +111,7 @@ extension Engine: SelfVerifying {
     let counts: [(name: String, count: Int, limit: Int)] = [
       ("pulls", flow.pulls.count, LinkMonitor.neighborLimit),
       ("gaps", flow.pulls.gaps.count, Gaps.limit),
-      ("pings of neighbors", flow.link.probeCount, LinkMonitor.probeLimit),
+      ("pings of neighbors", flow.link.pingCount, LinkMonitor.pingLimit),
       ("transfers", antiEntropy.answers.transferCount, PullAnswers.transferLimit),
       ("held offers", writes.offers.count, HeldOffers.limit),
       ("submissions", writes.submissions.count, Submissions.limit),
@@ -128,7 +128,7 @@ extension Engine: SelfVerifying {
   private func verifyAcks() throws(BrokenInvariant) {
     let awaited: [(AckTable.Owner, Int)] = [
       (.challenge, detector.challenges.pending.count), (.relay, inquiries.relays.count),
-      (.reach, queries.reachability.checks.count), (.link, flow.link.probeCount),
+      (.reach, queries.reachability.checks.count), (.link, flow.link.pingCount),
       (.takeover, names.takeovers.count { $0.stage == .probing }),
     ]
     for (owner, count) in awaited {

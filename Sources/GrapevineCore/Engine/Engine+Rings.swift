@@ -6,7 +6,7 @@ extension Engine {
   ///   - `reservedKey` if this node has already joined the scope.
   ///   - `tooManyEntries` if this node has reached the scope limit.
   ///   - The error that ``update(_:now:)`` would throw, if the announcement can't be stored.
-  package mutating func open(
+  package mutating func joinRing(
     _ scope: LockScope,
     _ terms: RingTerms = RingTerms(),
     announcing value: [UInt8],
@@ -47,7 +47,7 @@ extension Engine {
   }
 
   /// Leaves a scope; does nothing if the node isn't a member of it or has left the cluster.
-  package mutating func close(_ scope: LockScope, now: Instant) {
+  package mutating func leaveRing(_ scope: LockScope, now: Instant) {
     tick(now)
     guard node.phase == .active else { return }
     locks.exit(scope.id, &node)

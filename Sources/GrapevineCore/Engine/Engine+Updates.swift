@@ -51,12 +51,12 @@ extension Engine {
     flow.detachment.recordChange(now: node.clock)
     let size = node.members.liveCount > 1 ? sizeOfChanges(since: base) : 0
     if size >= LinkMonitor.burstChangeSize, flow.link.hasUnmeasuredNeighbor(node) {
-      // Behind this change, a first ping would take the queue for the length of its path.
-      probeLink()
+      // Measure the base round trip before this change fills the queue.
+      measureLink()
     }
     pushChanges { $0.add(since: base, isUrgent: isUrgent, $1, &$2) }
     // An offer is small, but the pulls and streams that follow it aren't.
-    if size > node.configuration.maximumPacketSize { probeLink() }
+    if size > node.configuration.maximumPacketSize { measureLink() }
   }
 
   /// Returns the size of this node's changes, but stops counting once they exceed a packet.
@@ -70,8 +70,8 @@ extension Engine {
     return size
   }
 
-  private mutating func probeLink() {
-    flow.recordPushes(size: LinkMonitor.probeSize, networkHealth, &node)
+  private mutating func measureLink() {
+    flow.recordPushes(size: LinkMonitor.sizePerPing, networkHealth, &node)
   }
 
   /// Runs a step of ``StatePush``, and tells heartbeats and flow control what it has sent.
@@ -126,7 +126,7 @@ extension Engine {
   /// If this node's own changes have to wait, it serves only one member, which serves the others.
   private mutating func reviewDownloads() {
     let further = antiEntropy.slowDownloads(node).dropFirst()
-    if !further.isEmpty { probeLink() }
+    if !further.isEmpty { measureLink() }
     guard flow.isDetached, node.clock.since(writes.upload.limitedAt) < node.interval else { return }
     for stream in further { fail(stream, .interrupted, .abort) }
   }

@@ -198,7 +198,8 @@ extension ExchangeCheck {
       case .pingRequest: relays + load.takeoverCount * relayCount
       // Each request may also be sent through relays.
       case .request:
-        (load.replicationWaitCount * Question.batchSize + load.lockPacketLimit) * (1 + relayCount)
+        (load.replicationWaitCount * InquiryBatch.memberLimit + load.lockPacketLimit)
+          * (1 + relayCount)
       // Lock releases.
       case .reply: load.lockPacketLimit
       case .digest, .delta, .ack: 0

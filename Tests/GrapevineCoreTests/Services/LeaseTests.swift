@@ -18,7 +18,7 @@ private struct Ring {
 
   init() throws {
     Environment.enableMutation()
-    try stage.engine.open(Self.scope, RingTerms(majorityOf: 3), announcing: [], now: stage.now)
+    try stage.engine.joinRing(Self.scope, RingTerms(majorityOf: 3), announcing: [], now: stage.now)
     try run(for: 5_200)
   }
 
@@ -45,7 +45,7 @@ private struct Ring {
         ring: Self.scope.id,
         size: 3,
         interval: Stage.interval,
-        isProbe: true
+        isPreVote: true
       )
       Inquiry.write(.lease(request), 1, to: &probe)
       for member in 0...1 { stage.send(member, .request, probe) }

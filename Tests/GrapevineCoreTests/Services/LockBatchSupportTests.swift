@@ -37,7 +37,7 @@ struct LockBatchSupportTests {
     throws
   {
     var stage = makeStage()
-    try stage.engine.open(scope, announcing: [], now: stage.now)
+    try stage.engine.joinRing(scope, announcing: [], now: stage.now)
     try stage.agree(for: .seconds(2), knowsBatches: isCurrent)
     #expect(stage.engine.snapshot(of: scope, now: stage.now).acceptsChanges == isCurrent)
     #expect(try stage.agree(for: .seconds(10), knowsBatches: isCurrent) == [])

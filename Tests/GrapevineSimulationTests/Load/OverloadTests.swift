@@ -131,14 +131,14 @@ import Testing
       second += 1
       let entries = simulation.read(5) { $0.snapshot(of: scope, now: $1).members.first }
       switch second {
-      case 6: simulation.mutate(0) { try? $0.open(scope, announcing: [1], now: $1) }
+      case 6: simulation.mutate(0) { try? $0.joinRing(scope, announcing: [1], now: $1) }
       case 7:
         #expect(entries?.announcement.value == [1] && entries?.member.isLeaving == false)
         simulation.mutate(0) { $0.announce(.announcement([2]), in: scope, now: $1) }
         simulation.mutate(0) { _ = try? $0.beginLeaving(now: $1) }
       case 8:
         #expect(entries?.announcement.value == [2] && entries?.member.isLeaving == true)
-        simulation.mutate(0) { $0.close(scope, now: $1) }
+        simulation.mutate(0) { $0.leaveRing(scope, now: $1) }
       case 9:
         let versions = [0, 5].map { simulation.engine(at: $0).version(of: "0") ?? 0 }
         #expect(entries == nil && versions[0] - versions[1] > 3 * load.rate)
@@ -155,7 +155,9 @@ import Testing
     var values: [[UInt8]?] = []
     _ = try load.run(seed: 1) { simulation in
       second += 1
-      if second == 7 { simulation.mutate(0) { try? $0.open(scope, announcing: value, now: $1) } }
+      if second == 7 {
+        simulation.mutate(0) { try? $0.joinRing(scope, announcing: value, now: $1) }
+      }
       values = (0..<6).map { node in
         simulation.read(node) { $0.snapshot(of: scope, now: $1).members.first?.announcement.value }
       }

@@ -77,7 +77,7 @@ extension SimulatedWorker {
     let first = handOver.firstAnnouncement()
     let terms = RingTerms(drain: trial.drain, majorityOf: trial.rules.majorityOf)
     simulation.mutate(node) { engine, now in
-      try? engine.open(HandOverTrial.scope, terms, announcing: first, now: now)
+      try? engine.joinRing(HandOverTrial.scope, terms, announcing: first, now: now)
     }
     self.handOver = handOver
     (needsPeerUpdate, isIdle) = (true, true)
@@ -107,7 +107,7 @@ extension SimulatedWorker {
     handOver?.end(now: now)
     flush()
     (handOver, work, acquisitions, wakesAt) = (nil, [], [:], .never)
-    simulation.mutate(node) { engine, now in engine.close(HandOverTrial.scope, now: now) }
+    simulation.mutate(node) { engine, now in engine.leaveRing(HandOverTrial.scope, now: now) }
   }
 
   func changeRole(_ body: (inout Engine, Instant) throws -> Version) {

@@ -84,7 +84,7 @@ extension Node.StatusPage {
     {
       return "other sites can't read the status page: open its address directly"
     }
-    guard !request.isProbe else { return nil }
+    guard !request.isPreVote else { return nil }
     guard !isEncrypted || showsEncryptedCluster else {
       return "the cluster is encrypted and this page is not: use grapevine with --key-file, or set "
         + "statusPage.showsEncryptedCluster (--show-encrypted)"

@@ -8,13 +8,13 @@ final class StallWatch: Sendable {
   private struct State {
     /// Where the transport's tasks run; nil for Swift's task pool.
     var executor: (any TaskExecutor)?
-    var probeStartedAt: Instant = .zero
-    var isProbing: Bool = false
+    var sampleStartedAt: Instant = .zero
+    var isSampling: Bool = false
     var nextReportAt: Instant = .zero
     var nextWarningAt: Instant = .zero
   }
 
-  /// How often a probe queues for a thread, which is about as often as a ping and its ack do.
+  /// How often a sample queues for a thread, which is about as often as a ping and its ack do.
   private static let hopCount: Int = 4
   /// How long the tasks must have run on time before another stall is logged.
   private static let warningGap: TimeAmount = .seconds(10)
@@ -29,7 +29,7 @@ final class StallWatch: Sendable {
   }
 
   /// When to call `check` at the latest; otherwise the node's own timers are frequent enough.
-  var nextDue: Instant { state.withLock { $0.isProbing ? $0.nextReportAt : .never } }
+  var nextDue: Instant { state.withLock { $0.isSampling ? $0.nextReportAt : .never } }
 
   /// Watches the dialer's executor instead of the task pool, and returns it.
   func watchDialerExecutor() -> (any TaskExecutor)? {
@@ -37,19 +37,19 @@ final class StallWatch: Sendable {
     return dialerExecutor
   }
 
-  /// Starts a probe, or calls `report` with the age of one that is overdue.
+  /// Starts a sample, or calls `report` with the age of one that is overdue.
   ///
   /// `report` returns whether the stall counts as a pause.
   func check(at now: Instant, report: (TimeAmount) -> Bool) {
     let length: TimeAmount? = state.withLock { state in
       guard now >= state.nextReportAt else { return nil }
-      if state.isProbing {
+      if state.isSampling {
         state.nextReportAt = now.advanced(by: interval.quarter)
-        return now.since(state.probeStartedAt)
+        return now.since(state.sampleStartedAt)
       }
-      (state.isProbing, state.probeStartedAt) = (true, now)
+      (state.isSampling, state.sampleStartedAt) = (true, now)
       state.nextReportAt = now.advanced(by: interval.half)
-      Task(executorPreference: state.executor) { await self.probe() }
+      Task(executorPreference: state.executor) { await self.sample() }
       return nil
     }
     guard let length, report(length) else { return }
@@ -59,8 +59,8 @@ final class StallWatch: Sendable {
     if now >= allowedAt { log.write(.warning, "busy tasks hold up the transport", [:]) }
   }
 
-  private func probe() async {
+  private func sample() async {
     for _ in 1..<Self.hopCount { await Task.yield() }
-    state.withLock { $0.isProbing = false }
+    state.withLock { $0.isSampling = false }
   }
 }

@@ -234,7 +234,7 @@ extension LockRing {
     let first = driver.read { $0.firstAnnouncement() }
     do {
       try Self.publish(runtime, peerPublisher) { (engine, now) throws(StateError) in
-        try engine.open(scope, terms, announcing: first, now: now)
+        try engine.joinRing(scope, terms, announcing: first, now: now)
       }
     } catch {
       throw NodeError(error, ring: prefix, node: name)
@@ -248,7 +248,7 @@ extension LockRing {
       for task in tasks { task.cancel() }
       driver.end(.closed(name))
       hub.rings?.set(nil, in: scope)
-      Self.publish(runtime, peerPublisher) { engine, now in engine.close(scope, now: now) }
+      Self.publish(runtime, peerPublisher) { engine, now in engine.leaveRing(scope, now: now) }
     }
     return try await withTaskCancellationHandler {
       try await body(self)

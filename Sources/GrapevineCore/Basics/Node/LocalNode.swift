@@ -125,7 +125,7 @@ extension LocalNode {
     max(interval, 4 * min(roundTrip, Self.roundTripLimit * interval)) + dialAllowance
   }
 
-  /// How long a question and its answer may wait for their connections.
+  /// How long a request and its reply may wait for their connections.
   @inline(__always)
   var dialAllowance: TimeAmount { 2 * connections.delay }
 

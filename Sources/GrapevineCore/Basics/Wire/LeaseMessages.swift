@@ -6,20 +6,20 @@ package struct LeaseRequest: Hashable, Sendable {
   /// The sender's gossip interval, which determines the length of its lease.
   package var interval: TimeAmount
   /// Whether the sender only tests the connection, and must not be remembered.
-  package var isProbe: Bool
+  package var isPreVote: Bool
 
-  package init(ring: RingID, size: UInt8, interval: TimeAmount, isProbe: Bool) {
+  package init(ring: RingID, size: UInt8, interval: TimeAmount, isPreVote: Bool) {
     self.ring = ring
     self.size = size
     self.interval = interval
-    self.isProbe = isProbe
+    self.isPreVote = isPreVote
   }
 
   func write(to bytes: inout [UInt8]) {
     bytes.appendFixed(ring, size: 8)
     bytes.append(size)
     bytes.appendVarint(interval.nanoseconds)
-    bytes.append(isProbe ? 1 : 0)
+    bytes.append(isPreVote ? 1 : 0)
   }
 
   static func read(_ bytes: Span<UInt8>, _ reader: inout WireReader) throws(MalformedDatagram)
@@ -29,7 +29,7 @@ package struct LeaseRequest: Hashable, Sendable {
       ring: try reader.fixed(bytes, size: 8),
       size: try reader.byte(bytes),
       interval: .nanoseconds(try reader.varint(bytes)),
-      isProbe: try LockFormat.readFlag(bytes, &reader)
+      isPreVote: try LockFormat.readFlag(bytes, &reader)
     )
   }
 }

@@ -77,7 +77,7 @@ extension AntiEntropy {
     for item in diff.missing {
       guard let slot = node.members.slot(of: item.key) else { continue }
       let state = node.members.state(slot)
-      switch state.offer(to: item.replica) {
+      switch state.deltaKind(for: item.replica) {
       case .nothing: continue
       case .snapshot: return true
       case .incremental: break

@@ -60,9 +60,9 @@ extension MemberRecord {
     let mark = Section.begin(key, in: &bytes)
     if pending.needsIdentity { Section.write(identity: id, to: &bytes) }
     if pending.needsStatus { Section.write(claim(now: now), to: &bytes) }
-    let offer = state.offer(to: pending.replica)
-    let hasNewState = offer == .incremental && state.progress.isAhead(of: pending.replica)
-    var outcome = offer == .snapshot ? SectionOutcome.needsStream : .complete
+    let kind = state.deltaKind(for: pending.replica)
+    let hasNewState = kind == .incremental && state.progress.isAhead(of: pending.replica)
+    var outcome = kind == .snapshot ? SectionOutcome.needsStream : .complete
     guard bytes.count + (hasNewState ? Section.stateOverhead : 0) <= limit else {
       bytes.removeLast(bytes.count - start)
       return .bufferFull

@@ -124,7 +124,8 @@ extension StreamSync {
     guard !item.needsIdentity, !item.needsStatus else { return false }
     let state = node.members.state(slot)
     return state.isWhole
-      && state.progress.isAhead(of: item.replica) && state.offer(to: item.replica) == .incremental
+      && state.progress.isAhead(of: item.replica)
+      && state.deltaKind(for: item.replica) == .incremental
       && state.version >= state.compacted && state.compacted >= item.replica.compacted
   }
 

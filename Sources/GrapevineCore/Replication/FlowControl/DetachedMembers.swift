@@ -4,7 +4,7 @@ package struct DetachedMembers: Sendable {
   private var ends: [MemberKey: Instant] = [:]
 
   /// The longest time for which a notice holds; a member that stays detached repeats its notice.
-  package static let lease: TimeAmount = .seconds(30)
+  package static let noticeLifetime: TimeAmount = .seconds(30)
 
   package init() {}
 
@@ -15,7 +15,7 @@ package struct DetachedMembers: Sendable {
 
   /// Records a member's notice; a duration of zero attaches the member.
   mutating func record(_ key: MemberKey, for duration: TimeAmount, now: Instant) {
-    ends[key] = duration == .zero ? nil : now.advanced(by: min(duration, Self.lease))
+    ends[key] = duration == .zero ? nil : now.advanced(by: min(duration, Self.noticeLifetime))
     if ends.isEmpty { ends = [:] }
   }
 

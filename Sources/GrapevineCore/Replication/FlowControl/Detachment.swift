@@ -49,8 +49,8 @@ struct Detachment: Sendable {
     guard let changedAt = since ?? attachedAt else { return false }
     // A full queue may lose the first notice, so the next ones follow soon.
     let pause = 4 * noticeAt.since(changedAt)
-    guard since != nil || pause < DetachedMembers.lease.half,
-      now.since(noticeAt) >= min(pause, DetachedMembers.lease.half)
+    guard since != nil || pause < DetachedMembers.noticeLifetime.half,
+      now.since(noticeAt) >= min(pause, DetachedMembers.noticeLifetime.half)
     else { return false }
     noticeAt = now
     return true

@@ -101,14 +101,18 @@ struct FlowControl: Sendable {
 
   /// Tells all members whether this node is detached.
   private mutating func announce(_ network: NetworkHealth, _ node: inout LocalNode) {
-    detached.record(node.key, for: isDetached ? DetachedMembers.lease : .zero, now: node.clock)
+    detached.record(
+      node.key,
+      for: isDetached ? DetachedMembers.noticeLifetime : .zero,
+      now: node.clock
+    )
     // Only a lost notice of detachment is followed by reminders.
     let count = isDetached ? 1 : network.treeCount(node)
     Trees(network: network, detached: detached).start(notice(of: node.key), count: count, &node)
   }
 
   private func notice(of key: MemberKey) -> [UInt8] {
-    let time = isDetached ? UInt32(DetachedMembers.lease.wholeMilliseconds) : 0
+    let time = isDetached ? UInt32(DetachedMembers.noticeLifetime.wholeMilliseconds) : 0
     var bytes: [UInt8] = []
     Signal.detached(milliseconds: time).writePush(of: key, to: &bytes)
     return bytes

@@ -15,12 +15,12 @@ struct LinkMonitor: Sendable {
   private(set) var sentCount: Int = 0
   /// The member table's change count when the neighbors were chosen.
   private var changeCount: UInt64?
-  private var probes: [(sequence: SequenceNumber, peer: MemberKey, sentAt: Instant)] = []
+  private var pings: [(sequence: SequenceNumber, peer: MemberKey, sentAt: Instant)] = []
   /// The bytes of pushes since the last ping.
   ///
   /// The first pings come early, while the link has no queue yet.
-  private var unprobedSize: Int = Self.probeSize / 4 * 3
-  private var nextProbeAt: Instant = .zero
+  private var sizeSincePing: Int = Self.sizePerPing / 4 * 3
+  private var nextPingAt: Instant = .zero
   /// Whether pushes have caused a ping within about an interval.
   private var isActive: Bool = false
   private var cursor: Int = 0
@@ -39,12 +39,12 @@ struct LinkMonitor: Sendable {
   /// The maximum number of neighbors.
   static var neighborLimit: Int { 8 }
   /// The maximum number of unanswered pings.
-  static var probeLimit: Int { 16 }
+  static var pingLimit: Int { 16 }
   /// The bytes of pushes, in and out, that cause a ping.
-  static var probeSize: Int { 8_192 }
+  static var sizePerPing: Int { 8_192 }
   /// The size of a change from which the copies for a wide tree can fill a short queue.
   static var burstChangeSize: Int { 200 }
-  private static var probePause: TimeAmount { .milliseconds(40) }
+  private static var pingPause: TimeAmount { .milliseconds(40) }
   /// The time in queues below which an ack is timely, and from which it is late.
   private static var delays: (timely: TimeAmount, late: TimeAmount) {
     (.milliseconds(15), .milliseconds(150))
@@ -56,7 +56,7 @@ struct LinkMonitor: Sendable {
   /// How long a delay must outlast flow control to count as a longer route, and not as a queue.
   private static var routeChangeTime: TimeAmount { .seconds(5) }
 
-  var probeCount: Int { probes.count }
+  var pingCount: Int { pings.count }
 
   /// Whether recent pings have waited in queues; without a queue, losses are probably random.
   var hasQueue: Bool { jitter >= Self.delays.timely }
@@ -66,7 +66,7 @@ struct LinkMonitor: Sendable {
     neighbors.reduce(.zero) { $1.baseline == .max ? $0 : max($0, $1.baseline) }
   }
 
-  /// Whether the queues are longer than a path varies by itself, so that links are well used.
+  /// Whether the queueing delay exceeds half the base round trip.
   var isLoaded: Bool { isActive && hasQueue && jitter >= pathTime.half }
 
   /// Returns whether the round trip to some neighbor may be unknown.
@@ -86,42 +86,42 @@ struct LinkMonitor: Sendable {
 
   /// Counts pushed bytes, and pings a neighbor if enough have passed; returns whether it did.
   mutating func recordPushes(size: Int, _ node: inout LocalNode) -> Bool {
-    unprobedSize += size
-    guard unprobedSize >= Self.probeSize, node.clock >= nextProbeAt else { return false }
-    (unprobedSize, nextProbeAt) = (0, node.clock.advanced(by: Self.probePause))
+    sizeSincePing += size
+    guard sizeSincePing >= Self.sizePerPing, node.clock >= nextPingAt else { return false }
+    (sizeSincePing, nextPingAt) = (0, node.clock.advanced(by: Self.pingPause))
     isActive = true
     if !isStrained(at: node.clock) { relaxedAt = node.clock }
     updateNeighbors(&node)
     guard !neighbors.isEmpty else { return false }
     cursor = (cursor + 1) % neighbors.count
-    // Measure each new neighbor at once, before a queue can pass for the length of its path.
+    // Measure each new neighbor at once, before a queue adds to its base round trip.
     for (index, neighbor) in neighbors.enumerated() {
-      let isNew = neighbor.baseline == .max && !probes.contains { $0.peer == neighbor.key }
+      let isNew = neighbor.baseline == .max && !pings.contains { $0.peer == neighbor.key }
       guard index == cursor || isNew, let slot = node.members.slot(of: neighbor.key) else {
         continue
       }
-      if probes.count == Self.probeLimit { dropProbes(1, &node) }
+      if pings.count == Self.pingLimit { dropPings(1, &node) }
       let sequence = node.expectAck(for: .link)
       node.ping(slot, sequence)
       sentCount += 1
-      probes.append((sequence, neighbor.key, node.clock))
+      pings.append((sequence, neighbor.key, node.clock))
     }
     return true
   }
 
   mutating func handleAck(_ sequence: SequenceNumber, from peer: MemberKey, _ node: inout LocalNode)
   {
-    guard let index = probes.firstIndex(where: { $0.sequence == sequence && $0.peer == peer })
+    guard let index = pings.firstIndex(where: { $0.sequence == sequence && $0.peer == peer })
     else { return }
-    let probe = probes.remove(at: index)
+    let ping = pings.remove(at: index)
     node.acks.remove(sequence)
-    let roundTrip = node.clock.since(probe.sentAt)
+    let roundTrip = node.clock.since(ping.sentAt)
     guard let delay = queueingDelay(of: roundTrip, to: peer, now: node.clock) else { return }
     jitter = min(max(delay, jitter - jitter.sixteenth), node.interval)
     guard !isLate(roundTrip, to: peer) else { return lateness += 2 }
     lateness = max(0, min(lateness, Self.thresholds.full) - 3)
-    let overtaken = probes.partitionPoint { $0.sentAt.advanced(by: roundTrip) >= probe.sentAt }
-    dropProbes(overtaken, &node)
+    let overtaken = pings.partitionPoint { $0.sentAt.advanced(by: roundTrip) >= ping.sentAt }
+    dropPings(overtaken, &node)
     guard delay < max(Self.delays.timely, roundTrip.quarter) else { return }
     losses = max(0, min(losses, Self.thresholds.full) - 3)
   }
@@ -133,12 +133,12 @@ struct LinkMonitor: Sendable {
 
   /// Gives up on the pings that are long overdue, and forgets old evidence.
   mutating func expire(_ node: inout LocalNode) {
-    if !probes.isEmpty {
+    if !pings.isEmpty {
       let limit = node.clock - 2 * node.responseTimeout
-      dropProbes(probes.partitionPoint { $0.sentAt >= limit }, &node)
+      dropPings(pings.partitionPoint { $0.sentAt >= limit }, &node)
     }
-    if node.clock.since(nextProbeAt) > node.interval { isActive = false }
-    if node.clock.since(nextProbeAt) > 4 * node.responseTimeout {
+    if node.clock.since(nextPingAt) > node.interval { isActive = false }
+    if node.clock.since(nextPingAt) > 4 * node.responseTimeout {
       (lateness, losses, jitter) = (0, 0, .zero)
     }
   }
@@ -163,10 +163,10 @@ struct LinkMonitor: Sendable {
 
   /// Starts afresh on a link that has drained, so that a longer route doesn't pass for a queue.
   mutating func reset(_ node: inout LocalNode) {
-    dropProbes(probes.count, &node)
+    dropPings(pings.count, &node)
     (lateness, losses) = (0, 0)
     for index in neighbors.indices { neighbors[index].baseline = .max }
-    _ = recordPushes(size: Self.probeSize, &node)
+    _ = recordPushes(size: Self.sizePerPing, &node)
   }
 
   mutating func updateNeighbors(_ node: inout LocalNode) {
@@ -202,15 +202,15 @@ struct LinkMonitor: Sendable {
     return distances.filter { $0 <= slots.count }.map { slots[$0 - 1] }
   }
 
-  private mutating func dropProbes(_ count: Int, _ node: inout LocalNode) {
-    for probe in probes.prefix(count) { node.acks.remove(probe.sequence) }
-    probes.removeFirst(count)
+  private mutating func dropPings(_ count: Int, _ node: inout LocalNode) {
+    for ping in pings.prefix(count) { node.acks.remove(ping.sequence) }
+    pings.removeFirst(count)
     losses += hasQueue ? 2 * count : count
   }
 
   /// Returns the evidence, with 1 for each ping whose ack is overdue.
   private func evidence(at now: Instant) -> Int {
-    lateness + losses + probes.count { isLate(now.since($0.sentAt), to: $0.peer) }
+    lateness + losses + pings.count { isLate(now.since($0.sentAt), to: $0.peer) }
   }
 
   private func isLate(_ roundTrip: TimeAmount, to peer: MemberKey) -> Bool {

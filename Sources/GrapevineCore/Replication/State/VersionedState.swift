@@ -39,7 +39,7 @@ package struct VersionedState: Sendable {
 
   /// Whether this copy equals the owner's state at ``version``, with no key missing.
   package var isWhole: Bool {
-    version >= horizon || Mutation.offerPartialSnapshots.isEnabled
+    version >= horizon || Mutation.sendPartialSnapshots.isEnabled
   }
 
   /// The highest version that the owner is known to have written, even if this copy lacks it.

@@ -33,17 +33,17 @@ struct Inquiries: Sendable {
 // MARK: Requests
 
 extension Inquiries {
-  /// Sends a question to each of its live members, adding relays and streams for members that are
+  /// Sends an inquiry to each of its live members, adding relays and streams for members that are
   /// slow to answer.
-  mutating func ask(_ question: Question, _ node: inout LocalNode) {
-    for key in question.members {
+  mutating func ask(_ batch: InquiryBatch, _ node: inout LocalNode) {
+    for key in batch.members {
       guard let slot = node.members.slot(of: key), node.members.isLive(slot) else { continue }
-      ask(slot, question, &node)
+      ask(slot, batch, &node)
     }
   }
 
-  private mutating func ask(_ slot: Int, _ question: Question, _ node: inout LocalNode) {
-    let (request, sequence) = (question.request, question.sequence)
+  private mutating func ask(_ slot: Int, _ batch: InquiryBatch, _ node: inout LocalNode) {
+    let (request, sequence) = (batch.request, batch.sequence)
     let key = node.members.key(inSlot: slot)
     node.send(request, sequence, to: node.members.endpoint(inSlot: slot))
     let timeout = node.directReplyTimeout

@@ -1,7 +1,7 @@
 /// Detects a member whose release has no lock batches, and translates for it.
 ///
 /// Such a release drops batches without replying, even when it acts as a relay. While batches go
-/// unanswered, the node therefore requests each lock separately, and probes with an empty batch in
+/// unanswered, the node therefore requests each lock separately, and sends an empty batch in
 /// every round. The lock code outside this file works with batches only.
 struct LockDialect: Sendable {
   private var hasSentBatch: Bool = false
@@ -62,7 +62,7 @@ extension LockDialect {
   func repliesPerPacket(atMost limit: Int) -> Int { hasSentBatch ? limit : 1 }
 
   /// Whether the first requests of a round need a handshake, to detect support for batches.
-  var needsProbe: Bool { usesSingleRequests && !isEarlierRelease }
+  var needsEmptyBatch: Bool { usesSingleRequests && !isEarlierRelease }
 
   /// Translates batches; a handshake must come last, because an earlier release closes a stream
   /// that carries one.

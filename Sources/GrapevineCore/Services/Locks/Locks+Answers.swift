@@ -93,7 +93,7 @@ extension Locks {
       !sessions[peer].asked.isEmpty
     {
       // The peer was still joining, which takes much less than a round, so retry soon.
-      sessions[peer].shortenRound(to: node.clock.advanced(by: Question.batchDelay))
+      sessions[peer].shortenRound(to: node.clock.advanced(by: InquiryBatch.pause))
       nextDue = min(nextDue, sessions[peer].roundEndsAt)
     }
     updateSession(with: peer, &node) { session, _ in session.record(batch) }

@@ -4,7 +4,7 @@ extension Locks {
   static let packetLimit = 256
 
   /// Runs the timers that are due, and returns the requests to send.
-  mutating func advance(_ node: inout LocalNode) -> [Question] {
+  mutating func advance(_ node: inout LocalNode) -> [InquiryBatch] {
     guard nextDue <= node.clock else { return [] }
     totalLateness += node.clock.since(nextDue)
     nextDue = node.clock
@@ -22,23 +22,23 @@ extension Locks {
       askAgain(members, &node)
     }
     advanceMinorityWait(&node)
-    var questions: [Question] = []
-    advanceLeases(&questions, &node)
+    var outgoing: [InquiryBatch] = []
+    advanceLeases(&outgoing, &node)
     var packetBudget = Self.packetLimit
     for member in sessions.active where sessions[member].roundEndsAt <= node.clock {
       endRound(with: member, &node)
     }
     for member in sessions.active {
       sendReleases(to: member, &packetBudget, &node)
-      appendRequests(member, &questions, &packetBudget, &node)
+      appendRequests(member, &outgoing, &packetBudget, &node)
       sessions[member].beginRound(&node)
     }
     sessions.reorder()
     nextDue = earliestTimer
     if let first = sessions.active.first, sessions[first].hasPacketsToSend {
-      nextDue = min(nextDue, node.clock.advanced(by: Question.batchDelay))
+      nextDue = min(nextDue, node.clock.advanced(by: InquiryBatch.pause))
     }
-    return questions
+    return outgoing
   }
 
   /// The earliest deadline of any timer.
@@ -123,12 +123,12 @@ extension Locks {
 extension Locks {
   private mutating func appendRequests(
     _ member: MemberKey,
-    _ questions: inout [Question],
+    _ outgoing: inout [InquiryBatch],
     _ packetBudget: inout Int,
     _ node: inout LocalNode
   ) {
     let (dialect, handshake) = (sessions[member].dialect, sessions[member].handshake)
-    let needsProbe = dialect.needsProbe && !sessions[member].hasSentRequest
+    let needsEmptyBatch = dialect.needsEmptyBatch && !sessions[member].hasSentRequest
     let capacity = dialect.requestsPerPacket(atMost: node.lockBatchCapacity)
     var batches: [LockBatch<LockRequest>] = []
     func append(_ items: [LockRequest], cost: Int) {
@@ -141,11 +141,11 @@ extension Locks {
       guard !items.isEmpty else { break }
       append(items, cost: 1 + items.count / 16)
     }
-    if batches.isEmpty ? packetBudget > 0 && sessions[member].isHandshakeDue : needsProbe {
+    if batches.isEmpty ? packetBudget > 0 && sessions[member].isHandshakeDue : needsEmptyBatch {
       append([], cost: 2)
     }
     for request in dialect.requests(for: batches) {
-      questions.append(Question(request, nextSequence(&node), [member]))
+      outgoing.append(InquiryBatch(request, nextSequence(&node), [member]))
     }
   }
 

@@ -39,7 +39,7 @@ struct ReplicationWaits: Sendable {
         unconfirmed: peers,
         sequence: node.nextSequence(),
         // Delay the first request, so that the push of the latest change can arrive first.
-        dueAt: min(node.clock.advanced(by: Question.batchDelay), deadline)
+        dueAt: min(node.clock.advanced(by: InquiryBatch.pause), deadline)
       )
     )
     return ticket
@@ -59,8 +59,8 @@ struct ReplicationWaits: Sendable {
 
   /// Finishes the waits that are complete or timed out, and returns the requests that the remaining
   /// waits must send now.
-  mutating func advance(_ node: inout LocalNode) -> [Question] {
-    var requests: [Question] = []
+  mutating func advance(_ node: inout LocalNode) -> [InquiryBatch] {
+    var requests: [InquiryBatch] = []
     var index = 0
     while index < waits.count {
       guard waits[index].dueAt <= node.clock else {
@@ -84,15 +84,15 @@ struct ReplicationWaits: Sendable {
   }
 
   /// Returns the version request for the next batch of members that have not confirmed the version.
-  private mutating func nextRequest(_ index: Int, _ node: inout LocalNode) -> Question {
+  private mutating func nextRequest(_ index: Int, _ node: inout LocalNode) -> InquiryBatch {
     if node.injectedFaults.fires(at: .repeatedVersionRequest) { waits[index].cursor = 0 }
     var wait = waits[index]
-    let end = min(wait.cursor + Question.batchSize, wait.unconfirmed.count)
+    let end = min(wait.cursor + InquiryBatch.memberLimit, wait.unconfirmed.count)
     let batch = Array(wait.unconfirmed[min(wait.cursor, end)..<end])
     if Mutation.countUnconfirmedReplica.isEnabled { wait.unconfirmed.removeSubrange(..<end) }
     if end < wait.unconfirmed.count {
       wait.cursor = end
-      wait.dueAt = node.clock.advanced(by: Question.batchDelay)
+      wait.dueAt = node.clock.advanced(by: InquiryBatch.pause)
     } else {
       wait.cursor = 0
       wait.dueAt = node.clock.advanced(by: wait.backoff)
@@ -100,7 +100,7 @@ struct ReplicationWaits: Sendable {
     }
     wait.dueAt = min(wait.dueAt, max(wait.deadline, node.clock.advanced(by: .nanoseconds(1))))
     waits[index] = wait
-    return Question(.version, wait.sequence, batch)
+    return InquiryBatch(.version, wait.sequence, batch)
   }
 
   /// Records that `peer` has `version`, and finishes the waits that needed only this confirmation.

@@ -328,7 +328,7 @@ enum Vectors {
       ring: LockScope(prefix: "shards").id,
       size: 3,
       interval: .milliseconds(500),
-      isProbe: false
+      isPreVote: false
     )
     return packet(.request) { Inquiry.write(Inquiry.Request.lease(lease), sequence, to: &$0) }
   }

@@ -124,7 +124,7 @@ struct EarlyPushTests {
     #expect(receivers(of: notice) == [0, 1, 2, 3, 4, 5])
     #expect(receivers(of: shared) == [0, 1, 2, 4, 5])
     #expect(receivers(of: Self.change(2, of: stage.key(2))) == [0, 1, 2, 3, 4, 5])
-    stage.run(for: Duration(DetachedMembers.lease) + .seconds(2))
+    stage.run(for: Duration(DetachedMembers.noticeLifetime) + .seconds(2))
     #expect(receivers(of: shared) == [0, 1, 2, 3, 4, 5])
   }
 }

@@ -120,7 +120,7 @@ extension History {
     let node = streams[index].from
     let replica = streams[index].owed.replica
     if streams[index].snapshot == nil,
-      nodes[node].state.offer(to: replica) == .snapshot
+      nodes[node].state.deltaKind(for: replica) == .snapshot
     {
       transcript?.record("\(node) takes a snapshot for \(streams[index].to) at \(replica)")
       streams[index].snapshot = SnapshotWriter(

@@ -11,7 +11,7 @@ struct Lease: Sendable {
   private struct Round: Sendable {
     let sequence: SequenceNumber
     let startedAt: Instant
-    let isProbe: Bool
+    let isPreVote: Bool
     var unanswered: [MemberKey]
     var repeatsAt: Instant
     var voters: [MemberKey] = []
@@ -92,22 +92,22 @@ extension Lease {
     if node.members.isLive(peer) { electorate.record(request, of: peer, now: node.clock) }
     // This node would forget its vote before a longer lease has ended.
     guard request.interval <= node.interval else { return nil }
-    return voter.vote(for: peer, isProbe: request.isProbe, &node)
+    return voter.vote(for: peer, isPreVote: request.isPreVote, &node)
   }
 
   /// Runs the step that is due: starts a round, repeats its requests, or gives it up.
-  mutating func advance(_ questions: inout [Question], isDamped: Bool, _ node: inout LocalNode)
+  mutating func advance(_ outgoing: inout [InquiryBatch], isDamped: Bool, _ node: inout LocalNode)
     -> Outcome?
   {
     guard let current = round, current.isOpen else {
-      return startRound(&questions, isDamped: isDamped, &node)
+      return startRound(&outgoing, isDamped: isDamped, &node)
     }
     guard node.clock < deadline(of: current, node) else {
       (hearsVoters, voteCount) = (false, current.voters.count)
       round?.isOpen = false
       return .failed(round: roundCount)
     }
-    sendRequests(&questions, &node)
+    sendRequests(&outgoing, &node)
     return nil
   }
 
@@ -132,7 +132,7 @@ extension Lease {
     if !Mutation.majorityOmitsVoters.isEnabled { current.listed.insert(member) }
     guard current.voters.count >= electorate.quorum else { return nil }
     (current.isOpen, hearsVoters) = (false, true)
-    guard !current.isProbe else {
+    guard !current.isPreVote else {
       nextRoundAt = node.clock
       return nil
     }
@@ -154,7 +154,7 @@ extension Lease {
   }
 
   private mutating func startRound(
-    _ questions: inout [Question],
+    _ outgoing: inout [InquiryBatch],
     isDamped: Bool,
     _ node: inout LocalNode
   ) -> Outcome? {
@@ -163,29 +163,29 @@ extension Lease {
     guard !isDamped else { return nil }
     roundCount += 1
     // A node that hears no replies must not be listed, because every claim would wait for it.
-    let isProbe = term == nil && !hearsVoters && !Mutation.majorityNeverProbes.isEnabled
+    let isPreVote = term == nil && !hearsVoters && !Mutation.majoritySkipsPreVote.isEnabled
     let sequence = node.nextSequence()
     round = Round(
       sequence: sequence,
       startedAt: node.clock,
-      isProbe: isProbe,
+      isPreVote: isPreVote,
       unanswered: electorate.refresh(&node),
       repeatsAt: .never
     )
-    sendRequests(&questions, &node)
-    let vote = voter.vote(for: node.key, isProbe: isProbe, &node)
+    sendRequests(&outgoing, &node)
+    let vote = voter.vote(for: node.key, isPreVote: isPreVote, &node)
     return handleVote(vote, sequence, from: node.key, &node)
   }
 
-  private mutating func sendRequests(_ questions: inout [Question], _ node: inout LocalNode) {
+  private mutating func sendRequests(_ outgoing: inout [InquiryBatch], _ node: inout LocalNode) {
     guard let current = round else { return }
     let request = LeaseRequest(
       ring: ring,
       size: UInt8(electorate.size),
       interval: node.interval,
-      isProbe: current.isProbe
+      isPreVote: current.isPreVote
     )
-    questions.append(Question(.lease(request), current.sequence, current.unanswered))
+    outgoing.append(InquiryBatch(.lease(request), current.sequence, current.unanswered))
     let delay = current.unanswered.isEmpty ? .max : min(node.lockRoundLength, node.interval.quarter)
     let time = min(node.clock.advanced(by: delay), deadline(of: current, node))
     round?.repeatsAt = time

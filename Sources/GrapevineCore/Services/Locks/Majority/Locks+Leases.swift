@@ -12,11 +12,11 @@ extension Locks {
     }
   }
 
-  mutating func advanceLeases(_ questions: inout [Question], _ node: inout LocalNode) {
+  mutating func advanceLeases(_ outgoing: inout [InquiryBatch], _ node: inout LocalNode) {
     for index in rings.indices {
       while rings[index].lease?.nextDue ?? .never <= node.clock {
         apply(
-          rings[index].lease?.advance(&questions, isDamped: grace.isDamped, &node),
+          rings[index].lease?.advance(&outgoing, isDamped: grace.isDamped, &node),
           index,
           &node
         )

@@ -2,7 +2,9 @@
 ///
 /// A voter refuses no lease. It only tells each asker who else may have one.
 struct Voter: Sendable {
-  /// The end of the wait that outlasts all votes of a process that this one replaces.
+  /// When this node may first vote.
+  ///
+  /// By then, its predecessor's votes have expired.
   let votesFrom: Instant
   private var askers: [(member: MemberKey, until: Instant)] = []
 
@@ -12,7 +14,8 @@ struct Voter: Sendable {
   }
 
   /// Returns the other members that have asked recently, or nil to abstain.
-  mutating func vote(for member: MemberKey, isProbe: Bool, _ node: inout LocalNode) -> [MemberKey]?
+  mutating func vote(for member: MemberKey, isPreVote: Bool, _ node: inout LocalNode)
+    -> [MemberKey]?
   {
     let now = node.clock
     // A leaving member doesn't count toward the ring's size, so its replacement may be voting.
@@ -22,7 +25,7 @@ struct Voter: Sendable {
     let others = askers.map(\.member).filter { $0 != member }
     guard others.count < LeaseReply.capacity(packetSize: node.configuration.maximumPacketSize)
     else { return nil }
-    if !isProbe, member != node.key {
+    if !isPreVote, member != node.key {
       let lifetime = Mutation.majorityForgetsEarly.isEnabled ? node.leaseLength : node.voteLifetime
       askers.removeAll { $0.member == member }
       askers.append((member, now.advanced(by: lifetime)))

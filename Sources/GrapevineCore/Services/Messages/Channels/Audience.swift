@@ -2,7 +2,7 @@
 struct Audience {
   /// The indices of the recipients that the sender waits for.
   private(set) var indices: [Int] = []
-  /// The detached members, which the push trees leave out.
+  /// The lagging members, which the push trees leave out.
   private(set) var excluded: [MemberKey] = []
   /// The members that are starting to fall behind; each gets a direct copy and forwards nothing.
   private(set) var leaves: [MemberKey] = []
@@ -14,7 +14,7 @@ struct Audience {
   /// Each listed member costs one or two extra copies per segment.
   private static var limits: (excluded: Int, leaves: Int) { (64, 8) }
 
-  /// Selects the audience from the recipients, and detaches any that have fallen behind.
+  /// Selects the audience from the recipients, and leaves out any that lag.
   init(
     of recipients: inout [Recipient],
     sent: UInt64,
@@ -50,13 +50,13 @@ struct Audience {
       }
       classify(recipients[index], isLate: isBehind || isSlow, at: now)
     }
-    indices = awaited.filter { !recipients[$0].lag.isDetached(at: now) }
+    indices = awaited.filter { !recipients[$0].lag.isLagging(at: now) }
     acknowledged =
       indices.map { recipients[$0].position }.min() ?? (awaited.isEmpty ? sent : leadingOffset)
   }
 
   private mutating func classify(_ recipient: Recipient, isLate: Bool, at now: Instant) {
-    if recipient.lag.isDetached(at: now), recipient.offset != nil {
+    if recipient.lag.isLagging(at: now), recipient.offset != nil {
       if excluded.count < Self.limits.excluded { excluded.append(recipient.key) }
     } else if isLate, leaves.count < Self.limits.leaves {
       leaves.append(recipient.key)

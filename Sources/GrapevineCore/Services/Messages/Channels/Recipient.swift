@@ -140,13 +140,13 @@ extension Recipient {
   ) {
     guard lastAnsweredPoll > lastRepair.time else { return }
     self.gaps = gaps
-    // Don't report a loss for bytes that were never sent to a detached member.
-    let isAttached = !lag.isDetached(at: now)
-    guard let first = gaps.first, isAttached || first.lowerBound < lastRepair.end else { return }
+    // Don't report a loss for bytes that were never sent to a lagging member.
+    let isInTree = !lag.isLagging(at: now)
+    guard let first = gaps.first, isInTree || first.lowerBound < lastRepair.end else { return }
     // A broadcast that was lost on this node's full link says nothing about the member's own path.
     let isTreeLoss = channel.header.isBroadcast && first.lowerBound >= lastRepair.end
     if !isTreeLoss || !paths.isLinkFull(at: now) { paths.handleLoss(on: .member(key), at: now) }
-    if isAttached { paths.handleLoss(on: .everyone, at: now) }
+    if isInTree { paths.handleLoss(on: .everyone, at: now) }
   }
 
   /// Resends a burst of missing bytes, and returns whether a poll should follow immediately.

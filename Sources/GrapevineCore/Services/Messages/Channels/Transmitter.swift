@@ -75,7 +75,7 @@ struct Transmitter: Sendable {
     recipients.reduce(sent) { $1.isLive && $1.position < $0 && isAwaited($1) ? $1.position : $0 }
   }
 
-  /// Returns the sorted keys of the detached recipients for which a full channel needn't keep
+  /// Returns the sorted keys of the lagging recipients for which a full channel needn't keep
   /// messages.
   mutating func overrunRecipients(at now: Instant) -> [MemberKey] {
     recipients.indices.compactMap { index in
@@ -143,12 +143,12 @@ struct Transmitter: Sendable {
       guard isLatest else { return }
       courier.recordReply(from: peer)
       if recipients[index].position + 2 * UInt64(node.configuration.messages.window) < sent {
-        recipients[index].lag.extendDetachment(at: node.clock)
+        recipients[index].lag.extendProbation(at: node.clock)
       }
-      let isDetached = recipients[index].lag.isDetached(at: node.clock)
-      courier.paths.handleReply(to: clock, from: peer, isDetached: isDetached, &node)
+      let isLagging = recipients[index].lag.isLagging(at: node.clock)
+      courier.paths.handleReply(to: clock, from: peer, isLagging: isLagging, &node)
       recipients[index].lag.isCongested = courier.paths.hasOwnQueue(peer.key, at: node.clock)
-      let overdue = isDetached ? gaps : channel.overdue(gaps, at: clock, courier.paths)
+      let overdue = isLagging ? gaps : channel.overdue(gaps, at: clock, courier.paths)
       recipients[index].recordGaps(overdue, of: channel, &courier.paths, at: node.clock)
       repair(index, channel, &courier, &node)
     case .receipt, .segment, .poll, .start: break
@@ -216,9 +216,9 @@ struct Transmitter: Sendable {
 
   /// Returns the offset that a recipient should have reached by now.
   ///
-  /// No push is in flight to a detached recipient, so it is asked about everything that was sent.
+  /// No push is in flight to a lagging recipient, so it is asked about everything that was sent.
   private func expectedOffset(for index: Int, at now: Instant) -> UInt64 {
-    recipients[index].lag.isDetached(at: now) ? sent : expected
+    recipients[index].lag.isLagging(at: now) ? sent : expected
   }
 
   private func index(of key: MemberKey) -> Int? {

@@ -22,7 +22,7 @@ struct Paths: Sendable {
   /// The waiter that was just dequeued from the shared path, and needn't queue there again.
   private var activeSharedWaiter: Path.Waiter?
   private var timers = Heap<Timer>()
-  /// The average round-trip time of all members that aren't detached.
+  /// The average round-trip time of all members that aren't lagging.
   private var roundTrip = TimeAmount.zero
   private var hasMeasuredRoundTrip = false
   /// The time until which the link counts as full.
@@ -145,11 +145,11 @@ struct Paths: Sendable {
 
   /// Handles a member's reply to a poll.
   ///
-  /// The delay of a detached member doesn't affect the shared path.
+  /// The delay of a lagging member doesn't affect the shared path.
   mutating func handleReply(
     to poll: Instant,
     from peer: Courier.Peer,
-    isDetached: Bool,
+    isLagging: Bool,
     _ node: inout LocalNode
   ) {
     let now = node.clock
@@ -158,11 +158,11 @@ struct Paths: Sendable {
     let time = peer.route == .stream ? nil : min(now.since(poll), node.responseTimeout)
     let sample = time.map { self[peer.key].delay.add($0, at: now) }
     self[peer.key].window.handleReply(to: poll, sample, at: now)
-    let isFirst = self[.everyone].window.handleReply(to: poll, isDetached ? nil : sample, at: now)
+    let isFirst = self[.everyone].window.handleReply(to: poll, isLagging ? nil : sample, at: now)
     self[.everyone].recordReply()
     if self[.everyone].window.isQueueing { linkFullUntil = now + .milliseconds(300) }
     for key in [Destination.member(peer.key), .everyone] { schedule(key, at: now) }
-    guard let time, !isDetached else { return }
+    guard let time, !isLagging else { return }
     if isFirst { self[.everyone].delay.add(time, at: now) }
     // Cap the sample, so that one paused member doesn't slow down the repairs for all members.
     roundTrip = hasMeasuredRoundTrip ? (7 * roundTrip + min(time, pollInterval)) / 8 : time

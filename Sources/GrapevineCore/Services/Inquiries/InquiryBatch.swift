@@ -1,5 +1,5 @@
 /// A lock or version request, together with the members that must answer it.
-package struct Question: Sendable {
+package struct InquiryBatch: Sendable {
   let request: Inquiry.Request
   /// The sequence number that the replies carry.
   let sequence: SequenceNumber
@@ -7,9 +7,9 @@ package struct Question: Sendable {
   let members: [MemberKey]
 
   /// The maximum number of members that are asked in one batch.
-  package static let batchSize = 64
+  package static let memberLimit = 64
   /// The delay between batches.
-  static let batchDelay = TimeAmount.milliseconds(5)
+  static let pause = TimeAmount.milliseconds(5)
   /// The minimum time to wait for a direct reply.
   static let minimumTimeout = TimeAmount.milliseconds(250)
 
@@ -22,7 +22,9 @@ package struct Question: Sendable {
 
 extension LocalNode {
   /// How long to wait for a direct reply before using relays.
-  var directReplyTimeout: TimeAmount { max(Question.minimumTimeout, 2 * roundTrip) + dialAllowance }
+  var directReplyTimeout: TimeAmount {
+    max(InquiryBatch.minimumTimeout, 2 * roundTrip) + dialAllowance
+  }
 
   /// Sends a request to a member or a relay, on behalf of `requester` if one is given.
   mutating func send(

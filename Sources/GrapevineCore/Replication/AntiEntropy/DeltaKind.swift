@@ -1,5 +1,5 @@
 /// The kind of update that a node may send to a replica without losing a deletion.
-package enum Offer: Hashable, Sendable {
+package enum DeltaKind: Hashable, Sendable {
   case nothing
   /// The entries above the replica's version, in order.
   case incremental
@@ -11,9 +11,9 @@ package enum Offer: Hashable, Sendable {
   /// The sender must already have adopted the replica's compaction bound into `own`, if adopting it
   /// is safe.
   ///
-  /// A snapshot is offered only if the sender's copy has no missing keys (`isWhole`), because the
+  /// A snapshot is sent only if the sender's copy has no missing keys (`isWhole`), because the
   /// replica would delete any key that the snapshot lacks.
-  package static func decide(own: Progress, isWhole: Bool, replica: Progress) -> Offer {
+  package static func decide(own: Progress, isWhole: Bool, replica: Progress) -> DeltaKind {
     let isFresh = replica.version == 0
     if isFresh, replica.compacted == 0 || replica.compacted == own.compacted { return .incremental }
     if own.compacted <= replica.version, replica.compacted <= replica.version {
@@ -30,8 +30,8 @@ package enum Offer: Hashable, Sendable {
 
 extension VersionedState {
   /// Returns the kind of update that may be sent to a replica with the given progress.
-  package func offer(to replica: Progress) -> Offer {
-    Offer.decide(own: progress, isWhole: isWhole, replica: replica)
+  package func deltaKind(for replica: Progress) -> DeltaKind {
+    DeltaKind.decide(own: progress, isWhole: isWhole, replica: replica)
   }
 }
 
@@ -60,9 +60,9 @@ package enum Acceptance: Hashable, Sendable {
     return .accepted
   }
 
-  /// Decides whether to accept a snapshot with the progress `offered`.
-  package static func snapshot(_ offered: Progress, own: Progress) -> Acceptance {
-    let isCurrent = offered.version >= own.version && offered.compacted >= own.compacted
+  /// Decides whether to accept a snapshot with the progress `incoming`.
+  package static func snapshot(_ incoming: Progress, own: Progress) -> Acceptance {
+    let isCurrent = incoming.version >= own.version && incoming.compacted >= own.compacted
     return isCurrent || Mutation.skipSnapshotCheck.isEnabled ? .accepted : .refused
   }
 }

@@ -1,8 +1,8 @@
 import GrapevineCore
 import Testing
 
-/// Checks the anti-entropy rules for offering and accepting state, for all small versions.
-struct OfferTests {
+/// Checks the anti-entropy rules for sending and accepting state, for all small versions.
+struct DeltaKindTests {
   private static let small: [Progress] = (0...4 as ClosedRange<Version>).flatMap { version in
     (0...4 as ClosedRange<Version>).map { Progress(version: version, compacted: $0) }
   }
@@ -18,7 +18,7 @@ struct OfferTests {
     for own in Self.small {
       for replica in Self.small {
         for isWhole in [false, true] {
-          let expected: Offer
+          let expected: DeltaKind
           if Self.plainIsAllowed(own, replica) {
             expected = .incremental
           } else if own.compacted < replica.compacted {
@@ -27,8 +27,8 @@ struct OfferTests {
             let isAllowed = own.version >= own.compacted && own.version >= replica.version
             expected = isAllowed && isWhole ? .snapshot : .nothing
           }
-          let offer = Offer.decide(own: own, isWhole: isWhole, replica: replica)
-          #expect(offer == expected, "\(own) to \(replica)")
+          let kind = DeltaKind.decide(own: own, isWhole: isWhole, replica: replica)
+          #expect(kind == expected, "\(own) to \(replica)")
         }
       }
     }
@@ -52,9 +52,9 @@ struct OfferTests {
 
   @Test func `a snapshot is accepted only if it lowers neither version nor compaction`() {
     for own in Self.small {
-      for offered in Self.small {
-        let isCurrent = offered.version >= own.version && offered.compacted >= own.compacted
-        #expect(Acceptance.snapshot(offered, own: own) == (isCurrent ? .accepted : .refused))
+      for incoming in Self.small {
+        let isCurrent = incoming.version >= own.version && incoming.compacted >= own.compacted
+        #expect(Acceptance.snapshot(incoming, own: own) == (isCurrent ? .accepted : .refused))
       }
     }
   }
