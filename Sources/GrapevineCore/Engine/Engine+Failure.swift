@@ -29,7 +29,7 @@ extension Engine {
     guard let key = liveness.handleClose(closure, of: id, &node),
       detector.handleExit(of: key, &node)
     else { return }
-    announceUpdate(after: push.add(exit: key, networkHealth, &node))
+    announceUpdate(after: statuses.add(exit: key, networkHealth, &node))
   }
 
   /// Accepts or refuses an observer's liveness connection.
@@ -52,7 +52,7 @@ extension Engine {
   mutating func pushRefutation(_ refutation: FailureDetector.Refutation?) {
     guard let refutation else { return }
     // This node was cut off, so drop its pending, unreliable status updates about other members.
-    if refutation == .down { push.removeStatuses(except: node.key) }
+    if refutation == .down { statuses.removeStatuses(except: node.key) }
     pushStatus(of: node.key)
   }
 
@@ -101,9 +101,7 @@ extension Engine {
     case .reach: queries.reachability.handleAck(ack, from: peer, &node)
     case .takeover: completeTakeover(names.handleAck(ack, &node))
     case .addressCheck: names.addressChecks.recordAck(ack.sequence, from: peer)
-    case .link:
-      flow.link.handleAck(ack.sequence, from: peer, &node)
-      flow.checkLink(networkHealth, &node)
+    case .link: replication.handleAck(ack, from: peer, networkHealth, &node)
     case .relay where isDirect: inquiries.forwardAck(ack, &node)
     case .roundTrips where isDirect: queries.roundTrips.handleAck(ack, &node)
     case .damping where isDirect && detector.damping.check?.sequence == ack.sequence:
@@ -114,17 +112,8 @@ extension Engine {
 
   /// Starts a sync over a stream with a member that answered a probe only over a stream.
   mutating func handleProbeAnswer(on id: StreamID, from peer: MemberKey) {
-    guard detector.handleStreamAnswer(on: id, from: peer, &node),
-      // A full link loses packets too, and a sync would add to its load.
-      !flow.isPaced(with: peer, at: node.clock),
-      let slot = node.members.slot(of: peer)
-    else { return }
-    antiEntropy.requestSync(
-      with: peer,
-      at: node.members.endpoint(inSlot: slot),
-      for: .fallback,
-      maxBackoff: 8 * node.interval,
-      &node
-    )
+    if detector.handleStreamAnswer(on: id, from: peer, &node) {
+      replication.syncWithoutPackets(with: peer, &node)
+    }
   }
 }

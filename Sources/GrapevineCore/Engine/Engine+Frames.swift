@@ -8,9 +8,7 @@ extension Engine {
     let bytes = payload.span
     let reader = WireReader(0..<payload.count)
     guard let session = node.streams.find(id) else { return }
-    if let sync = antiEntropy.indexOfSync(on: id) {
-      return try handle(kind, bytes, reader, inSync: sync, session)
-    }
+    if replication.isSyncing(on: id) { return try handle(kind, bytes, reader, inSync: session) }
     switch (kind, session.phase) {
     case (.hello, .handshake) where session.peerID == nil:
       try handleHello(bytes, reader, session)
@@ -37,15 +35,14 @@ extension Engine {
     _ kind: FrameKind,
     _ bytes: Span<UInt8>,
     _ reader: WireReader,
-    inSync sync: Int,
-    _ session: StreamSession
+    inSync session: StreamSession
   ) throws(MalformedDatagram) {
-    guard !antiEntropy.syncs[sync].hasReceivedDone, let peer = session.peer else {
+    guard !replication.hasReceivedDone(on: session.id), let peer = session.peer else {
       throw .malformed
     }
     switch kind {
     case .digest:
-      let confirmed = try antiEntropy.syncs[sync].handleDigest(bytes, reader, &node)
+      let confirmed = try replication.handleDigest(bytes, reader, on: session.id, &node)
       recordConfirmedVersion(confirmed, by: peer)
       // Trust the stream's digest over packets, because the peer may have lost its state after it
       // sent those packets.
@@ -54,8 +51,7 @@ extension Engine {
     case .delta:
       try handleSections(bytes, reader, from: peer, on: session.id)
     case .done where bytes.isEmpty:
-      antiEntropy.syncs[sync].hasReceivedDone = true
-      if antiEntropy.syncs[sync].hasProgress, session.isInbound { announceUpdate() }
+      if replication.recordDone(on: session.id), session.isInbound { announceUpdate() }
     default:
       throw .malformed
     }
@@ -75,51 +71,41 @@ extension Engine {
     var hasProgress = false
     defer {
       if hasProgress {
-        forwardOffers()
-      } else if let sync = antiEntropy.indexOfSync(on: id) {
-        antiEntropy.syncs[sync].download?.staleSize += FrameKind.headerSize + bytes.count
+        replication.forwardOffers(networkHealth, &node)
+      } else {
+        replication.recordStale(size: FrameKind.headerSize + bytes.count, on: id)
       }
       if node.metrics.stateRefused > refusedBefore {
-        antiEntropy.recordOverLimit(bytes.count, from: sender, now: node.clock)
+        replication.recordOverLimit(bytes.count, from: sender, now: node.clock)
       }
     }
     while !reader.isAtEnd {
       let section = try Section.readValidated(bytes, &reader)
       let isNewMember =
         section.key == sender && !node.members.contains(section.key)
-        && antiEntropy.indexOfSync(on: id).map { antiEntropy.syncs[$0].shouldAnnouncePeer } == true
+        && replication.shouldAnnouncePeer(on: id)
       var isNew = apply(section, bytes, via: .exchange, from: sender).hasProgress
       if isNewMember, node.members.contains(section.key) { pushNewMember(section.key) }
       // Applying the section may have superseded this node, which closes all streams.
-      guard let sync = antiEntropy.indexOfSync(on: id) else { continue }
+      guard replication.isSyncing(on: id) else { continue }
       if section.state?.isSnapshot == true {
-        let otherStagedSize = antiEntropy.stagedSize - antiEntropy.syncs[sync].stagedSize
-        isNew =
-          try antiEntropy.syncs[sync].stage(section, bytes, othersSize: otherStagedSize, &node)
-          || isNew
+        isNew = try replication.stage(section, bytes, on: id, &node) || isNew
       }
       guard isNew else { continue }
       hasProgress = true
-      if let slot = node.members.slot(of: section.key) { applyEarlySections(of: section.key, slot) }
-      antiEntropy.syncs[sync].hasProgress = true
-      node.streams.recordProgress(at: node.clock, on: id)
+      replication.recordProgress(of: section.key, on: id, &node)
     }
-  }
-
-  func hasReceivedDone(_ id: StreamID) -> Bool {
-    antiEntropy.indexOfSync(on: id).map { antiEntropy.syncs[$0].hasReceivedDone } ?? false
   }
 
   /// Finishes an outbound sync once both sides are done.
   mutating func finishSyncIfDone(_ id: StreamID) {
-    guard let sync = antiEntropy.indexOfSync(on: id), antiEntropy.syncs[sync].hasReceivedDone,
-      antiEntropy.syncs[sync].hasSentDone, let session = node.streams.find(id),
+    guard replication.isSyncDone(on: id), let session = node.streams.find(id),
       !session.isInbound, let peer = session.peerID
     else { return }
     node.streams.close(id, .finish)
-    if antiEntropy.endSync(on: id) {
+    if replication.endSync(on: id) {
       announceUpdate()
-      antiEntropy.recordSync(with: MemberKey(peer))
+      replication.recordSync(with: MemberKey(peer))
     }
     guard let ticket = session.owner.joinTicket else { return }
     let isAdmitted = node.members.contains(MemberKey(peer)) || node.hasCapacity(for: peer)

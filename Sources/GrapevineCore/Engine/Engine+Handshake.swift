@@ -96,7 +96,7 @@ extension Engine {
       return refuse(id, [RefusalCode.busy.rawValue])
     }
     node.streams.enqueue(.hello, self.makeHello(hello.purpose), on: id)
-    if hello.purpose == .sync { antiEntropy.beginSync(on: id, &node) }
+    if hello.purpose == .sync { replication.beginSync(on: id, &node) }
     if [.inquiry, .messages].contains(hello.purpose) { node.streams.begin(.messaging, on: id) }
   }
 
@@ -217,7 +217,7 @@ extension Engine {
       fail(id, .nameTaken(by: peer, at: claim.endpoint), .abort)
     case .sync:
       names.markAccepted(.byStream)
-      antiEntropy.beginSync(on: id, &node)
+      replication.beginSync(on: id, &node)
     }
   }
 
@@ -236,7 +236,7 @@ extension Engine {
       }
       fail(session.id, .busy, .finish)
       if let peer = session.peer {
-        antiEntropy.recordOverLimit(.max, from: peer, now: node.clock)
+        replication.recordOverLimit(.max, from: peer, now: node.clock)
       }
     case .busy:
       guard let index = joins.index(of: session.owner.joinTicket) else {
@@ -349,7 +349,7 @@ extension Engine {
   private mutating func accept(_ id: StreamID) {
     guard node.streams.isOpen(id) else { return }
     node.streams.enqueue(.hello, makeHello(.sync), on: id)
-    antiEntropy.beginSync(on: id, &node)
+    replication.beginSync(on: id, &node)
     produceOutput(id)
   }
 

@@ -32,14 +32,8 @@ extension Engine {
     (liveness.outboundCount, liveness.inboundCount)
   }
   /// Whether this node pulls changes at its own pace, because its link is full.
-  package var isDetached: Bool { flow.isDetached }
-  package var flowCounts: FlowCounts {
-    FlowCounts(
-      pulls: flow.pulls.sentCount,
-      pings: flow.link.sentCount,
-      hasUnfinishedPush: writes.hasUnfinishedPush
-    )
-  }
+  package var isDetached: Bool { replication.isDetached }
+  package var flowCounts: FlowCounts { replication.flowCounts }
   package var replicationWaitCount: Int { queries.replication.waits.count }
   /// The number of name takeovers that are being tracked.
   package var takeoverCount: Int { names.takeovers.count }
@@ -64,8 +58,13 @@ extension Engine {
     for join in joins.pending where join.isSuspended { earliest = min(earliest, join.deadline) }
     guard !node.isSuperseded else { return earliest }
     earliest = min(earliest, heartbeats.nextDue, detector.rings.dueAt, detector.damping.dueAt)
-    earliest = min(earliest, push.pending.dueAt, names.check?.retryAt ?? .never, messaging.nextDue)
-    earliest = min(earliest, writes.nextDue(node), flow.pulls.dueAt, antiEntropy.turnDueAt)
+    earliest = min(
+      earliest,
+      statuses.pending.dueAt,
+      names.check?.retryAt ?? .never,
+      messaging.nextDue
+    )
+    earliest = min(earliest, replication.nextDue(node))
     for observation in detector.observations { earliest = min(earliest, observation.dueAt) }
     for index in detector.suspicions.indices {
       earliest = min(earliest, detector.suspicions[index].dueAt)
@@ -146,12 +145,12 @@ extension Engine {
       memberTombstones: node.tombstones.count,
       streams: node.streams.count,
       streamBytes: node.streams.bufferedSize + node.streams.unsentSize,
-      stagedBytes: antiEntropy.stagedSize,
+      stagedBytes: replication.stagedSize,
       packets: node.outbox.packets.count,
       pendingRequests: inquiries.relays.count + detector.challenges.pending.count
         + queries.replication.waits.count
         + queries.reachability.checks.count + names.takeovers.count,
-      exchanges: antiEntropy.exchanges.count + flow.pulls.count
+      exchanges: replication.exchangeCount
     )
   }
 
@@ -192,22 +191,4 @@ package struct ResourceUsage: Sendable, Hashable {
   package var pendingRequests: Int
   /// The number of tracked exchanges and pulls.
   package var exchanges: Int
-}
-
-/// What flow control has sent so far, and what it still has to send.
-package struct FlowCounts: Sendable {
-  package var pulls: Int = 0
-  /// The pings that measure the node's link.
-  package var pings: Int = 0
-  /// Whether a push has yet to take its further trees.
-  package var hasUnfinishedPush: Bool = false
-
-  /// The maximum number of pulls, and of such pings, after one input.
-  package static var neighborLimit: Int { LinkMonitor.neighborLimit }
-
-  package init(pulls: Int = 0, pings: Int = 0, hasUnfinishedPush: Bool = false) {
-    self.pulls = pulls
-    self.pings = pings
-    self.hasUnfinishedPush = hasUnfinishedPush
-  }
 }

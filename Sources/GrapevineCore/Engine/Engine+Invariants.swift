@@ -61,10 +61,6 @@ extension Engine: SelfVerifying {
     )
     try require(joins.pending.count <= configuration.joinLimit, "\(joins.pending.count) joins")
     try require(
-      antiEntropy.exchanges.count <= ExchangeTable.limit,
-      "\(antiEntropy.exchanges.count) exchanges"
-    )
-    try require(
       detector.observations.count < configuration.memberLimit,
       "\(detector.observations.count) observed members"
     )
@@ -90,12 +86,12 @@ extension Engine: SelfVerifying {
       "\(queries.reachability.checks.count) attempts to reach"
     )
     try require(names.takeovers.count <= Takeover.limit, "\(names.takeovers.count) checks of names")
-    try require(push.count <= configuration.pushLimit, "\(push.count) pushes")
+    try require(statuses.count <= configuration.pushLimit, "\(statuses.count) pushes")
     // This node's own status may exceed the limit by one.
     try require(
-      push.pending.statuses.count <= PendingPush.limit + 1
-        && push.pending.newMembers.count <= PendingPush.limit,
-      "\(push.pending.statuses.count) and \(push.pending.newMembers.count) pending updates"
+      statuses.pending.statuses.count <= PendingPush.limit + 1
+        && statuses.pending.newMembers.count <= PendingPush.limit,
+      "\(statuses.pending.statuses.count) and \(statuses.pending.newMembers.count) pending updates"
     )
     try require(
       max(locks.memory.count, locks.possibleHolders.lockCount) <= configuration.lockMemoryLimit,
@@ -103,32 +99,15 @@ extension Engine: SelfVerifying {
     )
     try messaging.verifyLimits(configuration.messages)
     try verifyStreams(of: configuration)
-    try verifyReplication()
+    try replication.verifyLimits(node)
     try verifyAcks()
-  }
-
-  private func verifyReplication() throws(BrokenInvariant) {
-    let counts: [(name: String, count: Int, limit: Int)] = [
-      ("pulls", flow.pulls.count, LinkMonitor.neighborLimit),
-      ("gaps", flow.pulls.gaps.count, Gaps.limit),
-      ("pings of neighbors", flow.link.pingCount, LinkMonitor.pingLimit),
-      ("transfers", antiEntropy.answers.transferCount, PullAnswers.transferLimit),
-      ("held offers", writes.offers.count, HeldOffers.limit),
-      ("submissions", writes.submissions.count, Submissions.limit),
-      ("early sections", antiEntropy.earlySections.count, EarlySections.limit),
-      ("bytes of early sections", antiEntropy.earlySections.size, EarlySections.sizeLimit),
-      ("bytes of previews", antiEntropy.previews.size, Previews.sizeLimit),
-      ("unacknowledged submissions", writes.upload.count, Upload.limit),
-      ("sections in pieces", antiEntropy.pieces.count, PieceAssembly.limit),
-    ]
-    for (name, count, limit) in counts { try require(count <= limit, "\(count) \(name)") }
   }
 
   /// Checks that no ack entries leak from the parts that must remove their entries themselves.
   private func verifyAcks() throws(BrokenInvariant) {
     let awaited: [(AckTable.Owner, Int)] = [
       (.challenge, detector.challenges.pending.count), (.relay, inquiries.relays.count),
-      (.reach, queries.reachability.checks.count), (.link, flow.link.pingCount),
+      (.reach, queries.reachability.checks.count), (.link, replication.openPingCount),
       (.takeover, names.takeovers.count { $0.stage == .probing }),
     ]
     for (owner, count) in awaited {
@@ -139,10 +118,6 @@ extension Engine: SelfVerifying {
   private func verifyStreams(
     of configuration: GossipConfiguration
   ) throws(BrokenInvariant) {
-    try require(
-      antiEntropy.syncs.count == node.streams.count { $0.phase == .exchanging },
-      "\(antiEntropy.syncs.count) exchanges on \(node.streams.count) streams"
-    )
     guard !node.streams.isEmpty else { return }
     try require(
       node.streams.inboundCount <= configuration.inboundStreamLimit,
@@ -158,8 +133,6 @@ extension Engine: SelfVerifying {
     let attemptCount = node.streams.count { $0.owner == .liveness }
     try require(attemptCount <= Liveness.limit, "\(attemptCount) liveness connections are opened")
     try node.streams.verifyMemory()
-    let staged = antiEntropy.stagedSize
-    try require(staged <= configuration.remoteStateLimit, "\(staged) bytes of partial snapshots")
   }
 
   private func verifyObservations(
@@ -266,20 +239,20 @@ extension Engine: SelfVerifying {
     of configuration: GossipConfiguration
   ) throws(BrokenInvariant) {
     try require(
-      Set(push.pending.statuses).count == push.pending.statuses.count,
+      Set(statuses.pending.statuses).count == statuses.pending.statuses.count,
       "an update is pending twice"
     )
     try require(
-      Set(push.pending.newMembers).count == push.pending.newMembers.count,
+      Set(statuses.pending.newMembers).count == statuses.pending.newMembers.count,
       "an update is pending twice"
     )
     guard !node.isSuperseded else { return }
     try require(
-      push.pending.isEmpty == (push.pending.dueAt == .never),
+      statuses.pending.isEmpty == (statuses.pending.dueAt == .never),
       "pending updates and their deadline do not match"
     )
     try require(
-      configuration.push == .tree || push.pending.isEmpty,
+      configuration.push == .tree || statuses.pending.isEmpty,
       "updates are pending although nothing is pushed"
     )
   }

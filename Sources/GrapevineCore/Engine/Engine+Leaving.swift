@@ -10,7 +10,7 @@ extension Engine {
       return
     }
     locks.shutDown(&node)
-    writes.finish(trees, &node)
+    replication.finishPushes(networkHealth, &node)
     node.phase = .left
     let time = PastInstant(node.clock)
     node.members.update(node.slot) {

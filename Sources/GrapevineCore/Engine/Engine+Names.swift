@@ -86,7 +86,7 @@ extension Engine {
   ///
   /// The call has no effect until the leave has been announced.
   mutating func stopAfterLeaving(successor: MemberID) {
-    guard node.phase == .left, joins.leaving == nil, push.pending.isEmpty else { return }
+    guard node.phase == .left, joins.leaving == nil, statuses.pending.isEmpty else { return }
     node.phase = .superseded(by: successor)
     cancelPendingWork()
   }
@@ -107,7 +107,7 @@ extension Engine {
     messaging.endCalls(&node)
     liveness.abortAll(&node.streams)
     node.streams.abortAll { _ in true }
-    antiEntropy.syncs = []
+    replication.endAllSyncs()
     heartbeats.cancelEarly()
   }
 

@@ -31,7 +31,15 @@ extension Engine {
       case .digest:
         try DigestRange.validate(datagram, reader)
         node.metrics.digestsIn += 1
-        handleDigest(datagram, reader, from: header.sender, at: source)
+        let version = replication.handleDigest(
+          datagram,
+          reader,
+          from: header.sender,
+          at: source,
+          networkHealth,
+          &node
+        )
+        recordConfirmedVersion(version, by: header.sender)
       case .delta:
         try Delta.validate(datagram, reader)
         node.metrics.deltasIn += 1
@@ -73,7 +81,7 @@ extension Engine {
   ) {
     if isInSync {
       names.markAccepted(.byPacket)
-      antiEntropy.handleAgreement(with: peer)
+      replication.handleAgreement(with: peer)
       guard let slot = node.members.slot(of: peer) else { return }
       node.members.recordConfirmedVersion(slot, ownVersion)
       // The fingerprints match, so an incomplete replica is waiting for versions that its owner
@@ -87,17 +95,10 @@ extension Engine {
     guard heartbeat.isScheduled || isFarAhead || !isFlooded else { return }
     // The return of the peer, or the refutation of a suspect, may depend on this exchange.
     let isUrgent = detector.suspicions.count > 0 || !node.members.isLive(peer)
-    // On a loaded link, an exchange mostly repeats what pushes or pulls are about to bring.
-    let isLoaded = flow.isDetached || flow.detached.contains(peer) || flow.link.isLoaded
-    if isLoaded, !isUrgent, heartbeat.memberCount == node.members.count {
-      guard heartbeat.isScheduled, node.random.chance(1, outOf: 4) else { return }
-    }
-    let isPaced = flow.isPaced(with: peer, at: node.clock)
-    let isPeerFarBehind = antiEntropy.handleMismatch(
+    let isPeerFarBehind = replication.handleMismatch(
       in: heartbeat,
       from: peer,
       at: source,
-      isPaced: isPaced,
       isUrgent: isUrgent,
       &node
     )

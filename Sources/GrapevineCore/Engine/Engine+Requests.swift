@@ -97,7 +97,7 @@ extension Engine {
     tick(now)
     for session in node.streams where session.owner == .join(ticket) {
       node.streams.close(session.id, .abort)
-      antiEntropy.endSync(on: session.id)
+      replication.endSync(on: session.id)
     }
     joins.finish(ticket, .failed(.closed), &node)
   }

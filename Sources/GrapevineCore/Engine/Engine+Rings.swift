@@ -63,7 +63,7 @@ extension Engine {
   package func snapshot(of scope: LockScope, now: Instant) -> RingSnapshot {
     var members: [RingSnapshot.Entries] = []
     for slot in 0..<node.members.count where node.members.isLive(slot) {
-      let (record, previews) = (node.members[slot], antiEntropy.previews)
+      let (record, previews) = (node.members[slot], replication.previews)
       guard let entry = previews.find(scope.key, of: record), !entry.isDeleted else { continue }
       let changes = previews.find(scope.changesKey, of: record)
       members.append(

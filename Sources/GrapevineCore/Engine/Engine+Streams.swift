@@ -28,7 +28,7 @@ extension Engine {
     tick(now)
     node.metrics.streamBytesIn += bytes.count
     if !node.streams.isOpen(id) { liveness.handleBytes(on: id, &node) }
-    antiEntropy.recordReceived(bytes.count, on: id, &node)
+    replication.recordReceived(bytes.count, on: id, &node)
     var offset = 0
     do throws(MalformedDatagram) {
       while let message = try node.streams.read(bytes, &offset, on: id, now: node.clock) {
@@ -61,11 +61,11 @@ extension Engine {
     tick(now)
     defer { resumeStreams() }
     guard let session = node.streams.find(id) else { return handleLivenessClose(closure, on: id) }
-    guard session.isInbound, session.purpose != .sync || hasReceivedDone(id) else {
+    guard session.isInbound, session.purpose != .sync || replication.hasReceivedDone(on: id) else {
       return fail(id, JoinFailure(closure), .alreadyClosed)
     }
     node.streams.close(id, .alreadyClosed)
-    antiEntropy.endSync(on: id)
+    replication.endSync(on: id)
   }
 
   // MARK: Timeouts
@@ -86,9 +86,7 @@ extension Engine {
 
   /// Produces and flushes a stream's outgoing data, up to the queue limit.
   mutating func produceOutput(_ id: StreamID) {
-    while node.flush(id), let index = antiEntropy.indexOfSync(on: id),
-      antiEntropy.syncs[index].prepareMessage(&node)
-    {
+    while node.flush(id), replication.prepareMessage(on: id, &node) {
       // The fault fires per message, not per frame, so that large states still get through.
       if node.injectedFaults.fires(at: .brokenStream) { return fail(id, .interrupted, .abort) }
     }
@@ -98,7 +96,7 @@ extension Engine {
   /// Continues the streams that have waited for memory, or for their turn to download.
   mutating func resumeStreams() {
     for id in node.streams.throttled { produceOutput(id) }
-    while let id = antiEntropy.nextDownload(&node) { produceOutput(id) }
+    while let id = replication.nextDownload(&node) { produceOutput(id) }
   }
 
   // MARK: Outcomes
@@ -107,7 +105,7 @@ extension Engine {
   mutating func fail(_ id: StreamID, _ failure: JoinFailure, _ end: Streams.CloseMode) {
     guard let session = node.streams.close(id, end) else { return }
     node.metrics.streamsFailed += 1
-    if antiEntropy.endSync(on: id) { announceUpdate() }
+    if replication.endSync(on: id) { announceUpdate() }
     switch session.owner {
     case .join(let ticket): joins.finish(ticket, .failed(failure), &node)
     case .liveness: liveness.handleFailure(failure, of: session, &node)
@@ -123,7 +121,7 @@ extension Engine {
       break
     }
     if failure == .busy, session.purpose == .sync, let peer = session.peer {
-      antiEntropy.recordBusy(peer, &node)
+      replication.recordBusy(peer, &node)
     }
   }
 

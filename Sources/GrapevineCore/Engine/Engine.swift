@@ -9,11 +9,10 @@ package struct Engine: Sendable {
   package internal(set) var node: LocalNode
 
   // MARK: Replication
+  var state = LocalState()
   var heartbeats: Heartbeats
-  var push: StatusPush
-  var writes: StatePush
-  var antiEntropy = AntiEntropy()
-  var flow: FlowControl = FlowControl()
+  var statuses: StatusPush
+  var replication: Replication
 
   // MARK: Membership
   var detector: FailureDetector
@@ -21,8 +20,7 @@ package struct Engine: Sendable {
   var joins = Joins()
   var names = Names()
 
-  // MARK: User requests
-  var state = LocalState()
+  // MARK: Services
   var queries = Queries()
   var locks: Locks
   var inquiries: Inquiries
@@ -46,8 +44,8 @@ package struct Engine: Sendable {
       seed: seed,
       now: now
     )
-    push = StatusPush(node)
-    writes = StatePush(node)
+    statuses = StatusPush(node)
+    replication = Replication(node)
     inquiries = Inquiries(node)
     locks = Locks(configuration, now: now)
     detector = FailureDetector(node)
@@ -95,19 +93,19 @@ extension Engine {
     }
     detectFailures()
     if locks.hasRings { auditAnnouncements() }
-    if node.clock >= push.pending.dueAt { announceUpdate(after: push.flush(networkHealth, &node)) }
-    if node.clock >= writes.nextDue(node) {
-      let patience = flow.patience(node)
-      flow.link.recordLostPushes(writes.submissions.overduePacketCount(node))
-      pushChanges { $0.advance(patience: patience, $1, &$2) }
+    if node.clock >= statuses.pending.dueAt {
+      announceUpdate(after: statuses.flush(networkHealth, &node))
     }
-    sendDuePulls()
+    if node.clock >= replication.pushesDueAt(node) {
+      announceChange(after: replication.advancePushes(networkHealth, &node))
+    }
+    replication.sendDuePulls(&node)
     ask(queries.replication.advance(&node))
     queries.reachability.advance(&node)
     ask(locks.advance(&node))
     if node.clock >= messaging.nextDue { messaging.advance(&node) }
     advanceLeave()
-    if node.clock >= antiEntropy.turnDueAt { resumeStreams() }
+    if node.clock >= replication.downloadDueAt { resumeStreams() }
   }
 
   /// When to call `advance(to:)` next.
@@ -122,8 +120,8 @@ extension Engine {
     guard !node.isSuperseded else { return deadline }
     deadline = min(deadline, heartbeats.nextDue)
     deadline = min(deadline, min(names.nextDue, messaging.nextDue))
-    deadline = min(deadline, min(detector.nextDue, push.pending.dueAt))
-    deadline = min(deadline, writes.nextDue(node), flow.pulls.dueAt, antiEntropy.turnDueAt)
+    deadline = min(deadline, min(detector.nextDue, statuses.pending.dueAt))
+    deadline = min(deadline, replication.nextDue(node))
     deadline = min(deadline, queries.nextDue, locks.nextDue)
     if let leaving = joins.leaving { deadline = min(deadline, leaving.nextDue(after: node.clock)) }
     return node.phase == .active ? min(deadline, state.nextDue) : deadline
@@ -133,7 +131,7 @@ extension Engine {
     let lateness = node.clock.since(heartbeats.nextRoundAt)
     detector.health.recordTick(lateness: lateness, interval: node.interval, now: node.clock)
     heartbeats.beginRound(&node)
-    push.beginRound()
+    statuses.beginRound()
     // Acks are rare, so decay the estimate. Otherwise one slow ack would inflate timeouts forever.
     node.roundTrip -= node.roundTrip / 64
     node.connections.beginRound(interval: node.interval)
@@ -148,14 +146,17 @@ extension Engine {
       }
       guard !node.isSuperseded else { return }
     }
-    runReplicationRound()
+    for stream in replication.beginRound(networkHealth, &node) {
+      fail(stream, .interrupted, .abort)
+    }
+    replication.endRound(networkHealth, &node)
     if state.compact(&node) { announceUpdate() }
     names.scanForSharedAddress(inRound: heartbeats.roundCount, &node)
     if node.phase == .active { injectFaults() }
     let observers = detector.currentObservers(&node)
     let network = networkHealth
     // A damped node doesn't refute, so only its heartbeats show other members that it is alive.
-    let widensFanout = push.isFlooded(network, node) || detector.damping.isActive
+    let widensFanout = statuses.isFlooded(network, node) || detector.damping.isActive
     heartbeats.sendScheduled(to: observers, network, widensFanout: widensFanout, &node)
     detector.probeRandomMember(inRound: heartbeats.roundCount, &node)
     liveness.runRound(observing: detector.observations, &node)

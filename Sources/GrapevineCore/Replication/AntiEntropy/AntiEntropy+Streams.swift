@@ -84,25 +84,4 @@ extension AntiEntropy {
     if reason == .fallback { node.metrics.streamFallbacks += 1 }
     node.open(.sync, to: target, peer: peer, for: reason == .download ? .download : .antiEntropy)
   }
-
-  /// Shortens the back-off after a peer refused a stream as busy.
-  ///
-  /// A busy peer may have capacity again soon, whereas other failures are likely to repeat.
-  mutating func recordBusy(_ peer: MemberKey, _ node: inout LocalNode) {
-    let soon = node.clock.advanced(by: node.random.time(in: .milliseconds(250) ... .seconds(1)))
-    exchanges.update(peer) { exchange in
-      exchange.streamBackoff = exchange.streamBackoff.half
-      exchange.streamAllowedAt = min(exchange.streamAllowedAt, soon)
-    }
-  }
-
-  /// Records that this node hit a limit and refused state from a stream message of `size` bytes.
-  mutating func recordOverLimit(_ size: Int, from peer: MemberKey, now: Instant) {
-    exchanges.update(peer) { $0.recordOverLimit(size, now: now) }
-  }
-
-  /// Resets the back-off after a stream to a peer delivered an update.
-  mutating func recordSync(with peer: MemberKey) {
-    exchanges.update(peer) { $0.streamBackoff = .zero }
-  }
 }

@@ -14,7 +14,6 @@ struct AntiEntropy: Sendable {
   var earlySections: EarlySections = EarlySections()
   var pieces: PieceAssembly = PieceAssembly()
   var answers: PullAnswers = PullAnswers()
-  var previews: Previews = Previews()
   private(set) var catchUp = CatchUp()
 }
 

@@ -1,0 +1,59 @@
+// Exposes the state of replication, so that the simulator and tests can check its limits.
+extension Replication {
+  /// The memory that partial snapshots use, in bytes.
+  var stagedSize: Int { antiEntropy.stagedSize }
+  /// The number of tracked exchanges and pulls.
+  var exchangeCount: Int { antiEntropy.exchanges.count + flow.pulls.count }
+  /// The number of pings of neighbors that await their ack.
+  var openPingCount: Int { flow.link.pingCount }
+
+  var flowCounts: FlowCounts {
+    FlowCounts(
+      pulls: flow.pulls.sentCount,
+      pings: flow.link.sentCount,
+      hasUnfinishedPush: writes.hasUnfinishedPush
+    )
+  }
+
+  func verifyLimits(_ node: borrowing LocalNode) throws(BrokenInvariant) {
+    let counts: [(name: String, count: Int, limit: Int)] = [
+      ("exchanges", antiEntropy.exchanges.count, ExchangeTable.limit),
+      ("bytes of partial snapshots", stagedSize, node.configuration.remoteStateLimit),
+      ("pulls", flow.pulls.count, LinkMonitor.neighborLimit),
+      ("gaps", flow.pulls.gaps.count, Gaps.limit),
+      ("pings of neighbors", flow.link.pingCount, LinkMonitor.pingLimit),
+      ("transfers", antiEntropy.answers.transferCount, PullAnswers.transferLimit),
+      ("held offers", writes.offers.count, HeldOffers.limit),
+      ("submissions", writes.submissions.count, Submissions.limit),
+      ("early sections", antiEntropy.earlySections.count, EarlySections.limit),
+      ("bytes of early sections", antiEntropy.earlySections.size, EarlySections.sizeLimit),
+      ("bytes of previews", previews.size, Previews.sizeLimit),
+      ("unacknowledged submissions", writes.upload.count, Upload.limit),
+      ("sections in pieces", antiEntropy.pieces.count, PieceAssembly.limit),
+    ]
+    for (name, count, limit) in counts { try require(count <= limit, "\(count) \(name)") }
+    let streamCount = node.streams.count { $0.phase == .exchanging }
+    try require(
+      antiEntropy.syncs.count == streamCount,
+      "\(antiEntropy.syncs.count) exchanges on \(streamCount) streams"
+    )
+  }
+}
+
+/// What flow control has sent so far, and what it still has to send.
+package struct FlowCounts: Sendable {
+  package var pulls: Int = 0
+  /// The pings that measure the node's link.
+  package var pings: Int = 0
+  /// Whether a push has yet to take its further trees.
+  package var hasUnfinishedPush: Bool = false
+
+  /// The maximum number of pulls, and of such pings, after one input.
+  package static var neighborLimit: Int { LinkMonitor.neighborLimit }
+
+  package init(pulls: Int = 0, pings: Int = 0, hasUnfinishedPush: Bool = false) {
+    self.pulls = pulls
+    self.pings = pings
+    self.hasUnfinishedPush = hasUnfinishedPush
+  }
+}
