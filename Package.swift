@@ -85,11 +85,7 @@ let command: [Target] = [
       "GrapevineEncryption", "GrapevineTransport",
     ]
   ),
-  .executableTarget(
-    name: "grapevine",
-    dependencies: ["GrapevineCommand"],
-    path: "Sources/GrapevineMain"
-  ),
+  .executableTarget(name: "GrapevineMain", dependencies: ["GrapevineCommand"]),
 ]
 
 /// Measurements and seeded trials, which no dependent package compiles.
@@ -218,10 +214,11 @@ let tests: [Target] = [
 
 let package = Package(
   name: "Grapevine",
-  // Only libraries are listed; SwiftPM adds the executables when this is the root package. So a
-  // dependent package sees only the libraries' targets, whose names all start with Grapevine or
-  // CGrapevine, and can have its own targets named `eval` or `fuzz`.
+  // SwiftPM adds the other executables when this is the root package. So a dependent package sees
+  // only targets whose names start with Grapevine or CGrapevine, and can have its own named `eval`.
   products: [
+    // On a volume that ignores case, a target `grapevine` would share a folder with `Grapevine`.
+    .executable(name: "grapevine", targets: ["GrapevineMain"]),
     .library(name: "Grapevine", targets: ["Grapevine"]),
     .library(name: "GrapevineFoundation", targets: ["GrapevineFoundation"]),
     .library(name: "GrapevineSharding", targets: ["GrapevineSharding"]),

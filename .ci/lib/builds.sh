@@ -56,7 +56,7 @@ mutable=(
 build_mutable() {
   copy_package .build-mutable/package '
     let kept = ["GrapevineCoreTests", "GrapevineSimulationTests"]
-    let unused = ["fuzz", "FuzzTargets", "grapevine", "NodeProcess", "RingProcess", "sealing"]
+    let unused = ["fuzz", "FuzzTargets", "GrapevineMain", "NodeProcess", "RingProcess", "sealing"]
     package.targets.removeAll { $0.isTest ? !kept.contains($0.name) : unused.contains($0.name) }
     for target in package.targets where target.isTest {
       target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
@@ -69,7 +69,7 @@ build_sanitized() {
   sanitized=(--sanitize="$1" --package-path ".build-$1/package" --scratch-path ".build-$1/build")
   copy_package ".build-$1/package" '
     let unused = [
-      "eval", "EvalScenarios", "EvalTests", "grapevine", "GrapevineCommand", "GrapevineCommandLine",
+      "eval", "EvalScenarios", "EvalTests", "GrapevineMain", "GrapevineCommand", "GrapevineCommandLine",
       "GrapevineCommandTests", "GrapevineCoreTests", "GrapevineHandOverTests",
       "GrapevineShardingTests", "GrapevineSimulationTests", "GrapevineTrials", "RingProcess",
       "sealing", "TidyTests",

@@ -1,5 +1,5 @@
-// The entry point of `grapevine`. It is C because a Swift module `grapevine` would overwrite the
-// build files of `Grapevine` on a case-insensitive file system, such as a Mac's shared folder.
+// The entry point of `grapevine`. It is C because Swift's `CommandLine` is empty where /proc isn't
+// mounted.
 
 // Defined in Sources/GrapevineCommand/Invocation.swift.
 extern int grapevine_main(int count, char **words);
