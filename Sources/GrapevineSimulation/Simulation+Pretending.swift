@@ -42,6 +42,12 @@ extension Simulation {
     drive(node, after: .deadline(next: deadline))
   }
 
+  /// Changes a node's engine, and reports that to the checks as the work of a timer.
+  package func pretend(timerAt node: Int, _ body: (inout Engine, Instant) -> Void) {
+    body(&nodes[node].engine, clockReading(of: node))
+    drive(node, after: .deadline(next: nodes[node].engine.nextDeadline))
+  }
+
   /// Makes the checks assume `configuration` for a node, while the engine keeps its real settings.
   package func pretend(_ configuration: GossipConfiguration, at node: Int) {
     nodes[node].configuration = configuration

@@ -182,14 +182,12 @@ struct InstanceHistory {
 
   /// Imports the writes that the owner made on its own up to `now`.
   ///
-  /// These are deletions of expired keys and, if `mayHoldInternal` is true, internal entries.
+  /// These are deletions of expired keys, and internal entries.
   ///
-  /// - Returns: A description of an unexpected change, or nil if there was none.
-  mutating func synchronize(
-    with member: Member,
-    now: Instant,
-    mayHoldInternal: Bool
-  ) -> String? {
+  /// - Returns: An unexpected change, if any, and the number of internal entries.
+  mutating func synchronize(with member: Member, now: Instant) -> (
+    unexpected: String?, internalCount: Version
+  ) {
     var unexpected: String?
     var isListed = [Bool](repeating: false, count: keyRecords.count)
     let startVersion = version
@@ -218,10 +216,10 @@ struct InstanceHistory {
       updateKeyRecord(Write(keyIndex: index, value: nil), at: version)
     }
     let count = version - startVersion
-    if count < deletionCount || (count > deletionCount && !mayHoldInternal) {
+    if count < deletionCount {
       unexpected = unexpected ?? "used \(count) versions to delete \(deletionCount) expired keys"
     }
-    return unexpected
+    return (unexpected, count - min(count, deletionCount))
   }
 
   /// Returns the key that expires first, if it expires before `time`.

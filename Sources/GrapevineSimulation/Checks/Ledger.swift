@@ -57,19 +57,12 @@ final class Ledger {
 
   /// Imports the writes that a node made on its own: expired keys and internal entries.
   ///
-  /// - Returns: A description of an unexpected change, or nil if there was none.
-  func synchronize(
-    _ node: Int,
-    _ engine: Engine,
-    reading: Instant,
-    mayHoldInternal: Bool
-  ) -> String? {
+  /// - Returns: An unexpected change, if any, and the number of internal entries.
+  func synchronize(_ node: Int, _ engine: Engine, reading: Instant) -> (
+    unexpected: String?, internalCount: Version
+  ) {
     history[instances[node]]
-      .synchronize(
-        with: engine.localMember(now: reading),
-        now: reading,
-        mayHoldInternal: mayHoldInternal
-      )
+      .synchronize(with: engine.localMember(now: reading), now: reading)
   }
 
   /// Returns the node's own key that expires first, if it expires before `time`.

@@ -5,15 +5,20 @@ package final class OwnerCheck: Check {
   package override class var name: String { "owner" }
   package override class var guarantee: String {
     "each change of a node's own keys takes the next version, unless it changes nothing or is "
-      + "refused; without being asked, a node deletes expired keys, at once, stops listing lost "
-      + "locks, and changes nothing else"
+      + "refused; without being asked, a node deletes expired keys, at once, stops listing each lost "
+      + "lock once, and changes nothing else"
   }
 
-  /// The nodes that have lost a lock, and so may correct their announcements.
-  private var nodesWithLostLocks: Set<Int> = []
+  /// How often each node may still correct its announcements: once for each lock that it has lost.
+  private var corrections = PerNode<Version>()
+
+  /// A correction replaces an announcement, and deletes the changes since the last one.
+  private static let entriesPerCorrection: Version = 2
+
+  override func didStart(_ node: Int) { corrections.reset(node, 0) }
 
   override func didEmit(_ event: EngineEvent, by node: Int) {
-    if case .lockLost = event { nodesWithLostLocks.insert(node) }
+    if case .lockLost = event { corrections[node] += 1 }
   }
 
   override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
@@ -29,18 +34,17 @@ package final class OwnerCheck: Check {
 
   /// Imports the writes that the node made without being asked, and fails if any is unexpected.
   private func verifyAutomaticWrites(after input: Input, _ engine: Engine, at node: Int) {
-    // Only API calls and lost locks can create internal entries.
-    var mayHoldInternal = false
-    if case .call = input { mayHoldInternal = true }
-    if case .deadline = input { mayHoldInternal = nodesWithLostLocks.contains(node) }
-    let unexpected = simulation.ledger
-      .synchronize(
-        node,
-        engine,
-        reading: simulation.clockReading(of: node),
-        mayHoldInternal: mayHoldInternal
-      )
-    if let unexpected { fail(node, "\(unexpected) without being asked, after \(input)") }
+    let (unexpected, internalCount) =
+      simulation.ledger.synchronize(node, engine, reading: simulation.clockReading(of: node))
+    if let unexpected { return fail(node, "\(unexpected) without being asked, after \(input)") }
+    let needed = (internalCount + Self.entriesPerCorrection - 1) / Self.entriesPerCorrection
+    switch input {
+    case .call: break
+    case .deadline where needed <= corrections[node]: corrections[node] -= needed
+    default:
+      guard internalCount > 0 else { return }
+      fail(node, "wrote \(internalCount) internal entries without being asked, after \(input)")
+    }
   }
 
   /// Requires that the node's next wake-up is no later than the expiry of any of its keys.

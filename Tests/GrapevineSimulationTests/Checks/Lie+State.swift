@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineSimulation
+import Testing
 
 extension Lie {
   static let keys = [
@@ -31,6 +32,15 @@ extension Lie {
         try engine.update([.set("key", to: "third")], now: now)
       }
       try simulation.run(for: .seconds(6))
+    },
+    Lie(OwnerCheck.self, "a node corrects its announcement twice for one lost lock") { simulation in
+      simulation.pretend(.lockLost(LockID(rawValue: 1), .contested), at: 1)
+      for value: UInt8 in [1, 2] {
+        #expect(simulation.violation == nil)
+        simulation.pretend(timerAt: 1) { engine, now in
+          engine.announce(.announcement([value]), in: LockScope(prefix: "ring"), now: now)
+        }
+      }
     },
     Lie(OwnerCheck.self, "a node does what it has refused") { simulation in
       try simulation.pretend(refusing: [.set("key", to: "refused")], at: 1)
