@@ -1,5 +1,5 @@
-# The builds that stages share. A stage calls those that it needs, so it can also run alone; a build
-# that is up to date takes a second or two.
+# The builds that stages share. A stage asks for those that it needs, as in `once build_debug`, so it
+# can also run alone.
 source .ci/lib/common.sh
 
 # Lets another package use a folder of this one, so that it compiles only its own targets.
@@ -10,7 +10,7 @@ another_package=(--disable-build-manifest-caching)
 # The compiler's flag for that would make `swift test` compile everything again, so the output is
 # searched. Files that warned in an earlier build are touched first, so that they warn again.
 build_tests() {
-  local ours="$PWD/(Sources|Tests|eval)/[^:[:cntrl:]]+\.swift" diagnostics
+  local ours="$PWD/(\.build-[a-z]+/package/)?(Sources|Tests|eval)/[^:[:cntrl:]]+\.swift" diagnostics
   mkdir -p "$1"
   while read -r diagnostics; do
     LC_ALL=C grep -aoE "$ours" "$diagnostics" | xargs -d '\n' touch -c
@@ -22,21 +22,36 @@ build_tests() {
 
 # What `swift test` builds.
 build_debug() { build_tests .build; }
-
-# The tests that need no socket, thread or real time.
-engine_tests='^(GrapevineCore|GrapevineHandOver|GrapevineSharding|GrapevineSimulation|Fuzz)Tests\.'
-# Those of them whose check is a time limit.
-timed_tests='CostTests/'
+debug_tests=.build/debug/GrapevinePackageTests.xctest
 
 static=(--static-swift-stdlib -Xswiftc -warnings-as-errors --scratch-path .build-static)
 eval_program=.build-static/release/eval
 grapevine_program=.build-static/release/grapevine
 
-# The two programs, optimised and with the Swift libraries linked in.
+# The two programs, optimized and with the Swift libraries linked in.
 build_release() {
   local product
   for product in eval grapevine; do built -c release --product "$product" "${static[@]}"; done
 }
+
+# Builds the programs of Tests/Consumer/Releases that follow against the package in the folder $1,
+# to the folder $2.
+build_programs() {
+  local program flags=(--package-path Tests/Consumer/Releases --scratch-path "$2")
+  for program in "${@:3}"; do
+    GRAPEVINE=$1 built "${flags[@]}" "${another_package[@]}" --product "$program"
+  done
+}
+
+# Users' programs on today's library. They are copied, because older examples have the same names.
+build_consumers() {
+  local programs=(Worker Members Writers Messengers Correspondent Fenced)
+  build_programs "$PWD" .build "${programs[@]}"
+  built --package-path Tests/Consumer --scratch-path .build "${another_package[@]}" \
+    --product ShardWorker
+  install -Dt "$consumers" "${programs[@]/#/.build/debug/}" .build/debug/ShardWorker
+}
+consumers=$PWD/.build/ci/consumers
 
 # Makes a copy of this package in the folder $1, with the Swift $2 at the end of its manifest.
 copy_package() {
@@ -46,36 +61,42 @@ copy_package() {
   for folder in Sources Tests eval docs; do ln -sfn "$PWD/$folder" "$1/$folder"; done
 }
 
-mutable=(
-  -c release --traits PlantedFaults -Xswiftc -enable-testing
-  --package-path .build-mutable/package --scratch-path .build-mutable/build
-)
+# The tests in virtual time that an optimized build runs at their full length.
+engine_tests='^Grapevine(Core|Simulation)Tests\.'
+# Those of them whose check is a time limit.
+timed_tests='(Attack|Digest)CostTests/'
 
-# eval and the tests of the engine, optimised. The build has all mutations, but none is switched on.
-# To optimise the tests themselves takes longer than to run them.
+# eval and those tests, optimized but with assertions. The build has all mutations, but none is
+# switched on. To optimize the tests themselves takes longer than to run them.
 build_mutable() {
   copy_package .build-mutable/package '
     let kept = ["GrapevineCoreTests", "GrapevineSimulationTests"]
-    let unused = ["fuzz", "FuzzTargets", "GrapevineMain", "NodeProcess", "RingProcess", "sealing"]
+    let unused = ["fuzz", "FuzzTargets", "NodeProcess", "RingProcess", "sealing"]
     package.targets.removeAll { $0.isTest ? !kept.contains($0.name) : unused.contains($0.name) }
     for target in package.targets where target.isTest {
       target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
+    }
+    for target in package.targets where target.name == "GrapevineCore" {
+      target.swiftSettings?.append(.unsafeFlags(["-assert-config", "Debug"]))
     }'
-  built --build-tests --disable-xctest "${mutable[@]}"
+  built --build-tests --disable-xctest -c release --traits PlantedFaults -Xswiftc -enable-testing \
+    -debug-info-format none --package-path .build-mutable/package --scratch-path .build-mutable
 }
+mutable_tests=.build-mutable/release/GrapevinePackageTests.xctest
 
-# The tests of real nodes with the sanitizer $1; `sanitized` then has the flags for `swift test`.
-build_sanitized() {
-  sanitized=(--sanitize="$1" --package-path ".build-$1/package" --scratch-path ".build-$1/build")
-  copy_package ".build-$1/package" '
-    let unused = [
-      "eval", "EvalScenarios", "EvalTests", "GrapevineMain", "GrapevineCommand", "GrapevineCommandLine",
-      "GrapevineCommandTests", "GrapevineCoreTests", "GrapevineHandOverTests",
-      "GrapevineShardingTests", "GrapevineSimulationTests", "GrapevineTrials", "RingProcess",
-      "sealing", "TidyTests",
-    ]
-    package.targets.removeAll { unused.contains($0.name) }'
-  built --build-tests --disable-xctest "${sanitized[@]}"
+# Builds only the test targets $2, and the programs and targets that they need, to .build-$1. The
+# flags follow.
+build_some_tests() {
+  copy_package ".build-$1/package" "
+    var kept = Set(\"$2\".split(separator: \" \").map(String.init))"'
+    for _ in package.targets {
+      for target in package.targets where kept.contains(target.name) {
+        for case .byNameItem(let name, _) in target.dependencies { kept.insert(name) }
+      }
+    }
+    package.targets.removeAll { !kept.contains($0.name) }
+    package.products.removeAll { !kept.contains($0.name == "grapevine" ? "GrapevineMain" : $0.name) }'
+  build_tests ".build-$1" --package-path ".build-$1/package" "${@:3}"
 }
 
 # Tests that no sanitizer runs, because it multiplies their time: those with networks of their own,
@@ -84,5 +105,16 @@ unsanitized='^GrapevineTests\.(Link|TunnelLink|BrokenLink|NameService|Advertise|
 unsanitized+='|Size|AddressChange|Exhaustion|Clock|SocketOutage|HardenedService|Load'
 unsanitized+='|Kill|Pause)Tests|EncryptionTests/Rotation'
 
-# The build with gRPC, in .build-etcd, saves minutes without an index and debug information.
+traits=(Encryption SwiftLog SwiftMetrics ServiceLifecycle Etcd GRPC)
+# This build saves minutes without an index and debug information.
 lean=(-debug-info-format none --disable-index-store "${another_package[@]}")
+integrations=.build-traits/debug
+integration_tests=$integrations/IntegrationsPackageTests.xctest
+
+# The tests and programs that need other packages, with all traits.
+build_integrations() {
+  needs /usr/include/zlib.h zlib1g-dev
+  rm -f Tests/Integrations/Package.resolved
+  TEST_INDEX=$PWD/.build-traits/$(uname -m)-unknown-linux-gnu/debug/index/store \
+    build_tests .build-traits --package-path Tests/Integrations "${lean[@]}"
+}

@@ -6,8 +6,21 @@ PATH=$PATH:/usr/sbin:/sbin
 # A stage chooses its tests and their sizes itself.
 unset SLOW FULL SEED CASES FAULT WIRE_FORMAT
 
-results=.build/ci
+results=.build/ci/$(basename -s .sh "$0")
 mkdir -p "$results"
+
+# Ends the part of a stage that only builds. What follows depends on real time; see lanes.sh.
+in_real_time() { [[ -z ${ONLY_BUILD:-} ]] || exit 0; }
+
+# Runs a command unless this run has already done so. If another stage is running it, this waits.
+once() {
+  (
+    flock 9
+    [[ ! -e "$RUN/$*.done" ]] || exit 0
+    "$@" 9>&-
+    touch "$RUN/$*.done"
+  ) 9>"$RUN/$*.lock"
+}
 
 # Where random runs begin, outside of the gate. `FRESH=N .ci/run STAGE` repeats them.
 draw_fresh_seed() {
@@ -36,7 +49,7 @@ exits_with() {
 # Installs the Debian package $2 unless the command or file $1 is there.
 needs() {
   if command -v "$1" >/dev/null || [[ $1 == /* && -e $1 ]]; then return; fi
-  { apt-get update && apt-get install -y --no-install-recommends "$2"; } \
+  flock "$RUN/apt" sh -c 'apt-get update && apt-get install -y --no-install-recommends "$0"' "$2" \
     >"$results/installed" 2>&1 || {
     tail -n 3 "$results/installed"
     fail "$1 is missing, and can't be installed: as root, run apt-get install $2"
@@ -62,16 +75,25 @@ built() {
   bounded swift build "$@" 2>&1 | without_progress | tee "$results/built"
 }
 
-# Runs a command that starts `swift test`; it also fails if it finds no test.
+# Runs a command that runs tests; it also fails if it finds no test.
 tested() {
   bounded "$@" 2>&1 | tee "$results/tests" | without_progress
   grep -aqE 'Test run with [1-9][0-9]* tests? .*passed' "$results/tests" || fail "no test was run"
 }
 
-# Runs `swift test` with the slow tests, on what has been built. A skipped test is an error.
+# Runs the test program $1 with the slow tests. A skipped test is an error.
+#
+# `swift test` would lock the build folder for the whole time, and so stop the other lane.
 tested_slowly() {
-  SLOW=1 tested swift test --skip-build --disable-xctest "$@"
+  SLOW=1 tested "$1" --testing-library swift-testing "${@:2}"
   ! grep -aE '^➜ (Test|Suite) .* skipped' "$results/tests" || fail "these tests were skipped"
+}
+
+# Runs the test program $1 with the slow tests, of which at least one must fail.
+tests_fail() {
+  SLOW=1 exits_with 1 bounded "$1" --testing-library swift-testing "${@:2}"
+  grep -aqE 'Test run with [1-9][0-9]* tests? .*failed' "$results/refused" ||
+    fail "the tests did not finish: $(tail -n 50 "$results/refused")"
 }
 
 # Drops the lines on what began or passed, and the linker's on each symbol of a sanitizer.

@@ -11,15 +11,10 @@ compiled() {
   }
 }
 
-# Compiles the documentation's Swift for the trait $1. The other arguments name the trait's build.
-snippets_of_trait() {
-  .ci/snippets .build-consumer/package "$1"
-  compiled "the documentation" "${consumer[@]}" --traits "$1" --target SnippetTests "${@:2}"
-}
-
+# The folders of the C modules that other packages bring.
 c_modules=()
 
-# Makes an archive in .build/ci/archives of the documentation of each of the modules that follow,
+# Makes an archive in $results/archives of the documentation of each of the modules that follow,
 # from what was compiled to the folder $1. A link that leads nowhere is an error, and so is a
 # public type that is not among the topics of its module's page, where that has any. Links to other
 # modules lead to those before.
@@ -43,13 +38,4 @@ documented() {
       ! grep -q '"generated":true' "$page" || fail "the topics of $module.md are not all"
     known+=(--dependency "$results/archives/$module.doccarchive")
   done
-}
-
-# The same for the scratch folder $1, whose packages have C modules.
-documented_with_c() {
-  local folder
-  for folder in "$1"/{debug/*.build,checkouts/*/Sources/*/include}; do
-    [[ ! -e $folder/module.modulemap ]] || c_modules+=(-I "$folder")
-  done
-  documented "$1/debug" "${@:2}"
 }

@@ -2,13 +2,21 @@
 # sharding have no unsafe expression, so the saved inputs of the fuzzers are enough for them.
 source .ci/lib/builds.sh
 
-build_sanitized address
+build_address() {
+  build_some_tests address \
+    'FuzzTests GrapevineHashingTests GrapevineTests GrapevineTestingTests GrapevineTransportTests' \
+    --sanitize=address
+}
+tests=.build-address/debug/GrapevinePackageTests.xctest
+
+once build_address
+in_real_time
 # The sanitizer can't see that a live object owns the table of its weak references. A leaked object
 # is still reported itself.
 echo leak:formWeakReference >"$results/suppressions"
 export LSAN_OPTIONS=suppressions=$PWD/$results/suppressions
-tested_slowly "${sanitized[@]}" --filter '^(FuzzTests|GrapevineHashingTests)\.'
+tested_slowly "$tests" --filter '^(FuzzTests|GrapevineHashingTests)\.'
 # Only the core reads lies and known weaknesses. Tests with time limits run one by one.
-tested_slowly "${sanitized[@]}" --no-parallel \
+tested_slowly "$tests" --no-parallel \
   --filter '^Grapevine(Transport|Testing)Tests\.|HostileTests' \
   --skip "$unsanitized|HostileTests/(Lies|KnownWeaknesses)"

@@ -16,7 +16,7 @@ exceeds_lowered() {
 }
 
 needs valgrind valgrind
-build_release
+once build_release
 evaluated bench --check eval/thresholds.json
 exceeds_lowered shard.key instructions
 exceeds_lowered engine.set allocations

@@ -1,11 +1,13 @@
 # Catches faults of the status page's script, in Chromium and with real nodes. It leaves pictures of
-# the page in .build/ci/pictures, also those that the documentation shows.
+# the page in .build/ci/browser/pictures, also those that the documentation shows.
 source .ci/lib/builds.sh
 
 needs_namespaces
 needs python3 python3
 needs chromium chromium
-build_release
-built -c release --product RingProcess "${static[@]}"
+build_ring_process() { built -c release --product RingProcess "${static[@]}"; }
+once build_release
+once build_ring_process
+in_real_time
 in_own_network timeout 900 python3 -B Tests/Operators/page.py .build-static/release \
   "$results/pictures"

@@ -4,9 +4,9 @@ source .ci/lib/builds.sh
 
 # Each build alone leaves a core idle for minutes, so they run side by side.
 mkdir -p "$results/release"
-results=$results/release build_release &
+results=$results/release once build_release &
 release=$!
-build_debug &
+once build_debug &
 status=0
 wait $! || status=$?
 wait "$release" || status=$?

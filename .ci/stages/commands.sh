@@ -2,5 +2,5 @@
 source .ci/lib/builds.sh
 
 needs_namespaces
-build_release
+once build_release
 .ci/commands "$eval_program"

@@ -1,19 +1,29 @@
-# Catches what fails only in a package that depends on this one by its git URL, or with traits: a
-# target name that clashes, an unsafe flag, or a file that is not committed.
+# Catches what fails only in a package that depends on this one by its git URL: a target name that
+# clashes, a file that git ignores, or a package that a trait should not bring.
 source .ci/lib/dependent.sh
 
-traits=(Encryption SwiftLog SwiftMetrics ServiceLifecycle Etcd GRPC)
+# A package with only the trait $1 must resolve, and get the packages that follow and no other.
+brings() {
+  local brought
+  dependent_resolves url "$1"
+  brought=$(grep -vxiF "${PWD##*/}" "$results/dependencies" | sort -u | xargs)
+  [[ $brought == "$(xargs -n 1 <<<"${*:2}" | sort | xargs)" ]] || fail "$1 brings $brought"
+}
+
+grpc=(
+  grpc-swift-{2,nio-transport}
+  swift-{algorithms,asn1,async-algorithms,atomics,certificates,collections,crypto,log,numerics}
+  swift-{http-structured-headers,http-types,nio,nio-extras,nio-http2,nio-ssl}
+  swift-{nio-transport-services,service-lifecycle,system}
+)
+brings Encryption swift-{asn1,crypto}
+brings SwiftLog swift-log
+brings SwiftMetrics swift-metrics
+brings ServiceLifecycle swift-{async-algorithms,collections,log,service-lifecycle}
+brings Etcd "${grpc[@]}"
+brings GRPC "${grpc[@]}"
 
 needs_namespaces
-needs /usr/include/zlib.h zlib1g-dev
-for way in path url; do
-  for trait in "${traits[@]}"; do dependent_resolves "$way" "$trait"; done
-done
-
-# The stage of each trait builds it alone, by path.
 make_dependent url
 built "${dependent[@]}" --scratch-path .build-dependent/url --product eval
 timeout 120 Tests/Consumer/first-program.sh .build-dependent/url/debug/eval
-make_dependent url "${traits[@]}"
-built "${dependent[@]}" --scratch-path .build-etcd "${lean[@]}" --product eval
-timeout 120 Tests/Consumer/first-program.sh .build-etcd/debug/eval

@@ -1,5 +1,5 @@
 # Catches broken links in the API reference, and public types that it doesn't list. It leaves the
-# site in .build/ci/docs. The parts that need a trait are checked in the stage of that trait.
+# site in .build/ci/docs/site. The stage `traits` checks the parts that need a trait.
 source .ci/lib/pages.sh
 
 modules=(Grapevine{Foundation,Testing,Encryption,SwiftLog,SwiftMetrics,ServiceLifecycle,Etcd,GRPC})
@@ -7,7 +7,7 @@ for module in "${modules[@]}"; do
   built --target "$module"
 done
 documented .build/debug GrapevineCore GrapevineSharding Grapevine "${modules[@]}"
-rm -rf "$results/docs"
-docc merge "$results"/archives/*.doccarchive --output-path "$results/docs" \
+rm -rf "$results/site"
+docc merge "$results"/archives/*.doccarchive --output-path "$results/site" \
   --synthesized-landing-page-name Grapevine
-echo "$(find "$results/docs/documentation" -name index.html | wc -l) pages in $results/docs"
+echo "$(find "$results/site/documentation" -name index.html | wc -l) pages in $results/site"

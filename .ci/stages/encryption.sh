@@ -1,19 +1,15 @@
-# Catches faults of the trait Encryption, in its ciphers and its documentation, and packages that it
-# should not bring.
-source .ci/lib/pages.sh
+# Catches faults of the trait Encryption: in its ciphers, and in nodes and commands that use them.
+source .ci/lib/builds.sh
 
-flags=(--traits Encryption --scratch-path .build-encryption)
+build_encryption() {
+  build_some_tests encryption 'GrapevineTests GrapevineMain sealing' --traits Encryption \
+    -debug-info-format none
+}
 
-[[ ! -e Package.resolved ]] || fail "Package.resolved is in the way"
-trap 'rm -f Package.resolved' EXIT
-brought=$(bounded swift package "${flags[@]}" show-dependencies --format flatlist | sort | xargs)
-[[ $brought == 'swift-asn1 swift-crypto' ]] || fail "the trait brings $brought"
-
-build_tests .build-encryption --traits Encryption
-tested_slowly "${flags[@]}" \
-  --filter 'EncryptionTests|SealTests|SealedStreamTests|[.]MessageTests|StatusPageTests'
 needs_namespaces
 needs openssl openssl
+once build_encryption
+in_real_time
+tested_slowly .build-encryption/debug/GrapevinePackageTests.xctest \
+  --filter 'EncryptionTests|SealTests|SealedStreamTests|[.]MessageTests|StatusPageTests'
 KEYED=1 timeout 600 Tests/Operators/commands.sh .build-encryption/debug/grapevine
-documented .build-encryption/debug GrapevineCore GrapevineSharding Grapevine GrapevineEncryption
-snippets_of_trait Encryption --scratch-path .build-encryption

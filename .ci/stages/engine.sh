@@ -1,6 +1,9 @@
-# Catches what the long tests of the engine find, with the assertions of a debug build. They run in
-# virtual time, so a busy machine can't fail them.
+# Catches what the long tests of the engine find, at their full length and with fresh random
+# histories and packets. They run in virtual time, so a busy machine can't fail them.
 source .ci/lib/builds.sh
 
-build_debug
-tested_slowly --filter "$engine_tests" --skip "$timed_tests"
+once build_mutable
+tested_slowly "$mutable_tests" --skip "$timed_tests"
+draw_fresh_seed
+SEED=$fresh CASES=1000 tested_slowly "$mutable_tests" --filter histories
+SEED=$fresh CASES=30000 tested_slowly "$mutable_tests" --filter spoiled

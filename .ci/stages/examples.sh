@@ -11,7 +11,7 @@ shows() {
 }
 
 needs_namespaces
-build_debug
+once build_debug
 .ci/snippets .build-consumer/package
 compiled "the documentation" "${consumer[@]}" --scratch-path .build --build-tests
 tested swift test --skip-build --disable-xctest "${consumer[@]}" --scratch-path .build

@@ -4,7 +4,7 @@
 #   SEEDS=10000 .ci/run explore
 source .ci/lib/eval.sh
 
-build_release
+once build_release
 draw_fresh_seed
 scenarios_repeat "$fresh"
 same_twice simulate --seed "$(git rev-parse HEAD)"

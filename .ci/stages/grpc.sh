@@ -1,9 +1,18 @@
 # Catches faults of the trait GRPC and of the Hummingbird example, in real processes under mutual
 # TLS, also behind nginx.
-source .ci/lib/pages.sh
+source .ci/lib/builds.sh
 
-# It shares the compiled packages with the stage etcd.
-package=(--package-path Tests/GRPCTests "${lean[@]}")
+# The example's own package. With all traits it shares what has been compiled.
+build_hummingbird_node() {
+  local folder=.build-traits/hummingbird-node all
+  printf -v all '"%s", ' "${traits[@]}"
+  mkdir -p "$folder"
+  rm -f "$folder/Package.resolved"
+  ln -sfn "$PWD/docs/hummingbird-node/Sources" "$folder/Sources"
+  sed "s/traits: \[\"ServiceLifecycle\"\]/traits: [$all]/" docs/hummingbird-node/Package.swift \
+    >"$folder/Package.swift"
+  built --package-path "$folder" --scratch-path .build-traits "${lean[@]}" --product HummingbirdNode
+}
 
 needs_namespaces
 needs nginx nginx-light
@@ -12,19 +21,13 @@ needs curl curl
 needs python3 python3
 needs nft nftables
 needs /etc/ssl/certs/ca-certificates.crt ca-certificates
-needs /usr/include/zlib.h zlib1g-dev
-rm -f Tests/GRPCTests/Package.resolved docs/hummingbird-node/Package.resolved
-TEST_INDEX=$PWD/.build-etcd/$(uname -m)-unknown-linux-gnu/debug/index/store \
-  build_tests .build-etcd "${package[@]}"
+once build_integrations
+once build_hummingbird_node
+in_real_time
 
-tested_slowly "${package[@]}" --scratch-path .build-etcd
-timeout 600 Tests/GRPCTests/cluster.sh .build-etcd/debug/GRPCMember
-PROXY=1 timeout 600 Tests/GRPCTests/cluster.sh .build-etcd/debug/GRPCMember
-bounded python3 -B Tests/GRPCTests/scenes.py .build-etcd/debug/GRPCNode
-
-documented_with_c .build-etcd GrapevineCore GrapevineSharding Grapevine GrapevineGRPC
-snippets_of_trait GRPC --scratch-path .build-etcd "${lean[@]}"
-
-built --package-path docs/hummingbird-node --scratch-path .build-etcd "${lean[@]}" \
-  --product HummingbirdNode
-timeout 300 Tests/GRPCTests/hummingbird.sh .build-etcd/debug/HummingbirdNode
+scripts=Tests/Integrations/GRPC
+tested_slowly "$integration_tests" --filter '^(GRPC|HummingbirdExample)Tests\.'
+timeout 600 $scripts/cluster.sh "$integrations/GRPCMember"
+PROXY=1 timeout 600 $scripts/cluster.sh "$integrations/GRPCMember"
+bounded python3 -B $scripts/scenes.py "$integrations/GRPCNode"
+timeout 300 $scripts/hummingbird.sh "$integrations/HummingbirdNode"

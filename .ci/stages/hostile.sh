@@ -2,5 +2,6 @@
 # the default limits are made for.
 source .ci/lib/builds.sh
 
-build_debug
-FULL=1 tested_slowly --filter HostileTests
+once build_debug
+in_real_time
+FULL=1 tested_slowly "$debug_tests" --filter HostileTests

@@ -9,7 +9,8 @@ needs python3 python3
 needs nft nftables
 needs etcd etcd-server
 needs etcdctl etcd-client
-build_release
+once build_release
+in_real_time
 
 scripts=Tests/Operators/Leaders duration=${DURATION:-120}
 bounded python3 -B $scripts/lease.py "$grapevine_program"

@@ -5,6 +5,6 @@ swift format lint --strict --recursive --parallel Sources Tests eval Package.swi
   docs/examples docs/hummingbird-node/{Package.swift,Sources}
 needs shellcheck shellcheck
 shellcheck --shell=bash --severity=warning --external-sources \
-  .ci/{run,commands,snippets} .ci/stages/*.sh Tests/*/*.sh docs/examples/*.sh
-# The stages use what these define.
-shellcheck --shell=bash --severity=warning --external-sources --exclude=SC2034 .ci/lib/*.sh
+  .ci/{run,commands,snippets} .ci/stages/*.sh Tests/*/*.sh Tests/*/*/*.sh docs/examples/*.sh
+# These share their variables with the scripts that read them.
+shellcheck --shell=bash --severity=warning --external-sources --exclude=SC2034,SC2154 .ci/lib/*.sh

@@ -22,7 +22,8 @@ prometheus_reads() {
 
 needs_namespaces
 needs promtool prometheus
-build_release
+once build_release
+in_real_time
 evaluated propagate --network loopback --nodes 64 --runs 5
 evaluated propagate --network loopback --nodes 64 --runs 5 --loss 0.25
 evaluated discover --network loopback --nodes 64 --runs 2

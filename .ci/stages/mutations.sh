@@ -1,15 +1,11 @@
 # Catches checks that no longer notice a mistake: with each mutation of the engine, one must fail.
 source .ci/lib/builds.sh
 
-program=.build-mutable/build/release/eval
+program=.build-mutable/release/eval
 
 # The tests that match $2 must fail, as tests do, with the mutation $1.
 tests_notice() {
-  SLOW=1 FAULT=$1 exits_with 1 bounded swift test --skip-build "${mutable[@]}" --filter "$2"
-  grep -aqE 'Test run with [1-9][0-9]* tests? .*failed' "$results/refused" || {
-    tail -n 50 "$results/refused"
-    fail "the tests with $1 did not finish"
-  }
+  FAULT=$1 tests_fail "$mutable_tests" --filter "$2"
   echo "$1: $2 fail"
 }
 
@@ -30,7 +26,7 @@ trials_notice() {
 }
 
 needs readelf binutils
-build_mutable
+once build_mutable
 ! readelf --dynamic "$program" | grep -i foundation || fail "eval needs Foundation"
 for mutation in skip-compaction-check forget-section-end skip-snapshot-check \
   offer-partial-snapshots keep-deleted-key forget-base; do

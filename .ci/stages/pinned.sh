@@ -1,7 +1,7 @@
 # Catches the return of a fault that a seed of the simulator once found.
 source .ci/lib/eval.sh
 
-build_release
+once build_release
 pinned=$(sed 's/#.*//' .ci/seeds | grep 0x)
 for seed in $pinned; do
   evaluated simulate --seed "$seed" >"$results/seed" || fail "$(<"$results/seed")"

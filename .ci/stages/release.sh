@@ -24,7 +24,7 @@ asks_a_node() (
 )
 
 needs readelf binutils
-build_release
+once build_release
 for program in "$eval_program" "$grapevine_program"; do
   readelf --dynamic "$program" | grep NEEDED >"$results/needed"
   ! grep -i -e swift -e foundation "$results/needed" || fail "$program is not static"

@@ -2,7 +2,7 @@
 # another run in another process: Dictionary and Set are seeded anew in each.
 source .ci/lib/eval.sh
 
-build_release
+once build_release
 scenarios_repeat 1
 same_twice simulate --seed 0 --seeds 56
 exits_with 2 "$eval_program" simulate --fault never-judge

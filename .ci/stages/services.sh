@@ -4,18 +4,19 @@
 #   UPDATES=20 .ci/run services      makes so many rolling updates of the carts alone
 #   DURATION=600 .ci/run services    injects random faults for so many seconds per kind of lock
 #   TRANSPORTS=grpc .ci/run services uses only these transports
-source .ci/lib/common.sh
+source .ci/lib/builds.sh
 
 needs_namespaces
 needs python3 python3
 needs nft nftables
 needs openssl openssl
-needs /usr/include/zlib.h zlib1g-dev
-built -c release --package-path Tests/Services --scratch-path .build-grpc
+once build_integrations
+in_real_time
 
 updates=${UPDATES:-4} duration=${DURATION:-30}
 draw_fresh_seed
 for transport in ${TRANSPORTS:-udp tcp encrypted grpc}; do
-  patience=$((30 * updates + 2 * duration + 900)) bounded python3 -B Tests/Services/scenes.py \
-    .build-grpc/release/shop "$transport" "$updates" "$duration" "$fresh"
+  patience=$((30 * updates + 2 * duration + 900)) bounded python3 -B \
+    Tests/Integrations/Services/scenes.py "$integrations/shop" \
+    "$transport" "$updates" "$duration" "$fresh"
 done

@@ -8,7 +8,8 @@ needs nft nftables
 needs nginx nginx-light
 needs curl curl
 needs systemd-analyze systemd
-build_release
+once build_release
+in_real_time
 timeout 600 Tests/Operators/commands.sh "$grapevine_program"
 timeout 600 Tests/Operators/lead.sh "$grapevine_program"
 bounded python3 -B Tests/Operators/daemon.py "$grapevine_program"

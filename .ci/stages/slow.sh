@@ -8,6 +8,7 @@ needs nft nftables
 needs conntrack conntrack
 needs socat socat
 needs promtool prometheus
-build_debug
-tested_slowly --skip "$engine_tests"
-tested_slowly --filter "$timed_tests" --no-parallel
+once build_debug
+in_real_time
+tested_slowly "$debug_tests" --skip "$engine_tests|HostileTests"
+tested_slowly "$debug_tests" --filter "$timed_tests" --no-parallel

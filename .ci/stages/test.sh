@@ -1,5 +1,5 @@
 # Catches what the quick tests find. This is the README's test command, as it stands there.
 source .ci/lib/builds.sh
 
-build_debug
+once build_debug
 tested swift test --quiet --disable-xctest

@@ -1,8 +1,11 @@
 # Catches data races in nodes and the transport.
 source .ci/lib/builds.sh
 
+build_thread() { build_some_tests thread 'GrapevineTests GrapevineTransportTests' --sanitize=thread; }
+tests=.build-thread/debug/GrapevinePackageTests.xctest
+
 needs promtool prometheus
-build_sanitized thread
+once build_thread
+in_real_time
 # Together, tests with time limits would keep each other waiting for a processor.
-tested_slowly "${sanitized[@]}" --no-parallel \
-  --filter '^(GrapevineTransportTests|GrapevineTests)\.' --skip "$unsanitized|HostileTests"
+tested_slowly "$tests" --no-parallel --skip "$unsanitized|HostileTests"

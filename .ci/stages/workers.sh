@@ -3,9 +3,7 @@
 source .ci/lib/builds.sh
 
 needs_namespaces
-built --package-path Tests/Consumer --scratch-path .build "${another_package[@]}" \
-  --product ShardWorker
-timeout 600 Tests/Consumer/workers.sh .build/debug/ShardWorker
-built --package-path Tests/Consumer/Releases --scratch-path .build "${another_package[@]}" \
-  --product Fenced
-timeout 600 Tests/Consumer/fencing.sh .build/debug/Fenced
+once build_consumers
+in_real_time
+timeout 600 Tests/Consumer/workers.sh "$consumers/ShardWorker"
+timeout 600 Tests/Consumer/fencing.sh "$consumers/Fenced"

@@ -19,13 +19,13 @@ jobs:
           - name: gate
             stages: lint build test packages vectors examples docs release seeds commands pinned
           - name: slow tests
-            stages: engine slow hostile compatibility workflow
+            stages: slow hostile workers compatibility workflow
           - name: optimized programs
-            stages: workers congestion loopback exits peers shell leaders browser bench explore
+            stages: congestion loopback peers shell leaders browser bench explore
           - name: mutations and sanitizers
-            stages: optimized mutations fuzz asan tsan
+            stages: engine mutations fuzz asan tsan
           - name: traits
-            stages: encryption bridges etcd grpc dependents services
+            stages: encryption traits bridges etcd grpc dependents services
     runs-on: ubuntu-latest
     timeout-minutes: 180
     container:

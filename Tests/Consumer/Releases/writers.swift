@@ -1,9 +1,10 @@
 // Eight nodes of a busy cluster of sixteen, which two of these programs form.
 //
-//   Writers NAME [seed]
+//   Writers old|new FOLDER [seed]
 //
 // Each node writes a small value 20 times a second, and now and then one of 5 kB or 60 kB. The
-// program fails if a member is declared down, or if a node lacks a last value 5 s after the writes.
+// program fails if a member is declared down, or if a node lacks a last value 5 s after the last
+// write of both programs. They tell each other of that through the empty FOLDER.
 import Glibc
 import Grapevine
 
@@ -29,6 +30,7 @@ for node in nodes {
   }
 }
 
+let names: [String] = nodes[0].memberSummaries.map(\.name)
 let sizes: [(key: String, size: Int, period: Int)] = [
   ("small", 8, 1), ("medium", 5_000, 20), ("large", 60_000, 100),
 ]
@@ -40,18 +42,37 @@ for step in 1...lastStep {
   try await Task.sleep(for: .milliseconds(50))
 }
 
-// The other program may be a little behind, so wait until all writes have ended.
-try await Task.sleep(for: .seconds(5))
-for node in nodes {
-  for member in node.memberSummaries {
-    for (key, size, _) in sizes {
-      let expected = "\(lastStep)" + String(repeating: " ", count: size)
-      guard node.text(of: key, member: member.name) != expected else { continue }
-      print("\(node.id.name) lacks the last value of \(member.name)'s key \(key)")
+/// Returns the members whose last value of the key has not reached all nodes of this program.
+@MainActor func missing(_ key: String, size: Int) -> [String] {
+  let expected = "\(lastStep)" + String(repeating: " ", count: size)
+  return names.filter { name in nodes.contains { $0.text(of: key, member: name) != expected } }
+}
+
+/// Waits until `lacking` is empty, and fails after `limit`.
+@MainActor func wait(_ limit: Duration, for lacking: () -> [String]) async throws {
+  let end = ContinuousClock.now + limit
+  while !lacking().isEmpty {
+    guard ContinuousClock.now < end else {
+      print("after \(limit), the \(arguments[1]) nodes lack \(lacking().joined(separator: ", "))")
       exit(1)
     }
+    try await Task.sleep(for: .milliseconds(50))
   }
 }
+
+/// Waits until both programs have called this, by files that don't depend on gossip.
+@MainActor func meet(at stage: String) async throws {
+  close(creat("\(arguments[2])/\(arguments[1]) \(stage)", 0o600))
+  try await wait(.seconds(60)) {
+    ["old \(stage)", "new \(stage)"].filter { access("\(arguments[2])/\($0)", F_OK) != 0 }
+  }
+}
+
+// On a busy machine, one program can take seconds longer than the other.
+try await meet(at: "has written")
+try await wait(.seconds(5)) {
+  sizes.flatMap { key, size, _ in missing(key, size: size).map { "\($0)'s last \(key) value" } }
+}
 print("the \(arguments[1]) nodes have the last values of all 16 members")
-try await Task.sleep(for: .seconds(3))
+try await meet(at: "has read")
 for node in nodes { _ = try await node.leave() }

@@ -4,7 +4,7 @@ import GrapevineSimulation
 
 /// Scenario sizes: small by default, and as in the specification with `FULL=1`.
 ///
-/// Debug builds are slow, so they shorten the long scenarios; `.ci/run optimized` does not.
+/// Debug builds are slow, so they shorten the long scenarios; `.ci/run engine` does not.
 enum Scale {
   static let isFull = getenv("FULL") != nil
 

@@ -15,7 +15,7 @@ from nodes import Cluster
 from lab import Lab, address, kill, wait_for
 
 lab = Lab(32)
-MANUAL = pathlib.Path(__file__).parents[2] / "docs" / "guides" / "transports.md"
+MANUAL = pathlib.Path(__file__).parents[3] / "docs" / "guides" / "transports.md"
 scenes = {}
 
 

@@ -1,18 +1,18 @@
 import Glibc
 
 /// A loopback TCP port that is bound, but not by a node.
-public final class SilentListener: Sendable {
+final class SilentListener: Sendable {
   private let descriptor: CInt
   /// The address and port.
-  public let address: String
+  let address: String
 
   /// The port could not be bound.
-  public struct NoPort: Error {}
+  struct NoPort: Error {}
 
   /// Binds `port`, or a free port if it is 0.
   ///
   /// If `accepts` is true, connections succeed but never receive data; otherwise they are refused.
-  public init(accepts: Bool, port: UInt16 = 0) throws(NoPort) {
+  init(accepts: Bool, port: UInt16 = 0) throws(NoPort) {
     descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue), 0)
     var isReused: CInt = 1
     // Connections of the port's previous owner may still linger.
@@ -37,7 +37,7 @@ public final class SilentListener: Sendable {
   }
 
   /// Whether a client has connected.
-  public var hasVisitor: Bool {
+  var hasVisitor: Bool {
     var request = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
     return poll(&request, 1, 0) == 1
   }

@@ -6,7 +6,7 @@ import sys
 import threading
 import time
 
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "Operators" / "Leaders"))
+sys.path.append(str(pathlib.Path(__file__).parents[2] / "Operators" / "Leaders"))
 from lab import address, kill, wait_for
 
 NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"

@@ -1,21 +1,21 @@
-public import Grapevine
+import Grapevine
 
 /// A log sink that streams warnings and errors, so that a test can wait for them.
-public struct RecordStream: LogSink {
+struct RecordStream: LogSink {
   /// The logged records, in order.
-  public let records: AsyncStream<LogRecord>
+  let records: AsyncStream<LogRecord>
   private let keeper: AsyncStream<LogRecord>.Continuation
 
   /// Creates an empty log.
-  public init() {
+  init() {
     (records, keeper) = AsyncStream.makeStream()
   }
 
   /// The sink ignores records below the warning level.
-  public var minimumLevel: LogLevel { .warning }
+  var minimumLevel: LogLevel { .warning }
 
   /// Adds the record to the stream.
-  public func log(_ record: LogRecord) {
+  func log(_ record: LogRecord) {
     keeper.yield(record)
   }
 }

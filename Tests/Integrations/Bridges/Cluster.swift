@@ -1,7 +1,7 @@
-public import Grapevine
+import Grapevine
 
 /// Returns a configuration with a free loopback port and a short gossip interval.
-public func quickConfiguration(_ name: String) -> Node.Configuration {
+func quickConfiguration(_ name: String) -> Node.Configuration {
   var configuration = Node.Configuration()
   configuration.logSink = nil
   configuration.bind = "127.0.0.1:0"
@@ -11,7 +11,7 @@ public func quickConfiguration(_ name: String) -> Node.Configuration {
 }
 
 /// Waits until `condition` is true; returns false after 20 seconds.
-public func holds(_ condition: () throws -> Bool) async throws -> Bool {
+func holds(_ condition: () throws -> Bool) async throws -> Bool {
   let clock = ContinuousClock()
   let deadline = clock.now + .seconds(20)
   while try !condition() {

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Runs three processes of the example in docs/hummingbird-node, and stops and kills some of them.
 #
-#   Tests/GRPCTests/hummingbird.sh PROGRAM
+#   Tests/Integrations/GRPC/hummingbird.sh PROGRAM
 set -Eeuo pipefail
 # shellcheck source=Tests/Consumer/processes.sh
-source "${BASH_SOURCE[0]%/*}/../Consumer/processes.sh"
-# shellcheck source=Tests/GRPCTests/certificates.sh
+source "${BASH_SOURCE[0]%/*}/../../Consumer/processes.sh"
+# shellcheck source=Tests/Integrations/GRPC/certificates.sh
 source "${BASH_SOURCE[0]%/*}/certificates.sh"
 
 anonymous=(curl --silent --fail --noproxy '*' --cacert "$folder/ca.pem")

@@ -3,11 +3,11 @@
 # with bad certificates. With PROXY=1 each is behind nginx, which has a short idle timeout and is
 # reloaded.
 #
-#   [PROXY=1] Tests/GRPCTests/cluster.sh PROGRAM
+#   [PROXY=1] Tests/Integrations/GRPC/cluster.sh PROGRAM
 set -Eeuo pipefail
 # shellcheck source=Tests/Consumer/processes.sh
-source "${BASH_SOURCE[0]%/*}/../Consumer/processes.sh"
-# shellcheck source=Tests/GRPCTests/certificates.sh
+source "${BASH_SOURCE[0]%/*}/../../Consumer/processes.sh"
+# shellcheck source=Tests/Integrations/GRPC/certificates.sh
 source "${BASH_SOURCE[0]%/*}/certificates.sh"
 
 program=$1

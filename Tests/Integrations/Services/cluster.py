@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "Operators" / "Leaders"))
+sys.path.append(str(pathlib.Path(__file__).parents[2] / "Operators" / "Leaders"))
 from lab import Term, address, kill, wait_for
 
 RATE, CARTS = 500, 400

@@ -1,0 +1,69 @@
+# Runs stages: those of the gate one by one, and then the others in two lanes.
+#
+# Stages in real time mostly wait, and run one by one in the first lane. The second lane uses the
+# idle processors at the lowest priority: it makes their builds, and runs the other stages.
+
+run_stages() {
+  local stage first=() in_real_time=() computing=()
+  for stage; do
+    if [[ " ${gate[*]} " == *" $stage "* ]]; then
+      first+=("$stage")
+    elif grep -qx in_real_time ".ci/stages/$stage.sh"; then
+      in_real_time+=("$stage")
+    else
+      computing+=("$stage")
+    fi
+  done
+  trap 'end_descendants $$; echo "interrupted; what has passed is recorded"; exit 130' INT TERM HUP
+  start_lane run_each "${first[@]}"
+  wait
+  if ((${#in_real_time[@]} == 0)); then
+    start_lane run_each "${computing[@]}"
+  else
+    start_lane run_each "${in_real_time[@]}"
+    start_lane run_beside
+  fi
+  wait
+}
+
+start_lane() {
+  # Without job control, all programs of the lane would ignore SIGINT, which tests send.
+  set -m
+  "$@" </dev/null &
+  set +m
+}
+
+run_beside() {
+  local stage is_quiet=yes
+  renice -n 19 -p "$BASHPID" >/dev/null
+  for stage in "${in_real_time[@]}"; do
+    # If this fails, the stage itself repeats the failure and shows it.
+    ONLY_BUILD=1 bash ".ci/stages/$stage.sh" >/dev/null 2>&1 || true
+  done
+  run_each "${computing[@]}"
+}
+
+run_each() {
+  local stage began result log
+  for stage; do
+    began=$SECONDS result=passed log=.build/ci/$stage/log
+    mkdir -p "${log%/*}"
+    if [[ -v is_quiet ]]; then
+      echo "=== $stage, in the background"
+      bash ".ci/stages/$stage.sh" >"$log" 2>&1 || { result=FAILED && tail -n 30 "$log"; }
+    else
+      echo "=== $stage"
+      bash ".ci/stages/$stage.sh" 2>&1 | tee "$log" || result=FAILED
+    fi
+    echo "=== $stage $result in $((SECONDS - began)) s"
+    record "$stage" "$(printf '%s in %4d s' "$result" $((SECONDS - began)))"
+  done
+}
+
+# Ends all processes below the process $1. A signal to its group would miss those under `timeout`.
+end_descendants() {
+  local child children
+  children=$(grep -ls "^PPid:.$1\$" /proc/[0-9]*/status | cut -d / -f 3) || true
+  [[ $1 == "$$" ]] || kill "$1" 2>/dev/null || true
+  for child in $children; do end_descendants "$child"; done
+}

@@ -1,1 +1,0 @@
-../../../docs/hummingbird-node/Sources/Gossip.swift

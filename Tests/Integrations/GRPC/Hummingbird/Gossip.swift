@@ -1,0 +1,1 @@
+../../../../docs/hummingbird-node/Sources/Gossip.swift
