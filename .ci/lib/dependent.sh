@@ -18,10 +18,10 @@ commit_sources() {
 # the traits that follow. It has the README's first program under each of the `names`: those of the
 # command, and of the targets here that are no libraries.
 make_dependent() {
-  local way=$1 folder=.build-dependent/package where products='"Grapevine"' traits='' trait name
+  local way=$1 folder=.build-dependent/package where products='"Grapevine"' enabled='' trait name
   where="path: \"$PWD\""
   [[ $way == path ]] || where="url: \"file://$origin\", revision: \"$(commit_sources)\""
-  for trait in "${@:2}"; do products+=", \"Grapevine$trait\"" traits+="\"$trait\", "; done
+  for trait in "${@:2}"; do products+=", \"Grapevine$trait\"" enabled+="\"$trait\", "; done
   mapfile -t names < <(
     tr -d '\n' <Package.swift | grep -oE '[tT]arget\( *name: "[^"]+' | sed 's/.*"//' |
       grep -vE '^C?Grapevine'
@@ -39,7 +39,7 @@ import PackageDescription
 
 let package = Package(
   name: "Dependent",
-  dependencies: [.package($where${traits:+, traits: [$traits]})],
+  dependencies: [.package($where${enabled:+, traits: [$enabled]})],
   targets: "${names[*]}".split(separator: " ").map {
     .executableTarget(
       name: String(\$0),

@@ -31,15 +31,7 @@ extension Engine {
       case .digest:
         try DigestRange.validate(datagram, reader)
         node.metrics.digestsIn += 1
-        let version = replication.handleDigest(
-          datagram,
-          reader,
-          from: header.sender,
-          at: source,
-          networkHealth,
-          &node
-        )
-        recordConfirmedVersion(version, by: header.sender)
+        handleDigest(datagram, reader, from: header.sender, at: source)
       case .delta:
         try Delta.validate(datagram, reader)
         node.metrics.deltasIn += 1
@@ -103,6 +95,17 @@ extension Engine {
       &node
     )
     if isPeerFarBehind { Heartbeats.send(to: source, &node) }
+  }
+
+  private mutating func handleDigest(
+    _ bytes: Span<UInt8>,
+    _ start: WireReader,
+    from peer: MemberKey,
+    at source: Endpoint
+  ) {
+    let network = networkHealth
+    let version = replication.handleDigest(bytes, start, from: peer, at: source, network, &node)
+    recordConfirmedVersion(version, by: peer)
   }
 
   /// Limits the size of replies if `source` is not the sender's known address.

@@ -1,4 +1,4 @@
-// Handles the packets of exchanges and pulls, and keeps sections that arrive in pieces or too early.
+// Handles exchanges and pulls, and keeps the sections that arrive in pieces or too early.
 extension Replication {
   /// Returns whether this node is still learning of many members.
   func isCatchingUp(_ node: LocalNode) -> Bool { antiEntropy.catchUp.isInProgress(node) }

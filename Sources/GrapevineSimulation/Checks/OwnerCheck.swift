@@ -5,8 +5,8 @@ package final class OwnerCheck: Check {
   package override class var name: String { "owner" }
   package override class var guarantee: String {
     "each change of a node's own keys takes the next version, unless it changes nothing or is "
-      + "refused; without being asked, a node deletes expired keys, at once, stops listing each lost "
-      + "lock once, and changes nothing else"
+      + "refused; without being asked, a node deletes expired keys, at once, stops listing each "
+      + "lost lock once, and changes nothing else"
   }
 
   /// How often each node may still correct its announcements: once for each lock that it has lost.

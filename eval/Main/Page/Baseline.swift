@@ -122,7 +122,7 @@ extension Baseline {
   ]
 
   private static let grapevine: JSON = [
-    "version": "0.4.0-dev",
+    "version": "0.4.0",
     "update_ms": ["p50": 7.243, "max": 10.484] as JSON,
     "busy_update_ms": ["p50": 14.502, "max": 23.553] as JSON,
     "kill_ms": ["p50": 18.965, "max": 30.676] as JSON,

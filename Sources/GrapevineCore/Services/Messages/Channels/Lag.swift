@@ -27,7 +27,7 @@ struct Lag: Sendable {
     laggingUntil = now.advanced(by: Self.probation)
   }
 
-  /// Keeps a lagging recipient out of the trees while it catches up, even if the channel has gone idle.
+  /// Keeps a lagging recipient out of the trees while it catches up, even on an idle channel.
   mutating func extendProbation(at now: Instant) {
     if now < laggingUntil { laggingUntil = now.advanced(by: Self.probation) }
   }
