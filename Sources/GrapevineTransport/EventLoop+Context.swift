@@ -12,6 +12,8 @@ extension EventLoop {
     package let outbox = DatagramOutbox()
     /// The buffer for stream reads, shared by all clients.
     package let streamBuffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 65_536)
+    /// When the loop last asked which sockets are ready; what has arrived since may be unread.
+    package internal(set) var polledAt: Instant = MonotonicClock.now()
 
     private let shared: Shared
     private var slots: [Slot] = []

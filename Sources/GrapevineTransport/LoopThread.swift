@@ -41,7 +41,9 @@ extension LoopThread {
       guard hasOwner || context.clientCount > 0 else { return }
       let now = MonotonicClock.now()
       fireDeadlines(at: now)
-      handleEvents(count: waitForEvents(now: now))
+      let count = waitForEvents(now: now)
+      context.polledAt = MonotonicClock.now()
+      handleEvents(count: count)
     }
   }
 

@@ -44,7 +44,7 @@ extension EngineDriver: EventLoopClient {
       // peers.
       if isLate { turn.receiveWaitingDatagrams() }
       turn.reportDelays()
-      turn.feed { engine, now in engine.advance(to: now) }
+      turn.runTimers()
       let now = MonotonicClock.now()
       turn.resumeAccepting(at: now)
       turn.restoreSockets(at: now)
@@ -89,7 +89,7 @@ extension EngineDriver {
   /// The delay at which the loop counts as late.
   ///
   /// It is shorter than any timeout that treats silence as a failure.
-  private static let latenessThreshold = TimeAmount.milliseconds(10)
+  static let latenessThreshold = TimeAmount.milliseconds(10)
 
   private func runTurn(in context: EventLoop.Context, _ body: (inout LoopTurn) -> Void) {
     let delegate = table.withLock { table in

@@ -58,9 +58,7 @@ extension LoopTurn {
   /// Parses packets from a tunnel's bytes, and feeds them to the engine like UDP datagrams.
   private mutating func receive(_ bytes: Span<UInt8>, from tunnel: InboundTunnel) {
     // Many busy tunnels make a loop iteration long, so run overdue engine timers now.
-    if driver.state.withLock({ $0.scheduledDeadline }) <= MonotonicClock.now() {
-      feed { engine, now in engine.advance(to: now) }
-    }
+    if driver.state.withLock({ $0.scheduledDeadline }) <= MonotonicClock.now() { runTimers() }
     let inbox = context.inbox
     var offset = 0
     while offset < bytes.count {

@@ -63,6 +63,15 @@ extension LoopTurn {
     context.setDeadline(min(deadline, table.nextDeadline), for: registrations.client)
   }
 
+  /// Runs the engine's timers, which must not take unread answers for silence.
+  mutating func runTimers() {
+    feed { [polledAt = context.polledAt] engine, now in
+      let delay = now.since(polledAt)
+      if delay >= EngineDriver.latenessThreshold { engine.recordInputDelay(delay, now: now) }
+      engine.advance(to: now)
+    }
+  }
+
   /// Tells the engine how long its packets have been waiting for dials, or for a dialer's tasks.
   mutating func reportDelays() {
     guard driver.mailbox != nil else { return }

@@ -22,14 +22,25 @@ extension Engine {
   /// - Returns: Whether the stall is long enough to count as a pause.
   @discardableResult
   package mutating func recordStall(of length: TimeAmount, now: Instant) -> Bool {
+    guard recordInputDelay(length, now: now) else { return false }
+    locks.handlePause(lateness: length, &node)
+    return true
+  }
+
+  /// Records that packets and stream bytes may have been waiting unread for `length`.
+  ///
+  /// A short delay lengthens timeouts for a while. A long one restarts all measurements of silence.
+  ///
+  /// - Returns: Whether the delay is long.
+  @discardableResult
+  package mutating func recordInputDelay(_ length: TimeAmount, now: Instant) -> Bool {
     tick(now)
     node.connections.record(delay: min(length, node.minimumPauseLimit), interval: node.interval)
     guard length >= node.minimumPauseLimit, node.members.count > 1, !node.isSuperseded else {
       return false
     }
     detector.resetSilenceTimers(&node)
-    detector.challenges = Challenges()
-    locks.handlePause(lateness: length, &node)
+    detector.challenges.removeAll(&node)
     return true
   }
 }

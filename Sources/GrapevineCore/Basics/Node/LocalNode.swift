@@ -122,12 +122,12 @@ extension LocalNode {
   /// the timeout indefinitely.
   @inline(__always)
   var responseTimeout: TimeAmount {
-    max(interval, 4 * min(roundTrip, Self.roundTripLimit * interval)) + dialAllowance
+    max(interval, 4 * min(roundTrip, Self.roundTripLimit * interval)) + delayAllowance
   }
 
-  /// How long a request and its reply may wait for their connections.
+  /// How long a request and its reply may wait for connections, or to be read.
   @inline(__always)
-  var dialAllowance: TimeAmount { 2 * connections.delay }
+  var delayAllowance: TimeAmount { 2 * connections.delay }
 
   /// The longest round trip that counts toward timeouts, in intervals.
   static var roundTripLimit: Int { 8 }

@@ -70,6 +70,11 @@ struct Challenges: Sendable {
     node.metrics.challengesRefuted += 1
   }
 
+  mutating func removeAll(_ node: inout LocalNode) {
+    for challenge in pending { node.acks.remove(challenge.sequence) }
+    self = Challenges()
+  }
+
   /// Postpones all challenges by the length of a process pause.
   mutating func shift(by length: TimeAmount) {
     for index in pending.indices {

@@ -90,7 +90,7 @@ extension FailureDetector {
     guard !Mutation.suspectWithoutProbe.isEnabled else { return suspect(index, slot, &node) }
     guard let probe = observations[index].probe else {
       // While dials are slow, the connections of an indirect probe would slow them further.
-      let probeAt = observations[index].probeAt.advanced(by: node.dialAllowance)
+      let probeAt = observations[index].probeAt.advanced(by: node.delayAllowance)
       if node.clock < probeAt {
         // Any packet from the member counts as an answer.
         node.ping(slot, node.nextSequence())

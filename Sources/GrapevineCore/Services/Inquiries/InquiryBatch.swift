@@ -23,7 +23,7 @@ package struct InquiryBatch: Sendable {
 extension LocalNode {
   /// How long to wait for a direct reply before using relays.
   var directReplyTimeout: TimeAmount {
-    max(InquiryBatch.minimumTimeout, 2 * roundTrip) + dialAllowance
+    max(InquiryBatch.minimumTimeout, 2 * roundTrip) + delayAllowance
   }
 
   /// Sends a request to a member or a relay, on behalf of `requester` if one is given.

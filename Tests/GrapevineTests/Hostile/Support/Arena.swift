@@ -84,7 +84,8 @@ struct Arena: Sendable {
     watch = ProcessWatch(process: try #require(pid_t(words[1])))
     try await exchange()
     // Let the victim settle, because a new node yields its name to anyone who claims it was first.
-    for _ in 0..<400 where try await counter("heartbeats") < 8 {
+    for _ in 0..<400 {
+      guard try await counter("heartbeats") < 8 else { break }
       try await Task.sleep(for: .milliseconds(100))
     }
   }
