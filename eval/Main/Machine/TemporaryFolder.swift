@@ -13,11 +13,15 @@ struct TemporaryFolder: ~Copyable {
   init() throws {
     let base = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
     var name = Array("\(base)/grapevine-eval-XXXXXX".utf8CString)
-    guard mkdtemp(&name) != nil else {
-      throw CommandError(action: "make a folder in", path: base)
+    // Under the lock, a signal can't come between making the folder and listing it.
+    path = try TemporaryFolder.paths.withLock { paths in
+      guard mkdtemp(&name) != nil else {
+        throw CommandError(action: "make a folder in", path: base)
+      }
+      let path = String(decoding: name.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
+      paths.append(path)
+      return path
     }
-    path = String(decoding: name.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
-    TemporaryFolder.paths.withLock { [path] paths in paths.append(path) }
   }
 
   deinit {
@@ -26,14 +30,16 @@ struct TemporaryFolder: ~Copyable {
   }
 
   private static func remove(_ path: String) {
-    if let folder = opendir(path) {
+    // After a signal, the other threads go on and may still add a file.
+    for _ in 0..<8 {
+      guard let folder = opendir(path) else { return }
       while let entry = readdir(folder) {
         let name = entry.pointer(to: \.d_name).map(UnsafeRawPointer.init)
         if let name { unlinkat(dirfd(folder), name, 0) }
       }
       closedir(folder)
+      guard rmdir(path) != 0 else { return }
     }
-    rmdir(path)
   }
 }
 
@@ -46,8 +52,10 @@ extension TemporaryFolder {
     let signals = StopSignals()
     _ = try WorkerThread {
       let signal = signals.next()
-      for path in paths.withLock({ $0 }) { remove(path) }
-      StopSignals.exitProcess(signal)
+      paths.withLock { paths in
+        for path in paths { remove(path) }
+        StopSignals.exitProcess(signal)
+      }
     }
   }
 }
