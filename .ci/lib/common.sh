@@ -77,7 +77,7 @@ built() {
 
 # Runs a command that runs tests; it also fails if it finds no test.
 tested() {
-  bounded "$@" 2>&1 | tee "$results/tests" | without_progress
+  bounded "$@" 2>&1 | sed -u 's/\x1b\[[0-9;]*m//g' | tee "$results/tests" | without_progress
   grep -aqE 'Test run with [1-9][0-9]* tests? .*passed' "$results/tests" || fail "no test was run"
 }
 
