@@ -31,6 +31,15 @@ import Testing
     return try Node(configuration)
   }
 
+  /// Runs `body` once a server for the node listens, which `withGRPCServer` doesn't wait for.
+  private func serving(_ node: Node, _ body: () async throws -> Void) async throws {
+    let transport = transport(port: Int(node.address.port))
+    try await withGRPCServer(transport: transport, services: [GossipService(node)]) { _ in
+      _ = try await transport.listeningAddress
+      try await body()
+    }
+  }
+
   @Test(arguments: ["127.0.0.1", "::1"])
   func `The gRPC transport passes the transport checks`(host: String) async throws {
     try await checkTransport(dialer) { acceptor, runChecks in
@@ -45,8 +54,7 @@ import Testing
     let (staying, leaving) = (try node(port: 17_101), try node(port: 17_102))
     defer { for node in [staying, leaving] { node.close() } }
     let events = staying.events()
-    try await withGRPCServer(transport: transport(port: 17_101), services: [GossipService(staying)])
-    { _ in
+    try await serving(staying) {
       // The server begins its graceful shutdown when the closure returns.
       try await withGRPCServer(
         transport: transport(port: 17_102).leavingFirst(leaving),
@@ -122,10 +130,8 @@ import Testing
     try one.update((0..<100).map { .set(key: "\($0)", value: Array(large.prefix(60_000))) })
     try one.set(key, 7)
 
-    try await withGRPCServer(transport: transport(port: 17_105), services: [GossipService(one)]) {
-      _ in
-      try await withGRPCServer(transport: transport(port: 17_106), services: [GossipService(other)])
-      { _ in
+    try await serving(one) {
+      try await serving(other) {
         try await other.join(["127.0.0.1:17105"])
         for await loads in other.view(of: key) where loads.values.contains(7) { break }
         #expect(other.value(of: "99", member: one.id.name) == Array(large.prefix(60_000)))
