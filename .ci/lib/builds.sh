@@ -100,10 +100,10 @@ build_some_tests() {
 }
 
 # Tests that no sanitizer runs, because it multiplies their time: those with networks of their own,
-# with many nodes, or with a process for each node.
+# with many nodes, with a process for each node, or with thousands of random events.
 unsanitized='^GrapevineTests\.(Link|TunnelLink|BrokenLink|NameService|Advertise|FoundAddress|Loss'
 unsanitized+='|Size|AddressChange|Exhaustion|Clock|SocketOutage|HardenedService|Load'
-unsanitized+='|Kill|Pause)Tests|EncryptionTests/Rotation'
+unsanitized+='|Kill|Pause)Tests|EncryptionTests/Rotation|ViewModelTests'
 
 traits=(Encryption SwiftLog SwiftMetrics ServiceLifecycle Etcd GRPC)
 # This build saves minutes without an index and debug information.

@@ -13,6 +13,10 @@ struct Arena: Sendable {
   static let memoryRest = 6 << 20
   /// The victim's stream timeout.
   static let streamTimeout = Duration.milliseconds(hasFullSize ? 10_000 : 1_000)
+  /// How long the victim may keep what an attack has made it allocate.
+  ///
+  /// Where handshakes are slow, a dial that nobody answers may take 18 s, after waiting its turn.
+  static let releaseLimit: Duration = streamTimeout * 6 + .seconds(20)
   /// The interval for a victim that an attack can stall for a second, under a sanitizer or when a
   /// debug build on a busy machine receives megabytes.
   static let longInterval = Duration.milliseconds(hasFullSize ? 500 : 400)
@@ -217,7 +221,7 @@ extension Arena {
     let isWithinLimit = damage.growth <= Self.memoryLimit || Self.isSanitized
     #expect(isWithinLimit, "\(name)", sourceLocation: sourceLocation)
     if !allowsDowns { #expect(downs == 0, "\(transcript)", sourceLocation: sourceLocation) }
-    try await eventually("\(name): descriptors are free", within: Self.streamTimeout * 6) {
+    try await eventually("\(name): descriptors are free", within: Self.releaseLimit) {
       watch.descriptorCount <= damage.descriptorsBefore + 2
     }
     try await expectRelease(name, damage, sourceLocation: sourceLocation)
@@ -236,7 +240,7 @@ extension Arena {
       ("streams", 4), ("streamBytes", 1 << 16), ("stagedBytes", 0), ("packets", 16),
       ("questions", 32), ("buried", 4_096),
     ]
-    let end = MonotonicClock.now() + Self.streamTimeout * 6 + .seconds(20)
+    let end = MonotonicClock.now() + Self.releaseLimit
     var held = try await holdings()
     var rest = try await memoryInUse() - damage.memoryInUseBefore
     func isReleased() -> Bool {
