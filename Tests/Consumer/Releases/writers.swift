@@ -75,4 +75,7 @@ try await wait(.seconds(5)) {
 }
 print("the \(arguments[1]) nodes have the last values of all 16 members")
 try await meet(at: "has read")
+// A leave needs members that stay to acknowledge it, so the programs take turns.
+if arguments[1] == "new" { try await meet(at: "may end") }
 for node in nodes { _ = try await node.leave() }
+if arguments[1] == "old" { try await meet(at: "may end") }
