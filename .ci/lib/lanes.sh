@@ -35,7 +35,8 @@ start_lane() {
 
 run_beside() {
   local stage is_quiet=yes
-  renice -n 19 -p "$BASHPID" >/dev/null
+  # A nice value would not last: SwiftPM resets it for the compilers.
+  chrt --idle --pid 0 "$BASHPID"
   for stage in "${in_real_time[@]}"; do
     # If this fails, the stage itself repeats the failure and shows it.
     ONLY_BUILD=1 bash ".ci/stages/$stage.sh" >/dev/null 2>&1 || true
