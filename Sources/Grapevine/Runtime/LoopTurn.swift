@@ -102,16 +102,13 @@ extension LoopTurn {
 
 // MARK: Datagrams
 extension LoopTurn {
-  /// Receives all queued datagrams, up to `lateDatagramLimit`.
+  /// Receives the queued datagrams, but only briefly, so that a flood can't hold up heartbeats.
   ///
   /// It continues after a partial batch, because some systems return only one datagram per call.
   mutating func receiveWaitingDatagrams() {
-    var remaining = Self.lateDatagramLimit
-    while remaining > 0, let count = receiveDatagrams(), count > 0 { remaining -= count }
+    let end = MonotonicClock.now().advanced(by: EngineDriver.latenessThreshold)
+    while let count = receiveDatagrams(), count > 0, MonotonicClock.now() < end {}
   }
-
-  /// The maximum number of datagrams to receive before running the engine's overdue timers.
-  private static let lateDatagramLimit = 16 * DatagramInbox.capacity
 
   /// Receives one batch of datagrams; returns their number, or nil if the socket failed.
   mutating func receiveDatagrams() -> Int? {
