@@ -42,10 +42,11 @@ extension Engine {
   mutating func pushOwnState(since base: Version, isUrgent: Bool = false) {
     guard ownVersion > base, !node.isSuperseded else { return }
     if node.outbox.reportsDetails { node.emitOwnChanges(since: base) }
-    let size = replication.recordOwnChanges(since: base, networkHealth, &node)
-    announceChange(after: replication.push(since: base, isUrgent: isUrgent, networkHealth, &node))
+    let network = networkHealth
+    let size = replication.recordOwnChanges(since: base, network, &node)
+    announceChange(after: replication.push(since: base, isUrgent: isUrgent, network, &node))
     // An offer is small, but the pulls and streams that follow it aren't.
-    if size > node.configuration.maximumPacketSize { replication.measureLink(networkHealth, &node) }
+    if size > node.configuration.maximumPacketSize { replication.measureLink(network, &node) }
   }
 
   /// Pushes a member's status.

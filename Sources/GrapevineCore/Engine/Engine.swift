@@ -146,10 +146,7 @@ extension Engine {
       }
       guard !node.isSuperseded else { return }
     }
-    for stream in replication.beginRound(networkHealth, &node) {
-      fail(stream, .interrupted, .abort)
-    }
-    replication.endRound(networkHealth, &node)
+    runReplicationRound()
     if state.compact(&node) { announceUpdate() }
     names.scanForSharedAddress(inRound: heartbeats.roundCount, &node)
     if node.phase == .active { injectFaults() }
@@ -162,6 +159,12 @@ extension Engine {
     liveness.runRound(observing: detector.observations, &node)
     heartbeats.attemptReconnect(&node)
     if messaging.hasChannels { messaging.runRound(isLossy: network.isLossy, &node) }
+  }
+
+  private mutating func runReplicationRound() {
+    let network = networkHealth
+    for stream in replication.beginRound(network, &node) { fail(stream, .interrupted, .abort) }
+    replication.endRound(network, &node)
   }
 
   /// Injects a needless refutation or a spurious suspicion; see ``InjectedFaults``.

@@ -49,6 +49,7 @@ struct FailureDetector: Sendable {
   }
 
   /// Estimates the network's health from missed heartbeats and open suspicions.
+  @inline(__always)
   func networkHealth(_ members: MemberTable) -> NetworkHealth {
     var missed = 0
     var received = 0
@@ -67,6 +68,7 @@ struct FailureDetector: Sendable {
   ///
   /// A mass failure means that at least four members, and at least one in 64 live members, are
   /// suspected.
+  @inline(__always)
   func massFailureStart(_ members: MemberTable) -> Instant? {
     suspicions.count >= max(4, members.liveCount / 64) ? suspicions.earliestStart : nil
   }
