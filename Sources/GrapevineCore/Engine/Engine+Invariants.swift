@@ -99,7 +99,7 @@ extension Engine: SelfVerifying {
     )
     try messaging.verifyLimits(configuration.messages)
     try verifyStreams(of: configuration)
-    try replication.verifyLimits(node)
+    try replication.verifyLimits(of: configuration, node)
     try verifyAcks()
   }
 

@@ -15,10 +15,13 @@ extension Replication {
     )
   }
 
-  func verifyLimits(_ node: borrowing LocalNode) throws(BrokenInvariant) {
+  func verifyLimits(
+    of configuration: GossipConfiguration,
+    _ node: borrowing LocalNode
+  ) throws(BrokenInvariant) {
     let counts: [(name: String, count: Int, limit: Int)] = [
       ("exchanges", antiEntropy.exchanges.count, ExchangeTable.limit),
-      ("bytes of partial snapshots", stagedSize, node.configuration.remoteStateLimit),
+      ("bytes of partial snapshots", stagedSize, configuration.remoteStateLimit),
       ("pulls", flow.pulls.count, LinkMonitor.neighborLimit),
       ("gaps", flow.pulls.gaps.count, Gaps.limit),
       ("pings of neighbors", flow.link.pingCount, LinkMonitor.pingLimit),
