@@ -61,6 +61,14 @@ copy_package() {
   for folder in Sources Tests eval docs; do ln -sfn "$PWD/$folder" "$1/$folder"; done
 }
 
+# Swift for the end of a manifest, which optimizes the library even in a debug build. Without it,
+# busy nodes need more than a core, and miss their deadlines on a busy machine.
+optimized_library='
+  let busy = ["", "Core", "HandOver", "Hashing", "Sharding", "Transport"].map { "Grapevine" + $0 }
+  for target in package.targets where busy.contains(target.name) {
+    target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-O"])]
+  }'
+
 # The tests in virtual time that an optimized build runs at their full length.
 engine_tests='^Grapevine(Core|Simulation)Tests\.'
 # Those of them whose check is a time limit.
@@ -115,6 +123,8 @@ integration_tests=$integrations/IntegrationsPackageTests.xctest
 build_integrations() {
   needs /usr/include/zlib.h zlib1g-dev
   rm -f Tests/Integrations/Package.resolved
-  TEST_INDEX=$PWD/.build-traits/$(uname -m)-unknown-linux-gnu/debug/index/store \
+  copy_package .build-traits/package "$optimized_library"
+  GRAPEVINE=$PWD/.build-traits/package \
+    TEST_INDEX=$PWD/.build-traits/$(uname -m)-unknown-linux-gnu/debug/index/store \
     build_tests .build-traits --package-path Tests/Integrations "${lean[@]}"
 }

@@ -9,8 +9,8 @@ build_hummingbird_node() {
   mkdir -p "$folder"
   rm -f "$folder/Package.resolved"
   ln -sfn "$PWD/docs/hummingbird-node/Sources" "$folder/Sources"
-  sed "s/traits: \[\"ServiceLifecycle\"\]/traits: [$all]/" docs/hummingbird-node/Package.swift \
-    >"$folder/Package.swift"
+  sed "s|\"../..\", traits: \[\"ServiceLifecycle\"\]|\"../package\", traits: [$all]|" \
+    docs/hummingbird-node/Package.swift >"$folder/Package.swift"
   built --package-path "$folder" --scratch-path .build-traits "${lean[@]}" --product HummingbirdNode
 }
 

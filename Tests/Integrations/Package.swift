@@ -49,7 +49,7 @@ for target in strict {
 let package = Package(
   name: "Integrations",
   dependencies: [
-    .package(name: "Grapevine", path: "../..", traits: traits),
+    .package(name: "Grapevine", path: Context.environment["GRAPEVINE"] ?? "../..", traits: traits),
     .package(url: "https://github.com/apple/swift-async-algorithms.git", from: "1.0.0"),
     .package(url: "https://github.com/apple/swift-certificates.git", from: "1.14.0"),
     .package(url: "https://github.com/apple/swift-log.git", from: "1.16.0"),
