@@ -43,9 +43,15 @@ build_programs() {
   done
 }
 
+# The program $1 of Tests/Consumer/Releases, on the library that `build_release` has optimized.
+build_optimized() {
+  built -c release --package-path Tests/Consumer/Releases --product "$1" "${static[@]}" \
+    "${another_package[@]}"
+}
+
 # Users' programs on today's library. They are copied, because older examples have the same names.
 build_consumers() {
-  local programs=(Worker Members Writers Messengers Correspondent Fenced)
+  local programs=(Worker Members Messengers Correspondent Fenced)
   build_programs "$PWD" .build "${programs[@]}"
   built --package-path Tests/Consumer --scratch-path .build "${another_package[@]}" \
     --product ShardWorker

@@ -31,6 +31,7 @@ build_and_compare() {
   git cat-file -e "$commit^{commit}" || fail "$commit is missing: run git fetch --unshallow"
   mkdir -p "$source"
   git archive "$commit" | tar -x -C "$source"
+  echo "$optimized_library" >>"$source/Package.swift"
   build_programs "$source" "$home/$version/build" Worker Members Writers "${messaging[@]}"
   same_interface "$old"
   its_programs_compile
@@ -44,7 +45,7 @@ its_nodes_work_with_ours() {
     timeout 600 Tests/Consumer/workers.sh "$old/Worker" "$consumers/Worker"
   timeout 300 Tests/Consumer/mixed-cluster.sh "$old/Members" "$consumers/Members"
   in_own_network timeout 120 bash -c '"$0" old "$2" seed & sleep 1; "$1" new "$2" && wait $!' \
-    "$old/Writers" "$consumers/Writers" "$(mktemp -dp "$results")"
+    "$old/Writers" .build-static/release/Writers "$(mktemp -dp "$results")"
   if [[ $version == 0.1.0 ]]; then
     # It has no messages, but must forward them.
     timeout 300 "$old/Bystanders" | timeout 300 "$consumers/Messengers"
@@ -70,6 +71,8 @@ mapfile -t releases < <(sed -nE 's/^\| ([0-9][^ ]*) \| `?([^ `]*).*/\1 \2/p' CHA
 ((${#releases[@]} >= 2)) || fail "the table of releases in CHANGELOG.md is not understood"
 once build_debug
 once build_consumers
+once build_release
+once build_optimized Writers
 once for_each_release build_and_compare
 in_real_time
 for_each_release its_nodes_work_with_ours

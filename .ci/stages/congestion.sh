@@ -1,14 +1,9 @@
 # Catches floods of messages that overrun a thin link, leave it unused, or crowd out TCP.
 source .ci/lib/builds.sh
 
-build_flooder() {
-  built -c release --package-path Tests/Consumer/Releases --product Flooder "${static[@]}" \
-    "${another_package[@]}"
-}
-
 needs_namespaces
 needs iperf3 iperf3
 once build_release
-once build_flooder
+once build_optimized Flooder
 in_real_time
 timeout 600 Tests/Consumer/congestion.sh .build-static/release/Flooder
