@@ -58,9 +58,12 @@ import Testing
   ) async throws {
     // The port is outside the ephemeral range, so no other test gets it while it is free.
     let host = "127.0.0.\(10 + (isDownFirst ? 1 : 0) + (hasSameAddress ? 2 : 0))"
-    // If the restart must come first, the interval is too long for the node to be declared down.
+    // If the restart must come first, neither silence nor a closed port reveals the crash in time.
     let interval = Duration.milliseconds(isDownFirst ? 30 : 2_000)
-    var nodes = try await makeCluster("a", "b") { $0.gossip.interval = interval }
+    var nodes = try await makeCluster("a", "b") {
+      $0.gossip.interval = interval
+      $0.gossip.fastDetection = isDownFirst
+    }
     nodes.append(
       try makeNode("c") {
         $0.bind = "\(host):20110"

@@ -282,7 +282,10 @@ import Testing
     async throws
   {
     let loop = try EventLoop()
-    let runtime = try Self.makeRuntime("busy", on: loop, streamTimeout: .milliseconds(300)) {
+    // Other tests' nodes dial closed ports of 127.0.0.1, and could take the only stream.
+    let bind = Endpoint(ipv4: 0x7F00_0007, port: 0)
+    let timeout = Duration.milliseconds(300)
+    let runtime = try Self.makeRuntime("busy", bind: bind, on: loop, streamTimeout: timeout) {
       $0.inboundStreamLimit = 1
       // The first connection is silent and must stay open, however slow the machine is.
       $0.streamTimeout = .seconds(600)

@@ -8,7 +8,8 @@ import Testing
     try makeNode(name) {
       $0.statusPage = .embedded
       $0.watcherQueueLimit = 4
-      $0.gossip.suspicionGrace = 100
+      // Until a new member has stated its limit, a pause of two intervals costs a holder its locks.
+      $0.gossip.interval = .seconds(5)
       $0.gossip.lockGrace = .milliseconds(100)
     }
   }
