@@ -42,6 +42,8 @@ package final class StreamListener: Sendable {
   /// Takes ownership of an already bound socket, and closes it if it is unusable.
   package init(adopting raw: CInt) throws(SystemError) {
     let descriptor = try System.adopt(raw, type: System.streamType)
+    // Without this, the accepted connections would keep `reopened()` from listening again.
+    try System.setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, to: 1)
     if try System.option(descriptor, SOL_SOCKET, SO_ACCEPTCONN) == 0 {
       try System.listen(descriptor, backlog: Self.backlog)
     }

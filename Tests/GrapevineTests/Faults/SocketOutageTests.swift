@@ -22,6 +22,11 @@ struct SocketOutageTests {
     let recorder = Recorder()
     b.watch(recorder)
     try await b.join([a.address.description])
+    // A connection that stays open, as a liveness connection does, also occupies the port.
+    let acceptedCount = a.counters.streamsIn
+    let idle = try StreamConnection(connectingTo: a.address)
+    defer { withExtendedLifetime(idle) {} }
+    try await eventually("it is accepted") { a.counters.streamsIn > acceptedCount }
     for (index, name) in ["UDP", "TCP"].enumerated() {
       shutdown(duplicates[index], CInt(SHUT_RDWR))
       try await eventually("the socket is back") {
