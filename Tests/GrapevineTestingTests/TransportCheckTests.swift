@@ -3,7 +3,7 @@ import Grapevine
 import GrapevineTesting
 import Testing
 
-@Suite(.inTurn, .timeLimit(.minutes(5))) struct TransportCheckTests {
+@Suite(.alone, .timeLimit(.minutes(5))) struct TransportCheckTests {
   /// A bug in a transport; the raw value is an excerpt from the rule that it breaks.
   enum Mistake: String, CaseIterable {
     case changesLargePieces = "the server gets all bytes"
@@ -56,7 +56,7 @@ import Testing
     try await check(nil, timeout: testTimeout)
   }
 
-  @Test(.slow, .serialized, arguments: Mistake.allCases)
+  @Test(.slow, arguments: Mistake.allCases)
   func `A faulty transport fails the rule that it breaks`(mistake: Mistake) async {
     let error = await #expect(throws: TransportCheckError.self) {
       try await check(mistake, timeout: .seconds(15))

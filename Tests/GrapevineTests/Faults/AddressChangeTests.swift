@@ -6,7 +6,7 @@ import Testing
 
 /// Tests hosts whose addresses change, and ports that are reused.
 @Suite(
-  .inTurn,
+  .amongFew,
   .serialized,
   .timeLimit(.minutes(3)),
   .slow

@@ -22,8 +22,10 @@ extension NodeProcess {
       say("refused \(words.dropFirst().joined(separator: " "))")
     case "shut-down":
       // shut-down [datagrams] [listener] [sending]
-      let count = (0..<CInt(256)).count { descriptor in
-        switch System.role(of: descriptor)?.role {
+      // List the sockets first, or the replacement of one could be shut down too.
+      let roles = (0..<CInt(256)).map { ($0, System.role(of: $0)?.role) }
+      let count = roles.count { descriptor, role in
+        switch role {
         case .datagrams where words.contains("datagrams"): shutDown(descriptor, SHUT_RDWR)
         case .datagrams where words.contains("sending"): shutDown(descriptor, SHUT_WR)
         case .listener where words.contains("listener"): shutDown(descriptor, SHUT_RDWR)
