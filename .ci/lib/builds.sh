@@ -10,7 +10,9 @@ another_package=(--disable-build-manifest-caching)
 # The compiler's flag for that would make `swift test` compile everything again, so the output is
 # searched. Files that warned in an earlier build are touched first, so that they warn again.
 build_tests() {
-  local ours="$PWD/(\.build-[a-z]+/package/)?(Sources|Tests|eval)/[^:[:cntrl:]]+\.swift" diagnostics
+  local ours diagnostics
+  ours=$(pwd -P | sed 's/[][\.*^$+?(){}|]/\\&/g')
+  ours+='/(\.build-[a-z]+/package/)?(Sources|Tests|eval)/[^:[:cntrl:]]+\.swift'
   mkdir -p "$1"
   while read -r diagnostics; do
     LC_ALL=C grep -aoE "$ours" "$diagnostics" | xargs -d '\n' touch -c

@@ -3,6 +3,13 @@
 # Stages in real time mostly wait, and run one by one in the first lane. The second lane uses the
 # idle processors at the lowest priority: it makes their builds, and runs the other stages.
 
+# Waits for other runs, because they use the same folders. Stages don't inherit the lock.
+lock_checkout() {
+  mkdir -p .build/ci
+  exec 8>.build/ci/lock
+  flock --nonblock 8 || { echo "waiting for another run in this checkout to end" && flock 8; }
+}
+
 run_stages() {
   local stage first=() in_real_time=() computing=()
   for stage; do
@@ -14,7 +21,7 @@ run_stages() {
       computing+=("$stage")
     fi
   done
-  trap 'end_descendants $$; echo "interrupted; what has passed is recorded"; exit 130' INT TERM HUP
+  trap 'end_descendants $$; echo "interrupted; what has passed is recorded"; exit 130' INT QUIT TERM HUP
   start_lane run_each "${first[@]}"
   wait
   if ((${#in_real_time[@]} == 0)); then
@@ -39,7 +46,7 @@ run_beside() {
   chrt --idle --pid 0 "$BASHPID"
   for stage in "${in_real_time[@]}"; do
     # If this fails, the stage itself repeats the failure and shows it.
-    ONLY_BUILD=1 bash ".ci/stages/$stage.sh" >/dev/null 2>&1 || true
+    ONLY_BUILD=1 bash ".ci/stages/$stage.sh" 8>&- >/dev/null 2>&1 || true
   done
   run_each "${computing[@]}"
 }
@@ -51,10 +58,10 @@ run_each() {
     mkdir -p "${log%/*}"
     if [[ -v is_quiet ]]; then
       echo "=== $stage, in the background"
-      bash ".ci/stages/$stage.sh" >"$log" 2>&1 || { result=FAILED && tail -n 30 "$log"; }
+      bash ".ci/stages/$stage.sh" 8>&- >"$log" 2>&1 || { result=FAILED && tail -n 30 "$log"; }
     else
       echo "=== $stage"
-      bash ".ci/stages/$stage.sh" 2>&1 | tee "$log" || result=FAILED
+      bash ".ci/stages/$stage.sh" 8>&- 2>&1 | tee "$log" || result=FAILED
     fi
     echo "=== $stage $result in $((SECONDS - began)) s"
     record "$stage" "$(printf '%s in %4d s' "$result" $((SECONDS - began)))"

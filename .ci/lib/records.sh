@@ -27,6 +27,8 @@ record() {
   elif [[ $2 != passed* || -z ${SEEDS:-}${RUNS:-}${DURATION:-}${UPDATES:-}${TRANSPORTS:-} ]]; then
     mkdir -p "$records"
     echo "$2" >"$records/$1"
+  else
+    echo "=== $1 isn't recorded, because SEEDS, RUNS, DURATION, UPDATES or TRANSPORTS is set"
   fi
 }
 
@@ -51,7 +53,8 @@ summarize() {
     [[ $outcome == passed* ]] || failed+=("$stage")
   done
   ((${#failed[@]} == 0)) || {
-    echo "FAILED in $SECONDS s; the logs are in .build/ci/STAGE/log"
+    echo "FAILED in $SECONDS s"
+    printf 'see .build/ci/%s/log\n' "${failed[@]}"
     echo "to repeat what failed: .ci/run ${failed[*]}"
     return 1
   }
