@@ -95,6 +95,14 @@ extension Engine {
       node.metrics.drops[.stale] += 1
       return nil
     }
+    // Without its tombstone, a dead member would pass from node to node as a suspect, for good.
+    // A member that runs refutes the suspicion, and is admitted then.
+    if !isFirstHand, claim.status.state == .alive, !claim.status.suspectedBy.isEmpty,
+      node.hasForgottenEarly
+    {
+      node.metrics.drops[.stale] += 1
+      return nil
+    }
     var replaced: MemberRecord?
     if let holder = node.members.key(named: id.name), let slot = node.members.slot(of: holder) {
       let isLater = id.generation > node.members.id(inSlot: slot).generation

@@ -85,6 +85,38 @@ import Testing
     #expect(try cluster.secondsToMerge() <= 30)
   }
 
+  @Test(arguments: [(1, 0, false), (1, 70, true), (2, 0, true)])
+  func `A node that has just forgotten a member takes no suspect from another node`(
+    tombstoneLimit: Int,
+    seconds: Int,
+    isTaken: Bool
+  ) throws {
+    var configuration = GossipConfiguration()
+    (configuration.memberTombstoneLimit, configuration.memberExpiry) = (tombstoneLimit, .seconds(2))
+    let simulation = Simulation(seed: 1, checking: .limits)
+    for node in 0..<4 {
+      simulation.add(name: "node-\(node)", configuration: configuration)
+      if node > 0 { simulation.join(node, to: 0) }
+    }
+    try simulation.run(for: .seconds(5))
+    for node in 2...3 { simulation.crash(node) }
+    try simulation.run(for: .seconds(20 + seconds))
+    try #require(simulation.members(of: 0).count == 2)
+    let (peer, ghost) = (simulation.engine(at: 1).localID, MemberID(name: "ghost", generation: 1))
+    var (status, packet): (MemberStatus, [UInt8]) = (MemberStatus(), [])
+    status.suspect(by: MemberKey(peer))
+    PacketHeader(kind: .delta, label: 0, sender: MemberKey(peer)).write(to: &packet)
+    packet.append(Delta.Flags.final.rawValue)
+    let section = Section.begin(MemberKey(ghost), in: &packet)
+    Section.write(identity: ghost, to: &packet)
+    let claim = Section.StatusClaim(status: status, age: 0, endpoint: simulation.freshEndpoint())
+    Section.write(claim, to: &packet)
+    Section.end(section, in: &packet)
+    simulation.inject(packet, from: simulation.endpoint(of: 1), to: 0)
+    try simulation.run(for: .milliseconds(10))
+    #expect((simulation.member(named: "ghost", at: 0) != nil) == isTaken)
+  }
+
   @Test(.slow) func `A short split heals at once while many other members are down`() throws {
     for seed in 1...4 as ClosedRange<UInt64> {
       let cluster = try ChurnCluster(2, seed: seed)

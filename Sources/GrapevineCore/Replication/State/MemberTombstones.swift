@@ -28,6 +28,8 @@ package struct MemberTombstones: Sendable {
   private var order: [(key: MemberKey, since: Instant)] = []
   /// The addresses of expired members that may still be running, which can outlast an eviction.
   package var lost: LostMembers
+  /// When the youngest of the dropped tombstones was created.
+  private(set) var droppedUpTo: Instant?
 
   package init(limit: Int, lifetime: Duration) {
     self.limit = limit
@@ -97,7 +99,7 @@ package struct MemberTombstones: Sendable {
     var removedCount = 0
     for (key, since) in order {
       guard tombstones.count > limit || now.since(since) >= lifetime else { break }
-      if tombstones[key]?.createdAt == since { tombstones[key] = nil }
+      if tombstones[key]?.createdAt == since { (tombstones[key], droppedUpTo) = (nil, since) }
       removedCount += 1
     }
     guard removedCount > 0 else { return }
