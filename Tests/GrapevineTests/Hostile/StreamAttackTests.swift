@@ -177,6 +177,11 @@ extension Arena {
     expect(streams, whose) { $0.isEnded }
   }
 
+  /// Waits until the victim has written to all these streams, or closed them.
+  func expectAnswered(_ streams: [RawStream], _ whose: String) {
+    expect(streams, whose) { $0.isReadable }
+  }
+
   private func expect(_ streams: [RawStream], _ whose: String, _ isOver: (RawStream) -> Bool) {
     // The victim first reads their data, which can outlast the timeout on a slow machine.
     let end = MonotonicClock.now() + Self.streamTimeout * 6 + .seconds(30)

@@ -88,6 +88,12 @@ final class RawStream: Sendable {
 }
 
 extension RawStream {
+  /// Whether the node has written to the connection, or closed it.
+  var isReadable: Bool {
+    var state = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+    return poll(&state, 1, 0) == 1
+  }
+
   /// Whether the node has closed or reset the connection; doesn't read any data.
   var isEnded: Bool {
     // POLLRDHUP, which the Glibc module lacks.

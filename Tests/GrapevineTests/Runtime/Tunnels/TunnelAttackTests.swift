@@ -31,6 +31,8 @@ extension HostileTests {
           for (index, tunnel) in tunnels.enumerated() {
             tunnel.send([Forger("crowd-\(round)-\(index)").heartbeat()])
           }
+          // A slow victim would otherwise find each tunnel closed, and never hold many at once.
+          arena.expectAnswered(tunnels.map(\.stream), "of the tunnels")
         }
       }
       #expect(try await sockets("taken", of: arena) > 300)
