@@ -44,7 +44,11 @@ declare -A promises=(
   [majority-keeps-claim]=exclusion [majority-skips-stop]=exclusion [majority-never-probes]=progress
   [message-waits-for-slowest]=delay [message-ignores-congestion]=traffic
 )
-for mutation in "${mutations[@]}"; do
+
+# Some check must notice the mutation $1.
+notice() {
+  local mutation=$1 results=$results/$1
+  mkdir -p "$results"
   if [[ $mutation == lock-forgets-grants ]]; then
     # Only one seed in several hundred shows this fault: search again if the trial changes.
     trials_notice "$mutation" "${promises[$mutation]}" simulate-locks --seed 457 --runs 1
@@ -60,4 +64,21 @@ for mutation in "${mutations[@]}"; do
   else
     seeds_notice "$mutation"
   fi
+}
+
+# Checks the mutations that no other worker has taken; a trial uses only one processor.
+work() {
+  for mutation in "${mutations[@]}"; do
+    mkdir "$RUN/mutation $mutation" 2>/dev/null || continue
+    notice "$mutation"
+  done
+}
+
+workers=()
+for _ in $(seq "$(nproc)"); do
+  work &
+  workers+=($!)
 done
+status=0
+for worker in "${workers[@]}"; do wait "$worker" || status=1; done
+exit $status
