@@ -98,7 +98,7 @@ extension Engine {
     // Without its tombstone, a dead member would pass from node to node as a suspect, for good.
     // A member that runs refutes the suspicion, and is admitted then.
     if !isFirstHand, claim.status.state == .alive, !claim.status.suspectedBy.isEmpty,
-      node.hasForgottenEarly
+      FailureDetector.hasForgottenEarly(node)
     {
       node.metrics.drops[.stale] += 1
       return nil

@@ -85,14 +85,16 @@ import Testing
     #expect(try cluster.secondsToMerge() <= 30)
   }
 
-  @Test(arguments: [(1, 0, false), (1, 70, true), (2, 0, true)])
+  @Test(arguments: [(1, 20, 0, false), (1, 20, 70, true), (1, 200, 70, false), (2, 20, 0, true)])
   func `A node that has just forgotten a member takes no suspect from another node`(
     tombstoneLimit: Int,
+    grace: Int,
     seconds: Int,
     isTaken: Bool
   ) throws {
     var configuration = GossipConfiguration()
     (configuration.memberTombstoneLimit, configuration.memberExpiry) = (tombstoneLimit, .seconds(2))
+    configuration.singleSuspicionGrace = grace
     let simulation = Simulation(seed: 1, checking: .limits)
     for node in 0..<4 {
       simulation.add(name: "node-\(node)", configuration: configuration)

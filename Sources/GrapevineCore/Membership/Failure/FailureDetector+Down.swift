@@ -85,6 +85,16 @@ extension FailureDetector {
     return peerHeardAt.map { $0 < cutoff } ?? true
   }
 
+  /// For how many intervals a suspicion may pass between nodes, in addition to its grace period.
+  private static var suspicionSpreadLimit: Int { 100 }
+
+  /// Returns whether this node forgot a member so soon that others may still suspect that member.
+  static func hasForgottenEarly(_ node: LocalNode) -> Bool {
+    guard let createdAt = node.tombstones.droppedUpTo else { return false }
+    let longestGrace = max(grace(node), node.interval * node.configuration.singleSuspicionGrace)
+    return node.clock.since(createdAt) < longestGrace + node.interval * suspicionSpreadLimit
+  }
+
   /// Rounds `time` up to the next point at which suspicions are evaluated.
   ///
   /// All suspicions share 16 such points per interval. This bounds the number of passes over

@@ -107,13 +107,6 @@ extension LocalNode {
     return expired
   }
 
-  /// Whether this node has forgotten a member so soon that others may still suspect that member.
-  ///
-  /// A suspicion ends long before the 128 intervals that count as soon.
-  var hasForgottenEarly: Bool {
-    tombstones.droppedUpTo.map { clock.since($0) < 128 * interval } ?? false
-  }
-
   /// Returns whether a section refers to an unknown member that this node must request first.
   func refersToUnknownMember(_ section: Section) -> Bool {
     guard section.identity == nil, section.key != key, !members.contains(section.key)
