@@ -25,6 +25,7 @@ extension Node {
     /// Sockets that are already bound, such as those that systemd passes; nil to bind new ones.
     ///
     /// They replace ``bind``, which must still be valid. Only one node can use them.
+    /// The node sets `SO_REUSEADDR` on the listener, so that it can listen again after a failure.
     public var sockets: BoundSockets?
 
     /// The node's name, 1 to 255 bytes of UTF-8; nil for nine random letters and digits.
