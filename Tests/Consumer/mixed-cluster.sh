@@ -52,8 +52,8 @@ for ((crash = 0; crash < crashes; crash++)); do
   signal=${signals[crash / 2 % 2]}
   report="^[0-9]* \(old\|new\)-[0-9]* down victim$crash-0$"
   began=$((${EPOCHREALTIME/./} / 1000))
-  kill "-$signal" "${processes[crash + 2]}"
   echo "$began halts victim$crash-0" >>"$log"
+  kill "-$signal" "${processes[crash + 2]}"
   await $((2 * half)) "$report"
   known=$(grep "$report" "$log" | sort -n | awk 'END { print $1 }')
   echo "SIG$signal, ${kinds[crash % 2]} node: all knew after $((known - began)) ms"

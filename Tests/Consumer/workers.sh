@@ -29,8 +29,8 @@ start() {
 # Sends the signal $1, which leaves no time for a last line, to the worker on the port $2.
 halt() {
   disown "${workers[$2]}"
-  kill "-$1" "${workers[$2]}"
   echo "$EPOCHREALTIME 127.0.0.1:$2 halts" >>"$log"
+  kill "-$1" "${workers[$2]}"
 }
 
 # Succeeds if the log so far is without fault, and $1 workers have all shards.
