@@ -76,13 +76,17 @@ import Testing
   }
 
   @Test func `a stalled reader loses the lines above the limit, and learns how many`() {
-    let reader = Locked((isStalled: true, size: 0, last: [UInt8]()))
+    let reader = Locked((isStalled: true, isCalled: false, size: 0, last: [UInt8]()))
     let queue = OutputQueue { bytes in
+      reader.withLockNotifying { $0.isCalled = true }
       reader.wait { $0.isStalled ? nil : () }
       reader.withLockNotifying { ($0.size, $0.last) = ($0.size + bytes.count, bytes) }
     }
     let line = String(repeating: "x", count: OutputQueue.sizeLimit / 8)
-    #expect((0..<11).count { _ in queue.append(line) } == 8)
+    #expect(queue.append(line))
+    // A thread that starts between two dropped lines would report them in two notices.
+    reader.wait { $0.isCalled ? () : nil }
+    #expect((0..<10).count { _ in queue.append(line) } == 7)
     reader.withLockNotifying { $0.isStalled = false }
     let last = reader.wait { $0.size > OutputQueue.sizeLimit ? $0.last : nil }
     #expect(last == Array("grapevine: lines dropped: 3\n".utf8))
