@@ -225,6 +225,15 @@ extension Simulation {
     updateFaultLog()
   }
 
+  /// Sets the rule for all links within a group of nodes.
+  package func setLinks(among group: [Int], _ rule: LinkRule) {
+    trace?.logFault(at: now, nil, "links among \(group): \(Trace.summary(rule))")
+    for source in group {
+      for target in group { rules[Link(source: source, target: target)] = rule }
+    }
+    updateFaultLog()
+  }
+
   func isPartitioned(_ source: Int, from target: Int) -> Bool {
     for partition in partitions where partition.separates(source, from: target) { return true }
     return false

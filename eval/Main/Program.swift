@@ -34,7 +34,9 @@ enum Program {
 
   private static func run(_ options: Options) throws -> CInt {
     if options.scenario == .simulate { return try Simulate.run(options) }
-    if [.simulateMessages, .simulateLocks].contains(options.scenario) { TrapReport.install() }
+    if [.simulateMessages, .simulateLocks, .survey].contains(options.scenario) {
+      TrapReport.install()
+    }
     if options.scenario == .bench { try Bench.validate(options) }
     if let seed = options.exitSeed { try ExitMember.run(joining: seed) }
     if let name = options.memberName {
@@ -63,6 +65,7 @@ enum Program {
     case .messages: try MessageLoad(measurement).run()
     case .simulateMessages: try SimulateMessages.run(measurement)
     case .simulateLocks: try SimulateLocks.run(measurement)
+    case .survey: try Survey(measurement.options).run(measurement.progress)
     case .bench: try Bench.run(measurement)
     case .processes: try Processes.run(measurement)
     case .exits: try Exits.run(measurement)

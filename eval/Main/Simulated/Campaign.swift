@@ -13,13 +13,7 @@ final class Campaign: Sendable {
   let options: Options
   private let makeSwarm: SwarmFactory
   private let onFailure: FailureHandler
-  private let state = Mutex(State())
-
-  private struct State {
-    var nextIndex = 0
-    var workingCount = 0
-    var tally = Tally()
-  }
+  private let tally: Mutex<Tally> = Mutex(Tally())
 
   /// Creates the simulation for a seed.
   typealias SwarmFactory = @Sendable (_ seed: UInt64, _ options: Options) -> Swarm
@@ -50,33 +44,13 @@ final class Campaign: Sendable {
 
   /// Runs all seeds, stopping after the first failure unless `--keep-going` is set.
   func run(_ progress: EvalScenarios.Progress) throws -> Tally {
-    let count = min(options.givenJobs ?? WorkerThread.processorCount, options.seeds)
-    state.withLock { $0.workingCount = count }
-    for _ in 0..<count {
-      // The thread isn't joined. It decrements `workingCount` as its last step instead.
-      _ = try WorkerThread { [self] in
-        while let index = nextIndex() { run(index) }
-        TrapReport.setMessage(nil)
-        state.withLock { $0.workingCount -= 1 }
-      }
+    try SeedPool.run(count: options.seeds, jobs: options.givenJobs) { done in
+      if options.givenSeeds != nil { progress.report("\(done) of \(options.seeds) seeds") }
+    } body: { [self] index in
+      run(index)
+      return options.keepsGoing || tally.withLock { $0.failures.isEmpty }
     }
-    while state.withLock({ $0.workingCount }) > 0 {
-      MachineClock.sleep(.milliseconds(20))
-      guard options.givenSeeds != nil else { continue }
-      let done = state.withLock { $0.tally.seedCount + $0.tally.failures.count }
-      progress.report("\(done) of \(options.seeds) seeds")
-    }
-    return state.withLock { $0.tally }
-  }
-
-  private func nextIndex() -> Int? {
-    state.withLock { state in
-      let index = state.nextIndex
-      let shouldContinue = options.keepsGoing || state.tally.failures.isEmpty
-      guard index < options.seeds, shouldContinue else { return nil }
-      state.nextIndex += 1
-      return index
-    }
+    return tally.withLock { $0 }
   }
 
   private func run(_ index: Int) {
@@ -84,9 +58,9 @@ final class Campaign: Sendable {
     TrapReport.setMessage(Simulate.trapMessage(seed, options))
     do throws(Swarm.Failure) {
       let report = try makeSwarm(seed, options).run()
-      state.withLock { $0.tally.add(report, seed: seed) }
+      tally.withLock { $0.add(report, seed: seed) }
     } catch {
-      state.withLock { $0.tally.failures.append((index, seed, error)) }
+      tally.withLock { $0.failures.append((index, seed, error)) }
       onFailure(seed, error)
     }
   }

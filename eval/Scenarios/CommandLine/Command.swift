@@ -164,6 +164,7 @@ extension Options {
     // A run with 1,024 nodes takes about 20 s and 150 MB.
     case .compareDetection where nodes > 1_024: "at most 1024"
     case .processes where nodes < Options.processCount + 2: "at least \(Options.processCount + 2)"
+    case .survey where !(3...1_000 ~= nodes): "at least 3 and at most 1000"
     case .exits where nodes > 1_000: "at most 1000"
     case .peers where nodes > 256: "at most 256"
     case .peers where nodes < 2 * runs + 4: "at least \(2 * runs + 4) with --runs \(runs)"

@@ -22,6 +22,7 @@ extension Options {
     Row("--nodes N", "The number of nodes.")
       .remark(for: .sync, "it includes the new node.")
       .remark(for: .report, "it is the size of the largest cluster.")
+      .remark(for: .survey, "no cluster is larger.")
       .accepts("a whole number from 2 to 100000, for simulate 1 to 1000") { options, value in
         let range = options.scenario == .simulate ? 1...1_000 : 2...100_000
         options.givenNodes = try ValueText.count(value.text()).validated(range.contains)
@@ -232,12 +233,12 @@ extension Options {
       "Runs this many seeds, starting at --seed or at a random one, and prints a summary."
     )
     .count(\.givenSeeds, 1...1_000_000_000, default: "1"),
-    Row("--jobs N", "The number of threads. It doesn't change the results.")
-      .count(\.givenJobs, 1...1_024, default: "one per processor"),
     Row("--keep-going", "Continues with the other seeds after a failure.").flag(\.keepsGoing),
   ].map { $0.only(for: [.simulate]) }
 
   private static let debuggingOptions = [
+    Row("--jobs N", "The number of threads. It doesn't change the results.")
+      .count(\.givenJobs, 1...1_024, default: "one per processor").only(for: [.simulate, .survey]),
     Row(
       "--fault NAME",
       "Injects a fault into the engine, which the run should find. Needs a build with faults."

@@ -113,6 +113,15 @@ extension Scenario {
     message is missing or damaged, or arrives twice or out of order, if the node reaches less than \
     90 % of --rate, or if a live member is reported as down.
     """,
+    .survey: """
+    Draws one cluster for each seed, starting at --seed: its size, distances, jitter, regions, \
+    loss, writes and broadcasts, and perhaps one member in trouble. No link is full. 19 of 20 \
+    writes must reach all healthy members within three one-way trips plus 30 ms, or twice that \
+    under loss. A node may send 300 packets and 70 kB a second, and more for large values or over \
+    640 writes. The survey fails if over 1 % of the clusters are late or over that budget. It also \
+    fails if one takes three times its limit, if a healthy node detaches itself, or if a member \
+    never catches up. The worst clusters are printed with the command that repeats each.
+    """,
     .simulateMessages: """
     Runs the production engine in a simulator, with one seed per run, starting at --seed. Nodes \
     broadcast and ask while they pause, crash, restart and are cut off. A run fails if a message \

@@ -3,7 +3,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput, load
   case compareDetection = "compare-detection"
   case simulate, shard, locks, handover, ring, bench, processes, compare, report, scale, messages
-  case exits, peers
+  case exits, peers, survey
   case simulateMessages = "simulate-messages"
   case simulateLocks = "simulate-locks"
 
@@ -37,6 +37,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .churn: ("writes while nodes join, crash, leave and restart", 64, nil)
     case .throughput: ("time until all nodes agree after a steady stream of updates", 64, nil)
     case .load: ("traffic and staleness while many nodes write", 64, nil)
+    case .survey: ("random clusters, held against the promise on delay", 256, 200)
     case .compareDetection: ("a model of kite's crash detection", 256, 10)
     case .simulate: ("random clusters with random faults, and all invariants checked", 64, nil)
     case .shard: ("placement algorithms: balance, moved keys, speed", 100, nil)
@@ -75,7 +76,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   /// a seed.
   static let configurable = allCases.filter {
     !(fixed + seededTrials + [.simulate, .shard, .ring, .processes, .exits, .peers, .report])
-      .contains($0)
+      .contains($0) && $0 != .survey
   }
 }
 

@@ -1,0 +1,32 @@
+/// What one cluster of a survey has measured; traffic is for each node and second.
+package struct SurveyReport: Sendable, Hashable {
+  package let cluster: OrdinaryCluster
+  /// The time in which 19 of 20 writes reached all healthy members.
+  ///
+  /// Rare and steady writes are measured apart, and the slower kind counts.
+  package var delay: Duration
+  /// The steady and rare writes of the whole cluster in a second.
+  package var writeRate: Int
+  /// The packets, without those of messages.
+  package var packets: Int
+  /// The bytes of streams and of all packets, with their IP and UDP headers.
+  package var bytes: Int
+  /// How often a healthy node has detached itself.
+  package var detachmentCount: Int
+  /// Whether all members agreed in the end, including the one that was in trouble.
+  package var hasConverged: Bool
+
+  /// The delay as a multiple of its limit.
+  package var lateness: Double { delay / cluster.delayLimit }
+  package var isLate: Bool { delay > cluster.delayLimit }
+
+  package var packetBudget: Int { scaled(300) + valueBudget / 600 }
+  package var byteBudget: Int { scaled(70_000) + valueBudget + 1_000 * cluster.broadcastRate }
+  package var isOverBudget: Bool { packets > packetBudget || bytes > byteBudget }
+
+  /// Three copies of what each value has beyond 8 bytes, which may travel in half-full packets.
+  private var valueBudget: Int { 3 * writeRate * (cluster.valueSize - 8) }
+
+  /// The budget is for up to 640 writes a second, and grows in proportion above that.
+  private func scaled(_ budget: Int) -> Int { budget * max(writeRate, 640) / 640 }
+}

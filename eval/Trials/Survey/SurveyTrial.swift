@@ -1,0 +1,139 @@
+package import GrapevineSimulation
+import GrapevineCore
+
+/// Runs the writes of an ordinary cluster, and measures their delay and their cost.
+package final class SurveyTrial {
+  private let cluster: OrdinaryCluster
+  private let simulation: Simulation
+  private var random: Xoshiro256
+  private var rare: WriteDelays
+  private var steady: WriteDelays
+
+  /// The number of keys that are set once.
+  private static let rareCount: Int = 200
+  /// The number of keys that a steady writer overwrites in turn.
+  private static let keyCount: Int = 4
+
+  package init(_ cluster: OrdinaryCluster) {
+    self.cluster = cluster
+    simulation = Simulation(seed: cluster.seed, checking: .limits)
+    random = Xoshiro256(seed: ~cluster.seed)
+    rare = WriteDelays(nodeCount: cluster.healthyCount)
+    steady = rare
+  }
+
+  /// A quiet cluster runs longer, so that the rare writes don't make it busy.
+  private var seconds: Int { max(6, 2_400 / (cluster.rate + 40)) }
+
+  package func run() throws(Violation) -> SurveyReport {
+    try formCluster()
+    simulation.eventHandler = { [unowned self] observed in
+      guard case .member(.keySet(_, let entry)) = observed.event else { return }
+      entry.key.utf8.first == UInt8(ascii: "r")
+        ? rare.recordArrival(of: entry, at: observed.node, time: observed.time)
+        : steady.recordArrival(of: entry, at: observed.node, time: observed.time)
+    }
+    defer { simulation.releaseScheduledActions() }
+    let before = traffic()
+    scheduleTrouble()
+    scheduleWork()
+    try simulation.run(for: .seconds(seconds))
+    let (after, divisor) = (traffic(), cluster.size * seconds)
+    _ = try simulation.run(deadline: simulation.now + .seconds(10)) { _, _ in
+      !rare.isComplete || !steady.isComplete
+    }
+    let end = simulation.now
+    simulation.healAll()
+    return SurveyReport(
+      cluster: cluster,
+      delay: max(rare.percentile95(now: end), steady.percentile95(now: end)),
+      writeRate: (rare.count + steady.count) / seconds,
+      packets: (after.packets - before.packets) / divisor,
+      bytes: (after.bytes - before.bytes) / divisor,
+      detachmentCount: (0..<cluster.healthyCount).reduce(0) { sum, node in
+        sum + simulation.read(node) { engine, _ in engine.node.outbox.metrics.detachments }
+      },
+      hasConverged: try simulation.runUntilConverged(deadline: end + .seconds(60)) != nil
+    )
+  }
+
+  private func latency(upTo trip: Duration) -> Latency {
+    .uniform(trip * (100 - cluster.jitterPercent) / 100...trip)
+  }
+
+  private func formCluster() throws(Violation) {
+    simulation.eventLogLimit = 0
+    simulation.conditions.latency = latency(upTo: cluster.trip)
+    for node in 0..<cluster.size { simulation.add(name: "\(node)") }
+    for region in 0..<cluster.regionCount where cluster.regionCount > 1 {
+      let nodes = Array(stride(from: region, to: cluster.size, by: cluster.regionCount))
+      simulation.setLinks(among: nodes, LinkRule(latency: latency(upTo: .milliseconds(1))))
+    }
+    for node in 1..<cluster.size { simulation.join(node, to: 0) }
+    try simulation.run(for: .seconds(2))
+    try simulation.requireConvergence(within: .seconds(60))
+    simulation.conditions.loss = Ratio(UInt64(cluster.lossPerMille), outOf: 1_000)
+    try simulation.run(for: .seconds(10))
+  }
+
+  private func scheduleTrouble() {
+    let last = cluster.size - 1
+    switch cluster.trouble {
+    case nil: break
+    case .far:
+      let rule = LinkRule(latency: latency(upTo: cluster.trip + .milliseconds(150)))
+      simulation.setLinks(of: last, rule)
+    case .lossy: simulation.setLinks(of: last, LinkRule(loss: .percent(20)))
+    case .halfCutOff: simulation.partition([last], from: Array(stride(from: 0, to: last, by: 2)))
+    case .throttled, .paused:
+      for second in cluster.trouble == .paused ? 2..<3 : 0..<seconds {
+        let start = simulation.now + .seconds(second)
+        simulation.schedule(at: start) { $0.pause(last) }
+        simulation.schedule(at: start + cluster.pause) { $0.resume(last) }
+      }
+    }
+  }
+
+  private func scheduleWork() {
+    let (writers, healthyCount) = (cluster.writerCount, cluster.healthyCount)
+    schedule(count: Self.rareCount) { [self] in
+      write("r\(rare.count)", by: writers + random.index(healthyCount - writers), &rare)
+    }
+    schedule(count: cluster.rate * seconds / cluster.burstLength) { [self] in
+      for _ in 0..<cluster.burstLength {
+        let key = steady.count % (writers * Self.keyCount)
+        write("\(key)", by: key % writers, &steady)
+      }
+    }
+    schedule(count: cluster.broadcastRate * seconds) { [self] in
+      simulation.mutate(random.index(min(4, healthyCount))) {
+        try? $0.broadcast(Array(repeating: 0, count: 100), on: "survey", now: $1)
+      }
+    }
+  }
+
+  /// Runs an action at random times.
+  private func schedule(count: Int, _ action: @escaping () -> Void) {
+    for _ in 0..<count {
+      let time = simulation.now.advanced(by: random.time(below: .seconds(UInt64(seconds))))
+      simulation.schedule(at: time) { _ in action() }
+    }
+  }
+
+  private func write(_ key: String, by writer: Int, _ delays: inout WriteDelays) {
+    var value = [UInt8](repeating: 0, count: cluster.valueSize)
+    value.overwrite(at: 0, delays.count, size: 3)
+    // A refused write never arrives.
+    let version = (try? simulation.update(writer, [.set(key: key, value: value)])) ?? .max
+    delays.recordWrite(of: key, version: version, at: simulation.now)
+  }
+
+  private func traffic() -> (packets: Int, bytes: Int) {
+    simulation.nodeIndices.reduce(into: (0, 0)) { sum, node in
+      let sent = simulation.traffic(of: node)
+      let messages = simulation.read(node) { engine, _ in engine.messageMetrics.packetsOut }
+      sum.packets += sent.packetsOut - messages
+      sum.bytes += sent.packetsOut * Traffic.headerSize + sent.packetBytesOut + sent.streamBytesOut
+    }
+  }
+}

@@ -1,0 +1,56 @@
+import GrapevineCore
+
+/// Measures the time until all readers hold each write, or a later value of its key.
+struct WriteDelays {
+  private struct Write {
+    let version: Version
+    let time: Instant
+    var missingCount: Int
+  }
+
+  /// The writes of one key, and how many of them each node has covered.
+  private struct History {
+    var writes: [Write] = []
+    var covered: [Int]
+  }
+
+  private let nodeCount: Int
+  private var histories: [History] = []
+  private var indices: [String: Int] = [:]
+  private var delays: [TimeAmount] = []
+  private(set) var count: Int = 0
+
+  init(nodeCount: Int) { self.nodeCount = nodeCount }
+
+  var isComplete: Bool { delays.count == count }
+
+  /// Records a write; no two members may write the same key.
+  mutating func recordWrite(of key: String, version: Version, at time: Instant) {
+    let write = Write(version: version, time: time, missingCount: nodeCount - 1)
+    let index = indices[key] ?? histories.count
+    if index == histories.count {
+      histories.append(History(covered: Array(repeating: 0, count: nodeCount)))
+      indices[key] = index
+    }
+    histories[index].writes.append(write)
+    count += 1
+  }
+
+  mutating func recordArrival(of entry: Entry, at node: Int, time: Instant) {
+    guard node < nodeCount, let index = indices[entry.key] else { return }
+    while case let next = histories[index].covered[node], next < histories[index].writes.count,
+      case let write = histories[index].writes[next], write.version <= entry.version
+    {
+      histories[index].covered[node] += 1
+      histories[index].writes[next].missingCount -= 1
+      if write.missingCount == 1 { delays.append(time.since(write.time)) }
+    }
+  }
+
+  /// Returns the delay that 19 of 20 writes don't exceed; an open write counts with its age.
+  func percentile95(now: Instant) -> Duration {
+    let open = histories.flatMap(\.writes).filter { $0.missingCount > 0 }
+    let all = (delays + open.map { now.since($0.time) }).sorted()
+    return all.isEmpty ? .zero : Duration(all[(all.count * 95 + 99) / 100 - 1])
+  }
+}
