@@ -16,7 +16,16 @@ final class SilentListener: Sendable {
     descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue), 0)
     var isReused: CInt = 1
     // Connections of the port's previous owner may still linger.
-    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &isReused, socklen_t(MemoryLayout<CInt>.size))
+    // A port that doesn't listen must go without this, or a node could listen on it too.
+    if accepts || port != 0 {
+      setsockopt(
+        descriptor,
+        SOL_SOCKET,
+        SO_REUSEADDR,
+        &isReused,
+        socklen_t(MemoryLayout<CInt>.size)
+      )
+    }
     var address = sockaddr_in()
     address.sin_port = port.bigEndian
     address.sin_family = sa_family_t(AF_INET)
