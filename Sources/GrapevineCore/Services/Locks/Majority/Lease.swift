@@ -31,6 +31,8 @@ struct Lease: Sendable {
   private var hearsVoters: Bool = false
   /// The number of votes in the last completed round.
   private var voteCount: Int = 0
+  /// The time that a majority takes to answer.
+  private var roundTrip: RoundTrip = RoundTrip()
   /// The time until which the lack of a lease is normal.
   private var startupEndsAt: Instant
 
@@ -105,6 +107,8 @@ extension Lease {
     guard node.clock < deadline(of: current, node) else {
       (hearsVoters, voteCount) = (false, current.voters.count)
       round?.isOpen = false
+      // The lease is at risk, so the next round repeats its requests early.
+      roundTrip = RoundTrip()
       return .failed(round: roundCount)
     }
     sendRequests(&outgoing, &node)
@@ -132,6 +136,7 @@ extension Lease {
     if !Mutation.majorityOmitsVoters.isEnabled { current.listed.insert(member) }
     guard current.voters.count >= electorate.quorum else { return nil }
     (current.isOpen, hearsVoters) = (false, true)
+    roundTrip.record(node.clock.since(current.startedAt), now: node.clock)
     guard !current.isPreVote else {
       nextRoundAt = node.clock
       return nil
@@ -187,7 +192,8 @@ extension Lease {
     )
     outgoing.append(InquiryBatch(.lease(request), current.sequence, current.unanswered))
     let delay = current.unanswered.isEmpty ? .max : min(node.lockRoundLength, node.interval.quarter)
-    let time = min(node.clock.advanced(by: delay), deadline(of: current, node))
+    let answersDueAt = current.startedAt.advanced(by: (roundTrip.base ?? .zero) * 3 / 2)
+    let time = min(max(node.clock.advanced(by: delay), answersDueAt), deadline(of: current, node))
     round?.repeatsAt = time
   }
 }
